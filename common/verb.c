@@ -43,31 +43,63 @@ const struct verb_option_row verb_options[VERB_OPTIONS] = {
                         NOTE_EXPECTED_TEXT, false},
 };
 
-enum { EVERYWHERE = IN_CALL | IN_REQUEST | IN_CTL };
+static const char *refuse_counter(const char *name, size_t len)
+{
+    return name_valid(name, len)
+               ? NULL
+               : "expected a counter's name: 1 to 64 letters, digits and ._-";
+}
+
+static const char note_denied[] = "what is stored now is not what \"if\" says, or there "
+                                  "are too many notes of that name, as the log says";
 
 const struct verb_row verb_rows[VERB_FORGET + 1] = {
-    [VERB_COUNT] = {"count",
-                    "counter",
-                    "[COUNTER]",
-                    {[OPTION_BY] = EVERYWHERE,
-                     [OPTION_ID] = EVERYWHERE,
-                     [OPTION_TAG] = EVERYWHERE,
-                     [OPTION_WAIT] = IN_CALL,
-                     [OPTION_LATE] = IN_CALL,
-                     [OPTION_ONCE] = EVERYWHERE,
-                     [OPTION_VOTE] = EVERYWHERE,
-                     [OPTION_MAX] = EVERYWHERE}},
-    [VERB_GET] = {"get", "name", "[COUNTER]", {0}},
-    [VERB_RECALL] = {"recall",
-                     "name",
-                     "[NOTE...]",
-                     {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
-    [VERB_REMEMBER] =
-        {"remember",
-         "name",
-         "[NOTE=VALUE]",
-         {[OPTION_OF] = EVERYWHERE, [OPTION_FOR] = EVERYWHERE, [OPTION_IF] = EVERYWHERE}},
-    [VERB_FORGET] = {"forget", "name", "[NOTE...]", {[OPTION_OF] = EVERYWHERE}},
+    [VERB_COUNT] = {.number = VERB_COUNT,
+                    .name = "count",
+                    .subject = "counter",
+                    .words = "[COUNTER]",
+                    .writes = true,
+                    .counts = true,
+                    .refuse_name = refuse_counter,
+                    .places = {[OPTION_BY] = EVERYWHERE,
+                               [OPTION_ID] = EVERYWHERE,
+                               [OPTION_TAG] = EVERYWHERE,
+                               [OPTION_WAIT] = IN_CALL,
+                               [OPTION_LATE] = IN_CALL,
+                               [OPTION_ONCE] = EVERYWHERE,
+                               [OPTION_VOTE] = EVERYWHERE,
+                               [OPTION_MAX] = EVERYWHERE}},
+    [VERB_GET] = {.number = VERB_GET,
+                  .name = "get",
+                  .subject = "name",
+                  .words = "[COUNTER]",
+                  .counts = true,
+                  .refuse_name = refuse_counter},
+    [VERB_RECALL] = {.number = VERB_RECALL,
+                     .name = "recall",
+                     .subject = "name",
+                     .words = "[NOTE...]",
+                     .refuse_name = note_refuse_name,
+                     .places = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
+    [VERB_REMEMBER] = {.number = VERB_REMEMBER,
+                       .name = "remember",
+                       .subject = "name",
+                       .words = "[NOTE=VALUE]",
+                       .writes = true,
+                       .has_value = true,
+                       .refuse_name = note_refuse_name,
+                       .denied = note_denied,
+                       .places = {[OPTION_OF] = EVERYWHERE,
+                                  [OPTION_FOR] = EVERYWHERE,
+                                  [OPTION_IF] = EVERYWHERE}},
+    [VERB_FORGET] = {.number = VERB_FORGET,
+                     .name = "forget",
+                     .subject = "name",
+                     .words = "[NOTE...]",
+                     .writes = true,
+                     .refuse_name = note_refuse_name,
+                     .denied = note_denied,
+                     .places = {[OPTION_OF] = EVERYWHERE}},
 };
 
 /* What people write for an option. */
@@ -83,9 +115,10 @@ static const struct {
     {"timeout", OPTION_WAIT},
 };
 
-bool verb_takes(enum verb verb, enum verb_place place, enum verb_option option)
+bool verb_takes(const struct verb_row *verb, enum verb_place place,
+                enum verb_option option)
 {
-    return (verb_rows[verb].places[option] & place) != 0;
+    return (verb->places[option] & place) != 0;
 }
 
 enum verb_option verb_option_named(const char *name, size_t len)
@@ -105,10 +138,10 @@ enum verb_option verb_option_meant(const char *word)
     return VERB_OPTIONS;
 }
 
-void verb_usage(enum verb verb, char usage[VERB_USAGE_SIZE])
+void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE])
 {
-    size_t len = (size_t)snprintf(usage, VERB_USAGE_SIZE, "%s %s", verb_rows[verb].name,
-                                  verb_rows[verb].words);
+    size_t len =
+        (size_t)snprintf(usage, VERB_USAGE_SIZE, "%s %s", verb->name, verb->words);
 
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(verb, IN_CALL, o) && len < VERB_USAGE_SIZE)
@@ -331,24 +364,17 @@ static bool read_given(enum verb_place place, enum verb_option option,
     return expected == NULL;
 }
 
-static bool is_of_notes(enum verb verb)
-{
-    return verb == VERB_RECALL || verb == VERB_REMEMBER || verb == VERB_FORGET;
-}
-
 /* Returns NULL, or what was expected. */
-static const char *refuse_name(enum verb verb, const struct voter_text *name)
+static const char *refuse_name(const struct verb_row *verb, const struct voter_text *name)
 {
     const char *at = name->at != NULL ? name->at : "";
 
-    if (is_of_notes(verb))
-        return note_refuse_name(at, name->len);
-    return name_valid(at, name->len)
-               ? NULL
-               : "expected a counter's name: 1 to 64 letters, digits and ._-";
+    if (verb->refuse_name != NULL)
+        return verb->refuse_name(at, name->len);
+    return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
 }
 
-static bool read_name(enum verb verb, enum verb_place place,
+static bool read_name(const struct verb_row *verb, enum verb_place place,
                       const struct voter_text *name, struct msg_ask *ask,
                       char error[VERB_ERROR_SIZE])
 {
@@ -360,7 +386,7 @@ static bool read_name(enum verb verb, enum verb_place place,
         return true;
     }
     if (place == IN_REQUEST)
-        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb_rows[verb].subject, expected);
+        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb->subject, expected);
     else
         snprintf(error, VERB_ERROR_SIZE, "%.80s: %s", name->at, expected);
     return false;
@@ -379,16 +405,16 @@ static bool read_value(enum verb_place place, const struct voter_text *value,
     return false;
 }
 
-bool verb_read(enum verb verb, enum verb_place place, struct verb_given *given,
-               struct msg_ask *ask, char error[VERB_ERROR_SIZE])
+bool verb_read(const struct verb_row *verb, enum verb_place place,
+               struct verb_given *given, struct msg_ask *ask, char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *vote = &given->option[OPTION_VOTE];
 
-    *ask = verb == VERB_COUNT
+    *ask = verb->number == VERB_COUNT
                ? (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1}
-               : (struct msg_ask){.verb = (uint8_t)verb};
+               : (struct msg_ask){.verb = verb->number};
     if (!read_name(verb, place, &given->name, ask, error) ||
-        (verb == VERB_REMEMBER && !read_value(place, &given->value, ask, error)))
+        (verb->has_value && !read_value(place, &given->value, ask, error)))
         return false;
     if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
         verb_refuse(place, OPTION_VOTE, vote, verb_lacks_once, error);

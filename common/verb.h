@@ -16,6 +16,7 @@ enum verb_place {
     IN_REQUEST = 2, /* {"do": "count", "counter": "hits", "by": 5} */
     IN_CTL = 4,     /* tallyctl count hits --by 5 */
 };
+#define EVERYWHERE (IN_CALL | IN_REQUEST | IN_CTL)
 
 enum verb_option {
     OPTION_BY,
@@ -41,16 +42,26 @@ struct verb_option_row {
 };
 extern const struct verb_option_row verb_options[VERB_OPTIONS];
 
+/* A verb. Those that calls can ask are in verb_rows. A component may have more rows in its own file, for programs and tallyctl. */
 struct verb_row {
+    uint8_t number; /* in struct msg_ask */
     const char *name;
     const char *subject; /* how JSON calls what is counted or read */
     const char *words;   /* what usage shows behind the verb: "[COUNTER]" */
-    uint8_t places
-        [VERB_OPTIONS]; /* where each option is offered: enum verb_place; 0: nowhere */
+    bool writes;         /* it may change something; else it only looks */
+    bool has_value;      /* it is written NAME=VALUE */
+    bool counts;         /* its answer has a number; else a text */
+    /* Returns NULL for a good name, or what was expected. NULL: name_valid() decides. */
+    const char *(*refuse_name)(const char *name, size_t len);
+    /* What STATUS_DENIED means, for programs and people. Counts have replica/control_count.c for that. */
+    const char *denied;
+    /* Where each option is offered: enum verb_place; 0: nowhere. */
+    uint8_t places[VERB_OPTIONS];
 };
 extern const struct verb_row verb_rows[VERB_FORGET + 1]; /* by enum verb */
 
-bool verb_takes(enum verb verb, enum verb_place place, enum verb_option option);
+bool verb_takes(const struct verb_row *verb, enum verb_place place,
+                enum verb_option option);
 
 /* The option of this name, whatever letters are capital ones. VERB_OPTIONS: none. */
 enum verb_option verb_option_named(const char *name, size_t len);
@@ -60,7 +71,7 @@ enum verb_option verb_option_meant(const char *word);
 enum { VERB_USAGE_SIZE = 256, VERB_ERROR_SIZE = 320 }; /* bytes, with the NUL */
 
 /* "count [COUNTER] [by=N] ...", as a step has it. What is behind `remember` needs no brackets. */
-void verb_usage(enum verb verb, char usage[VERB_USAGE_SIZE]);
+void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
 
 /* Read what was given for an option into *ask. Returns NULL, or what was expected. Of `vote`, `of` and `default` the
  * form is only checked. `id`, `once` and `of` name somebody: verb_read() reads them, and for calls server/call/call_voter.h and
@@ -84,7 +95,8 @@ struct verb_given {
 };
 
 /* Read all of a question. *ask points into *given, and to its texts. False: error says what is wrong. */
-bool verb_read(enum verb verb, enum verb_place place, struct verb_given *given,
-               struct msg_ask *ask, char error[VERB_ERROR_SIZE]);
+bool verb_read(const struct verb_row *verb, enum verb_place place,
+               struct verb_given *given, struct msg_ask *ask,
+               char error[VERB_ERROR_SIZE]);
 
 #endif

@@ -4,11 +4,11 @@ add_library(tally_replica STATIC
     board.c
     control.c
     control_calls.c
+    control_components.c
     control_count.c
     control_counters.c
     control_given.c
     control_node.c
-    control_notes.c
     control_peers.c
     control_request.c
     control_settings.c
@@ -86,71 +86,11 @@ add_library(tally_ctl STATIC ctl/csv.c ctl/doubled.c ctl/etcd_settings.c ctl/eve
     ctl/top_view.c ctl/totals.c ctl/totals_line.c ctl/totals_words.c ctl/verdict.c ctl/words.c)
 target_link_libraries(tally_ctl PUBLIC tally_replica tally_common PkgConfig::JANSSON m)
 
-add_executable(tallyctl
-    ctl/add.c
-    ctl/aside.c
-    ctl/ask.c
-    ctl/ask_many.c
-    ctl/backup.c
-    ctl/changes.c
-    ctl/checkpoint.c
-    ctl/command.c
-    ctl/commands.c
-    ctl/config.c
-    ctl/copy.c
-    ctl/correct.c
-    ctl/count.c
-    ctl/counters.c
-    ctl/ctl.c
-    ctl/csv_print.c
-    ctl/doctor.c
-    ctl/doctor_counters.c
-    ctl/doctor_disk.c
-    ctl/doctor_etcd.c
-    ctl/doctor_host.c
-    ctl/doctor_say.c
-    ctl/doctor_served.c
-    ctl/doctor_sounds.c
-    ctl/etcd.c
-    ctl/epoch.c
-    ctl/export.c
-    ctl/export_sums.c
-    ctl/former.c
-    ctl/fsck.c
-    ctl/get.c
-    ctl/import.c
-    ctl/import_take.c
-    ctl/key.c
-    ctl/live.c
-    ctl/log.c
-    ctl/main.c
-    ctl/manifest.c
-    ctl/misfit.c
-    ctl/newcomer.c
-    ctl/notes.c
-    ctl/notes_forget.c
-    ctl/notes_import.c
-    ctl/notes_list.c
-    ctl/notes_page.c
-    ctl/peers.c
-    ctl/place.c
-    ctl/processes.c
-    ctl/progress.c
-    ctl/restore.c
-    ctl/restored.c
-    ctl/close.c
-    ctl/retire.c
-    ctl/room.c
-    ctl/set.c
-    ctl/sheet.c
-    ctl/status.c
-    ctl/top.c
-    ctl/top_terminal.c
-    ctl/verify.c
-    ctl/watch.c
-    ctl/watch_notes.c
-    ctl/when.c
-    ctl/whole_file.c)
+# All other files of ctl/: a new command needs no line here.
+file(GLOB ctl_sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} ctl/*.c)
+get_target_property(ctl_library_sources tally_ctl SOURCES)
+list(REMOVE_ITEM ctl_sources ${ctl_library_sources})
+add_executable(tallyctl ${ctl_sources})
 target_link_libraries(tallyctl PRIVATE tally_ctl tally_replica tally_agi tally_common PkgConfig::JANSSON
     PkgConfig::NCURSES)
 install(TARGETS tallyctl RUNTIME DESTINATION bin)

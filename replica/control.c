@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/nearest.h"
+#include "replica/control_components.h"
 #include "replica/control_request.h"
 
 #define REQUESTS(X) \
@@ -14,10 +15,6 @@
     X(counters)     \
     X(retire)       \
     X(close)        \
-    X(recall)       \
-    X(remember)     \
-    X(forget)       \
-    X(notes)        \
     X(checkpoint)   \
     X(epoch)
 #define DECLARE(name) extern const struct control_request control_##name##_request;
@@ -39,9 +36,9 @@ static size_t list_members(const struct control_request *row,
         members[count] = row->members[count];
         count++;
     }
-    if (row->verb == 0)
+    if (row->verb == NULL)
         return count;
-    members[count++] = verb_rows[row->verb].subject;
+    members[count++] = row->verb->subject;
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(row->verb, IN_REQUEST, o))
             members[count++] = verb_options[o].name;
@@ -113,7 +110,7 @@ static json_t *answer_row(const struct control_view *view,
     error = unknown_member(row, request);
     if (error == NULL)
         return answer(view, request);
-    if (verb_writes((uint8_t)row->verb))
+    if (row->verb != NULL && row->verb->writes)
         json_object_set_new(error, "status", json_string(status_name(STATUS_ERROR)));
     return error;
 }
@@ -121,6 +118,7 @@ static json_t *answer_row(const struct control_view *view,
 json_t *control_do(const struct control_view *view, const json_t *request)
 {
     const char *name = json_string_value(json_object_get(request, "do"));
+    struct control_request brought;
 
     if (name == NULL)
         return control_error(
@@ -131,6 +129,8 @@ json_t *control_do(const struct control_view *view, const json_t *request)
     for (size_t i = 0; i < REQUEST_COUNT; i++)
         if (strcmp(name, requests[i]->name) == 0)
             return answer_row(view, requests[i], request);
+    if (control_component_request(name, &brought))
+        return answer_row(view, &brought, request);
     return control_error(
         view->about.for_group
             ? "there is no such request: expected count, get, counters or status"

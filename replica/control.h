@@ -111,8 +111,8 @@ enum {
     CONTROL_REQUEST_MAX = 64 * 1024, /* bytes */
     CONTROL_REPLY_MAX = 1024 * 1024, /* bytes */
     CONTROL_PAGE_MAX = 1000,         /* counters in one reply */
-    CONTROL_NAMES_MAX = 500, /* of which one request asks; they fit, however long */
-    CONTROL_NOTES_MAX = 500, /* in one reply; the same */
+    CONTROL_NAMES_MAX = 500,  /* of which one request asks; they fit, however long */
+    CONTROL_LISTED_MAX = 500, /* in one reply; the same */
 };
 
 /* What is answered without a look at the request. "status" is for those who count. */
@@ -135,7 +135,7 @@ struct control_close {
     void *arg;
 };
 
-/* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_note_reply()'s,
+/* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_component_reply()'s,
  * once the node has one. The texts of *ask are good until this returns. */
 struct control_ask {
     void (*run)(void *arg, const struct msg_ask *ask, unsigned wait_ms);

@@ -20,9 +20,9 @@ bool control_count_read(const json_t *request, struct msg_ask *req, unsigned *wa
 {
     struct control_given given;
 
-    if (!control_given_read(request, VERB_COUNT, &given, error) ||
+    if (!control_given_read(request, &verb_rows[VERB_COUNT], &given, error) ||
         !control_given_wait(request, wait_ms, error) ||
-        !verb_read(VERB_COUNT, IN_REQUEST, &given.given, req, error))
+        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &given.given, req, error))
         return false;
     return given.given.option[OPTION_ID].at != NULL ||
            refuse(
@@ -95,5 +95,5 @@ static json_t *do_count(const struct control_view *view, const json_t *request)
 const struct control_request control_count_request = {.name = "count",
                                                       .answer = do_count,
                                                       .for_group = do_count,
-                                                      .verb = VERB_COUNT,
+                                                      .verb = &verb_rows[VERB_COUNT],
                                                       .members = {"wait"}};

@@ -195,7 +195,7 @@ static json_t *do_retire(const struct control_view *view, const json_t *request)
 }
 
 const struct control_request control_get_request = {
-    .name = "get", .answer = do_get, .for_group = do_get, .verb = VERB_GET};
+    .name = "get", .answer = do_get, .for_group = do_get, .verb = &verb_rows[VERB_GET]};
 const struct control_request control_counters_request = {
     .name = "counters",
     .answer = do_counters,

@@ -36,14 +36,13 @@ static struct voter_text text_of(const json_t *request, const char *member)
                                .len = json_string_length(value)};
 }
 
-bool control_given_read(const json_t *request, enum verb verb,
+bool control_given_read(const json_t *request, const struct verb_row *verb,
                         struct control_given *given, char error[VERB_ERROR_SIZE])
 {
     struct control_settings settings = {.country = 0};
 
-    *given = (struct control_given){
-        .given = {.name = text_of(request, verb_rows[verb].subject),
-                  .value = text_of(request, "value")}};
+    *given = (struct control_given){.given = {.name = text_of(request, verb->subject),
+                                              .value = text_of(request, "value")}};
     (void)control_settings_look(&settings);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
         const struct verb_option_row *row = &verb_options[o];

@@ -11,7 +11,7 @@ struct control_given {
 };
 
 /* Take the question's words out of the request. False if one is of the wrong type: error says what was expected. */
-bool control_given_read(const struct json_t *request, enum verb verb,
+bool control_given_read(const struct json_t *request, const struct verb_row *verb,
                         struct control_given *given, char error[VERB_ERROR_SIZE]);
 
 /* How long the program waits for its answer: "wait", or what is usual. The same. */

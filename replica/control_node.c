@@ -3,6 +3,7 @@
 
 #include "common/name.h"
 #include "replica/control_request.h"
+#include "replica/core/core_final.h"
 
 static json_t *do_close(const struct control_view *view, const json_t *request)
 {

@@ -1,5 +1,5 @@
 /* replica/control_request.h: a kind of request to the state process (replica/control.h). Each is in a file of its own, which ends
- * with its row; replica/control.c lists them. */
+ * with its row; replica/control.c lists them. Those of components are made by control_components.h. */
 #ifndef REPLICA_CONTROL_REQUEST_H
 #define REPLICA_CONTROL_REQUEST_H
 #include <jansson.h>
@@ -15,7 +15,7 @@ enum { CONTROL_MEMBERS_MAX = 5 };
 struct control_request {
     const char *name;                      /* in "do" */
     control_answer_fn *answer, *for_group; /* NULL: the group of [programs] may not */
-    enum verb verb;                        /* whose options it takes; 0: of none */
+    const struct verb_row *verb;           /* whose options it takes; NULL: of none */
     const char
         *members[CONTROL_MEMBERS_MAX + 1]; /* what it takes beside "do" and these */
 };

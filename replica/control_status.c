@@ -8,6 +8,8 @@
 #include "common/log.h"
 #include "replica/control_request.h"
 #include "replica/control_settings.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/key.h"
 #include "replica/log/disk_archiver.h"
 

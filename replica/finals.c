@@ -5,7 +5,7 @@
 
 #include "common/clock.h"
 #include "common/log.h"
-#include "replica/core/core.h"
+#include "replica/core/core_final.h"
 #include "replica/node/node_time.h"
 
 /* Within it one member of etcd is dead, and the next one answers. A leader's election takes up to 3 s, in which repeats of the

@@ -7,6 +7,8 @@
 #include <sys/statvfs.h>
 
 #include "common/log.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 
 /* The sequence is odd while the writer writes: a reader whose copy began with another one than it ended
  * with, or with an odd one, looks again. A writer that died in the middle leaves it odd, until gauges_clear(). */

@@ -6,8 +6,9 @@
 #include <utlist.h>
 
 #include "common/log.h"
+#include "replica/control_components.h"
 #include "replica/control_count.h"
-#include "replica/control_notes.h"
+#include "replica/core/core_final.h"
 #include "replica/doors.h"
 #include "replica/ticket.h"
 
@@ -45,10 +46,10 @@ struct programs {
 
 /* ---- answers ---- */
 
-static void tell_of_note(struct programs *p, uint64_t guest,
-                         const struct msg_answer *answer)
+static void tell_of_component(struct programs *p, uint64_t guest, uint8_t verb,
+                              const struct msg_answer *answer)
 {
-    char *text = control_note_reply(answer);
+    char *text = control_component_reply(verb, answer);
 
     if (text != NULL)
         door_send(p->door, guest, text, strlen(text));
@@ -67,7 +68,7 @@ static void tell(struct programs *p, uint64_t guest, uint8_t verb,
     if (verb == VERB_COUNT)
         door_send(p->door, guest, text, control_count_reply(answer, text));
     else
-        tell_of_note(p, guest, answer);
+        tell_of_component(p, guest, verb, answer);
 }
 
 static void tell_status(struct programs *p, uint64_t guest, uint8_t verb,

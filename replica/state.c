@@ -17,6 +17,7 @@
 #include "common/ipc.h"
 #include "common/log.h"
 #include "replica/control.h"
+#include "replica/core/core_peers.h"
 #include "replica/dir.h"
 #include "replica/finals.h"
 #include "replica/key.h"

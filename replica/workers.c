@@ -10,7 +10,6 @@
 #include "common/msg.h"
 #include "common/sp.h"
 #include "replica/control_settings.h"
-#include "replica/core/notes.h"
 #include "replica/doors.h"
 #include "replica/node/node_time.h"
 #include "replica/questions.h"

@@ -18,7 +18,7 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # Each folder, and those whose headers it may include beside its own.
 STATE = ("common", "replica/core", "replica/log", "replica/node", "replica/peers", "replica")
-ROOMS = ("replica/core/final", "replica/core/votes")
+ROOMS = ("replica/core/final", "replica/core/votes", "replica/core/entries")
 CALLS = ("common", "server/call")
 LAYERS = {folder: STATE[:place] for place, folder in enumerate(STATE)} | dict.fromkeys(ROOMS, STATE[:2]) | {
     "replica/etcd": ("common", "replica/core"),
@@ -33,8 +33,8 @@ LAYERS = {folder: STATE[:place] for place, folder in enumerate(STATE)} | dict.fr
 WALLS = {
     "replica/core/core_parts.h": ("replica/core",),
     "replica/core/inside.h": ("replica/core", *ROOMS),
-    "replica/core/final/final.h": ("replica/core", *ROOMS),
-    "replica/core/votes/votes.h": ("replica/core", *ROOMS),
+    "replica/core/final/final.h": ("replica/core", *ROOMS[:2]),
+    "replica/core/votes/votes.h": ("replica/core", *ROOMS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 

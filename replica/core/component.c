@@ -1,5 +1,7 @@
 #include "replica/core/component.h"
 
+#include <string.h>
+
 #define COMPONENT_ROW(upper, number, name) [number] = &name##_component,
 const struct component *const components[COMPONENT_END] = {COMPONENTS(COMPONENT_ROW)};
 
@@ -8,12 +10,48 @@ const struct component *component_by_number(uint8_t number)
     return number < COMPONENT_END ? components[number] : NULL;
 }
 
-const struct component *component_by_verb(uint8_t verb)
+uint8_t component_reads(void)
 {
-    const uint32_t bit = verb < 32 ? UINT32_C(1) << verb : 0;
+    uint8_t reads = 0;
 
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (((components[i]->looks | components[i]->writes) & bit) != 0)
+        if (components[i]->reads > reads)
+            reads = components[i]->reads;
+    return reads;
+}
+
+static const struct verb_row *find_verb(const struct component *component, uint8_t verb)
+{
+    const struct verb_row *const *row = component->verbs;
+
+    while (*row != NULL && (*row)->number != verb)
+        row++;
+    return *row;
+}
+
+const struct component *component_by_verb(uint8_t verb)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (find_verb(components[i], verb) != NULL)
             return components[i];
+    return NULL;
+}
+
+const struct verb_row *component_verb(uint8_t verb)
+{
+    const struct verb_row *row = NULL;
+
+    for (size_t i = 1; i < COMPONENT_END && row == NULL; i++)
+        row = find_verb(components[i], verb);
+    return row;
+}
+
+const struct verb_row *component_verb_named(const char *name)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        for (const struct verb_row *const *row = components[i]->verbs; *row != NULL;
+             row++)
+            if (strcmp((*row)->name, name) == 0)
+                return *row;
     return NULL;
 }

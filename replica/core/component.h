@@ -12,13 +12,12 @@
 
 #include "common/byte.h"
 #include "common/err.h"
+#include "common/verb.h"
 #include "replica/core/crypto.h"
 #include "replica/core/op.h"
 
 struct core;
 struct stream;
-struct msg_ask;
-struct msg_answer;
 
 enum core_verdict {
     CORE_ANSWERED,   /* *rep is the answer: refused, or known and durable */
@@ -68,48 +67,78 @@ struct origin {
     bool claimed; /* its counts are to get numbers here, or numbers are noted in it */
 };
 
+/* One key of a component's list. It is good until the state changes. */
+struct listed {
+    /* "NAME"; or "NAME", a zero byte and the text of its `of`. */
+    const char *key;
+    uint8_t key_len;
+    bool hidden; /* nothing is stored under the key any longer */
+    struct msg_text value;
+    uint64_t ends_ms; /* wall clock; 0: never */
+};
+
+enum { COMPONENT_VERBS_MAX = 8 };
+/* The first number of a component's own verbs. The numbers of common/msg.h are below all of these. */
+#define VERBS_OF(component) (16 * (component))
+
 struct component {
-    const char *name;
+    const char *name; /* the request that lists its keys has this name: "notes" */
     const struct store *store;
-    /* Its questions (common/msg.h), 1 << enum verb for each: those that only look, and those that may write. */
-    uint32_t looks, writes;
-    /* It is not asked to write before all members can read what it writes: READS_... of core.h; 0: they always could. */
+    /* Its questions; NULL behind the last. */
+    const struct verb_row *verbs[COMPONENT_VERBS_MAX + 1];
+    /* The core does not let it write before all members say that they read this much. A new component takes 1 more than
+     * component_reads() returns without it. 0: every version can read it. */
     uint8_t reads;
+
+    /* Answer a verb that does not write. */
     void (*look)(const struct core *core, const struct msg_ask *ask,
                  struct msg_answer *answer);
-    /* At the node that is asked. It may look at clocks and at who is there. CORE_WAITS: it has gathered ops, and core_await() has
-     * the question. room: as core_question(). */
+    /* Answer a verb that writes, at the node that is asked. It may look at clocks and at who is there. CORE_WAITS: it has gathered
+     * ops, and has given the question to core_await(). room: as core_question(). */
     enum core_verdict (*ask)(struct core *core, const struct msg_ask *ask,
                              uint64_t ticket, size_t room, struct msg_answer *answer);
-    /* The answer to such a question, once what was gathered is durable, and all nodes agree or one of them is away. It has an
-     * id already, and a status that says which of the two it is. */
+    /* Answer a question that has waited: its ops are durable, and all nodes agree or one of them is away. *answer has the id
+     * already, and the status: FINAL if they agree, else PROVISIONAL. */
     void (*settle)(const struct core *core, const struct msg_ask *ask,
                    struct msg_answer *answer);
-    /* Whether an op from a block can be applied. ERR_VERSION: of a kind unknown here; ERR_MALFORMED: not as this version would
-     * have written it. */
+    /* Find the first key above this one, in the order of bytes; key_len 0: the very first. Returns false if there is none.
+     * NULL: the component has no such list. */
+    bool (*next)(const struct core *core, const char *key, uint8_t key_len,
+                 struct listed *next);
+
+    /* Check that an op of a block can be applied. ERR_VERSION: its kind is unknown here; ERR_MALFORMED: this version would not have
+     * written it. */
     enum err (*check)(const struct op *op);
-    /* False without memory: the process has to stop. */
+    /* Change the state. Returns false without memory: the process has to stop. */
     bool (*apply)(struct core *core, const struct op *op, const struct origin *from);
-    /* Gather what this node writes unasked, in a block that has room for so many bytes: before each block. NULL: nothing. */
+    /* Gather what this node writes unasked. It runs before each block, which has room for so many bytes. NULL: nothing. */
     void (*gather)(struct core *core, size_t room);
 };
 
-/* All components, by their numbers, which stand in blocks and checkpoints and are never given out twice. */
+/* All components. Their numbers stand in blocks and checkpoints, and are never given out twice. A line X(NOTES, 4, notes) needs
+ * notes_component in the core, and ctl_notes_commands in tallyctl. */
 #define COMPONENTS(X)       \
     X(COUNTER, 1, counters) \
     X(VOTING, 2, voting)    \
     X(LIMITS, 3, limits)    \
-    X(NOTES, 4, notes)
+    X(NOTES, 4, notes)      \
+    /* the next one goes here */
 #define COMPONENT_NUMBER(upper, number, name) COMPONENT_##upper = number,
 #define COMPONENT_DECLARE(upper, number, name) \
     extern const struct component name##_component;
 enum { COMPONENTS(COMPONENT_NUMBER) COMPONENT_END };
 COMPONENTS(COMPONENT_DECLARE)
+static_assert(VERBS_OF(COMPONENT_END) <= UINT8_MAX + 1, "a verb's number is one byte");
 
 /* By number, from 1 to below COMPONENT_END. */
 extern const struct component *const components[COMPONENT_END];
-/* NULL: there is none. */
+/* What this version tells its peers that it reads: the highest `reads` of all components. */
+uint8_t component_reads(void);
+
+/* Each of these returns NULL if there is none. */
 const struct component *component_by_number(uint8_t number);
 const struct component *component_by_verb(uint8_t verb);
+const struct verb_row *component_verb(uint8_t verb);
+const struct verb_row *component_verb_named(const char *name);
 
 #endif

@@ -1,4 +1,4 @@
-#include "replica/core/core.h"
+#include "replica/core/core_checkpoint.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -372,11 +372,11 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
     return CORE_WAITS;
 }
 
-const struct component counters_component = {.name = "counter",
-                                             .store = &counters_store,
-                                             .looks = 1 << VERB_GET,
-                                             .writes = 1 << VERB_COUNT,
-                                             .look = core_get,
-                                             .ask = core_count,
-                                             .check = counters_check,
-                                             .apply = core_apply_to_counter};
+const struct component counters_component = {
+    .name = "counters",
+    .store = &counters_store,
+    .verbs = {&verb_rows[VERB_COUNT], &verb_rows[VERB_GET]},
+    .look = core_get,
+    .ask = core_count,
+    .check = counters_check,
+    .apply = core_apply_to_counter};

@@ -1,11 +1,11 @@
-/* replica/core/core_parts.h: what the files of the core share. Only they include it. core.h is for everybody else, and
- * also says what those functions do that are not here.
+/* replica/core/core_parts.h: what the files of the core share. Only they include it. core.h and the three headers that it
+ * names are for everybody else.
  *
  * Each file calls only functions of files above it in this list, so there is no circle:
- *   numbering.c, op_text.c, counters.c, keyed.c, crypto.c, requests.c, known.c, waits.c
+ *   numbering.c, op_text.c, counters.c, crypto.c, requests.c, known.c, waits.c
  *   block.c, then forks.c, then streams.c
  *   core_inside.c      what FINAL numbers, votes and entries may see
- *   entries.c, then notes.c
+ *   entries/           limits and notes
  *   final/, votes/     these, as far as they only look or remember
  *   core.c             a core from its beginning to its end, and what is asked of it
  *   core_counters.c    what an op does to its counter, and to what this node remembers

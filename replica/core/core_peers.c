@@ -1,4 +1,4 @@
-#include "replica/core/core.h"
+#include "replica/core/core_peers.h"
 
 #include <assert.h>
 #include <stdlib.h>

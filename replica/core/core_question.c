@@ -6,9 +6,9 @@
 
 bool core_looks(uint8_t verb)
 {
-    const struct component *component = component_by_verb(verb);
+    const struct verb_row *row = component_verb(verb);
 
-    return component != NULL && (component->looks >> verb & 1) != 0;
+    return row != NULL && !row->writes;
 }
 
 void core_look(const struct core *core, const struct msg_ask *ask,

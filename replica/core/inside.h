@@ -1,8 +1,10 @@
-/* replica/core/inside.h: what the core lets its rooms see and do. These are FINAL numbers, in final/, votes, in votes/, and entries.c. Nobody
+/* replica/core/inside.h: what the core lets its rooms see and do. These are FINAL numbers, in final/, votes, in votes/, and components of entries, in entries/. Nobody
  * else includes this. What the functions return belongs to the core. */
 #ifndef REPLICA_CORE_INSIDE_H
 #define REPLICA_CORE_INSIDE_H
-#include "replica/core/core.h"
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/requests.h"
 #include "replica/core/streams.h"
 

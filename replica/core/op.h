@@ -66,8 +66,15 @@ static inline bool op_votes(const struct op *op)
 {
     return op->kind == OP_VOTE || op->kind == OP_OUTVOTED || op->kind == OP_VOTED;
 }
-/* The format that a block needs for it; 0: any will do. */
 enum { FORMAT_VOTES = 4, FORMAT_ENTRIES = 5 };
+/* A node tells its peers how much it can read. Each of these includes those before it. */
+enum {
+    READS_VOTES = FORMAT_VOTES,
+    /* Voters by other spellings (common/voter.h), known requests in checkpoints (known.h), amounts in etcd (final/registers.h). */
+    READS_SPELLINGS = 5,
+    READS_ENTRIES = 6, /* entries/entries.h */
+};
+/* The format that a block needs for it; 0: any will do. */
 static inline uint8_t op_format(const struct op *op)
 {
     return op->kind >= OP_PUT ? FORMAT_ENTRIES : op->kind >= OP_VOTE ? FORMAT_VOTES : 0;

@@ -7,7 +7,26 @@
 #include "common/nearest.h"
 
 #define ADDRESS(name) &ctl_##name##_command,
-const struct ctl_command *const ctl_commands[] = {CTL_COMMANDS(ADDRESS) NULL};
+static const struct ctl_command *const first[] = {CTL_FIRST_COMMANDS(ADDRESS) NULL};
+const struct ctl_command *const ctl_counters_commands[] = {CTL_COUNTERS_COMMANDS(ADDRESS)
+                                                               NULL};
+const struct ctl_command *const ctl_voting_commands[] = {&ctl_close_command, NULL};
+const struct ctl_command *const ctl_limits_commands[] = {NULL};
+static const struct ctl_command *const last[] = {CTL_LAST_COMMANDS(ADDRESS) NULL};
+
+#define LIST(upper, number, name) ctl_##name##_commands,
+static const struct ctl_command *const *const lists[] = {first, COMPONENTS(LIST) last};
+
+/* In the order of the help. NULL behind the last. */
+static const struct ctl_command *command_at(size_t place)
+{
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+        for (const struct ctl_command *const *command = lists[i]; *command != NULL;
+             command++)
+            if (place-- == 0)
+                return *command;
+    return NULL;
+}
 
 const struct ctl_option_help ctl_common_options[] = {
     {CTL_OPT_CONF, "the node's configuration"},
@@ -24,10 +43,10 @@ const struct ctl_command *ctl_command_find(const char *name)
 {
     struct nearest near = nearest_to(name);
 
-    for (size_t i = 0; ctl_commands[i] != NULL; i++) {
-        if (strcmp(ctl_commands[i]->name, name) == 0)
-            return ctl_commands[i];
-        nearest_try(&near, ctl_commands[i]->name);
+    for (size_t i = 0; command_at(i) != NULL; i++) {
+        if (strcmp(command_at(i)->name, name) == 0)
+            return command_at(i);
+        nearest_try(&near, command_at(i)->name);
     }
     if (near.best != NULL)
         ctl_complain("%s is no command: did you mean %s?", name, near.best);
@@ -49,8 +68,8 @@ bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option
     enum verb_option asked = verb_option_named(name, strlen(name));
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
-           (command->asks != 0 && asked != VERB_OPTIONS &&
-            verb_takes(command->asks, IN_CTL, asked));
+           (command->asks && asked != VERB_OPTIONS &&
+            verb_takes(component_verb_named(command->name), IN_CTL, asked));
 }
 
 /* ---- help ---- */
@@ -79,7 +98,7 @@ static void print_list(const struct ctl_option_help *list, const char *const *va
     }
 }
 
-static void print_asked(enum verb verb)
+static void print_asked(const struct verb_row *verb)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(verb, IN_CTL, o))
@@ -92,8 +111,8 @@ static void print_usage(void)
     puts("usage: tallyctl [OPTION]... COMMAND [ARGUMENT]...\n"
          "Ask a node, or read its files where it does not run; they are never written.\n"
          "\nCommands:");
-    for (size_t i = 0; ctl_commands[i] != NULL; i++) {
-        const struct ctl_command *c = ctl_commands[i];
+    for (size_t i = 0; command_at(i) != NULL; i++) {
+        const struct ctl_command *c = command_at(i);
         char left[32];
 
         snprintf(left, sizeof left, "%s %s", c->name, c->args != NULL ? c->args : "");
@@ -117,10 +136,10 @@ void ctl_help(const struct ctl_command *command)
     printf("usage: tallyctl [OPTION]... %s%s%s\n", command->name,
            command->args != NULL ? " " : "", command->args != NULL ? command->args : "");
     printf("%c%s.\n\n", toupper(command->line[0]), command->line + 1);
-    if (command->asks != 0)
-        print_asked(command->asks);
+    if (command->asks)
+        print_asked(component_verb_named(command->name));
     print_list(command->option, command->value);
-    if (command->asks != 0 || command->option[0].help != NULL)
+    if (command->asks || command->option[0].help != NULL)
         puts("and those of every command, which tallyctl --help tells.\n");
     fputs(command->text, stdout);
 }

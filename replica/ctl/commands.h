@@ -1,45 +1,43 @@
-/* replica/ctl/commands.h: the list of tallyctl's commands, and the help made of it. A new command needs its name here and a file
- * with that name, which ends with a struct ctl_command (replica/ctl/ctl.h) and is listed in replica/CMakeLists.txt. */
+/* replica/ctl/commands.h: the list of tallyctl's commands, and the help made of it. A new command needs a file that ends with a
+ * struct ctl_command (replica/ctl/ctl.h), and its name here. A component's file lists its commands itself, as ctl_NAME_commands. */
 #ifndef REPLICA_CTL_COMMANDS_H
 #define REPLICA_CTL_COMMANDS_H
+#include "replica/core/component.h"
 #include "replica/ctl/ctl.h"
 
-/* In the order of the help. */
-#define CTL_COMMANDS(X) \
-    X(status)           \
-    X(peers)            \
-    X(get)              \
-    X(counters)         \
-    X(count)            \
-    X(add)              \
-    X(set)              \
-    X(import)           \
-    X(retire)           \
-    X(close)            \
-    X(recall)           \
-    X(remember)         \
-    X(forget)           \
-    X(notes)            \
-    X(epoch)            \
-    X(log)              \
-    X(watch)            \
-    X(when)             \
-    X(top)              \
-    X(verify)           \
-    X(fsck)             \
-    X(export)           \
-    X(checkpoint)       \
-    X(backup)           \
-    X(restore)          \
-    X(key)              \
-    X(config)           \
-    X(etcd)             \
-    X(doctor)           \
+/* The help has the first of these, then those of all components, then the last. */
+#define CTL_FIRST_COMMANDS(X) X(status) X(peers)
+#define CTL_COUNTERS_COMMANDS(X) \
+    X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)
+#define CTL_LAST_COMMANDS(X) \
+    X(epoch)                 \
+    X(log)                   \
+    X(watch)                 \
+    X(when)                  \
+    X(top)                   \
+    X(verify)                \
+    X(fsck)                  \
+    X(export)                \
+    X(checkpoint)            \
+    X(backup)                \
+    X(restore)               \
+    X(key)                   \
+    X(config)                \
+    X(etcd)                  \
+    X(doctor)                \
     X(help)
 #define CTL_DECLARE(name) extern const struct ctl_command ctl_##name##_command;
-CTL_COMMANDS(CTL_DECLARE)
+CTL_FIRST_COMMANDS(CTL_DECLARE)
+CTL_COUNTERS_COMMANDS(CTL_DECLARE)
+CTL_DECLARE(close)
+CTL_DECLARE(notes)
+CTL_LAST_COMMANDS(CTL_DECLARE)
 
-extern const struct ctl_command *const ctl_commands[]; /* ends with NULL */
+/* Each of these lists ends with NULL. */
+#define CTL_DECLARE_LIST(upper, number, name) \
+    extern const struct ctl_command *const ctl_##name##_commands[];
+COMPONENTS(CTL_DECLARE_LIST)
+
 /* The options that every command takes. Ends with a row without help. */
 extern const struct ctl_option_help ctl_common_options[];
 

@@ -35,7 +35,7 @@ static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wa
             given->option[o] =
                 (struct voter_text){.at = text, .len = strlen(text), .from = VOTER_GIVEN};
     }
-    if (!verb_read(VERB_COUNT, IN_CTL, given, &ask, error))
+    if (!verb_read(&verb_rows[VERB_COUNT], IN_CTL, given, &ask, error))
         return ctl_usage("%s", error);
     wanted->by = ask.amount;
     wanted->max = ask.max;
@@ -147,7 +147,7 @@ static enum ctl_exit count_run(struct ctl *ctl)
 
 const struct ctl_command ctl_count_command = {
     .name = "count",
-    .asks = VERB_COUNT,
+    .asks = true,
     .args = "NAME",
     .least = 1,
     .most = 1,

@@ -43,13 +43,14 @@ struct ctl_option_help {
 
 enum { CTL_MANY = 1000 }; /* for a command that takes as many arguments as there are */
 
-/* All about a command. Its file ends with this, and replica/ctl/commands.h lists it. */
+/* All about a command. Its file ends with this, and replica/ctl/commands.h says where it is listed. */
 struct ctl_command {
     const char *name, *args; /* args: as the usage shows them; NULL: none */
     int least, most;         /* number of arguments */
     const char *line;        /* one line of help */
     const char *text;        /* the rest of the help, with an example */
-    enum verb asks;          /* whose options it takes, with their help; 0: of none */
+    /* True if a verb has the same name, and it takes that verb's options, with their help. */
+    bool asks;
     /* The options that it takes beside these and the common ones. Ends with an empty row. */
     struct ctl_option_help option[12];
     /* The names of options' values in the help, if they are not those of ctl_option_rows. */

@@ -4,73 +4,10 @@
 #include <unistd.h>
 
 #include "common/note.h"
-#include "replica/ctl/ctl.h"
+#include "replica/ctl/commands.h"
+#include "replica/ctl/listing.h"
 #include "replica/ctl/notes_forget.h"
-#include "replica/ctl/notes_page.h"
-
-/* tallyctl waits for CTL_REPLY_MS: the node is to have said by then that it cannot be known yet. */
-enum { WAIT_MS = CTL_REPLY_MS - 1000 };
-
-/* NAME=VALUE, or NAME alone with value NULL. */
-struct wanted {
-    struct verb_given given;
-    char name[NAME_MAX_BYTES + 2]; /* one byte more shows that it is too long */
-    const char *value;
-};
-
-static struct voter_text text_of(const char *text)
-{
-    return (struct voter_text){
-        .at = text, .len = text != NULL ? strlen(text) : 0, .from = VOTER_GIVEN};
-}
-
-/* The node refuses what makes no sense, too, but knows nothing of --of and the like. */
-static bool read_words(const struct ctl_words *words, enum verb verb, const char *word,
-                       struct wanted *wanted)
-{
-    const char *equals = verb == VERB_REMEMBER ? strchr(word, '=') : NULL;
-    const int len = (int)(equals != NULL ? (size_t)(equals - word) : strlen(word));
-    char error[VERB_ERROR_SIZE];
-    struct msg_ask ask;
-
-    *wanted = (struct wanted){.value = equals != NULL ? equals + 1 : NULL};
-    if (verb == VERB_REMEMBER && equals == NULL) {
-        ctl_usage("%.80s: expected NAME=VALUE, such as agent=201", word);
-        return false;
-    }
-    snprintf(wanted->name, sizeof wanted->name, "%.*s", len, word);
-    wanted->given.name = text_of(wanted->name);
-    wanted->given.value = text_of(wanted->value);
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(verb, IN_CTL, o))
-            wanted->given.option[o] =
-                text_of(ctl_words_named(words, verb_options[o].name));
-    if (verb_read(verb, IN_CTL, &wanted->given, &ask, error))
-        return true;
-    ctl_usage("%s", error);
-    return false;
-}
-
-/* NULL: a text is no UTF-8. */
-static json_t *request_of(enum verb verb, const struct wanted *wanted)
-{
-    json_t *request =
-        json_pack("{s:s, s:s}", "do", verb_rows[verb].name, "name", wanted->name);
-    int failed = 0;
-
-    if (verb_writes((uint8_t)verb))
-        failed |= json_object_set_new(request, "wait", json_integer(WAIT_MS));
-    if (wanted->value != NULL)
-        failed |= json_object_set_new(request, "value", json_string(wanted->value));
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (wanted->given.option[o].at != NULL)
-            failed |= json_object_set_new(request, verb_options[o].name,
-                                          json_string(wanted->given.option[o].at));
-    if (failed == 0)
-        return request;
-    json_decref(request);
-    return NULL;
-}
+#include "replica/ctl/question.h"
 
 static void print_value(const struct ctl *ctl, const char *name, const json_t *reply,
                         bool alone)
@@ -100,7 +37,7 @@ static bool see_any(void *arg, const json_t *note)
 }
 
 /* Who wants to forget it has what he wants. */
-static void tell_nothing(struct ctl *ctl, enum verb verb, const struct wanted *wanted)
+static void tell_nothing(struct ctl *ctl, enum verb verb, const struct question *wanted)
 {
     const char *of = wanted->given.option[OPTION_OF].at;
     char text[2 * NAME_MAX_BYTES + VOTER_KEY_MAX + 80];
@@ -109,7 +46,7 @@ static void tell_nothing(struct ctl *ctl, enum verb verb, const struct wanted *w
                        of != NULL ? " of " : "", of != NULL ? of : "");
 
     if (of == NULL)
-        (void)notes_each(ctl, wanted->name, see_any, &any);
+        (void)listing_each(ctl, "notes", wanted->name, see_any, &any);
     if (any)
         snprintf(text + len, sizeof text - (size_t)len,
                  ", but there are notes of keys: tallyctl notes %s", wanted->name);
@@ -121,34 +58,24 @@ static void tell_nothing(struct ctl *ctl, enum verb verb, const struct wanted *w
     putchar('\n');
 }
 
-static enum ctl_exit request_note(struct ctl *ctl, enum verb verb,
-                                  const struct wanted *wanted, json_t **reply)
-{
-    json_t *request = request_of(verb, wanted);
-
-    *reply = NULL;
-    return request != NULL ? ctl_request(ctl, request, reply)
-                           : ctl_usage("expected texts in UTF-8");
-}
-
 static enum ctl_exit ask(struct ctl *ctl, enum verb verb, const char *word, bool alone)
 {
     /* Nobody is told that something is forgotten which was never there. */
     const enum verb first = verb == VERB_FORGET ? VERB_RECALL : verb;
-    struct wanted wanted;
+    struct question wanted;
     enum ctl_exit code;
     json_t *reply;
     bool nothing;
 
-    if (!read_words(ctl->words, verb, word, &wanted))
-        return CTL_USAGE;
-    code = request_note(ctl, first, &wanted, &reply);
+    code = question_read(ctl, verb_rows[verb].name, word, &wanted);
+    if (code == CTL_FINE)
+        code = question_ask(ctl, verb_rows[first].name, &wanted, &reply);
     if (code != CTL_FINE)
         return code;
     nothing = first == VERB_RECALL && json_is_null(json_object_get(reply, "value"));
     if (verb == VERB_FORGET && !nothing) {
         json_decref(reply);
-        code = request_note(ctl, verb, &wanted, &reply);
+        code = question_ask(ctl, verb_rows[verb].name, &wanted, &reply);
         if (code != CTL_FINE)
             return code;
     }
@@ -167,10 +94,6 @@ static enum ctl_exit ask_all(struct ctl *ctl, enum verb verb)
     const struct ctl_words *words = ctl->words;
     enum ctl_exit worst = CTL_FINE;
 
-    if (verb_writes((uint8_t)verb) && !ctl->node.running) {
-        ctl_complain("the node does not run: only a running node writes its log");
-        return CTL_UNREACHABLE;
-    }
     for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
         const enum ctl_exit code = ask(ctl, verb, words->arg[i], words->args == 1);
 
@@ -209,9 +132,9 @@ static enum ctl_exit forget_run(struct ctl *ctl)
     return ask_all(ctl, VERB_FORGET);
 }
 
-const struct ctl_command ctl_recall_command = {
+static const struct ctl_command recall_command = {
     .name = "recall",
-    .asks = VERB_RECALL,
+    .asks = true,
     .args = "NOTE...",
     .least = 1,
     .most = CTL_MANY,
@@ -224,9 +147,9 @@ const struct ctl_command ctl_recall_command = {
         "  tallyctl recall agent --of '+49 30 123456'\n",
     .run = recall_run,
 };
-const struct ctl_command ctl_remember_command = {
+static const struct ctl_command remember_command = {
     .name = "remember",
-    .asks = VERB_REMEMBER,
+    .asks = true,
     .args = "NOTE=VALUE",
     .least = 1,
     .most = 1,
@@ -239,9 +162,9 @@ const struct ctl_command ctl_remember_command = {
         "  tallyctl remember agent=201 --of '+49 30 123456' --for 24h\n",
     .run = remember_run,
 };
-const struct ctl_command ctl_forget_command = {
+static const struct ctl_command forget_command = {
     .name = "forget",
-    .asks = VERB_FORGET,
+    .asks = true,
     .args = "NOTE...",
     .least = 1,
     .most = CTL_MANY,
@@ -256,3 +179,6 @@ const struct ctl_command ctl_forget_command = {
                {CTL_OPT_YES, "do it, instead of only showing it"}},
     .run = forget_run,
 };
+
+const struct ctl_command *const ctl_notes_commands[] = {
+    &recall_command, &remember_command, &forget_command, &ctl_notes_command, NULL};

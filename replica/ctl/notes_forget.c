@@ -7,7 +7,7 @@
 
 #include "replica/ctl/ask_many.h"
 #include "replica/ctl/interrupt.h"
-#include "replica/ctl/notes_page.h"
+#include "replica/ctl/listing.h"
 
 enum { TOGETHER = MSG_ITEMS_MAX };
 
@@ -67,7 +67,7 @@ static enum ctl_exit run(struct ctl *ctl, struct forgetting *f)
     enum ctl_exit code;
 
     interrupt_catch();
-    code = notes_each(ctl, f->name, add, f);
+    code = listing_each(ctl, "notes", f->name, add, f);
     ask(f);
     if (code == CTL_FINE)
         code = f->code;

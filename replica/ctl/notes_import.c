@@ -73,7 +73,7 @@ static bool read_noted(const struct import *import, struct noted *n, struct msg_
     n->given = (struct verb_given){.name = text_of(import, n->row.name),
                                    .value = text_of(import, n->row.value)};
     n->given.option[OPTION_OF] = text_of(import, n->row.of);
-    if (!verb_read(VERB_REMEMBER, IN_CTL, &n->given, ask, n->wrong))
+    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &n->given, ask, n->wrong))
         return false;
     randombytes_buf(&ask->id, sizeof ask->id);
     return n->row.until.len == 0 || read_until(import, n, ask);

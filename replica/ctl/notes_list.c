@@ -5,9 +5,9 @@
 
 #include "common/note.h"
 #include "replica/ctl/csv_print.h"
+#include "replica/ctl/listing.h"
 #include "replica/ctl/note_rows.h"
 #include "replica/ctl/notes_import.h"
-#include "replica/ctl/notes_page.h"
 #include "replica/ctl/sheet.h"
 
 struct listing {
@@ -87,7 +87,7 @@ static enum ctl_exit list(struct ctl *ctl, const char *name, const char *format)
         sheet_begin(note_rows_titles);
     else if (!ctl->json && format != NULL)
         puts(note_rows_titles);
-    code = notes_each(ctl, name, print_note, &l);
+    code = listing_each(ctl, "notes", name, print_note, &l);
     if (code != CTL_FINE || l.any || name == NULL)
         return code;
     ctl_complain("nothing is stored as %.100s", name);

@@ -14,8 +14,8 @@
 #include "common/clock.h"
 #include "replica/ctl/command.h"
 #include "replica/ctl/interrupt.h"
+#include "replica/ctl/listing.h"
 #include "replica/ctl/live.h"
-#include "replica/ctl/notes_page.h"
 
 enum {
     LOOK_MS = 200, /* between two looks at the notes */
@@ -115,7 +115,7 @@ static bool look(struct watch *w)
     w->look++;
     do {
         before = page;
-        page = live_ask(&w->live, notes_page_request(w->name, before));
+        page = live_ask(&w->live, listing_request("notes", w->name, before));
         json_decref(before);
         json_array_foreach(json_object_get(page, "notes"), i, note) take_note(w, note);
     } while (page != NULL && member_true(page, "more") && !interrupt_seen());

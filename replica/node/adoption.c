@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "replica/core/core_checkpoint.h"
 #include "replica/core/mutant.h"
 
 /* Bytes of the log that cost as much as an item: most of a block is ids and hashes. */

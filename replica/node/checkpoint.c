@@ -8,6 +8,7 @@
 
 #include "common/byte.h"
 #include "common/log.h"
+#include "replica/core/core_checkpoint.h"
 #include "replica/core/mutant.h"
 
 static const uint8_t checkpoint_magic[8] = {'T', 'A', 'L', 'L', 'Y', 'C', 'K', 'P'};

@@ -6,6 +6,9 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/forks.h"
 #include "replica/core/mutant.h"
 #include "replica/core/streams.h"

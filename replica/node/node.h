@@ -9,7 +9,7 @@
 
 #include "common/err.h"
 #include "common/msg.h"
-#include "replica/core/core.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/kv.h"
 #include "replica/log/disk.h"
 #include "replica/log/disk_keeper.h"

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "replica/core/core_peers.h"
+
 void search_clear(struct search *s)
 {
     wal_reader_free(s->reader);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/core.h"
+#include "replica/core/core_checkpoint.h"
 #include "replica/core/forks.h"
 #include "replica/core/streams.h"
 #include "replica/node/checkpoint.h"

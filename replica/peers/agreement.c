@@ -1,5 +1,6 @@
 #include "replica/peers/agreement.h"
 
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"

@@ -1,6 +1,7 @@
 #include "replica/peers/copies.h"
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/peers/peer.h"
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 #include "replica/peers/peer.h"
 

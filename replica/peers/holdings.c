@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 #include "replica/core/streams.h"
 #include "replica/peers/agreement.h"
@@ -496,7 +498,7 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     size_t room = sizeof p->payload - head, frozen;
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
-    const struct id words[] = {reads_id(CORE_READS), epoch_id(core_epoch(core))};
+    const struct id words[] = {reads_id(component_reads()), epoch_id(core_epoch(core))};
     struct hash digest;
     bool more;
     uint64_t unsaid;

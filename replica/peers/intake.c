@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/peers/peer.h"
 

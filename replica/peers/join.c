@@ -1,6 +1,7 @@
 #include "replica/peers/join.h"
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 #include "replica/peers/peer.h"
 

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/peers/peer.h"
 
@@ -51,7 +53,7 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
 void members_tell(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    uint64_t reads = CORE_READS;
+    uint64_t reads = component_reads();
     bool older = false;
 
     /* Blocks of a newer format are written once all can read them. */

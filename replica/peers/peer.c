@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 
 static struct progress *find(struct peer *peer, const struct id *stream)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/mutant.h"
 #include "replica/core/streams.h"
 #include "replica/peers/agreement.h"

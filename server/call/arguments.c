@@ -47,7 +47,7 @@ static bool is_option(const struct agi_text *name)
 {
     const enum verb_option option = verb_option_named(name->at, name->len);
 
-    return option != VERB_OPTIONS && verb_takes(VERB_COUNT, IN_CALL, option);
+    return option != VERB_OPTIONS && verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option);
 }
 
 static bool split_at(const struct agi_text *argument, char separator,

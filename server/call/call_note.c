@@ -133,7 +133,7 @@ static bool refuse_argument(struct call *call, const struct notes *notes,
 {
     char usage[VERB_USAGE_SIZE];
 
-    verb_usage(notes->verb, usage);
+    verb_usage(&verb_rows[notes->verb], usage);
     why_set(call, "'%.*s' is no argument here: expected %s", CITED(argument), usage);
     return false;
 }
@@ -145,7 +145,7 @@ static bool read_pair(struct call *call, struct notes *notes, const struct agi_e
 {
     const enum verb_option option = verb_option_named(name->at, name->len);
     const bool is_option =
-        option != VERB_OPTIONS && verb_takes(notes->verb, IN_CALL, option);
+        option != VERB_OPTIONS && verb_takes(&verb_rows[notes->verb], IN_CALL, option);
     const char *named = is_option ? verb_options[option].name : "value";
     const char *given = value->at;
     enum err err;

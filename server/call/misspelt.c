@@ -49,7 +49,8 @@ static const char *resembled(const struct agi_text *name)
     near = nearest_to(letters);
     near.distance = 2; /* One letter may be wrong. */
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(VERB_COUNT, IN_CALL, o) && o != OPTION_MAX) /* "fax" is none. */
+        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
+            o != OPTION_MAX) /* "fax" is none. */
             nearest_try(&near, verb_options[o].name);
     return near.best;
 }
@@ -83,7 +84,8 @@ static const char *resembled_without_name(const struct agi_text *argument)
            !is_digit(argument->at[name.len]))
         name.len++;
     option = verb_option_named(name.at, name.len);
-    return option != VERB_OPTIONS && verb_takes(VERB_COUNT, IN_CALL, option) &&
+    return option != VERB_OPTIONS &&
+                   verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option) &&
                    name.len < argument->len
                ? verb_options[option].name
                : NULL;

@@ -10,7 +10,8 @@
 bool fixed_is_line(const char *name)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(VERB_COUNT, IN_CALL, o) && strcmp(name, verb_options[o].name) == 0)
+        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
+            strcmp(name, verb_options[o].name) == 0)
             return true;
     return false;
 }
@@ -64,7 +65,7 @@ static enum err write_count(struct compiler *c, const struct conf_script *source
         const size_t room = CONF_LINE_MAX + 1 - (size_t)len;
         const struct conf_line *line;
 
-        if (!verb_takes(VERB_COUNT, IN_CALL, o))
+        if (!verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o))
             continue;
         err = find_line(c, source, name, &line);
         if (err == ERR_OK && line != NULL)

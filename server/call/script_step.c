@@ -297,7 +297,7 @@ static void list_options(const struct step_row *row, const char *options[OPTIONS
 {
     for (size_t i = 0; i < OPTIONS_MAX; i++)
         options[i] = row->asks == 0 ? row->options[i]
-                     : verb_takes(row->asks, IN_CALL, (enum verb_option)i)
+                     : verb_takes(&verb_rows[row->asks], IN_CALL, (enum verb_option)i)
                          ? verb_options[i].name
                          : NULL;
 }
@@ -308,7 +308,7 @@ static enum err refuse_words(struct compiler *c, const struct step_row *row,
     char usage[VERB_USAGE_SIZE] = "";
 
     if (row->asks != 0)
-        verb_usage(row->asks, usage);
+        verb_usage(&verb_rows[row->asks], usage);
     return compiler_refuse(
         c, ERR_MALFORMED, "too %s words: expected %s%s",
         s->places < row->least ? "few" : "many", row->asks != 0 ? usage : row->usage,

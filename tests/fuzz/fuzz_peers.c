@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "replica/node/verify.h"
 #include "replica/peers/pace.h"
 #include "replica/peers/peers.h"

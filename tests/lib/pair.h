@@ -5,7 +5,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "replica/core/core.h"
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "tests/lib/history.h"
 #include "tests/simulation/store.h"
 

@@ -3,6 +3,8 @@
 #include <stdint.h>
 #include <stdlib.h>
 
+#include "replica/core/core_checkpoint.h"
+
 size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w)
 {
     struct core_snapshot *snapshot;

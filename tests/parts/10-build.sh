@@ -4,6 +4,6 @@
 
 build release || :
 build asan || : # by clang
-build debug tallyd tallyctl agicall || :
+step "debug build, with one more component" sh tests/component/add.sh "$TALLY_BUILD/component" || :
 step "folders include only what is below them and no two files need each other" \
     /usr/bin/python3 -B tests/layers.py "$(build_folder release)" || :

@@ -1,5 +1,6 @@
 """Clusters of released versions are upgraded node by node, while calls go on."""
 
+import fcntl
 import os
 import shutil
 import subprocess
@@ -16,8 +17,15 @@ WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first one that kn
 
 
 def programs_of(release):
-    """The folder of its programs, which are built once."""
-    folder = os.path.join(ROOT, "build", "releases", release[:7])
+    """The folder of its programs, which are built once, also if several tests ask at the same time."""
+    releases = os.path.join(ROOT, "build", "releases")
+    os.makedirs(releases, exist_ok=True)
+    with open(os.path.join(releases, f"{release[:7]}.lock"), "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        return build_release(release, os.path.join(releases, release[:7]))
+
+
+def build_release(release, folder):
     programs = os.path.join(folder, "build", "bin")
     if os.path.exists(os.path.join(programs, "tallyctl")):
         return programs

@@ -1,5 +1,6 @@
 #include "tests/simulation/alone.h"
 
+#include "replica/core/core_peers.h"
 #include "tests/simulation/patience.h"
 #include "tests/simulation/sim_etcd.h"
 #include "tests/simulation/trace.h"

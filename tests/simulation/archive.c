@@ -273,7 +273,7 @@ static void push_ops(struct archive *a, struct archived *block, const struct blo
             a->entry(a->entry_arg, block, &op, seen, b->stamp_ms);
         else if (op.kind == OP_CLOSE)
             ballots_end(&a->ballots, &(struct ballots_op){&op, block, a, seen, 0});
-        else if (op.kind != OP_SECRET)
+        else if (op.kind != OP_SECRET && op_format(&op) < FORMAT_ENTRIES)
             push_op(a, block, b, &op, seen);
 }
 

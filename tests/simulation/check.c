@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
 #include "replica/core/mutant.h"
 #include "tests/lib/snapshot.h"
 #include "tests/simulation/broken.h"

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_peers.h"
 #include "tests/simulation/absent.h"
 #include "tests/simulation/alone.h"
 #include "tests/simulation/broken.h"
@@ -432,6 +433,9 @@ static void print(const struct sim_result *sum)
     if (f->notes > 0)
         printf("notes        %" PRIu64 " read or written, %" PRIu64 " of them FINAL\n",
                f->notes, f->notes_final);
+    if (f->further > 0)
+        printf("further      %" PRIu64 " answers of components without a model\n",
+               f->further);
     printf("for people   %" PRIu64 " nodes wait because a stream forks, %" PRIu64
            " because one may, %" PRIu64 " because the log has gone\n",
            f->stuck[NODE_STUCK_FORK], f->stuck[NODE_STUCK_DOUBT],

@@ -73,7 +73,8 @@ struct cluster_figures {
     uint64_t starts, recoveries, blocks, counts, streams, forked, adopted;
     uint64_t stuck[NODE_STUCK_LOG + 1]; /* nodes that wait for people at the end */
     uint64_t messages, bytes, dropped, checks, replays;
-    uint64_t etcds, numbers;     /* histories with an etcd, and FINAL numbers in them */
+    uint64_t etcds, numbers; /* histories with an etcd, and FINAL numbers in them */
+    uint64_t further; /* questions to components without a model that were answered */
     uint64_t notes, notes_final; /* read, and perhaps written; and written with FINAL */
     uint64_t equal_ms,
         equal_most_ms; /* until all were equal again: in all; of one history */

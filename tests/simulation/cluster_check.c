@@ -4,6 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "tests/simulation/absent.h"
 #include "tests/simulation/ballots.h"

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_peers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/mutants.h"
 #include "tests/simulation/patience.h"
 #include "tests/simulation/sim_etcd.h"
+#include "tests/simulation/sim_further.h"
 #include "tests/simulation/sim_notes.h"
 #include "tests/simulation/trace.h"
 
@@ -171,6 +173,8 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
     patience_answered(m, ask, rep);
     if (ask->req.verb == VERB_COUNT)
         check_number(m, ask, rep);
+    else if (sim_further_verb(ask->req.verb))
+        sim_further_answered(m, &ask->req, rep);
     else
         sim_notes_answered(m, &ask->req, rep);
     load_answered(m, ask, rep);

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_peers.h"
 #include "replica/peers/peers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/fastcrypto.h"

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_final.h"
 #include "replica/core/final/registers.h"
 #include "tests/simulation/ballots.h"
 #include "tests/simulation/broken.h"

@@ -9,6 +9,7 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/idmap.h"
 #include "tests/simulation/must.h"
+#include "tests/simulation/sim_further.h"
 #include "tests/simulation/trace.h"
 
 /* Keys below PLAIN are written again and again. Each of the others is a voucher: the first caller who asks for it gets it. */
@@ -468,6 +469,7 @@ void sim_notes_call(struct cluster *c)
 
     for (uint64_t i = rng_chance(&n->rng, 1, 4) ? 5 : 1; i > 0; i--)
         call(n, number);
+    sim_further_call(c, &n->rng);
 }
 
 /* ---- begin and end ---- */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/byte.h"
+#include "replica/core/core_peers.h"
 #include "replica/peers/pace.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster.h"

@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "replica/core/block.h"
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "replica/node/node.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/node/verify.h"
 #include "tests/lib/cluster.h"

@@ -5,6 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/node/checkpoint.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"

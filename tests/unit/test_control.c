@@ -283,7 +283,7 @@ Test(control, notes_come_in_pages_each_of_them_once)
     size_t seen = 0;
     bool more = true;
 
-    for (int i = 0; i < CONTROL_NOTES_MAX + 3; i++) {
+    for (int i = 0; i < CONTROL_LISTED_MAX + 3; i++) {
         struct msg_ask ask = {.verb = VERB_REMEMBER,
                               .of = {"J\xfcrgen", 6},
                               .text = {"x", 1},
@@ -312,7 +312,7 @@ Test(control, notes_come_in_pages_each_of_them_once)
         json_decref(json);
         free(reply);
     }
-    cr_expect_eq(seen, CONTROL_NOTES_MAX + 3);
+    cr_expect_eq(seen, CONTROL_LISTED_MAX + 3);
 }
 
 static enum err run_retire(void *arg, struct core_retirement *wanted, enum status *status)

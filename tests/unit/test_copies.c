@@ -2,6 +2,7 @@
  * disk of its own; time is the test's. Node 0 wants the copies, unless a test says otherwise. */
 #include <criterion/criterion.h>
 
+#include "replica/core/core_peers.h"
 #include "tests/lib/cluster.h"
 
 enum { WAIT_MS = 2000 };

@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "tests/lib/history.h"
 #include "tests/lib/snapshot.h"
 

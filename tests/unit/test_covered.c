@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/core.h"
+#include "replica/core/core_peers.h"
 #include "tests/lib/history.h"
 
 enum { BLOCKS = 4 };

@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/entries.h"
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/entries/entries.h"
 #include "replica/core/inside.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/history.h"

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/final/registers.h"
 #include "tests/lib/pair.h"
 #include "tests/simulation/kv_copy.h"

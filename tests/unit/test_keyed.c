@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "replica/core/crypto.h"
-#include "replica/core/keyed.h"
+#include "replica/core/entries/keyed.h"
 
 enum { KEYS = 40, CHANGES = 4000, WHOLE = 1 << 20 };
 

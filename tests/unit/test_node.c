@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "replica/node/checkpoint.h"
 #include "replica/node/node.h"
 #include "replica/node/verify.h"

@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/core/entries.h"
+#include "replica/core/core_peers.h"
+#include "replica/core/entries/entries.h"
 #include "replica/core/inside.h"
-#include "replica/core/notes.h"
 #include "tests/lib/history.h"
 
 enum { NODES = 2, DAY_MS = 24 * 3600 * 1000, MINUTE_MS = 60 * 1000 };
@@ -312,7 +312,7 @@ Test(notes, what_is_forgotten_takes_no_room_for_long_unless_a_member_is_away)
     cr_expect_eq(keys(&a), 0);
     cr_assert_eq(core_trust(a.core, &peer, 1), ERR_OK);
     core_open(a.core);
-    core_set_members(a.core, 1, CORE_READS);
+    core_set_members(a.core, 1, READS_ENTRIES);
     remember(&a, "red");
     ask(&a, question(VERB_FORGET, ""));
     pass(&a, UINT64_C(2) * MINUTE_MS);

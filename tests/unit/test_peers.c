@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/node/verify.h"
 #include "tests/lib/cluster.h"

@@ -2,6 +2,8 @@
 #include <criterion/criterion.h>
 #include <stdio.h>
 
+#include "replica/core/core_final.h"
+#include "replica/core/core_peers.h"
 #include "tests/lib/pair.h"
 
 TestSuite(shared, .init = begin_numbers, .fini = end);
@@ -208,7 +210,7 @@ Test(shared, and_also_if_its_node_has_not_heard_all_others_since_a_start)
     peer_reads = 0;
     restart_from_log(&b, 11);
     restart_from_checkpoint(&b, 12);
-    core_set_members(b.core, 1, CORE_READS);
+    core_set_members(b.core, 1, READS_ENTRIES);
     lose_etcd();
     call_anywhere(&b, 3, "hits", 1);
     expect_heard(3, STATUS_FINAL, 11);

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/voter.h"
+#include "replica/core/core_peers.h"
 #include "tests/lib/pair.h"
 
 enum { GERMANY = 49 };
@@ -33,7 +34,7 @@ static void begin_votes(void)
     commit(&a);
     commit(&b);
     share_all();
-    set_reads(CORE_READS);
+    set_reads(READS_ENTRIES);
 }
 
 TestSuite(spellings, .init = begin_votes, .fini = end);
@@ -110,7 +111,7 @@ Test(spellings, a_new_voter_is_also_known_to_nodes_of_an_earlier_version)
     cr_expect_eq(votes_at(&a), 1, "both nodes count him under one id");
     vote_before(&b, 3, spellings[1]);
     cr_expect(heard[3].repeat);
-    set_reads(CORE_READS);
+    set_reads(READS_ENTRIES);
     vote(&a, 4, spellings[0]);
     cr_expect(heard[4].repeat, "and he is known when all nodes are new");
 }
@@ -174,7 +175,7 @@ Test(final_spellings, who_calls_two_nodes_that_disagree_on_the_versions_hears_on
     vote(&a, 3, spellings[0]);
     pass(STEP_MS);
     set_reads(READS_VOTES);
-    core_set_members(b.core, 1, CORE_READS);
+    core_set_members(b.core, 1, READS_ENTRIES);
     for (int i = 0; i < 2; i++) {
         const uint64_t caller = 4 + 2 * (uint64_t)i;
 
@@ -197,7 +198,7 @@ Test(final_spellings, who_has_one_spelling_gets_his_number_while_nodes_may_disag
     vote(&a, 3, spellings[0]);
     pass(STEP_MS);
     set_reads(READS_VOTES);
-    set_reads(CORE_READS);
+    set_reads(READS_ENTRIES);
     for (uint64_t i = 0; i < SPELLINGS; i++) {
         vote_name[4] = (char)('1' + i);
         vote(&a, 4 + i, spellings[i]);
@@ -215,7 +216,7 @@ Test(final_spellings, a_crowd_that_calls_two_such_nodes_is_counted_once)
     vote(&a, 3, spellings[0]);
     pass(STEP_MS);
     set_reads(READS_VOTES);
-    set_reads(CORE_READS);
+    set_reads(READS_ENTRIES);
     vote_name[4] = '1';
     for (uint64_t i = 0; i < CROWD; i++) {
         struct msg_answer rep;

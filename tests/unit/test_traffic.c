@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_peers.h"
 #include "replica/core/streams.h"
 #include "replica/peers/link.h"
 #include "replica/peers/pace.h"

@@ -21,14 +21,15 @@ static bool read_with(enum verb_place place, enum verb_option option, const char
     if (option == OPTION_VOTE)
         given.option[OPTION_ONCE] = text_of("+4930123");
     given.option[option] = text_of(text);
-    return verb_read(VERB_COUNT, place, &given, &ask, error);
+    return verb_read(&verb_rows[VERB_COUNT], place, &given, &ask, error);
 }
 
 Test(verb, what_is_not_given_is_a_count_of_one_without_a_ceiling)
 {
     struct verb_given given = {.name = text_of("hits")};
 
-    cr_assert(verb_read(VERB_COUNT, IN_CTL, &given, &ask, error), "%s", error);
+    cr_assert(verb_read(&verb_rows[VERB_COUNT], IN_CTL, &given, &ask, error), "%s",
+              error);
     cr_expect(ask.verb == VERB_COUNT && ask.amount == 1 && ask.max == -1);
     cr_expect(!ask.votes && !ask.waits && !ask.late_provisional && !ask.late_fails);
     cr_expect(id_is_zero(&ask.id));
@@ -92,7 +93,7 @@ Test(verb, a_vote_needs_somebody_who_votes)
     struct verb_given given = {.name = text_of("hits"),
                                .option[OPTION_VOTE] = text_of("final")};
 
-    cr_assert(!verb_read(VERB_COUNT, IN_CTL, &given, &ask, error));
+    cr_assert(!verb_read(&verb_rows[VERB_COUNT], IN_CTL, &given, &ask, error));
     cr_expect_str_eq(error,
                      "--vote final: this needs once, which says who is counted once");
 }
@@ -101,13 +102,14 @@ Test(verb, usage_has_each_option_that_a_step_takes)
 {
     char usage[VERB_USAGE_SIZE], option[32];
 
-    verb_usage(VERB_COUNT, usage);
+    verb_usage(&verb_rows[VERB_COUNT], usage);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
         snprintf(option, sizeof option, " [%s=", verb_options[o].name);
-        cr_expect_eq(strstr(usage, option) != NULL, verb_takes(VERB_COUNT, IN_CALL, o));
+        cr_expect_eq(strstr(usage, option) != NULL,
+                     verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o));
     }
     cr_expect_eq(usage[strlen(usage) - 1], ']', "it was cut: %s", usage);
-    verb_usage(VERB_GET, usage);
+    verb_usage(&verb_rows[VERB_GET], usage);
     cr_expect_str_eq(usage, "get [COUNTER]");
 }
 
@@ -121,7 +123,7 @@ Test(verb, the_page_about_scripts_has_the_same_usage)
     cr_assert_not_null(file);
     cr_assert_gt(fread(page, 1, sizeof page - 1, file), 0);
     fclose(file);
-    verb_usage(VERB_COUNT, usage);
+    verb_usage(&verb_rows[VERB_COUNT], usage);
     cr_expect_not_null(strstr(page, usage), "%s", usage);
 }
 
@@ -133,7 +135,8 @@ Test(verb, a_note_is_read_with_its_key_and_its_end)
                                .option[OPTION_FOR] = text_of("30d"),
                                .option[OPTION_IF] = text_of("")};
 
-    cr_assert(verb_read(VERB_REMEMBER, IN_CTL, &given, &ask, error), "%s", error);
+    cr_assert(verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &given, &ask, error), "%s",
+              error);
     cr_expect(ask.text.len == 3 && ask.of.len == 10 && ask.compares && ask.old.len == 0);
     cr_expect_arr_eq(ask.of.bytes, "4930123456", 10);
     cr_expect_eq(ask.for_ms, UINT64_C(30) * 86400000);
@@ -164,7 +167,8 @@ Test(verb, a_note_that_nobody_could_read_is_refused)
             given.option[OPTION_OF] = text_of(wrong[i].of);
         if (wrong[i].lasts != NULL)
             given.option[OPTION_FOR] = text_of(wrong[i].lasts);
-        cr_expect(!verb_read(VERB_REMEMBER, IN_CTL, &given, &ask, error), "%zu", i);
+        cr_expect(!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &given, &ask, error),
+                  "%zu", i);
         cr_expect_eq(strncmp(error, wrong[i].said, strlen(wrong[i].said)), 0, "%s",
                      error);
     }
@@ -179,7 +183,8 @@ Test(verb, a_key_may_be_any_other_text)
         struct verb_given given = {.name = text_of("a"),
                                    .option[OPTION_OF] = text_of(keys[i])};
 
-        cr_assert(verb_read(VERB_RECALL, IN_CTL, &given, &ask, error), "%s", error);
+        cr_assert(verb_read(&verb_rows[VERB_RECALL], IN_CTL, &given, &ask, error), "%s",
+                  error);
         cr_expect(ask.of.len == strlen(keys[i]) &&
                   memcmp(ask.of.bytes, keys[i], ask.of.len) == 0);
     }

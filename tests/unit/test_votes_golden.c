@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/core_checkpoint.h"
+#include "replica/core/core_peers.h"
 #include "replica/core/votes/voting.h"
 #include "tests/lib/golden.h"
 #include "tests/lib/pair.h"

@@ -1,4 +1,4 @@
-/* replica/core/keyed.h: keys in order, each with some bytes, as a store for components. It has what struct store needs: a
+/* replica/core/entries/keyed.h: keys in order, each with some bytes, as a store for components. It has what struct store needs: a
  * digest, and a checkpoint in pieces. No I/O. */
 #ifndef REPLICA_CORE_KEYED_H
 #define REPLICA_CORE_KEYED_H

@@ -1,4 +1,4 @@
-/* replica/core/entries.h: entries under keys, which limits and notes are made of: a place of a call is an entry, and so is a value. An
+/* replica/core/entries/entries.h: entries under keys, which limits and notes are made of: a place of a call is an entry, and so is a value. An
  * op puts an entry, and another one drops it. The state is all entries that were put and not dropped, so it does not depend on
  * the order in which blocks arrive. A drop names the block that put the entry: if that block is not here yet, the drop waits for
  * it; else nothing is left of either. Only where a stream forks, the order matters: a drop of what stands in the one half waits for
@@ -7,7 +7,7 @@
 #define REPLICA_CORE_ENTRIES_H
 #include "common/msg.h"
 #include "replica/core/component.h"
-#include "replica/core/keyed.h"
+#include "replica/core/entries/keyed.h"
 
 /* NAME, a byte 0, OF: as people write NAME of=OF. */
 enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES };
@@ -46,6 +46,23 @@ struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
                       uint8_t key_len, const struct entry *entry);
 struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
                        const struct entry *entry);
+
+/* ---- for a component's look() and ask() ---- */
+
+/* Write the key that the question means. Returns its length. */
+uint8_t entries_key(const struct msg_ask *ask, char key[ENTRIES_KEY_MAX]);
+/* The status of what this node reads under the question's name. */
+enum status entries_status(const struct core *core, const struct msg_ask *ask);
+/* True if the question has put an entry already, and comes again because its answer was lost. Then ask() returns *verdict. */
+bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_ask *ask,
+                       uint64_t ticket, struct msg_answer *answer,
+                       enum core_verdict *verdict);
+/* True if so many ops cannot be written now, in a block with room for so many bytes. Then ask() returns *verdict. */
+bool entries_lack_room(const struct core *core, size_t ops, size_t room,
+                       struct msg_answer *answer, enum core_verdict *verdict);
+/* Gather drops of the entries that this node sees under the key: of the first `count`, by rank. */
+void entries_drop_seen(struct core *core, uint8_t component, const char *key,
+                       uint8_t key_len, unsigned count);
 
 /* For struct component. */
 extern const struct store entries_store;

@@ -1,4 +1,4 @@
-#include "replica/core/keyed.h"
+#include "replica/core/entries/keyed.h"
 
 #include <assert.h>
 #include <bsd/sys/tree.h>
@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "replica/core/digest.h"
-#include "replica/core/key_counts.h"
+#include "replica/core/entries/key_counts.h"
 #include "replica/core/mutant.h"
 
 enum {

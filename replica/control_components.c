@@ -1,4 +1,4 @@
-#include "replica/control_notes.h"
+#include "replica/control_components.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -6,11 +6,10 @@
 #include "common/clock.h"
 #include "replica/control_given.h"
 #include "replica/control_request.h"
-#include "replica/core/notes.h"
 
 /* ---- texts ---- */
 
-/* Null for an empty one, since that is no note. What a caller's name brought may be Latin-1 rather than UTF-8. */
+/* Null for an empty one, since that is no value. What a caller's name brought may be Latin-1 rather than UTF-8. */
 static json_t *json_text(const struct msg_text *text)
 {
     char utf8[2 * TEXT_MAX_BYTES];
@@ -29,32 +28,43 @@ static json_t *json_text(const struct msg_text *text)
     return json_stringn(utf8, len);
 }
 
-static const char *why(enum status status)
+static json_t *json_why(const struct verb_row *verb, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        return "nothing was written: what is stored now is not what \"if\" says, or "
-               "there are too many notes of that name, as the log says";
+        return json_sprintf("nothing was written: %s", verb->denied);
     case STATUS_UNKNOWN:
-        return "it cannot be told yet whether it was written: look, or ask again";
+        return json_string(
+            "it cannot be told yet whether it was written: look, or ask again");
     case STATUS_UNAVAILABLE:
-        return "nothing was written: the node takes no notes now, and tallyctl status "
-               "tells why; ask again";
+        return json_sprintf("nothing was written: the node takes no %s now, and tallyctl "
+                            "status tells why; ask again",
+                            component_by_verb(verb->number)->name);
     default:
-        return "nothing was written: the node does not know this request";
+        return json_string("nothing was written: the node does not know this request");
     }
 }
 
-char *control_note_reply(const struct msg_answer *answer)
+static void set_result(json_t *reply, const struct verb_row *verb,
+                       const struct msg_answer *answer)
 {
+    if (verb->counts)
+        json_object_set_new(reply, "number", json_integer(answer->number));
+    else
+        json_object_set_new(reply, "value", json_text(&answer->text));
+}
+
+char *control_component_reply(uint8_t verb, const struct msg_answer *answer)
+{
+    const struct verb_row *row = component_verb(verb);
     const bool good = status_has_number(answer->status);
     json_t *json = json_pack("{s:s}", "status", status_name(answer->status));
     char *text;
 
     if (good || answer->status == STATUS_DENIED)
-        json_object_set_new(json, "value", json_text(&answer->text));
+        set_result(json, row, answer);
     if (!good)
-        json_object_set_new(json, "error", json_string(why(answer->status)));
+        json_object_set_new(json, "error", json_why(row, answer->status));
     text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;
@@ -75,34 +85,42 @@ static json_t *forbid(enum conf_notes wanted)
                                   wanted == CONF_NOTES_WRITE ? "write" : "read"));
 }
 
-/* ---- one note ---- */
+/* ---- one key ---- */
+
+static const char *wanted_by(const json_t *request)
+{
+    return json_string_value(json_object_get(request, "do"));
+}
 
 static json_t *wrong(const char *why)
 {
     return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", why);
 }
 
-static json_t *do_recall(const struct control_view *view, const json_t *request)
+static json_t *do_look(const struct control_view *view, const json_t *request)
 {
+    const struct verb_row *verb = component_verb_named(wanted_by(request));
     struct control_given given;
     struct msg_answer answer;
     struct msg_ask ask;
     char error[VERB_ERROR_SIZE];
+    json_t *reply;
 
     if (!may(view, CONF_NOTES_READ))
         return forbid(CONF_NOTES_READ);
-    if (!control_given_read(request, VERB_RECALL, &given, error) ||
-        !verb_read(VERB_RECALL, IN_REQUEST, &given.given, &ask, error))
+    if (!control_given_read(request, verb, &given, error) ||
+        !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
         return wrong(error);
     core_set_wall(view->core, clock_wall_ms());
     core_look(view->core, &ask, &answer);
-    return json_pack("{s:s%, s:o}", "name", ask.name, (size_t)ask.name_len, "value",
-                     json_text(&answer.text));
+    reply = json_pack("{s:s%}", "name", ask.name, (size_t)ask.name_len);
+    set_result(reply, verb, &answer);
+    return reply;
 }
 
-static json_t *write_note(const struct control_view *view, const json_t *request,
-                          enum verb verb)
+static json_t *do_write(const struct control_view *view, const json_t *request)
 {
+    const struct verb_row *verb = component_verb_named(wanted_by(request));
     const struct control_ask *node = &view->about.ask;
     struct control_given given;
     struct msg_ask ask;
@@ -121,17 +139,16 @@ static json_t *write_note(const struct control_view *view, const json_t *request
     return NULL;
 }
 
-static json_t *do_remember(const struct control_view *view, const json_t *request)
-{
-    return write_note(view, request, VERB_REMEMBER);
-}
+/* ---- all keys ---- */
 
-static json_t *do_forget(const struct control_view *view, const json_t *request)
+/* NULL: no component with a list has this name. */
+static const struct component *find_listing(const char *name)
 {
-    return write_note(view, request, VERB_FORGET);
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->next != NULL && strcmp(components[i]->name, name) == 0)
+            return components[i];
+    return NULL;
 }
-
-/* ---- all of them ---- */
 
 struct key {
     char bytes[NAME_MAX_BYTES + 1 + VOTER_KEY_MAX];
@@ -155,29 +172,29 @@ static bool read_after(const json_t *request, struct key *key)
 }
 
 /* Where the name ends. */
-static size_t name_len(const struct core_note *note)
+static size_t name_len(const struct listed *item)
 {
-    const char *end = memchr(note->key, '\0', note->key_len);
+    const char *end = memchr(item->key, '\0', item->key_len);
 
-    return end != NULL ? (size_t)(end - note->key) : note->key_len;
+    return end != NULL ? (size_t)(end - item->key) : item->key_len;
 }
 
-static json_t *json_note(const struct core_note *note)
+static json_t *json_listed(const struct listed *item)
 {
-    const size_t len = name_len(note), rest = note->key_len - len;
-    json_t *json = json_pack("{s:s%, s:o}", "name", note->key, len, "value",
-                             json_text(&note->value));
+    const size_t len = name_len(item), rest = item->key_len - len;
+    json_t *json = json_pack("{s:s%, s:o}", "name", item->key, len, "value",
+                             json_text(&item->value));
 
     if (rest > 0)
         json_object_set_new(
             json, "of",
-            json_text(&(struct msg_text){note->key + len + 1, (uint8_t)(rest - 1)}));
-    if (note->ends_ms > 0)
-        json_object_set_new(json, "ends_ms", control_json_u64(note->ends_ms));
+            json_text(&(struct msg_text){item->key + len + 1, (uint8_t)(rest - 1)}));
+    if (item->ends_ms > 0)
+        json_object_set_new(json, "ends_ms", control_json_u64(item->ends_ms));
     return json;
 }
 
-/* Only notes of this name: they stand one after another. *key: what is before them. False: it is no name. */
+/* Only keys of this name: they stand one after another. *key: what is before them. False: it is no name. */
 static bool read_name(const json_t *request, const char **name, struct key *key)
 {
     const json_t *given = json_object_get(request, "name");
@@ -198,18 +215,19 @@ static bool read_name(const json_t *request, const char **name, struct key *key)
     return true;
 }
 
-static bool is_named(const struct core_note *note, const char *name)
+static bool is_named(const struct listed *item, const char *name)
 {
-    const size_t len = name_len(note);
+    const size_t len = name_len(item);
 
-    return name == NULL || (strlen(name) == len && memcmp(name, note->key, len) == 0);
+    return name == NULL || (strlen(name) == len && memcmp(name, item->key, len) == 0);
 }
 
-static json_t *do_notes(const struct control_view *view, const json_t *request)
+static json_t *do_list(const struct control_view *view, const json_t *request)
 {
     enum { LOOKED_AT = 16 * CONTROL_PAGE_MAX }; /* most: callers wait meanwhile */
+    const struct component *component = find_listing(wanted_by(request));
     json_t *list, *reply;
-    struct core_note note;
+    struct listed item;
     size_t looked_at = 0;
     bool more = false;
     struct key at;
@@ -221,21 +239,22 @@ static json_t *do_notes(const struct control_view *view, const json_t *request)
     if (!read_after(request, &at))
         return control_error("expected the \"last\" of the page before as \"after\"");
     if (!read_name(request, &name, &at))
-        return control_error("expected the name of a note as \"name\"");
+        return control_error("expected a name as \"name\"");
     core_set_wall(view->core, clock_wall_ms());
     list = json_array();
-    while (core_next_note(view->core, at.bytes, at.len, &note) && is_named(&note, name)) {
-        more = json_array_size(list) == CONTROL_NOTES_MAX || looked_at++ == LOOKED_AT;
+    while (component->next(view->core, at.bytes, at.len, &item) &&
+           is_named(&item, name)) {
+        more = json_array_size(list) == CONTROL_LISTED_MAX || looked_at++ == LOOKED_AT;
         if (more)
             break;
-        memcpy(at.bytes, note.key, note.key_len);
-        at.len = note.key_len;
-        if (note.value.len > 0 && json_array_append_new(list, json_note(&note)) != 0) {
+        memcpy(at.bytes, item.key, item.key_len);
+        at.len = item.key_len;
+        if (!item.hidden && json_array_append_new(list, json_listed(&item)) != 0) {
             json_decref(list);
             return NULL;
         }
     }
-    reply = json_pack("{s:o, s:b}", "notes", list, "more", more);
+    reply = json_pack("{s:o, s:b}", component->name, list, "more", more);
     if (reply != NULL && more) {
         sodium_bin2hex(last, sizeof last, (const unsigned char *)at.bytes, at.len);
         json_object_set_new(reply, "last", json_string(last));
@@ -243,19 +262,27 @@ static json_t *do_notes(const struct control_view *view, const json_t *request)
     return reply;
 }
 
-const struct control_request control_recall_request = {
-    .name = "recall", .answer = do_recall, .for_group = do_recall, .verb = VERB_RECALL};
-const struct control_request control_remember_request = {.name = "remember",
-                                                         .answer = do_remember,
-                                                         .for_group = do_remember,
-                                                         .verb = VERB_REMEMBER,
-                                                         .members = {"value", "wait"}};
-const struct control_request control_forget_request = {.name = "forget",
-                                                       .answer = do_forget,
-                                                       .for_group = do_forget,
-                                                       .verb = VERB_FORGET,
-                                                       .members = {"wait"}};
-const struct control_request control_notes_request = {.name = "notes",
-                                                      .answer = do_notes,
-                                                      .for_group = do_notes,
-                                                      .members = {"after", "name"}};
+/* ---- which request ---- */
+
+bool control_component_request(const char *name, struct control_request *request)
+{
+    const struct verb_row *verb = component_verb_named(name);
+    const struct component *component =
+        verb != NULL ? component_by_verb(verb->number) : find_listing(name);
+
+    if (component == NULL)
+        return false;
+    if (verb == NULL)
+        *request =
+            (struct control_request){.answer = do_list, .members = {"after", "name"}};
+    else if (!verb->writes)
+        *request = (struct control_request){.answer = do_look};
+    else
+        *request = (struct control_request){
+            .answer = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
+    request->name = name;
+    request->verb = verb;
+    /* Notes are the only ones that [programs] has a setting for. */
+    request->for_group = component == &notes_component ? request->answer : NULL;
+    return true;
+}

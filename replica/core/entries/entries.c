@@ -1,4 +1,4 @@
-#include "replica/core/entries.h"
+#include "replica/core/entries/entries.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -241,6 +241,70 @@ struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
                        .value = (int64_t)entry->at.number};
 }
 
+/* ---- questions ---- */
+
+uint8_t entries_key(const struct msg_ask *ask, char key[ENTRIES_KEY_MAX])
+{
+    memcpy(key, ask->name, ask->name_len);
+    if (ask->of.len == 0)
+        return ask->name_len;
+    key[ask->name_len] = '\0';
+    memcpy(key + ask->name_len + 1, ask->of.bytes, ask->of.len);
+    return (uint8_t)(ask->name_len + 1 + ask->of.len);
+}
+
+enum status entries_status(const struct core *core, const struct msg_ask *ask)
+{
+    if (!name_valid(ask->name, ask->name_len))
+        return STATUS_ERROR;
+    return core_is_open(core) ? core_status(core) : STATUS_UNAVAILABLE;
+}
+
+bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_ask *ask,
+                       uint64_t ticket, struct msg_answer *answer,
+                       enum core_verdict *verdict)
+{
+    char key[ENTRIES_KEY_MAX];
+    const uint8_t key_len = entries_key(ask, key);
+    struct entry e;
+
+    if (entries_find(core_held_by(core, component), key, key_len, &ask->id, &e) &&
+        !MUTANT(write_twice))
+        *verdict = core_await_again(core, ask, ticket, &e.at, answer);
+    else if (core_gathers(core, &ask->id))
+        *verdict = core_await(core, ask, ticket, answer);
+    else
+        return false;
+    return true;
+}
+
+bool entries_lack_room(const struct core *core, size_t ops, size_t room,
+                       struct msg_answer *answer, enum core_verdict *verdict)
+{
+    const bool copied = core_copies_to_be_had(core);
+
+    if (copied && core_fits(core, ops, room))
+        return false;
+    answer->status = STATUS_UNAVAILABLE;
+    *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_ANSWERED;
+    return true;
+}
+
+void entries_drop_seen(struct core *core, uint8_t component, const char *key,
+                       uint8_t key_len, unsigned count)
+{
+    struct entries_cursor c = entries_of(core_held_by(core, component), key, key_len);
+    struct entry e;
+
+    for (unsigned i = 0; i < count && entries_next(&c, &e); i++) {
+        const struct op op = entries_drop(component, key, key_len, &e);
+
+        core_write(core, &op);
+    }
+}
+
+/* ---- the store ---- */
+
 static enum err decode_step(void *state, struct reader *r, size_t items)
 {
     return keyed_decode_step(state, r, items, is_good);
@@ -260,10 +324,3 @@ const struct store entries_store = {
     .decode_begin = keyed_decode_begin,
     .decode_step = decode_step,
 };
-
-/* ---- limits, which nobody asks yet ---- */
-
-const struct component limits_component = {.name = "limit",
-                                           .store = &entries_store,
-                                           .check = entries_check,
-                                           .apply = entries_apply};

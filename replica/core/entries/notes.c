@@ -1,13 +1,12 @@
-/* replica/core/notes.c: values that all nodes share, and that may end by themselves. Who writes one drops what his node sees under the
+/* replica/core/entries/notes.c: values that all nodes share, and that may end by themselves. Who writes one drops what his node sees under the
  * key, and puts his own. Writes that did not see each other stand beside each other, and the one with the highest rank holds: the last
  * one, but of those that were to write over the same value the first. To forget is to write an empty value, for a day. */
 #include <string.h>
 
-#include "replica/core/entries.h"
+#include "replica/core/entries/entries.h"
+#include "replica/core/entries/key_counts.h"
 #include "replica/core/inside.h"
-#include "replica/core/key_counts.h"
 #include "replica/core/mutant.h"
-#include "replica/core/notes.h"
 
 enum {
     FORGOTTEN_MS = 24 * 3600 * 1000,
@@ -18,16 +17,6 @@ enum {
 };
 
 /* ---- what is stored ---- */
-
-static uint8_t key_of(const struct msg_ask *ask, char key[ENTRIES_KEY_MAX])
-{
-    memcpy(key, ask->name, ask->name_len);
-    if (ask->of.len == 0)
-        return ask->name_len;
-    key[ask->name_len] = '\0';
-    memcpy(key + ask->name_len + 1, ask->of.bytes, ask->of.len);
-    return (uint8_t)(ask->name_len + 1 + ask->of.len);
-}
 
 static const struct keyed *notes(const struct core *core)
 {
@@ -67,19 +56,20 @@ static struct msg_text value_of(const struct core *core, const char *key, uint8_
                : (struct msg_text){.len = 0};
 }
 
-bool core_next_note(const struct core *core, const char *key, uint8_t key_len,
-                    struct core_note *note)
+static bool next(const struct core *core, const char *key, uint8_t key_len,
+                 struct listed *note)
 {
     struct keyed_place at;
     struct entry e;
 
     if (!keyed_next(notes(core), key, key_len, &at))
         return false;
-    *note = (struct core_note){.key = at.key, .key_len = at.key_len};
+    *note = (struct listed){.key = at.key, .key_len = at.key_len};
     if (find_holder(core, at.key, at.key_len, &e) && !has_ended(core, &e)) {
         note->value = (struct msg_text){e.text, e.text_len};
         note->ends_ms = e.ends_ms;
     }
+    note->hidden = note->value.len == 0;
     return true;
 }
 
@@ -95,17 +85,19 @@ static struct msg_answer answer_of(const struct core *core, const struct msg_ask
 {
     char key[ENTRIES_KEY_MAX];
 
-    return (struct msg_answer){
-        .id = ask->id, .status = status, .text = value_of(core, key, key_of(ask, key))};
+    return (struct msg_answer){.id = ask->id,
+                               .status = status,
+                               .text = value_of(core, key, entries_key(ask, key))};
 }
 
 static void look(const struct core *core, const struct msg_ask *ask,
                  struct msg_answer *answer)
 {
-    *answer = name_valid(ask->name, ask->name_len)
-                  ? answer_of(core, ask,
-                              core_is_open(core) ? core_status(core) : STATUS_UNAVAILABLE)
-                  : (struct msg_answer){.id = ask->id, .status = STATUS_ERROR};
+    const enum status status = entries_status(core, ask);
+
+    *answer = status != STATUS_ERROR
+                  ? answer_of(core, ask, status)
+                  : (struct msg_answer){.id = ask->id, .status = status};
 }
 
 /* Where nothing is, others may still have what was there, until they hear that it is over. That is older than this; and what others
@@ -123,27 +115,15 @@ static uint64_t next_rank(const struct core *core, const char *key, uint8_t key_
 {
     const uint64_t now_ms = core_wall(core);
     struct entry first;
-    uint64_t next;
+    uint64_t rank;
 
     if (MUTANT(rank_by_clock))
         return now_ms;
     if (find_holder(core, key, key_len, &first))
-        next = first.when_ms + 1;
+        rank = first.when_ms + 1;
     else
-        next = rank_of_nothing(now_ms);
-    return claims && !MUTANT(claim_by_clock) ? next : most(next, now_ms);
-}
-
-static void drop_seen(struct core *core, const char *key, uint8_t key_len)
-{
-    struct entries_cursor c = entries_of(notes(core), key, key_len);
-    struct entry e;
-
-    for (unsigned i = 0; i < DROPS_MAX && entries_next(&c, &e); i++) {
-        const struct op op = entries_drop(COMPONENT_NOTES, key, key_len, &e);
-
-        core_write(core, &op);
-    }
+        rank = rank_of_nothing(now_ms);
+    return claims && !MUTANT(claim_by_clock) ? rank : most(rank, now_ms);
 }
 
 static bool is_forgotten(const struct msg_ask *ask)
@@ -164,7 +144,7 @@ static void put(struct core *core, const struct msg_ask *ask, const char *key,
     const struct op op = entries_put(COMPONENT_NOTES, ask->compares ? OP_CLAIM : OP_PUT,
                                      key, key_len, &entry);
 
-    drop_seen(core, key, key_len);
+    entries_drop_seen(core, COMPONENT_NOTES, key, key_len, DROPS_MAX);
     core_write(core, &op);
 }
 
@@ -173,7 +153,7 @@ static void settle(const struct core *core, const struct msg_ask *ask,
                    struct msg_answer *answer)
 {
     char key[ENTRIES_KEY_MAX];
-    const uint8_t key_len = key_of(ask, key);
+    const uint8_t key_len = entries_key(ask, key);
     struct entry e;
 
     *answer = answer_of(core, ask, answer->status);
@@ -216,18 +196,16 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
                                     struct msg_answer *answer)
 {
     char key[ENTRIES_KEY_MAX];
+    enum core_verdict verdict;
     struct entry e;
     uint8_t key_len;
 
     look(core, ask, answer);
     if (!status_has_number(answer->status))
         return CORE_ANSWERED;
-    key_len = key_of(ask, key);
-    /* It is asked again, since its answer was lost. */
-    if (entries_find(notes(core), key, key_len, &ask->id, &e) && !MUTANT(write_twice))
-        return core_await_again(core, ask, ticket, &e.at, answer);
-    if (core_gathers(core, &ask->id))
-        return core_await(core, ask, ticket, answer);
+    key_len = entries_key(ask, key);
+    if (entries_is_repeat(core, COMPONENT_NOTES, ask, ticket, answer, &verdict))
+        return verdict;
     if (ask->compares && !is_same(&ask->old, &answer->text)) {
         answer->status = STATUS_DENIED;
         return CORE_ANSWERED;
@@ -238,14 +216,8 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
         answer->status = STATUS_DENIED;
         return CORE_ANSWERED;
     }
-    if (!core_copies_to_be_had(core)) {
-        answer->status = STATUS_UNAVAILABLE;
-        return CORE_ANSWERED;
-    }
-    if (!core_fits(core, DROPS_MAX + 1, room)) {
-        answer->status = STATUS_UNAVAILABLE;
-        return core_gathered(core) ? CORE_SEAL_FIRST : CORE_ANSWERED;
-    }
+    if (entries_lack_room(core, DROPS_MAX + 1, room, answer, &verdict))
+        return verdict;
     put(core, ask, key, key_len);
     return core_await(core, ask, ticket, answer);
 }
@@ -300,14 +272,16 @@ static void gather(struct core *core, size_t room)
         drop_over(core, &at, room);
 }
 
-const struct component notes_component = {.name = "note",
+const struct component notes_component = {.name = "notes",
                                           .store = &entries_store,
-                                          .looks = 1 << VERB_RECALL,
-                                          .writes = 1 << VERB_REMEMBER | 1 << VERB_FORGET,
+                                          .verbs = {&verb_rows[VERB_RECALL],
+                                                    &verb_rows[VERB_REMEMBER],
+                                                    &verb_rows[VERB_FORGET]},
                                           .reads = READS_ENTRIES,
                                           .look = look,
                                           .ask = write_note,
                                           .settle = settle,
+                                          .next = next,
                                           .check = entries_check,
                                           .apply = entries_apply,
                                           .gather = gather};

@@ -1,4 +1,4 @@
-#include "replica/core/key_counts.h"
+#include "replica/core/entries/key_counts.h"
 
 #include <stdlib.h>
 #include <string.h>

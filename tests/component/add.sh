@@ -1,0 +1,35 @@
+#!/bin/sh
+# Adds a component, sets of names, to a copy of the source, as replica/COMPONENTS.md says, and builds that without optimisation.
+#
+#   sh tests/component/add.sh FOLDER
+#
+# FOLDER becomes a git repository whose last commit adds the component. The programs are in FOLDER/build/bin.
+set -eu
+
+here=$(cd "$(dirname "$0")" && pwd)
+mkdir -p "$1"
+copy=$(cd "$1" && pwd)
+commit() {
+    git -C "$copy" add -A
+    git -C "$copy" -c user.name=tests -c user.email=tests@localhost -c commit.gpgsign=false commit -q -m "$1"
+}
+
+# Files keep their times, so a second run builds little.
+find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
+(cd "$here/../.." && tar -c .gitignore CMakeLists.txt CMakePresets.json LICENSE README.md common deploy replica server tests) |
+    tar -x -C "$copy"
+git -C "$copy" init -q
+commit 'without names'
+
+cp -p "$here/core_names.c" "$copy/replica/core/entries/names.c"
+cp -p "$here/ctl_names.c" "$copy/replica/ctl/names.c"
+cp -p "$here/NAMES.md" "$copy/deploy/NAMES.md"
+table=replica/core/component.h
+sed -i 's|^\( *\)/\* the next one goes here \*/|\1X(NAMES, 5, names)      \\\n&|' "$copy/$table"
+touch -r "$here/../../$table" "$copy/$table"
+commit 'names: sets that all nodes share'
+git -C "$copy" diff --stat HEAD~
+
+cd "$copy"
+cmake --preset debug -B build -DTALLY_TESTS=ON >/dev/null
+ninja --quiet -C build tallyd tallyctl agicall sim

@@ -1,0 +1,106 @@
+/* replica/core/entries/names.c: sets of names, which all nodes share. A member is an entry under the key SET, a zero byte, NAME. To
+ * strike a name is to drop its entries, so a name that another node enrols at the same time stays. */
+#include <string.h>
+
+#include "replica/core/entries/entries.h"
+#include "replica/core/inside.h"
+
+enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };
+enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* each node may have enrolled the name */
+
+static const struct keyed *names(const struct core *core)
+{
+    return core_held_by(core, COMPONENT_NAMES);
+}
+
+static bool is_member(const struct core *core, const char *key, uint8_t key_len)
+{
+    struct entries_cursor c = entries_of(names(core), key, key_len);
+    struct entry e;
+
+    return entries_next(&c, &e);
+}
+
+static bool next(const struct core *core, const char *key, uint8_t key_len,
+                 struct listed *item)
+{
+    struct keyed_place at;
+
+    if (!keyed_next(names(core), key, key_len, &at))
+        return false;
+    *item = (struct listed){.key = at.key,
+                            .key_len = at.key_len,
+                            .hidden = !is_member(core, at.key, at.key_len)};
+    return true;
+}
+
+/* The keys of a set stand behind one another, right behind its name. */
+static int64_t count_members(const struct core *core, const struct msg_ask *ask)
+{
+    struct listed at = {.key = ask->name, .key_len = ask->name_len};
+    int64_t count = 0;
+
+    while (next(core, at.key, at.key_len, &at) && at.key_len > ask->name_len &&
+           at.key[ask->name_len] == '\0' && memcmp(at.key, ask->name, ask->name_len) == 0)
+        count += !at.hidden;
+    return count;
+}
+
+static void settle(const struct core *core, const struct msg_ask *ask,
+                   struct msg_answer *answer)
+{
+    answer->number = count_members(core, ask);
+}
+
+static void look(const struct core *core, const struct msg_ask *ask,
+                 struct msg_answer *answer)
+{
+    *answer = (struct msg_answer){.id = ask->id, .status = entries_status(core, ask)};
+    settle(core, ask, answer);
+}
+
+static enum core_verdict change(struct core *core, const struct msg_ask *ask,
+                                uint64_t ticket, size_t room, struct msg_answer *answer)
+{
+    char key[ENTRIES_KEY_MAX];
+    const uint8_t key_len = entries_key(ask, key);
+    const struct entry entry = {.id = ask->id, .when_ms = 1, .text = ""};
+    const struct op put = entries_put(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
+    enum core_verdict verdict = CORE_ANSWERED;
+
+    look(core, ask, answer);
+    if (ask->of.len == 0)
+        answer->status = STATUS_DENIED;
+    if (!status_has_number(answer->status) ||
+        entries_is_repeat(core, COMPONENT_NAMES, ask, ticket, answer, &verdict) ||
+        is_member(core, key, key_len) == (ask->verb == VERB_ENROL) ||
+        entries_lack_room(core, DROPS_MAX, room, answer, &verdict))
+        return verdict;
+    if (ask->verb == VERB_ENROL)
+        core_write(core, &put);
+    else
+        entries_drop_seen(core, COMPONENT_NAMES, key, key_len, DROPS_MAX);
+    return core_await(core, ask, ticket, answer);
+}
+
+#define CHANGE(verb, word)                                                  \
+    {                                                                       \
+        .number = (verb), .name = (word), .subject = "set", .writes = true, \
+        .counts = true, .denied = "it is not said which name",              \
+        .places = {[OPTION_OF] = IN_REQUEST | IN_CTL},                      \
+    }
+static const struct verb_row enrol = CHANGE(VERB_ENROL, "enrol");
+static const struct verb_row strike = CHANGE(VERB_STRIKE, "strike");
+static const struct verb_row enrolled = {
+    .number = VERB_ENROLLED, .name = "enrolled", .subject = "set", .counts = true};
+
+const struct component names_component = {.name = "names",
+                                          .store = &entries_store,
+                                          .verbs = {&enrol, &strike, &enrolled},
+                                          .reads = READS_ENTRIES + 1,
+                                          .look = look,
+                                          .ask = change,
+                                          .settle = settle,
+                                          .next = next,
+                                          .check = entries_check,
+                                          .apply = entries_apply};

@@ -1,0 +1,60 @@
+/* replica/ctl/names.c: tallyctl enrol, strike, enrolled and names: sets of names. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/commands.h"
+#include "replica/ctl/listing.h"
+#include "replica/ctl/question.h"
+
+/* The command has the name of its verb. */
+static enum ctl_exit ask_run(struct ctl *ctl)
+{
+    const char *verb = ctl->words->command;
+    struct question question;
+    enum ctl_exit code = question_read(ctl, verb, ctl->words->arg[0], &question);
+    json_t *reply = NULL;
+
+    if (code == CTL_FINE)
+        code = question_ask(ctl, verb, &question, &reply);
+    if (code != CTL_FINE)
+        return code;
+    if (ctl->json)
+        ctl_print_json(reply);
+    else
+        printf("%" PRId64 "\n", (int64_t)member_number(reply, "number"));
+    json_decref(reply);
+    return CTL_FINE;
+}
+
+static bool print_name(void *arg, const json_t *item)
+{
+    const struct ctl *ctl = arg;
+    const char *name = member_text(item, "of", "");
+
+    if (ctl->json) {
+        ctl_print_json(item);
+    } else {
+        ctl_print_text(name, strlen(name));
+        putchar('\n');
+    }
+    return !ctl_out_broken();
+}
+
+static enum ctl_exit names_run(struct ctl *ctl)
+{
+    return listing_each(ctl, "names", ctl->words->arg[0], print_name, ctl);
+}
+
+#define COMMAND(word, what, is_verb, function)                                   \
+    &(const struct ctl_command)                                                  \
+    {                                                                            \
+        .name = (word), .args = "SET", .least = 1, .most = 1, .line = (what),    \
+        .text = "NAMES.md has examples.\n", .asks = (is_verb), .run = (function) \
+    }
+
+const struct ctl_command *const ctl_names_commands[] = {
+    COMMAND("enrol", "add a name to a set", true, ask_run),
+    COMMAND("strike", "take a name out of a set", true, ask_run),
+    COMMAND("enrolled", "how many names a set has", true, ask_run),
+    COMMAND("names", "the names of a set", false, names_run), NULL};

@@ -1,0 +1,122 @@
+"""A component that is added as replica/COMPONENTS.md says gets all that the page promises. tests/component/add.sh has built it."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import unittest
+
+from cluster import Cluster
+from harness import BIN, eventually, run
+from test_upgrade import WITH_VOTES, programs_of
+
+COPY = os.path.join(os.path.dirname(BIN), "component")
+PROGRAMS = os.path.join(COPY, "build", "bin")
+
+
+def names(node):
+    return node.ctl("names", "choir").stdout.split()
+
+
+def enrol(node, name, verb="enrol"):
+    return json.loads(node.ctl("--json", verb, "choir", "--of", name).stdout)
+
+
+class Names(Cluster):
+    def with_names(self, members):
+        for member in members:
+            member.programs = PROGRAMS
+        return members
+
+    def test_it_takes_one_file_in_the_core_one_line_in_a_table_one_file_in_tallyctl_and_a_page(self):
+        lines = run("git", "-C", COPY, "diff", "--numstat", "HEAD~").stdout.splitlines()
+        changes = {name: (int(more), int(less)) for more, less, name in map(str.split, lines)}
+        self.assertEqual(changes.pop("replica/core/component.h"), (1, 0))
+        self.assertEqual(sorted(changes), ["deploy/NAMES.md", "replica/core/entries/names.c", "replica/ctl/names.c"])
+
+    def test_it_counts_and_survives_a_kill_and_is_in_checkpoints(self):
+        node, = self.with_names([self.member("alone")])
+        node.start()
+        self.assertEqual([enrol(node, name) for name in ("Ada", "Bo", "Ada")],
+                         [{"status": "FINAL", "number": number} for number in (1, 2, 2)])
+        node.kill()
+        node.start()
+        self.assertEqual(names(node), ["Ada", "Bo"])
+        self.assertEqual(enrol(node, "Ada", "strike")["number"], 1)
+        node.ctl("checkpoint")
+        node.kill()
+        self.assertEqual(node.ctl("enrolled", "choir").stdout, "1\n", "from the files")
+        begun = len(node.log())
+        node.start()
+        self.assertRegex(node.log()[begun:], r"0 blocks after checkpoint [1-9]")
+        self.assertEqual(names(node), ["Bo"])
+        node.ctl("verify")
+        self.assertEqual(node.ctl("counters").stdout, "", "it is not taken for a counter")
+
+    def test_its_help_and_its_errors_come_from_its_rows(self):
+        node, = self.with_names([self.member("alone")])
+        node.start()
+        self.assertRegex(node.ctl("--help").stdout, r"\n  enrol SET +add a name to a set\n")
+        self.assertIn("--of KEY", node.ctl("enrol", "--help").stdout)
+        for words, code, said in ((("enrol", "choir", "--for", "1h"), 2, "--for"), (("enrol", "a b", "--of", "Ada"), 2, "1 to 64 letters"),
+                                  (("enrol", "choir"), 1, "it is not said which name")):
+            done = node.ctl(*words, check=False)
+            self.assertEqual(done.returncode, code, words)
+            self.assertIn(said, done.stderr)
+
+    def test_it_replicates_also_to_a_node_that_has_lost_its_disk(self):
+        a, b, c = self.acquainted(self.with_names(self.cluster(start=False)))
+        eventually(lambda: a.ctl("enrol", "choir", "--of", "Ada", check=False).returncode == 0, 20, "all have said what they read")
+        c.kill()
+        c.wipe()
+        self.assertEqual(enrol(b, "Bo"), {"status": "PROVISIONAL", "number": 2})
+        c.start()
+        eventually(lambda: names(c) == ["Ada", "Bo"], 20, "the third node has them")
+        self.wait_same([a, b, c])
+        self.assertVerified([a, b, c])
+
+    def test_a_node_that_does_not_know_it_is_not_disturbed(self):
+        new, released, present = members = self.cluster(start=False)
+        new.programs, released.programs = PROGRAMS, programs_of(WITH_VOTES)
+        self.acquainted(members)
+        for upgraded, (old, programs) in enumerate(((released, BIN), (released, PROGRAMS), (present, PROGRAMS))):
+            refused = new.ctl("enrol", "choir", "--of", "Ada", check=False)
+            self.assertIn("nothing was written", refused.stderr)
+            for member in members:
+                member.count("hits")
+            eventually(lambda n=upgraded: {m.total("hits") for m in members} == {3 * n + 3}, 20, "all have all counts")
+            self.assertVerified(members)
+            old.stop()
+            old.programs = programs
+            old.start()
+            self.wait_counting(old)
+        eventually(lambda: new.ctl("enrol", "choir", "--of", "Ada", check=False).returncode == 0, 20, "all can read it")
+        eventually(lambda: names(released) == ["Ada"], 20, "it arrives")
+
+
+class Simulated(unittest.TestCase):
+    SEEDS = ("--notes", "--seeds", "1..4", "--minutes", "1", "--jobs", "1")
+
+    def test_the_simulator_asks_it_while_nodes_crash_and_are_cut_off(self):
+        said = run(os.path.join(PROGRAMS, "sim"), *self.SEEDS, limit=600).stdout
+        self.assertGreater(int(re.search(r"^further +(\d+)", said, re.M).group(1)), 100)
+
+    def test_the_simulator_notices_if_it_applies_an_op_by_the_nodes_clock(self):
+        """Only names.c is compiled again. The linker takes it in place of the library's."""
+        folder = os.path.join(COPY, "build", "broken")
+        os.makedirs(folder, exist_ok=True)
+        self.addCleanup(shutil.rmtree, folder)
+        with open(os.path.join(COPY, "replica/core/entries/names.c"), encoding="utf-8") as file:
+            source = file.read().replace(".apply = entries_apply", ".apply = by_clock").replace("#define CHANGE", """
+static bool by_clock(struct core *core, const struct op *op, const struct origin *from)
+{
+    return core_now(core) % 2 == 0 || entries_apply(core, op, from);
+}
+#define CHANGE""")
+        link = run("ninja", "-C", os.path.dirname(folder), "-t", "commands", "-s", "sim").stdout
+        subprocess.run(link.replace("-o bin/sim", f"-o broken/sim -I{COPY} -x c - -x none"), input=source, text=True, shell=True,
+                       cwd=os.path.dirname(folder), check=True)
+        done = run(os.path.join(folder, "sim"), *self.SEEDS, limit=600, check=False)
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertRegex(done.stdout, "state")
