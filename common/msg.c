@@ -52,9 +52,9 @@ void msg_put_hello(struct writer *w)
     write_u16(w, MSG_VERSION);
 }
 
-void msg_put_welcome(struct writer *w, const struct position *position)
+void msg_put_welcome(struct writer *w, unsigned version, const struct position *position)
 {
-    write_u16(w, MSG_VERSION);
+    write_u16(w, (uint16_t)version);
     put_position(w, position);
 }
 
@@ -235,9 +235,15 @@ static struct msg_text get_text(struct reader *r, uint8_t limit)
                   : (struct msg_text){(const char *)bytes, len};
 }
 
-enum err msg_read_hello(struct reader *r)
+enum err msg_read_hello(struct reader *r, unsigned *version)
 {
-    return get_version(r);
+    unsigned named = read_u16(r);
+    bool spoken = named >= MSG_OLDEST && named <= MSG_VERSION;
+
+    *version = spoken ? named : MSG_VERSION;
+    if (r->bad)
+        return ERR_MALFORMED;
+    return spoken ? ERR_OK : ERR_VERSION;
 }
 
 enum err msg_read_welcome(struct reader *r, struct position *position)

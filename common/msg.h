@@ -2,8 +2,8 @@
  * A message is a u16 type, a u16 count of items, then the items. Integers are little-endian, and
  * sizes, in bytes, are an item's fixed part. msg.c encodes field by field, so that no compiler's
  * padding reaches the wire.
- *   HELLO     worker to state, once per connection: u16 MSG_VERSION
- *   WELCOME   state to worker, the answer: u16 MSG_VERSION, position {stream [16], u64 number}
+ *   HELLO     worker to state, once per connection: u16 the worker's MSG_VERSION
+ *   WELCOME   state to worker, the answer: u16 version, position {stream [16], u64 number}
  *   ASK       worker to state: u8 verb, id [16], u64 question, u16 flags (1 shared, 2 wait is given, 4 late_provisional,
  *             8 late_fails, 16 resent, 32 votes, 64 held, 128 compares), i32 amount, i64 max, u64 for, then name, of, text and
  *             old, each a u8 length and its bytes, last heard {stream [16], u64 number}, u32 wait, voter [16], u8 spellings
@@ -13,7 +13,14 @@
  *   POSITION  state to worker, ahead of the ANSWERs it covers: position {stream [16], u64}
  * All members are always there. What a verb does not use is 0 or empty.
  * One message of the IPC (common/frames.h) is one of these, or several back to back.
- * Any change bumps MSG_VERSION, and another version is refused: both ends are one installation.
+ *
+ * These messages are a contract, because workers outlive an upgrade. A state process speaks the version that the worker's HELLO
+ * names, from MSG_OLDEST to MSG_VERSION, and its WELCOME repeats that number. To any other version it says MSG_VERSION, and
+ * that worker asks nothing.
+ *  - A released version is kept for two years after the release that replaced it. Only then may MSG_OLDEST pass it.
+ *  - A new verb needs no new version, nor does a member or flag that only new workers set or get. A worker refuses flags and
+ *    statuses that it does not know. Any other change bumps MSG_VERSION. HELLO, and WELCOME's first member, never change.
+ *  - tests/lib/spoken.c has a frozen copy of each version, which the state process is tested against.
  * A number is never given out twice, even when retired. */
 #ifndef COMMON_MSG_H
 #define COMMON_MSG_H
@@ -36,7 +43,8 @@
 #define MSG_NUMBER(name, number, size) MSG_##name = number,
 #define MSG_SIZE(name, number, size)   MSG_##name##_SIZE = size,
 enum msg_type { MSG_TYPES(MSG_NUMBER) };
-enum { MSG_VERSION = 6, MSG_TYPES(MSG_SIZE) };
+/* Workers of versions before 6 ended with their master. */
+enum { MSG_VERSION = 6, MSG_OLDEST = 6, MSG_TYPES(MSG_SIZE) };
 static_assert(MSG_ASK_SIZE == 1 + 16 + 8 + 2 + 4 + 8 + 8 + 4 * 1 + 24 + 4 + 16 + 1,
               "the sum of its fields");
 static_assert(MSG_ANSWER_SIZE == 16 + 8 + 1 + 1 + 8 + 8 + 1, "the sum of its fields");
@@ -142,7 +150,7 @@ struct msg_answer {
  * MSG_MAX bytes always hold MSG_ITEMS_MAX items. */
 void msg_begin(struct writer *w, enum msg_type type);
 void msg_put_hello(struct writer *w);
-void msg_put_welcome(struct writer *w, const struct position *position);
+void msg_put_welcome(struct writer *w, unsigned version, const struct position *position);
 void msg_put_position(struct writer *w, const struct position *position);
 void msg_put_ask(struct writer *w, const struct msg_ask *ask);
 void msg_put_answer(struct writer *w, const struct msg_answer *answer);
@@ -154,9 +162,10 @@ void msg_end(struct writer *w, unsigned items);
  * Errors: ERR_MALFORMED  no header, no such type, or more than MSG_ITEMS_MAX items. */
 enum err msg_read_header(struct reader *r, enum msg_type *type, unsigned *items);
 /* Each: ERR_MALFORMED where bytes are missing, a length is above its limit, or a status is none;
- * msg_read_hello and _welcome: ERR_VERSION where the other end is of another version. Whether
+ * msg_read_hello: ERR_VERSION if the worker's version is not spoken here; *version is the one for the WELCOME in either case.
+ * msg_read_welcome: ERR_VERSION if the state process does not speak MSG_VERSION. Whether
  * a name is valid is asked by the state process, which answers STATUS_ERROR. */
-enum err msg_read_hello(struct reader *r);
+enum err msg_read_hello(struct reader *r, unsigned *version);
 enum err msg_read_welcome(struct reader *r, struct position *position);
 enum err msg_read_position(struct reader *r, struct position *position);
 enum err msg_read_ask(struct reader *r, struct msg_ask *ask);

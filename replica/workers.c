@@ -157,14 +157,18 @@ bool workers_keep(const struct workers *w)
 
 /* ---- messages ---- */
 
-static void send_welcome(struct workers *to, uint64_t worker)
+static_assert(
+    MSG_OLDEST == MSG_VERSION,
+    "with a second version, note each worker's, and have questions.c read and answer in it");
+
+static void send_welcome(struct workers *to, uint64_t worker, unsigned version)
 {
     struct position position = node_position(to->node);
     uint8_t bytes[MSG_HEADER_SIZE + MSG_WELCOME_SIZE];
     struct writer w = writer_of(bytes, sizeof bytes);
 
     msg_begin(&w, MSG_WELCOME);
-    msg_put_welcome(&w, &position);
+    msg_put_welcome(&w, version, &position);
     msg_end(&w, 1);
     door_send(to->door, worker, w.start, w.len);
 }
@@ -174,16 +178,16 @@ static enum err take_message(struct workers *w, uint64_t worker, const uint8_t *
 {
     struct reader r = reader_of(bytes, len);
     enum msg_type type;
-    unsigned items;
+    unsigned items, version = MSG_VERSION;
     enum err err = msg_read_header(&r, &type, &items);
 
     if (err == ERR_OK && type == MSG_ASK)
         return questions_take(w->questions, worker, &r, items);
     if (err == ERR_OK)
-        err = type == MSG_HELLO ? msg_read_hello(&r) : ERR_MALFORMED;
-    /* Another version's worker hears this one's number from the welcome, and gives up. */
+        err = type == MSG_HELLO ? msg_read_hello(&r, &version) : ERR_MALFORMED;
+    /* A worker whose version is not spoken here learns that from the welcome, and asks nothing. */
     if (err == ERR_OK || err == ERR_VERSION)
-        send_welcome(w, worker);
+        send_welcome(w, worker, version);
     return err;
 }
 

@@ -9,7 +9,7 @@ target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
 
 # What tests of replica/ share.
 add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_lines.c lib/memory_disk.c lib/pair.c lib/snapshot.c lib/temp_dir.c
-    lib/http_server.c)
+    lib/spoken.c lib/http_server.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
 # Each runs for a second: to optimise it takes longer than it saves. gcc warns of more where it optimises a little.

@@ -13,15 +13,16 @@ static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type
     struct msg_ask ask;
     struct msg_answer answer;
     enum err err = ERR_MALFORMED;
+    unsigned version;
 
     switch (type) {
     case MSG_HELLO:
-        if ((err = msg_read_hello(r)) == ERR_OK)
-            msg_put_hello(w);
+        if ((err = msg_read_hello(r, &version)) == ERR_OK)
+            write_u16(w, (uint16_t)version);
         break;
     case MSG_WELCOME:
         if ((err = msg_read_welcome(r, &position)) == ERR_OK)
-            msg_put_welcome(w, &position);
+            msg_put_welcome(w, MSG_VERSION, &position);
         break;
     case MSG_ASK:
         if ((err = msg_read_ask(r, &ask)) == ERR_OK)

@@ -51,7 +51,7 @@ add_executable(sim main.c pool.c
     absent.c alone.c cluster.c cluster_plan.c etcd_members.c forgotten.c heir.c month.c numbers.c patience.c sim_etcd.c sim_further.c sim_notes.c
     member.c load.c net.c spy.c faults.c archive.c ballots.c ledger.c cluster_check.c log_check.c
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/asks.c
-    ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c)
+    ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/spoken.c)
 target_link_libraries(sim PRIVATE sim_store tally_replica_mutants tally_common PkgConfig::SODIUM)
 
 # What no tallyd does, for tests of servers.

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "tests/lib/spoken.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/sim.h"
 #include "tests/simulation/trace.h"
@@ -66,11 +67,21 @@ static void on_answered(void *owner, const struct msg_answer *rep)
 
 /* ---- workers ---- */
 
-static void send_message(struct sim *s, unsigned worker, const struct writer *w)
+/* Workers outlive upgrades, so each has one of the versions that the state process has to speak. */
+static unsigned version_of(unsigned worker)
 {
-    struct worker *from = &s->workers[worker];
-    struct message *m = calloc(1, sizeof *m + w->len);
+    return SPOKEN_OLDEST + worker % (SPOKEN_NEWEST - SPOKEN_OLDEST + 1);
+}
 
+static void send_message(struct sim *s, unsigned worker, const struct writer *today)
+{
+    static uint8_t buffer[MSG_MAX];
+    struct writer spoken = writer_of(buffer, sizeof buffer), *w = &spoken;
+    struct worker *from = &s->workers[worker];
+    struct message *m;
+
+    spoken_send(version_of(worker), today->start, today->len, w);
+    m = calloc(1, sizeof *m + w->len);
     if (m == NULL)
         abort();
     m->worker = worker;
@@ -183,7 +194,7 @@ void clients_welcome(struct sim *s, unsigned worker)
     m->len = len;
     w = writer_of(m->bytes, len);
     msg_begin(&w, MSG_WELCOME);
-    msg_put_welcome(&w, &position);
+    msg_put_welcome(&w, version_of(worker), &position);
     msg_end(&w, 1);
     event_add(s, simdisk_took_ms(s->disk) + rng_between(&s->clients, 0, 10),
               EVENT_TO_WORKER, worker, m);
@@ -220,6 +231,8 @@ static bool is_readable(const struct sim *s, const struct message *m)
 
 void clients_to_worker(struct sim *s, struct message *m)
 {
+    static uint8_t buffer[MSG_MAX];
+    struct writer today = writer_of(buffer, sizeof buffer);
     struct worker *w = &s->workers[m->worker];
 
     if (m->generation != w->generation) {
@@ -233,7 +246,8 @@ void clients_to_worker(struct sim *s, struct message *m)
     if (is_readable(s, m)) {
         if (m->welcome)
             w->run = m->run;
-        if (asks_answer(w->asks, m->bytes, m->len) != ERR_OK)
+        if (!spoken_receive(version_of(m->worker), m->bytes, m->len, &today) ||
+            asks_answer(w->asks, today.start, today.len) != ERR_OK)
             broken("a worker cannot read what it is sent");
         pump(s, m->worker);
     }

@@ -71,7 +71,7 @@ static void welcome(uint64_t number)
     struct writer w = writer_of(buffer, sizeof buffer);
 
     msg_begin(&w, MSG_WELCOME);
-    msg_put_welcome(&w, &p);
+    msg_put_welcome(&w, MSG_VERSION, &p);
     msg_end(&w, 1);
     cr_assert_eq(asks_answer(asks, buffer, w.len), ERR_OK);
     cr_assert(asks_connected(asks));

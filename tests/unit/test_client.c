@@ -81,7 +81,7 @@ static void answer_hello(uint64_t worker)
     struct writer w = writer_of(bytes, sizeof bytes);
 
     msg_begin(&w, MSG_WELCOME);
-    msg_put_welcome(&w, &here);
+    msg_put_welcome(&w, MSG_VERSION, &here);
     msg_end(&w, 1);
     bytes[MSG_HEADER_SIZE] = (uint8_t)welcome_version;
     door_send(door, worker, bytes, w.len);

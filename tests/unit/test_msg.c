@@ -96,7 +96,7 @@ static enum err read_item(struct reader *r, enum msg_type type, unsigned item)
 {
     switch (type) {
     case MSG_HELLO:
-        return msg_read_hello(r);
+        return msg_read_hello(r, &(unsigned){0});
     case MSG_WELCOME:
         return msg_read_welcome(r, &got_position);
     case MSG_POSITION:
@@ -142,7 +142,7 @@ static void write_message(struct writer *w, enum msg_type type)
         msg_put_hello(w);
         break;
     case MSG_WELCOME:
-        msg_put_welcome(w, &place);
+        msg_put_welcome(w, MSG_VERSION, &place);
         break;
     case MSG_POSITION:
         msg_put_position(w, &place);
