@@ -22,9 +22,9 @@ static bool address_of(const char *path, struct sockaddr_un *addr)
     return true;
 }
 
-static int new_socket(void)
+static int new_socket(int type)
 {
-    return socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    return socket(AF_UNIX, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 }
 
 static int failed(int fd)
@@ -38,14 +38,14 @@ static int failed(int fd)
 
 /* bind() gives the file the socket's own mode, less the umask. So it is never open to more than those who may connect, and
  * chmod() adds what the umask took. */
-int ipc_listen(const char *path, mode_t mode)
+static int listen_as(int type, const char *path, mode_t mode)
 {
     struct sockaddr_un addr;
     int fd;
 
     if (!address_of(path, &addr) || (unlink(path) != 0 && errno != ENOENT))
         return -1;
-    fd = new_socket();
+    fd = new_socket(type);
     if (fd < 0)
         return -1;
     if (fchmod(fd, mode) != 0 || bind(fd, (struct sockaddr *)&addr, sizeof addr) != 0 ||
@@ -54,17 +54,37 @@ int ipc_listen(const char *path, mode_t mode)
     return fd;
 }
 
-int ipc_connect(const char *path)
+static int connect_as(int type, const char *path)
 {
     struct sockaddr_un addr;
     int fd;
 
     if (!address_of(path, &addr))
         return -1;
-    fd = new_socket();
+    fd = new_socket(type);
     if (fd < 0)
         return -1;
     if (connect(fd, (struct sockaddr *)&addr, sizeof addr) != 0)
         return failed(fd);
     return fd;
+}
+
+int ipc_listen(const char *path, mode_t mode)
+{
+    return listen_as(SOCK_STREAM, path, mode);
+}
+
+int ipc_connect(const char *path)
+{
+    return connect_as(SOCK_STREAM, path);
+}
+
+int ipc_listen_packets(const char *path, mode_t mode)
+{
+    return listen_as(SOCK_SEQPACKET, path, mode);
+}
+
+int ipc_connect_packets(const char *path)
+{
+    return connect_as(SOCK_SEQPACKET, path);
 }

@@ -25,4 +25,8 @@ int ipc_listen(const char *path, mode_t mode);
  * this process may not. */
 int ipc_connect(const char *path);
 
+/* The same two with SOCK_SEQPACKET, which keeps messages apart. */
+int ipc_listen_packets(const char *path, mode_t mode);
+int ipc_connect_packets(const char *path);
+
 #endif

@@ -48,7 +48,8 @@
  *       the state process, "answers": how long they took}, since the node was started; "refused_ms", "refused_from": how long ago the
  *       allow list in force refused one last, and its address, or null; "stopping": new calls are refused; "workers": {"wanted": how many
  *       there are to be, and how many of those that listen are "taking" calls, are "busy" with all that they may have, or are
- *       "lacking" descriptors or memory for one more}
+ *       "lacking" descriptors or memory for one more}; "old_workers": [{"pid", "version", "calls", "oldest_ms": how long the oldest of
+ *       these has lasted}]: workers from before a restart, whose calls are in "open" and in no other figure
  *       "settings": {"counters": how many there may be, "waiting": settings that have changed in tally.conf and need a new
  *       start, with a comma between, or null, "refused": the last reload found a mistake and changed nothing}
  *       "commit_times": how long writing and syncing took, since the node was started. Both times are {"below_us": the

@@ -35,6 +35,23 @@ static json_t *json_workers(const struct control_calls *c)
                      control_json_u64(c->busy), "lacking", control_json_u64(c->lacking));
 }
 
+static json_t *json_old_workers(const struct control_old_workers *old, uint64_t now_ms)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < old->count; i++) {
+        const struct control_old_worker *w = &old->all[i];
+        uint64_t age_ms =
+            w->calls > 0 && now_ms > w->oldest_ms ? now_ms - w->oldest_ms : 0;
+
+        json_array_append_new(
+            all, json_pack("{s:o, s:s, s:o, s:o}", "pid", control_json_u64(w->pid),
+                           "version", w->version, "calls", control_json_u64(w->calls),
+                           "oldest_ms", control_json_u64(age_ms)));
+    }
+    return all;
+}
+
 int control_calls_set(json_t *status, const struct control_calls_source *source,
                       uint64_t now_ms)
 {
@@ -45,7 +62,7 @@ int control_calls_set(json_t *status, const struct control_calls_source *source,
         return 0;
     source->read(source->arg, &c);
     calls = json_pack(
-        "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "open",
+        "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "open",
         control_json_u64(c.open), "stopping", c.stopping, "workers", json_workers(&c),
         "taken", control_json_u64(c.taken), "refused", control_json_u64(c.refused),
         "refused_ms",
@@ -54,6 +71,7 @@ int control_calls_set(json_t *status, const struct control_calls_source *source,
         "failed", control_json_u64(c.failed), "resends", control_json_u64(c.resends),
         "workers_started", control_json_u64(c.workers_started), "states_started",
         control_json_u64(c.states_started), "counts", control_json_u64(c.counts),
-        "answers", control_json_times(&c.answers));
+        "answers", control_json_times(&c.answers), "old_workers",
+        json_old_workers(&c.old, now_ms));
     return json_object_set_new(status, "calls", calls);
 }

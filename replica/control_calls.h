@@ -8,8 +8,24 @@
 
 #include "common/times.h"
 
+enum { CONTROL_OLD_WORKERS_MAX = 256 };
+
+/* A worker that an earlier master forked. It takes no calls, and ends with the last one that it has. */
+struct control_old_worker {
+    uint32_t pid, calls;
+    uint64_t
+        oldest_ms; /* when it took the oldest of these, as clock_mono_ms(); 0 without calls */
+    char version[32];
+};
+
+struct control_old_workers {
+    size_t count;
+    struct control_old_worker all[CONTROL_OLD_WORKERS_MAX];
+};
+
 struct control_calls {
-    uint64_t open; /* now */
+    uint64_t open; /* now, those of old workers included */
+    struct control_old_workers old;
     bool stopping; /* new calls are refused */
     /* Workers: how many there are to be, and of those that listen, how many take calls, have all that they may have, and lack
      * descriptors or memory for one more. */

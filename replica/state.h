@@ -11,8 +11,8 @@
 #include "replica/page_board.h"
 
 /* Workers that may be connected to the state process at once: all that the master may have, replaced ones that finish
- * their calls included. */
-enum { STATE_WORKERS_MAX = 6 * CONF_WORKERS_MAX };
+ * their calls included, and the old ones of earlier masters. */
+enum { STATE_WORKERS_MAX = 6 * CONF_WORKERS_MAX + CONTROL_OLD_WORKERS_MAX };
 
 /* Exit codes of the state process. Any other, and any signal, is a crash: the master starts it again. */
 enum {

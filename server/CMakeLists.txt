@@ -6,8 +6,8 @@ add_library(tally_agi STATIC call/agi.c call/arguments.c call/call.c call/call_a
 target_link_libraries(tally_agi PUBLIC tally_common PkgConfig::SODIUM PRIVATE PkgConfig::INIH)
 
 # What tallyd is made of beside its main files, apart so that tests reach it.
-add_library(tally_server STATIC asks.c backoff.c client.c figures.c listen.c sandbox.c timers.c zone.c)
-target_link_libraries(tally_server PUBLIC tally_agi tally_common PkgConfig::SECCOMP)
+add_library(tally_server STATIC adopted.c asks.c backoff.c client.c figures.c gap.c listen.c orphan.c sandbox.c tether.c timers.c zone.c)
+target_link_libraries(tally_server PUBLIC tally_agi tally_common PkgConfig::JANSSON PkgConfig::SECCOMP)
 
 # The pages in the browser. Their files are in the program.
 set(page ${CMAKE_CURRENT_SOURCE_DIR}/page)

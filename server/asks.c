@@ -25,6 +25,7 @@ struct ask {
 struct asks {
     asks_answered *answered;
     unsigned answer_ms;
+    uint64_t held_ms;
     uint64_t question; /* the number of the next one */
     size_t open, queue_len;
     size_t calls; /* of the worker, when it last sent */
@@ -275,7 +276,7 @@ enum err asks_answer(struct asks *asks, const void *bytes, size_t len)
 
 void asks_expire(struct asks *asks, uint64_t now_ms)
 {
-    while (asks->by_age != NULL && asks->by_age->given_up_ms <= now_ms) {
+    while (asks->by_age != NULL && asks_expiry_ms(asks) <= now_ms) {
         struct ask *ask = asks->by_age;
         bool may_be_written = verb_writes(ask->ask.verb) && ask->sent;
         const struct msg_answer none = {.status = may_be_written ? STATUS_UNKNOWN
@@ -285,9 +286,16 @@ void asks_expire(struct asks *asks, uint64_t now_ms)
     }
 }
 
+void asks_hold(struct asks *asks, uint64_t until_ms)
+{
+    asks->held_ms = until_ms;
+}
+
 uint64_t asks_expiry_ms(const struct asks *asks)
 {
-    return asks->by_age != NULL ? asks->by_age->given_up_ms : UINT64_MAX;
+    uint64_t first = asks->by_age != NULL ? asks->by_age->given_up_ms : UINT64_MAX;
+
+    return first > asks->held_ms ? first : asks->held_ms;
 }
 
 uint64_t asks_due_ms(const struct asks *asks)

@@ -67,6 +67,9 @@ enum err asks_answer(struct asks *asks, const void *bytes, size_t len);
 /* Give up what was asked answer_ms ago. */
 void asks_expire(struct asks *asks, uint64_t now_ms);
 
+/* Give up nothing before until_ms, however old it is. This replaces the last such time; at first it is 0. */
+void asks_hold(struct asks *asks, uint64_t until_ms);
+
 /* When asks_expire() has something to do; UINT64_MAX for never. */
 uint64_t asks_expiry_ms(const struct asks *asks);
 /* When that or asks_next() has something to do though nothing arrives. Only for a caller

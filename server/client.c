@@ -107,7 +107,7 @@ static void client_write(struct client *client, const struct writer *w, uint64_t
         disconnect(client, now_ms);
 }
 
-/* The state process speaks nng's protocol, too: all that one master forks are of one version. */
+/* The state process speaks nng's protocol, too: it is of this version or a later one. */
 static void client_hello(struct client *client, uint64_t now_ms)
 {
     struct writer w = writer_of(client->message, sizeof client->message);
@@ -160,7 +160,8 @@ static enum err take_message(struct client *client, const uint8_t *bytes, size_t
         client->wait_ms = RECONNECT_MIN_MS;
     }
     if (err == ERR_VERSION)
-        log_error("the state process is of another version: start tallyd again");
+        log_error("the state process does not speak this worker's version: calls that "
+                  "began before the restart cannot count");
     else if (err != ERR_OK && log_limit_pass(&client->malformed, now_ms, &more))
         log_error("a %s message from the state process is left out", err_name(err));
     return err == ERR_VERSION ? ERR_VERSION : ERR_OK;

@@ -13,6 +13,10 @@ union place {
 struct figures {
     unsigned places;
     struct figures_master master;
+    /* The master fills the copy that is not shown, and then shows it. */
+    struct control_old_workers old[2];
+    _Atomic uint64_t old_shown; /* how often */
+    _Atomic uint64_t old_calls;
     _Alignas(64) union place place[];
 };
 
@@ -69,6 +73,30 @@ void figures_forget_refused(struct figures_worker *worker)
     figures_set(&worker->refused_ms, 0);
 }
 
+void figures_show_old(struct figures *figures, const struct control_old_workers *old)
+{
+    uint64_t next = atomic_load(&figures->old_shown) + 1, calls = 0;
+
+    for (size_t i = 0; i < old->count; i++)
+        calls += old->all[i].calls;
+    figures_set(&figures->old_calls, calls);
+    atomic_thread_fence(memory_order_release);
+    figures->old[next % 2] = *old;
+    atomic_store(&figures->old_shown, next);
+}
+
+/* Once another copy is shown, the master may write to the one that was read. */
+void figures_look_at_old(const struct figures *figures, struct control_old_workers *old)
+{
+    uint64_t shown;
+
+    do {
+        shown = atomic_load(&figures->old_shown);
+        *old = figures->old[shown % 2];
+        atomic_thread_fence(memory_order_acquire);
+    } while (shown != atomic_load(&figures->old_shown));
+}
+
 static void take_later_refusal(struct figures_worker *sum,
                                const struct figures_worker *worker)
 {
@@ -82,6 +110,7 @@ static void take_later_refusal(struct figures_worker *sum,
 void figures_sum(const struct figures *figures, struct figures_worker *sum)
 {
     memset(sum, 0, sizeof *sum);
+    figures_set(&sum->open, figures_read(&figures->old_calls));
     for (unsigned i = 0; i < figures->places; i++) {
         const struct figures_worker *worker = &figures->place[i].worker;
 

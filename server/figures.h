@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "common/times.h"
+#include "replica/control_calls.h"
 #include "server/call/call.h"
 
 /* One writer each, a worker; any process may read. A worker that follows another one in
@@ -53,7 +54,11 @@ void figures_note_refused(struct figures_worker *worker, const struct in6_addr *
                           uint64_t now_ms);
 void figures_forget_refused(struct figures_worker *worker);
 
-/* The sum over all places, and the last refusal of all. */
+/* The master shows the old workers (adopted.h), and any process may look. */
+void figures_show_old(struct figures *figures, const struct control_old_workers *old);
+void figures_look_at_old(const struct figures *figures, struct control_old_workers *old);
+
+/* The sum over all places, and the last refusal of all. `open` includes the calls of old workers. */
 void figures_sum(const struct figures *figures, struct figures_worker *sum);
 
 /* Cheap, because there is one writer: no locked instruction. */

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pwd.h>
@@ -431,6 +432,27 @@ static void log_failure(const struct opening *o, int error)
                                   : "");
 }
 
+static enum err open_set(struct opening *o)
+{
+    int error;
+
+    memset(o->new, 0, sizeof *o->new);
+    memcpy(o->new->peers, o->conf->peer_listen, sizeof o->new->peers);
+    error = bind_all(o);
+    if (error == 0)
+        error = listen_all(o);
+    stop_sharing(o->old);
+    stop_sharing(o->new);
+    if (error != 0) {
+        log_failure(o, error);
+        listeners_drop(o->new, o->old);
+        return ERR_IO;
+    }
+    if (!o->reloads && geteuid() == 0 && o->conf->user[0] != '\0')
+        give_to(o->new, o->conf->user);
+    return ERR_OK;
+}
+
 enum err listeners_open(const struct conf *conf, const struct listeners *old,
                         unsigned wait_ms, struct listeners *listeners)
 {
@@ -440,23 +462,63 @@ enum err listeners_open(const struct conf *conf, const struct listeners *old,
                         .new = listeners,
                         .reloads = old != NULL,
                         .wait_ms = wait_ms};
-    int error;
 
-    memset(listeners, 0, sizeof *listeners);
-    memcpy(listeners->peers, conf->peer_listen, sizeof listeners->peers);
-    error = bind_all(&o);
-    if (error == 0)
-        error = listen_all(&o);
-    stop_sharing(o.old);
-    stop_sharing(listeners);
-    if (error != 0) {
-        log_failure(&o, error);
-        listeners_drop(listeners, o.old);
-        return ERR_IO;
+    return open_set(&o);
+}
+
+/* Writes the address as tally.conf has it. The kernel tells a path with a length of its own. */
+static bool name_address(struct conf_listen *at)
+{
+    char host[sizeof at->text], port[8];
+
+    if (is_path(at)) {
+        const struct sockaddr_un *un = (const struct sockaddr_un *)&at->addr;
+
+        snprintf(host, sizeof host, "%.*s", (int)sizeof host - 1, un->sun_path);
+        return value_socket_parse(host, at) == ERR_OK;
     }
-    if (old == NULL && geteuid() == 0 && conf->user[0] != '\0')
-        give_to(listeners, conf->user);
-    return ERR_OK;
+    return getnameinfo((const struct sockaddr *)&at->addr, at->len, host, sizeof host,
+                       port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) == 0 &&
+           snprintf(at->text, sizeof at->text,
+                    at->addr.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host,
+                    port) < (int)sizeof at->text;
+}
+
+/* True if fd listens. If the file of a UNIX socket is gone, is_reached() is false later. */
+static bool describe(int fd, struct listener *listener)
+{
+    int listens = 0;
+    socklen_t len = sizeof listens;
+    struct conf_listen *at = &listener->at;
+
+    *listener =
+        (struct listener){.use = LISTEN_CALLS, .fd = fd, .at.len = sizeof at->addr};
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) != 0 || !listens ||
+        getsockname(fd, (struct sockaddr *)&at->addr, &at->len) != 0 || !name_address(at))
+        return false;
+    (void)note_file(listener);
+    return true;
+}
+
+enum err listeners_inherit(const struct conf *conf, const int *fds, size_t count,
+                           unsigned wait_ms, struct listeners *listeners)
+{
+    struct listeners next;
+    struct opening o = {.conf = conf, .old = listeners, .new = &next, .wait_ms = wait_ms};
+    enum err err;
+
+    assert(count <= CONF_LISTEN_MAX);
+    memset(listeners, 0, sizeof *listeners);
+    for (size_t i = 0; i < count; i++) {
+        if (describe(fds[i], &listeners->all[listeners->count]))
+            listeners->count++;
+        else
+            close(fds[i]);
+    }
+    err = open_set(&o);
+    if (err == ERR_OK)
+        listeners_replace(listeners, &next);
+    return err;
 }
 
 static void remove_file(const struct listener *listener)

@@ -42,6 +42,12 @@ struct listeners {
 enum err listeners_open(const struct conf *conf, const struct listeners *old,
                         unsigned wait_ms, struct listeners *listeners);
 
+/* At a start: as listeners_open() without `old`, but with the sockets for calls that the last master listened on, fds[0..count).
+ * Those that conf still asks for keep all who wait in their queues. The others become left ones. It takes the descriptors
+ * over, and closes those that are no listening sockets. */
+enum err listeners_inherit(const struct conf *conf, const int *fds, size_t count,
+                           unsigned wait_ms, struct listeners *listeners);
+
 /* Put what listeners_open() opened, with *now as `old`, in the place of *now. Sockets for calls that are not in `next` stay in
  * *now as left ones until listeners_end_left(). If `next` takes no calls, they are closed, because no worker starts any more.
  * Other sockets end at once, for every process that still holds one. */

@@ -81,6 +81,7 @@ static void stop(struct master *m, const char *signal_name)
         log_info("%s: taking no more calls; calls in progress have %u s to end",
                  signal_name, m->conf->drain_ms / 1000);
         service_stopping();
+        service_drop_sockets();
         m->ask_ms = now; /* drain-time may be longer than the manager waits by itself */
         figures_set(&figures_master(m->figures)->stopping, 1);
         listeners_close_calls(&m->listeners);
@@ -93,9 +94,26 @@ static void stop(struct master *m, const char *signal_name)
     }
 }
 
-static void on_signal(struct master *m, int number)
+/* Workers take calls until this process has ended. After that, callers wait in the sockets' queues for the next master. */
+static void leave(struct master *m)
 {
-    switch (number) {
+    log_info("a restart: workers go on with their calls");
+    service_keep_sockets(&m->listeners);
+    m->leaves = true;
+    m->ask_ms = clock_mono_ms();
+    tree_end_state(m, m->ask_ms);
+}
+
+/* systemd sends RestartKillSignal= in place of SIGTERM if the unit's job is a restart (systemd.kill(5)). That is SIGINT
+ * because a master of an earlier version then stops in order. A SIGINT from anybody else stays a stop. */
+static bool is_restart(const struct master *m, const struct signalfd_siginfo *info)
+{
+    return m->phase == PHASE_RUN && service_keeps() && (pid_t)info->ssi_pid == getppid();
+}
+
+static void on_signal(struct master *m, const struct signalfd_siginfo *info)
+{
+    switch (info->ssi_signo) {
     case SIGCHLD:
         tree_reap(m);
         break;
@@ -109,7 +127,10 @@ static void on_signal(struct master *m, int number)
         stop(m, "SIGTERM");
         break;
     case SIGINT:
-        stop(m, "SIGINT");
+        if (is_restart(m, info))
+            leave(m);
+        else
+            stop(m, "SIGINT");
         break;
     default:
         break;
@@ -121,7 +142,7 @@ static void read_signals(struct master *m)
     struct signalfd_siginfo info;
 
     while (read(m->signals_fd, &info, sizeof info) == sizeof info)
-        on_signal(m, (int)info.ssi_signo);
+        on_signal(m, &info);
 }
 
 /* -- The loop -- */
@@ -129,10 +150,12 @@ static void read_signals(struct master *m)
 /* What is due of an end that was asked for. */
 static void go_on_ending(struct master *m, uint64_t now)
 {
-    if (m->phase == PHASE_WORKERS_END && !tree_workers_left(m))
+    if (m->phase == PHASE_WORKERS_END && !tree_workers_left(m) &&
+        !adopted_any(m->adopted))
         tree_end_state(m, now);
     if (m->phase == PHASE_WORKERS_END && now >= m->cut_ms) {
         tree_signal_workers(m, WORKER_CUT);
+        adopted_end(m->adopted, WORKER_CUT);
         m->cut_ms = UINT64_MAX;
     }
     if ((m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS) &&
@@ -140,6 +163,8 @@ static void go_on_ending(struct master *m, uint64_t now)
         log_error("%s in time: killing what is left",
                   m->phase == PHASE_STATE_ENDS ? "the state process did not end"
                                                : "workers did not end");
+        if (!m->leaves)
+            adopted_end(m->adopted, SIGKILL);
         tree_kill(m, EXIT_FAILED);
     }
 }
@@ -170,12 +195,13 @@ static bool turn(struct master *m)
     tree_watch(m, now);
     tell_served(m, now);
     tree_start_due(m, now);
+    adopted_turn(m->adopted, tree_state(m, now), now);
     if (m->phase == PHASE_RUN)
         tree_replace_one(m, now);
     go_on_ending(m, now);
     return m->phase != PHASE_RUN && m->state.now.pid == 0 &&
            m->metrics.slot.now.pid == 0 && m->web.slot.now.pid == 0 &&
-           !tree_workers_left(m) && m->phase != PHASE_WORKERS_END;
+           (m->leaves || !tree_workers_left(m)) && m->phase != PHASE_WORKERS_END;
 }
 
 /* Milliseconds until turn() has something to do though nothing happens; -1: never. */
@@ -186,6 +212,8 @@ static int timeout_ms(const struct master *m)
     /* It was asked for while the one before was not in force yet. */
     if (m->phase == PHASE_RUN && m->reload_asked && !m->replacing)
         return 0;
+    if (adopted_due_ms(m->adopted) < due)
+        due = adopted_due_ms(m->adopted);
     if (m->phase == PHASE_RUN && m->ready_said && m->served_ms < due)
         due = m->served_ms;
     if (m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS)
@@ -214,16 +242,17 @@ static int wait_for_news(struct master *m, struct pollfd *fds, nfds_t count)
 
 static int run(struct master *m)
 {
-    struct pollfd fds[4] = {{.fd = m->signals_fd, .events = POLLIN},
+    struct pollfd fds[5] = {{.fd = m->signals_fd, .events = POLLIN},
                             {.fd = m->ready_fd[0], .events = POLLIN},
                             {.events = POLLIN},
-                            {.fd = zone_fd(m->zone), .events = POLLIN}};
+                            {.fd = zone_fd(m->zone), .events = POLLIN},
+                            {.fd = adopted_fd(m->adopted), .events = POLLIN}};
 
     while (!turn(m)) {
         /* One that has ended is not looked at until there is another: its end would be news for ever. */
         fds[2].fd = m->state.now.pid > 0 ? m->settings_fd : -1;
         fds[2].events = reload_is_untold(m) ? POLLIN | POLLOUT : POLLIN;
-        if (wait_for_news(m, fds, 4) < 0 && errno != EINTR) {
+        if (wait_for_news(m, fds, 5) < 0 && errno != EINTR) {
             err_errno("wait for", "signals");
             tree_kill(m, EXIT_FAILED);
         }
@@ -243,8 +272,8 @@ static int run(struct master *m)
 
 static enum err open_signals(struct master *m)
 {
-    static const int numbers[] = {SIGCHLD, SIGHUP,  SIGINT,
-                                  SIGTERM, SIGUSR1, WORKER_RETIRE};
+    static const int numbers[] = {SIGCHLD, SIGHUP,        SIGINT,       SIGTERM,
+                                  SIGUSR1, WORKER_RETIRE, WORKER_ORPHAN};
     sigset_t set;
 
     sigemptyset(&set);
@@ -261,6 +290,15 @@ static enum err open_signals(struct master *m)
     if (pipe2(m->ready_fd, O_NONBLOCK | O_CLOEXEC) != 0)
         return err_errno("make", "a pipe");
     return ERR_OK;
+}
+
+/* Signals are blocked by now: a restart that came after this must find leave(), which gives the sockets back. */
+static enum err open_listeners(struct master *m)
+{
+    int fds[CONF_LISTEN_MAX];
+    size_t count = service_take_sockets(fds);
+
+    return listeners_inherit(m->conf, fds, count, LISTEN_WAIT_MS, &m->listeners);
 }
 
 static enum err prepare(struct master *m)
@@ -291,7 +329,7 @@ static enum err prepare(struct master *m)
         &(struct control_settings){.counters = conf->counters, .country = conf->country});
     err = open_signals(m);
     if (err == ERR_OK)
-        err = listeners_open(conf, NULL, LISTEN_WAIT_MS, &m->listeners);
+        err = open_listeners(m);
     m->metrics.use = LISTEN_METRICS;
     m->web.use = LISTEN_WEB;
     if (err != ERR_OK)
@@ -304,6 +342,9 @@ static enum err prepare(struct master *m)
         err = sandbox_become(conf->user, conf->state_dir);
     if (err == ERR_OK)
         err = state_dir_enter(conf, &m->lock_fd);
+    if (err == ERR_OK && service_keeps())
+        err = adopted_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
+                           &m->adopted);
     return err;
 }
 

@@ -1,5 +1,7 @@
 /* server/master.h: what the master process knows. Its modules share it, and no other process's: master.c (the start,
- * signals, the loop), spawn.c (forks), tree.c (who runs, and who shall), reload.c (a new configuration). One thread. */
+ * signals, the loop), spawn.c (forks), tree.c (who runs, and who shall), reload.c (a new configuration). One thread.
+ * Under a unit that says so (service_keeps()), a restart replaces only the master, the state process and the sites. Workers
+ * keep their calls (orphan.h), and the next master adopts them (adopted.h). The service manager keeps the sockets meanwhile. */
 #ifndef SERVER_MASTER_H
 #define SERVER_MASTER_H
 #include <assert.h>
@@ -12,6 +14,7 @@
 #include "replica/board.h"
 #include "replica/gauges.h"
 #include "replica/state.h"
+#include "server/adopted.h"
 #include "server/backoff.h"
 #include "server/call/script.h"
 #include "server/figures.h"
@@ -26,7 +29,8 @@ enum {
     OLD_MAX = 4 * CONF_WORKERS_MAX,
     PLACES = OLD_MAX + 2 * CONF_WORKERS_MAX,
 };
-static_assert((int)PLACES <= (int)STATE_WORKERS_MAX, "each can connect to it");
+static_assert((int)PLACES + CONTROL_OLD_WORKERS_MAX <= (int)STATE_WORKERS_MAX,
+              "each can connect to it");
 
 struct process {
     pid_t pid; /* 0: none */
@@ -91,6 +95,8 @@ struct master {
     unsigned workers;
     struct process old[OLD_MAX];
     size_t old_count;
+    struct adopted *adopted; /* NULL: workers do not outlive masters here */
+    bool leaves; /* the master ends, and its workers go on under the next one */
 
     unsigned generation;
     bool replacing; /* workers of an older generation are to be replaced */

@@ -148,6 +148,8 @@ static void replace_listeners(struct master *m, const struct conf *conf,
     int web_fd = listeners_fd(&m->listeners, LISTEN_WEB);
 
     listeners_replace(&m->listeners, next);
+    if (m->ready_said)
+        service_keep_sockets(&m->listeners);
     if (listeners_fd(next, LISTEN_METRICS) != metrics_fd)
         tree_move_site(&m->metrics);
     if (listeners_fd(next, LISTEN_WEB) != web_fd || !same_pages(m->conf, conf))
@@ -296,7 +298,8 @@ void reload_if_asked(struct master *m)
 {
     struct figures_master *figures = figures_master(m->figures);
 
-    if (m->phase == PHASE_RUN && is_in_force(m))
+    /* A start may have left sockets, too. Its workers have taken those callers once the node is ready. */
+    if (m->phase == PHASE_RUN && is_in_force(m) && (m->ready_said || m->reload_asked))
         listeners_end_left(&m->listeners);
     if (m->phase != PHASE_RUN || !m->reload_asked || m->replacing)
         return;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <systemd/sd-daemon.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "common/log.h"
@@ -80,4 +81,67 @@ void service_alive(uint64_t more_ms)
         told(sd_notifyf(0, "WATCHDOG=1\nEXTEND_TIMEOUT_USEC=%" PRIu64, more_ms * 1000));
     else
         told(sd_notify(0, "WATCHDOG=1"));
+}
+
+/* ---- from one master to the next ---- */
+
+/* The name of the sockets in the manager's store. Masters of all versions use it, and so does the unit. */
+#define SOCKETS "calls"
+
+enum { DROP_WAIT_US = 1000000 };
+
+bool service_keeps(void)
+{
+    const char *keep = getenv("TALLY_KEEP");
+
+    return service_listens() && keep != NULL && strcmp(keep, "1") == 0;
+}
+
+static void remove_sockets(void)
+{
+    told(sd_notify(0, "FDSTOREREMOVE=1\nFDNAME=" SOCKETS));
+}
+
+size_t service_take_sockets(int fds[CONF_LISTEN_MAX])
+{
+    char **names = NULL;
+    int given = service_keeps() ? sd_listen_fds_with_names(1, &names) : 0;
+    size_t count = 0;
+
+    if (given < 0)
+        log_warn("cannot take sockets from the service manager: %s", strerror(-given));
+    for (int i = 0; i < given; i++) {
+        if (strcmp(names[i], SOCKETS) == 0 && count < CONF_LISTEN_MAX)
+            fds[count++] = SD_LISTEN_FDS_START + i;
+        else
+            close(SD_LISTEN_FDS_START + i);
+        free(names[i]);
+    }
+    free(names);
+    if (count > 0)
+        remove_sockets();
+    return count;
+}
+
+void service_keep_sockets(const struct listeners *listeners)
+{
+    int fds[CONF_LISTEN_MAX];
+    unsigned count = 0;
+
+    if (!service_keeps())
+        return;
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->all[i].use == LISTEN_CALLS && !listeners->all[i].left)
+            fds[count++] = listeners->all[i].fd;
+    remove_sockets();
+    if (count > 0)
+        told(sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" SOCKETS, fds, count));
+}
+
+void service_drop_sockets(void)
+{
+    if (!service_keeps())
+        return;
+    remove_sockets();
+    told(sd_notify_barrier(0, DROP_WAIT_US));
 }

@@ -6,6 +6,7 @@
 #include <stdint.h>
 
 #include "replica/served.h"
+#include "server/listen.h"
 
 /* All is recovered, and calls are taken there, as `systemctl status` shows; NULL: by a witness, nowhere. note: what else the
  * administrator has to know, or "". */
@@ -26,5 +27,18 @@ uint64_t service_watchdog_ms(void);
  * whichever is later. So a long start or end says this again and again, and one that hangs is ended. A reload needs no
  * more time: systemd ends nothing when one is late. */
 void service_alive(uint64_t more_ms);
+
+/* ---- From one master to the next. Without service_keeps(), the other functions do nothing. ---- */
+
+/* True if workers outlive the master. The unit says so with TALLY_KEEP=1, and it has KillMode=process,
+ * RestartKillSignal=SIGINT and FileDescriptorStoreMax= for that. */
+bool service_keeps(void);
+/* Take the sockets for calls that the manager has kept: returns how many. The manager keeps them no longer. So if this start
+ * fails, callers are refused and go to another node, and do not wait for a master that may never come. */
+size_t service_take_sockets(int fds[CONF_LISTEN_MAX]);
+/* The manager is to keep these sockets for calls, and no others. Callers then wait in their queues while no master runs. */
+void service_keep_sockets(const struct listeners *listeners);
+/* It is to keep none. Returns when it has closed them, or after a second. */
+void service_drop_sockets(void);
 
 #endif

@@ -14,6 +14,7 @@
 #include "replica/state.h"
 #include "server/metrics.h"
 #include "server/sandbox.h"
+#include "server/service.h"
 #include "server/web.h"
 #include "server/worker.h"
 
@@ -27,12 +28,14 @@ void spawn_title(const struct master *m, const char *text)
         m->argv0[m->argv0_len] = '\0';
 }
 
-/* What every child does first. It keeps the sockets for `use`. The master must not be outlived: its successor needs port
- * and lock. */
+/* What every child does first. It keeps the sockets for `use`. The master's successor needs ports and lock, so
+ * children end with the master. Only workers may outlive it: they give up their sockets then, and have no lock. */
 static void child_begin(const struct master *m, const struct slot *slot,
                         enum listen_use use)
 {
-    if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != m->pid)
+    int at_death = use == LISTEN_CALLS && service_keeps() ? WORKER_ORPHAN : SIGKILL;
+
+    if (prctl(PR_SET_PDEATHSIG, at_death) != 0 || getppid() != m->pid)
         _exit(EXIT_FAILED);
     log_set_role(slot->role);
     spawn_title(m, slot->role);
@@ -42,6 +45,7 @@ static void child_begin(const struct master *m, const struct slot *slot,
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     close(m->signals_fd);
+    adopted_close(m->adopted);
     close(m->ready_fd[0]);
     if (m->settings_fd >= 0)
         close(m->settings_fd);
@@ -75,6 +79,7 @@ static void read_calls(const void *arg, struct control_calls *calls)
         .answers = sum.answers,
         .refused_ms = sum.refused_ms};
     memcpy(&calls->refused_from, sum.refused_from, sizeof calls->refused_from);
+    figures_look_at_old(figures, &calls->old);
 }
 
 /* settings_fd: its end of the way on which new settings come. */

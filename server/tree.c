@@ -203,6 +203,7 @@ static void say_ready_if_so(struct master *m)
     if (m->phase != PHASE_RUN || m->ready_said || !m->state.now.ready)
         return;
     m->ready_said = true;
+    service_keep_sockets(&m->listeners);
     listeners_text(&m->listeners, where, sizeof where);
     if (m->conf->workers > 0)
         log_info("ready: serving FastAGI on %s", where);
@@ -235,17 +236,28 @@ static uint64_t cpu_us(pid_t pid)
     return (uint64_t)taken.tv_sec * 1000000 + (uint64_t)taken.tv_nsec / 1000;
 }
 
-/* True if the first state process is still recovering, and got on with it since the last beat. One that hangs takes no
- * CPU time; one that failed and began again might do so for ever. */
-static bool recovers(struct master *m, uint64_t now)
+/* Only the first state process counts as recovering: one that failed and began again might do so for ever. */
+enum tether_state tree_state(const struct master *m, uint64_t now)
 {
     const struct process *state = &m->state.now;
+
+    if (state->pid == 0)
+        return TETHER_AWAY;
+    if (state->ready)
+        return TETHER_SERVES;
+    return m->state.backoff.ends > 0 || now > state->started_ms + RECOVERY_MAX_MS
+               ? TETHER_AWAY
+               : TETHER_RECOVERS;
+}
+
+/* True if the state process is recovering, and got on with it since the last beat. One that hangs takes no CPU time. */
+static bool recovers(struct master *m, uint64_t now)
+{
     uint64_t before = m->recovery_us;
 
-    if (state->pid == 0 || state->ready || m->state.backoff.ends > 0 ||
-        now - state->started_ms > RECOVERY_MAX_MS)
+    if (tree_state(m, now) != TETHER_RECOVERS)
         return false;
-    m->recovery_us = cpu_us(state->pid);
+    m->recovery_us = cpu_us(m->state.now.pid);
     return m->recovery_us > before;
 }
 
@@ -336,7 +348,8 @@ static void how_text(int status, char *text, size_t size)
 
 void tree_kill(struct master *m, int exit_code)
 {
-    tree_signal_workers(m, SIGKILL);
+    if (!m->leaves)
+        tree_signal_workers(m, SIGKILL);
     signal_process(&m->metrics.slot.now, SIGKILL);
     signal_process(&m->web.slot.now, SIGKILL);
     signal_process(&m->state.now, SIGKILL);

@@ -29,13 +29,16 @@ void tree_watch(struct master *m, uint64_t now);
 /* How often that is, in milliseconds, for processes that may be silent for watch_ms. */
 uint64_t tree_beat_ms(uint64_t watch_ms);
 
+/* How the state process is, for old workers. */
+enum tether_state tree_state(const struct master *m, uint64_t now);
+
 /* Children that have ended: started again, unless that is what was asked of them. */
 void tree_reap(struct master *m);
 bool tree_workers_left(const struct master *m);
 void tree_signal_workers(const struct master *m, int number);
-/* No worker is left: the others are asked to end. */
+/* No worker is left, or they are left to the next master: the others are asked to end. */
 void tree_end_state(struct master *m, uint64_t now);
-/* SIGKILL for all; the master ends with exit_code. */
+/* SIGKILL for all children, but not for workers that are left to the next master. The master ends with exit_code. */
 void tree_kill(struct master *m, int exit_code);
 
 #endif

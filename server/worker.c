@@ -23,6 +23,7 @@
 #include "common/log.h"
 #include "server/call/call.h"
 #include "server/client.h"
+#include "server/orphan.h"
 #include "server/sandbox.h"
 #include "server/timers.h"
 
@@ -57,6 +58,7 @@ enum watched {
     WATCHED_LISTENER,
     WATCHED_SIGNALS,
     WATCHED_CLIENT,
+    WATCHED_MASTER,
     WATCHED_CALL,
     WATCHED_REFUSED
 };
@@ -81,6 +83,7 @@ struct conn {
     bool counts;        /* that is a count */
     struct timer timer; /* the end of the present step's time, or whole_ms if earlier */
     uint64_t whole_ms;  /* the end of greeting-time, then of call-time */
+    uint64_t taken_ms;
     uint64_t asked_us;
     struct unsent *unsent;
     struct conn *prev, *next;
@@ -100,9 +103,11 @@ struct worker {
     size_t listener_count;
     struct client *client;
     struct watch client_watch;
+    struct orphan orphan;
+    struct watch master_watch;
     uint64_t resends; /* already in the figures */
     struct timers *timers;
-    struct conn *conns, *dead;
+    struct conn *conns, *dead; /* conns: the oldest first */
     size_t conn_count;
     /* A refused connection that is closed once it has said what it is, or at refused_ms. fd -1: none; others are closed at once. */
     struct watch refused;
@@ -510,6 +515,7 @@ static struct conn *conn_new(struct worker *w, int fd,
         free(c);
         return NULL;
     }
+    c->taken_ms = w->now_ms;
     c->whole_ms = w->now_ms + w->conf->greeting_ms;
     DL_APPEND(w->conns, c);
     w->conn_count++;
@@ -639,9 +645,17 @@ static void stop(struct worker *w, uint64_t until_ms)
     w->stop_ms = min_u64(w->stop_ms, until_ms);
 }
 
+/* When calls are waited for no longer; UINT64_MAX: never. */
+static uint64_t cut_ms(const struct worker *w)
+{
+    return min_u64(w->stop_ms, gap_cut_ms(&w->orphan.gap));
+}
+
 static void on_signal(struct worker *w, uint32_t number)
 {
-    if (number == WORKER_RETIRE)
+    if (number == WORKER_ORPHAN)
+        orphan_begin(&w->orphan, w->now_ms);
+    if (number == WORKER_RETIRE || number == WORKER_ORPHAN)
         stop(w, UINT64_MAX);
     else if (number == WORKER_CUT)
         stop(w, w->now_ms);
@@ -695,7 +709,12 @@ static void on_event(struct worker *w, const struct epoll_event *event)
         signals_event(w);
         break;
     case WATCHED_CLIENT:
-        w->failed = client_receive(w->client, w->now_ms) != ERR_OK || w->failed;
+        /* After a downgrade, an old worker's calls go on without counts. */
+        if (client_receive(w->client, w->now_ms) != ERR_OK && !w->orphan.is)
+            w->failed = true;
+        break;
+    case WATCHED_MASTER:
+        orphan_receive(&w->orphan, w->now_ms);
         break;
     case WATCHED_REFUSED:
         hear_refused(w);
@@ -714,7 +733,7 @@ static void on_timers(struct worker *w)
         conn_timer((struct conn *)((char *)timer - offsetof(struct conn, timer)));
     if (w->refused.fd >= 0 && w->now_ms >= w->refused_ms)
         close_refused(w);
-    if (w->stopping && w->now_ms >= w->stop_ms)
+    if (w->stopping && w->now_ms >= cut_ms(w))
         cut_calls(w);
 }
 
@@ -727,6 +746,15 @@ static void free_dead(struct worker *w)
         free(c);
     }
     w->dead = NULL;
+}
+
+/* A worker whose calls were cut waits for no next master: it has to end within answer-time. */
+static void go_on_as_orphan(struct worker *w)
+{
+    asks_hold(client_asks(w->client),
+              w->now_ms < w->stop_ms ? gap_holds_until_ms(&w->orphan.gap) : 0);
+    orphan_send(&w->orphan, (uint32_t)w->conn_count,
+                w->conns != NULL ? w->conns->taken_ms : 0, w->now_ms);
 }
 
 static void tell_ready(struct worker *w)
@@ -742,12 +770,13 @@ static int timeout_ms(const struct worker *w)
 {
     uint64_t due = min_u64(timers_due_ms(w->timers), client_due_ms(w->client));
 
+    due = min_u64(due, orphan_due_ms(&w->orphan));
     if (!w->listening && !w->stopping && has_room(w))
         due = min_u64(due, w->listen_again_ms);
     if (w->refused.fd >= 0)
         due = min_u64(due, w->refused_ms);
     if (w->stopping && w->conns != NULL)
-        due = min_u64(due, w->stop_ms);
+        due = min_u64(due, cut_ms(w));
     if (due == UINT64_MAX)
         return -1;
     due = due > w->now_ms ? due - w->now_ms : 0;
@@ -773,10 +802,12 @@ static int run(struct worker *w)
         for (int i = 0; i < n; i++)
             on_event(w, &events[i]);
         on_timers(w);
+        if (w->orphan.is)
+            go_on_as_orphan(w);
         client_send(w->client, w->conn_count, w->now_ms);
         free_dead(w);
         listen_if_room(w);
-        if (!w->ready && client_served(w->client))
+        if (!w->ready && !w->orphan.is && client_served(w->client))
             tell_ready(w);
         figures_add(&w->figures->resends,
                     asks_resends(client_asks(w->client)) - w->resends);
@@ -793,6 +824,7 @@ static enum err open_signals(struct worker *w)
     sigaddset(&set, WORKER_STOP);
     sigaddset(&set, WORKER_CUT);
     sigaddset(&set, WORKER_RETIRE);
+    sigaddset(&set, WORKER_ORPHAN);
     if (sigprocmask(SIG_BLOCK, &set, NULL) != 0)
         return err_errno("block", "signals");
     w->signals.what = WATCHED_SIGNALS;
@@ -817,6 +849,8 @@ static enum err open_all(struct worker *w)
         return err_errno("make", "an epoll descriptor");
     w->client_watch = (struct watch){WATCHED_CLIENT, -1};
     w->refused = (struct watch){WATCHED_REFUSED, -1};
+    w->master_watch = (struct watch){WATCHED_MASTER, -1};
+    orphan_init(&w->orphan, w->conf, w->epoll, &w->master_watch, clock_mono_ms());
     err = open_signals(w);
     if (err == ERR_OK)
         err = sandbox_drop_rights();
@@ -858,7 +892,7 @@ static void follow_zone(void *owner)
 {
     struct worker *w = owner;
 
-    if (w->now_ms < w->zone_ms)
+    if (w->orphan.is || w->now_ms < w->zone_ms)
         return;
     w->zone_ms = w->now_ms + ZONE_MS;
     zone_follow(w->start->zone);

@@ -16,8 +16,16 @@
  * too. Blocked since before the fork.
  * CUT: take no more calls, and do not wait for those here. If it comes before the worker has blocked it, it ends a
  * process without calls.
- * STOP: as RETIRE, for at most drain-time. Only others send it (killall), and it may come again. */
-enum { WORKER_STOP = SIGTERM, WORKER_CUT = SIGQUIT, WORKER_RETIRE = SIGUSR2 };
+ * STOP: as RETIRE, for at most drain-time. Only others send it (killall), and it may come again.
+ * ORPHAN: as RETIRE, and look for the next master (orphan.h). The kernel sends it when the master has ended. Blocked since
+ * before the fork.
+ * Masters of later versions send CUT, so its number stays for ever. */
+enum {
+    WORKER_STOP = SIGTERM,
+    WORKER_CUT = SIGQUIT,
+    WORKER_RETIRE = SIGUSR2,
+    WORKER_ORPHAN = SIGPWR
+};
 
 /* What the master prepared before it forked; all of it must live on. */
 struct worker_start {

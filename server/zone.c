@@ -47,13 +47,26 @@ int zone_fd(const struct zone *zone)
     return zone->fd;
 }
 
-/* Local time minus UTC now, in seconds, as this process knows it. */
-static int32_t east_now(void)
+static int64_t now_s(void)
 {
-    time_t now = (time_t)(clock_wall_ms() / 1000);
+    return (int64_t)(clock_wall_ms() / 1000);
+}
+
+/* Local time minus UTC at that moment, in seconds, as this process knows it. */
+static int32_t east_at(int64_t unix_s)
+{
+    const time_t moment = (time_t)unix_s;
     struct tm local;
 
-    return localtime_r(&now, &local) != NULL ? (int32_t)local.tm_gmtoff : 0;
+    return localtime_r(&moment, &local) != NULL ? (int32_t)local.tm_gmtoff : 0;
+}
+
+struct zone_offset zone_look(void)
+{
+    const int64_t now = now_s();
+
+    tzset(); /* The C library looks at /etc/localtime again only here, and only if TZ is not set. */
+    return (struct zone_offset){now, east_at(now)};
 }
 
 void zone_answer(struct zone *zone)
@@ -64,8 +77,7 @@ void zone_answer(struct zone *zone)
     if (read(zone->fd, &questions, sizeof questions) != sizeof questions)
         return;
     number = atomic_load(&zone->asked);
-    tzset(); /* The C library looks at /etc/localtime again only here, and only if TZ is not set. */
-    atomic_store(&zone->east_s, east_now());
+    atomic_store(&zone->east_s, zone_look().east_s);
     atomic_store(&zone->answered, number);
     syscall(SYS_futex, &zone->answered, FUTEX_WAKE, INT32_MAX, NULL, NULL, 0);
 }
@@ -106,6 +118,12 @@ static void use(int32_t east_s)
         tzset();
 }
 
+void zone_use(const struct zone_offset *offset)
+{
+    if (east_at(offset->unix_s) != offset->east_s)
+        use(offset->east_s);
+}
+
 void zone_follow(struct zone *zone)
 {
     static uint32_t unanswered; /* the question that was waited for in vain; 0: none */
@@ -116,6 +134,6 @@ void zone_follow(struct zone *zone)
     if (write(zone->fd, &one, sizeof one) != sizeof one || !waits)
         return;
     unanswered = wait_for(zone, number) ? 0 : number;
-    if (unanswered == 0 && east_now() != atomic_load(&zone->east_s))
-        use(atomic_load(&zone->east_s));
+    if (unanswered == 0)
+        zone_use(&(struct zone_offset){now_s(), atomic_load(&zone->east_s)});
 }

@@ -18,4 +18,15 @@ void zone_answer(struct zone *zone);
  * the master has not answered by then; later calls do not wait until it has. */
 void zone_follow(struct zone *zone);
 
+/* For old workers, which share no memory with the master: what local time minus UTC was at one moment, in seconds. */
+struct zone_offset {
+    int64_t unix_s;
+    int32_t east_s;
+};
+
+/* The master: read the time zone, and say what it is now. */
+struct zone_offset zone_look(void);
+/* A worker: use this offset in localtime_r() from now on, unless its own time zone has the same one at that moment. */
+void zone_use(const struct zone_offset *offset);
+
 #endif

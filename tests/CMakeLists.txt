@@ -39,6 +39,7 @@ if(TALLY_FUZZ)
         target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_etcd tally_replica
             tally_common)
     endforeach()
+    target_sources(fuzz_tether PRIVATE ${CMAKE_SOURCE_DIR}/server/tether.c)
 endif()
 
 # Baselines and instruments of the benchmark.

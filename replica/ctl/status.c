@@ -256,6 +256,28 @@ static void print_calls(const json_t *status)
            member_number(calls, "failed"), member_number(calls, "refused"));
 }
 
+static void print_old_workers(const json_t *status)
+{
+    const json_t *all = json_object_get(json_object_get(status, "calls"), "old_workers");
+    const json_t *worker;
+    size_t i;
+
+    if (json_array_size(all) > 0)
+        printf("old workers  %zu from before a restart; each ends with its last call\n",
+               json_array_size(all));
+    json_array_foreach(all, i, worker)
+    {
+        json_int_t calls = member_number(worker, "calls");
+        char span[CTL_SPAN_SIZE];
+
+        ctl_format_span(member_unsigned(worker, "oldest_ms"), span);
+        printf("             process %" JSON_INTEGER_FORMAT
+               ", version %s: %" JSON_INTEGER_FORMAT " %s for %s\n",
+               member_number(worker, "pid"), member_text(worker, "version", "-"), calls,
+               calls == 1 ? "call," : "calls, the oldest", span);
+    }
+}
+
 /* Lines of tallyd's own log, which somebody else reads. */
 static void print_dropped(const json_t *status)
 {
@@ -349,6 +371,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
         print_verdict(ctl, status, &o);
         print_status(status);
         print_calls(status);
+        print_old_workers(status);
         print_dropped(status);
         print_settings(status);
         print_around(&o);

@@ -15,7 +15,8 @@ from site_of_nodes import NAMES, Site
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 RIG = os.path.join(HERE, "rig.sh")
-DIRECTORY = os.environ.get("ASTERISK_DIR", "")
+BUILD = os.environ.get("TALLY_BUILD", os.path.join(ROOT, "build"))
+DIRECTORY = os.environ.get("ASTERISK_DIR", os.path.join(BUILD, "asterisk"))
 
 
 def digits(number):
@@ -120,7 +121,7 @@ class SiteCalls(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        assert DIRECTORY, "ASTERISK_DIR is not set: use `sh tests/run.sh --only asterisk`"
+        assert os.path.isdir(DIRECTORY), f"there is no Asterisk in {DIRECTORY}: use `sh tests/run.sh --only asterisk`"
         cls.site = Site(cls.has_etcd)
         cls.addClassCleanup(cls.site.close)
         cls.site.set_up()

@@ -47,6 +47,7 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_pictures \
     test_proxied \
     test_service \
+    test_restart \
     test_listen \
     test_served \
     test_when \

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from cluster import Cluster
 from harness import AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run, setting_tables
+from kept import KeptNode, Talker
 from test_ctl_fsck import flip
 from test_tallyctl import doubled
 
@@ -302,6 +303,13 @@ class Json(Cluster):
         self.take("etcd", run(TALLYCTL, "--json", "-c", file.name, "etcd").stdout)
         self.ask("doctor", node, "doctor")
 
+    def ask_for_old_workers(self, title):
+        node = KeptNode(os.path.join(self.folder, "kept"))
+        self.nodes.append(node)
+        with Talker(node.start()):
+            node.restart().old_workers(1)
+            self.ask(title, node, "status")
+
     def damage(self, node, peer):
         """What the peer has yet to get is damaged in the node's log, and the node notices it."""
         peer.kill()
@@ -330,6 +338,7 @@ class Json(Cluster):
         stopped, running = "status", "status, only while the node runs"
         self.told[running] |= self.told[stopped]
         self.ask(running, node, "status")
+        self.ask_for_old_workers(running)
         self.printed[stopped] |= self.printed[running] & set(self.told[stopped])
         node.stop()
         self.ask(stopped, node, "status")

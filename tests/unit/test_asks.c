@@ -293,6 +293,20 @@ Test(asks, a_count_given_up_before_it_was_sent_is_unavailable)
     cr_assert_eq(a.answer.status, STATUS_UNAVAILABLE);
 }
 
+Test(asks, nothing_is_given_up_while_it_is_held)
+{
+    const uint64_t held_ms = UINT64_C(5) * ANSWER_MS;
+    struct caller a = {0};
+
+    count(1, &a, 0);
+    asks_hold(asks, held_ms);
+    cr_assert_eq(asks_due_ms(asks), held_ms);
+    asks_expire(asks, held_ms - 1);
+    cr_assert_eq(a.answers, 0);
+    asks_expire(asks, held_ms);
+    cr_assert_eq(a.answers, 1);
+}
+
 Test(asks, a_get_that_is_given_up_is_unavailable)
 {
     struct msg_ask reqs[4];
