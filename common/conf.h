@@ -28,7 +28,7 @@ enum {
     CONF_SCRIPTS_MAX = 256,
     CONF_SCRIPT_LINES_MAX = 256, /* of one script */
     CONF_SCRIPT_NAME_MAX = 32,   /* bytes; letters, digits and ._- */
-    CONF_SETTINGS_MAX = 48,      /* in all tables of settings together */
+    CONF_SETTINGS_MAX = 64,      /* in all tables of settings together */
     CONF_PEERS_MAX = 16,         /* that have an address */
     CONF_MEMBERS_MAX = 64,       /* and all [peer NAME], also of nodes that have left */
     CONF_PEER_NAME_MAX = 32,     /* bytes, as of a node's name */
@@ -174,6 +174,7 @@ struct conf {
     /* copies-wait: how long an answer waits for them, then it is UNKNOWN; with copies above 1 it is shorter than
      * answer-time */
     unsigned copies_wait_ms;
+    unsigned format; /* format: the newest format of blocks that the node may write */
     unsigned
         country; /* country: the code of the country where callers phone; 0: not told */
 

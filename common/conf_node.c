@@ -69,6 +69,7 @@ static const struct conf_setting settings[] = {
     {"node", "copies", &kind_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
     {"node", "copies-wait", &kind_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
     {"node", "country", &kind_country, FIELD(country), 0, 0, ""},
+    {"node", "format", &kind_number, FIELD(format), 4, 5, "5"},
 };
 const struct conf_table conf_node_table = {CONF_TABLE(settings)};
 

@@ -61,14 +61,25 @@ enum {
     MSG_MAX = MSG_HEADER_SIZE + MSG_ITEMS_MAX * MSG_ITEM_MAX,
 };
 
-/* What is asked. */
-enum verb { VERB_COUNT = 1, VERB_GET, VERB_RECALL, VERB_REMEMBER, VERB_FORGET };
+/* No total is above it, or below its negative. */
+#define TOTAL_MAX (INT64_C(1) << 62)
 
-/* True if the question may change something. If its answer is missing, that may have happened. */
-static inline bool verb_writes(uint8_t verb)
-{
-    return verb == VERB_COUNT || verb == VERB_REMEMBER || verb == VERB_FORGET;
-}
+/* What is asked. */
+enum verb {
+    VERB_COUNT = 1,
+    VERB_GET,
+    VERB_RECALL,
+    VERB_REMEMBER,
+    VERB_FORGET,
+    /* The id of these three is the call's. */
+    VERB_LIMIT, /* `text` is Asterisk's name of the call */
+    VERB_FREE,  /* without a name: all places of the call */
+    VERB_KEEP,  /* the call still lasts */
+    VERBS
+};
+
+/* A worker asks VERB_KEEP for each call with places so often. The node frees places that nobody has kept for the second time. */
+enum { PLACE_KEEP_MS = 10 * 1000, PLACE_KEPT_MS = 30 * 1000 };
 
 /* What is known of a number. The words for people and dialplans are status_name()'s. */
 enum status {
@@ -121,7 +132,8 @@ struct msg_ask {
     struct msg_text of, text, old;
     /* ---- */
     int64_t max; /* of a count, that its total may have; 0 or less: any will do */
-    bool held;   /* of a verb that this version does not know yet */
+    bool
+        held; /* the node sets it for a call or request that has its share of a limit already */
 
     uint8_t name_len, tag_len;
     char name[NAME_MAX_BYTES];

@@ -32,10 +32,10 @@ const struct verb_option_row verb_options[VERB_OPTIONS] = {
                      EXPECTED_NAME, false},
     [OPTION_MAX] = {"max", "N", "count nothing if the total would pass N",
                     "expected a number from 1 to 4611686018427387904", true},
-    [OPTION_OF] = {"of", "KEY", "whose: a note for each KEY, such as a caller's number",
+    [OPTION_OF] = {"of", "KEY", "one for each KEY, such as a caller's number",
                    "expected a key of at most 128 bytes, such as a caller's number",
                    false},
-    [OPTION_FOR] = {"for", "DURATION", "how long it stays: 30m, 24h or 30d",
+    [OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
                     "expected a duration, such as 30m, 24h or 30d", false},
     [OPTION_IF] = {"if", "OLD", "only if this is stored now; empty: only if nothing is",
                    NOTE_EXPECTED_TEXT, false},
@@ -50,10 +50,19 @@ static const char *refuse_counter(const char *name, size_t len)
                : "expected a counter's name: 1 to 64 letters, digits and ._-";
 }
 
+static const char *refuse_limit(const char *name, size_t len)
+{
+    if (!name_valid(name, len))
+        return "expected a limit's name: 1 to 64 letters, digits and ._-";
+    return verb_option_named(name, len) == OPTION_OF
+               ? "this is an option: expected a limit's name"
+               : NULL;
+}
+
 static const char note_denied[] = "what is stored now is not what \"if\" says, or there "
                                   "are too many notes of that name, as the log says";
 
-const struct verb_row verb_rows[VERB_FORGET + 1] = {
+const struct verb_row verb_rows[VERBS] = {
     [VERB_COUNT] = {.number = VERB_COUNT,
                     .name = "count",
                     .subject = "counter",
@@ -68,23 +77,29 @@ const struct verb_row verb_rows[VERB_FORGET + 1] = {
                                [OPTION_LATE] = IN_CALL,
                                [OPTION_ONCE] = EVERYWHERE,
                                [OPTION_VOTE] = EVERYWHERE,
-                               [OPTION_MAX] = EVERYWHERE}},
+                               [OPTION_MAX] = EVERYWHERE,
+                               [OPTION_OF] = EVERYWHERE,
+                               [OPTION_FOR] = EVERYWHERE}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
                   .subject = "name",
                   .words = "[COUNTER]",
                   .counts = true,
-                  .refuse_name = refuse_counter},
+                  .refuse_name = refuse_counter,
+                  .places = {[OPTION_OF] = EVERYWHERE}},
     [VERB_RECALL] = {.number = VERB_RECALL,
                      .name = "recall",
                      .subject = "name",
                      .words = "[NOTE...]",
+                     .noun = "note",
                      .refuse_name = note_refuse_name,
                      .places = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
     [VERB_REMEMBER] = {.number = VERB_REMEMBER,
                        .name = "remember",
                        .subject = "name",
                        .words = "[NOTE=VALUE]",
+                       .noun = "note",
+                       .example = "agent=201",
                        .writes = true,
                        .has_value = true,
                        .refuse_name = note_refuse_name,
@@ -96,10 +111,32 @@ const struct verb_row verb_rows[VERB_FORGET + 1] = {
                      .name = "forget",
                      .subject = "name",
                      .words = "[NOTE...]",
+                     .noun = "note",
                      .writes = true,
                      .refuse_name = note_refuse_name,
                      .denied = note_denied,
                      .places = {[OPTION_OF] = EVERYWHERE}},
+    [VERB_LIMIT] = {.number = VERB_LIMIT,
+                    .name = "limit",
+                    .words = "[LIMIT=MAX]",
+                    .noun = "limit",
+                    .example = "trunk1=30",
+                    .for_calls = true,
+                    .writes = true,
+                    .has_value = true,
+                    .counts = true,
+                    .refuse_name = refuse_limit,
+                    .places = {[OPTION_OF] = IN_CALL}},
+    [VERB_FREE] = {.number = VERB_FREE,
+                   .name = "free",
+                   .words = "[LIMIT...]",
+                   .noun = "limit",
+                   .for_calls = true,
+                   .writes = true,
+                   .counts = true,
+                   .refuse_name = refuse_limit,
+                   .places = {[OPTION_OF] = IN_CALL}},
+    [VERB_KEEP] = {.number = VERB_KEEP, .name = "keep", .for_calls = true},
 };
 
 /* What people write for an option. */
@@ -119,6 +156,12 @@ bool verb_takes(const struct verb_row *verb, enum verb_place place,
                 enum verb_option option)
 {
     return (verb->places[option] & place) != 0;
+}
+
+bool verb_quota_takes(enum verb_option option)
+{
+    return option == OPTION_BY || option == OPTION_ID || option == OPTION_MAX ||
+           option == OPTION_OF || option == OPTION_FOR;
 }
 
 enum verb_option verb_option_named(const char *name, size_t len)
@@ -151,8 +194,6 @@ void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE])
 
 /* ---- one option ---- */
 
-static const int64_t total_max = INT64_C(1) << 62; /* as a counter has it */
-
 /* From 0 to most. */
 static bool read_digits(const char *text, size_t len, int64_t most, int64_t *number)
 {
@@ -163,6 +204,13 @@ static bool read_digits(const char *text, size_t len, int64_t most, int64_t *num
         *number = 10 * *number + text[i] - '0';
     }
     return len > 0 && *number <= most;
+}
+
+const char *verb_read_places(const char *text, size_t len, int64_t *max)
+{
+    return read_digits(text, len, INT32_MAX, max)
+               ? NULL
+               : "expected how many calls there may be: a number from 0 to 2147483647";
 }
 
 static bool read_amount(const char *text, size_t len, int32_t *amount)
@@ -224,7 +272,7 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
         good = read_amount(text, len, &ask->amount);
         break;
     case OPTION_MAX:
-        good = read_digits(text, len, total_max, &ask->max) && ask->max > 0;
+        good = read_digits(text, len, TOTAL_MAX, &ask->max) && ask->max > 0;
         break;
     case OPTION_TAG:
         good = read_tag(text, len, ask);
@@ -264,6 +312,8 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
 
 enum { CITED_MAX = 80 }; /* bytes of what was given */
 
+const char verb_not_of_quotas[] =
+    "a count with of or for takes by, id and max, and no other option";
 const char verb_lacks_once[] = "this needs once, which says who is counted once";
 
 void verb_refuse(enum verb_place place, enum verb_option option,
@@ -409,6 +459,9 @@ bool verb_read(const struct verb_row *verb, enum verb_place place,
                struct verb_given *given, struct msg_ask *ask, char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *vote = &given->option[OPTION_VOTE];
+    const bool is_quota =
+        verb->number == VERB_COUNT &&
+        (given->option[OPTION_OF].at != NULL || given->option[OPTION_FOR].at != NULL);
 
     *ask = verb->number == VERB_COUNT
                ? (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1}
@@ -418,6 +471,12 @@ bool verb_read(const struct verb_row *verb, enum verb_place place,
         return false;
     if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
         verb_refuse(place, OPTION_VOTE, vote, verb_lacks_once, error);
+        return false;
+    }
+    for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
+        if (given->option[o].at == NULL || verb_quota_takes(o))
+            continue;
+        verb_refuse(place, o, &given->option[o], verb_not_of_quotas, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)

@@ -48,6 +48,9 @@ struct verb_row {
     const char *name;
     const char *subject; /* how JSON calls what is counted or read */
     const char *words;   /* what usage shows behind the verb: "[COUNTER]" */
+    const char *noun;    /* what its name stands for, in errors: "note" */
+    const char *example; /* of its argument, if it has a value: "agent=201" */
+    bool for_calls;      /* only a call can ask it */
     bool writes;         /* it may change something; else it only looks */
     bool has_value;      /* it is written NAME=VALUE */
     bool counts;         /* its answer has a number; else a text */
@@ -58,7 +61,13 @@ struct verb_row {
     /* Where each option is offered: enum verb_place; 0: nowhere. */
     uint8_t places[VERB_OPTIONS];
 };
-extern const struct verb_row verb_rows[VERB_FORGET + 1]; /* by enum verb */
+extern const struct verb_row verb_rows[VERBS]; /* by enum verb */
+
+/* True if the question may change something. If its answer is missing, that may have happened. */
+static inline bool verb_writes(uint8_t verb)
+{
+    return verb < VERBS && verb_rows[verb].writes;
+}
 
 bool verb_takes(const struct verb_row *verb, enum verb_place place,
                 enum verb_option option);
@@ -78,6 +87,13 @@ void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
  * call_note.h. The text of `if` has to live on. */
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
                              struct msg_ask *ask);
+
+/* Read the MAX of `limit NAME=MAX`. Returns NULL, or what was expected. */
+const char *verb_read_places(const char *text, size_t len, int64_t *max);
+
+/* A count with `of` or `for` is one of a quota. True if that takes the option; the text says what is wrong with others. */
+bool verb_quota_takes(enum verb_option option);
+extern const char verb_not_of_quotas[];
 
 /* What is wrong with a vote without `once`. */
 extern const char verb_lacks_once[];

@@ -54,7 +54,8 @@ static bool has(const json_t *list, const char *name)
     return false;
 }
 
-/* A counter that was never counted has the total 0: a vote may have been announced before anybody called. */
+/* A counter that was never counted has the total 0: a vote may have been announced before anybody called. A limit of
+ * that name has its places in use. */
 static void add_named(const struct control_view *view, const char *name, json_t *list)
 {
     json_t *reply = ask(view, json_pack("{s:s, s:[s]}", "do", "counters", "names", name));
@@ -63,7 +64,9 @@ static void add_named(const struct control_view *view, const char *name, json_t 
     if (counter != NULL)
         json_array_append(list, counter);
     else
-        json_array_append_new(list, json_pack("{s:s, s:i}", "name", name, "total", 0));
+        json_array_append_new(
+            list, json_pack("{s:s, s:I}", "name", name, "total",
+                            (json_int_t)core_places(view->core, name, strlen(name))));
     json_decref(reply);
 }
 

@@ -151,7 +151,7 @@ static const struct component *find_listing(const char *name)
 }
 
 struct key {
-    char bytes[NAME_MAX_BYTES + 1 + VOTER_KEY_MAX];
+    char bytes[UINT8_MAX];
     uint8_t len;
 };
 
@@ -179,18 +179,31 @@ static size_t name_len(const struct listed *item)
     return end != NULL ? (size_t)(end - item->key) : item->key_len;
 }
 
+static void set_number(json_t *json, const char *member, uint64_t number)
+{
+    if (number > 0)
+        json_object_set_new(json, member, control_json_u64(number));
+}
+
+static void set_text(json_t *json, const char *member, const struct msg_text *text)
+{
+    if (text->len > 0)
+        json_object_set_new(json, member, json_text(text));
+}
+
 static json_t *json_listed(const struct listed *item)
 {
     const size_t len = name_len(item), rest = item->key_len - len;
+    const char *of = item->key + len + (rest > 0);
     json_t *json = json_pack("{s:s%, s:o}", "name", item->key, len, "value",
                              json_text(&item->value));
 
-    if (rest > 0)
-        json_object_set_new(
-            json, "of",
-            json_text(&(struct msg_text){item->key + len + 1, (uint8_t)(rest - 1)}));
-    if (item->ends_ms > 0)
-        json_object_set_new(json, "ends_ms", control_json_u64(item->ends_ms));
+    set_text(json, "of", &(struct msg_text){of, (uint8_t)strnlen(of, rest - (rest > 0))});
+    set_number(json, "ends_ms", item->ends_ms);
+    set_number(json, "since_ms", item->since_ms);
+    set_number(json, "amount", (uint64_t)item->amount);
+    set_number(json, "max", (uint64_t)item->max);
+    set_text(json, "node", &item->node);
     return json;
 }
 
@@ -270,7 +283,7 @@ bool control_component_request(const char *name, struct control_request *request
     const struct component *component =
         verb != NULL ? component_by_verb(verb->number) : find_listing(name);
 
-    if (component == NULL)
+    if (component == NULL || (verb != NULL && verb->for_calls))
         return false;
     if (verb == NULL)
         *request =

@@ -15,16 +15,15 @@ static bool refuse(char error[VERB_ERROR_SIZE], const char *why)
     return false;
 }
 
-bool control_count_read(const json_t *request, struct msg_ask *req, unsigned *wait_ms,
+bool control_count_read(const json_t *request, struct control_given *given,
+                        struct msg_ask *req, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE])
 {
-    struct control_given given;
-
-    if (!control_given_read(request, &verb_rows[VERB_COUNT], &given, error) ||
+    if (!control_given_read(request, &verb_rows[VERB_COUNT], given, error) ||
         !control_given_wait(request, wait_ms, error) ||
-        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &given.given, req, error))
+        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &given->given, req, error))
         return false;
-    return given.given.option[OPTION_ID].at != NULL ||
+    return given->given.option[OPTION_ID].at != NULL ||
            refuse(
                error,
                "\"id\" is missing: without one, a request that is repeated would count "
@@ -80,11 +79,12 @@ static json_t *wrong_count(const char *why)
 static json_t *do_count(const struct control_view *view, const json_t *request)
 {
     const struct control_ask *node = &view->about.ask;
+    struct control_given given;
     struct msg_ask req;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
-    if (!control_count_read(request, &req, &wait_ms, error))
+    if (!control_count_read(request, &given, &req, &wait_ms, error))
         return wrong_count(error);
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");

@@ -1,8 +1,10 @@
 /* replica/control_counters.c: "get", "counters" and "retire": totals, and which counters lists show. */
 #include <string.h>
 
+#include "common/clock.h"
 #include "common/name.h"
 #include "common/nearest.h"
+#include "replica/control_given.h"
 #include "replica/control_request.h"
 
 /* The first item that is not below name; past: nor equal to it. */
@@ -66,6 +68,26 @@ static const struct item *find_item(const struct control_view *view, const char 
     return item->applied ? item : NULL;
 }
 
+/* A quota that nobody has counted has the total 0, so a wrong name is no mistake that could be told. */
+static json_t *get_quota(const struct control_view *view, const json_t *request)
+{
+    const struct verb_row *verb = &verb_rows[VERB_GET];
+    struct control_given given;
+    struct msg_answer answer;
+    struct msg_ask ask;
+    char error[VERB_ERROR_SIZE];
+
+    if (!control_given_read(request, verb, &given, error) ||
+        !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
+        return control_error(error);
+    core_set_wall(view->core, clock_wall_ms());
+    core_look(view->core, &ask, &answer);
+    if (answer.total == 0 && ask.of.len == 0)
+        return no_such_counter(view, given.given.name.at);
+    return json_pack("{s:s, s:I}", "name", given.given.name.at, "total",
+                     (json_int_t)answer.total);
+}
+
 static json_t *do_get(const struct control_view *view, const json_t *request)
 {
     const char *name = json_string_value(json_object_get(request, "name"));
@@ -74,8 +96,8 @@ static json_t *do_get(const struct control_view *view, const json_t *request)
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error(
             "expected a counter's name: 1 to 64 letters, digits and ._-");
-    item = find_item(view, name);
-    return item != NULL ? json_counter(item) : no_such_counter(view, name);
+    item = json_object_get(request, "of") == NULL ? find_item(view, name) : NULL;
+    return item != NULL ? json_counter(item) : get_quota(view, request);
 }
 
 /* Whether a member of the request is a text that fits a name; "" where it is not there. */

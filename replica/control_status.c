@@ -237,6 +237,23 @@ static json_t *json_damaged(const struct node_figures *f)
                       : json_null();
 }
 
+static json_t *json_limits(const struct core *core)
+{
+    struct core_limit limits[CONTROL_LIMITS_MAX];
+    const size_t count = core_limits(core, limits, CONTROL_LIMITS_MAX);
+    json_t *list = json_array();
+
+    for (const struct core_limit *l = limits; l < limits + count; l++)
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:b, s:b, s:I, s:I, s:o, s:o}", "name", l->name, "quota",
+                      l->is_quota, "keyed", l->keyed, "places", (json_int_t)l->places,
+                      "max", (json_int_t)l->max, "refused", control_json_u64(l->refused),
+                      "refused_at_ms",
+                      l->refused > 0 ? control_json_u64(l->refused_ms) : json_null()));
+    return list;
+}
+
 static json_t *do_status(const struct control_view *view, const json_t *request)
 {
     const struct node_figures *f = &view->figures;
@@ -259,6 +276,7 @@ static json_t *do_status(const struct control_view *view, const json_t *request)
     if (status == NULL || figures == NULL || status_node(status, &view->about) != 0 ||
         json_object_update(status, figures) != 0 || status_cluster(status, view) != 0 ||
         control_calls_set(status, &view->about.calls, view->about.now_ms) != 0 ||
+        json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         status_settings(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
         json_decref(status);

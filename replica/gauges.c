@@ -1,5 +1,6 @@
 #include "replica/gauges.h"
 
+#include <fnmatch.h>
 #include <jansson.h>
 #include <stdatomic.h>
 #include <string.h>
@@ -131,6 +132,33 @@ static void totals_of(struct node *node, const struct conf_web *metrics,
     json_decref(list);
 }
 
+static bool is_listed(const struct conf_web *metrics, const char *name)
+{
+    for (size_t i = 0; i < metrics->count; i++)
+        if (fnmatch(metrics->counters[i].pattern, name, 0) == 0)
+            return true;
+    return false;
+}
+
+static void limits_of(const struct core *core, const struct conf_web *metrics,
+                      struct gauges_totals *totals)
+{
+    struct core_limit limits[CONTROL_LIMITS_MAX];
+    const size_t count = core_limits(core, limits, CONTROL_LIMITS_MAX);
+
+    totals->limits = 0;
+    for (const struct core_limit *limit = limits; limit < limits + count; limit++) {
+        struct gauges_limit *shown = &totals->limit[totals->limits];
+
+        if (!is_listed(metrics, limit->name))
+            continue;
+        memccpy(shown->name, limit->name, '\0', sizeof shown->name);
+        shown->figures = *limit;
+        shown->figures.name = NULL;
+        totals->limits++;
+    }
+}
+
 void gauges_publish_totals(struct gauges *gauges, struct node *node,
                            const struct conf_web *metrics)
 {
@@ -138,6 +166,7 @@ void gauges_publish_totals(struct gauges *gauges, struct node *node,
     bool told = view.totals.left_out;
 
     totals_of(node, metrics, &view.totals);
+    limits_of(node_core(node), metrics, &view.totals);
     if (view.totals.left_out && !told)
         log_warn("/metrics shows the first %d counters that counters= in [metrics] of "
                  "tally.conf lists: to see others, list fewer",

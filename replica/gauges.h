@@ -25,7 +25,13 @@ struct gauges_etcd {
     uint64_t waiting;   /* counters with counts that have no number yet */
 };
 
-/* Of the counters that [metrics] of tally.conf lists. */
+struct gauges_limit {
+    char name[NAME_MAX_BYTES + 1];
+    struct core_limit
+        figures; /* its name is NULL: the pointer is good in the state process alone */
+};
+
+/* Of the counters and limits that [metrics] of tally.conf lists. */
 struct gauges_totals {
     size_t count;
     bool left_out; /* there are more than fit */
@@ -33,6 +39,8 @@ struct gauges_totals {
         char name[CONF_COUNTER_MAX + 1];
         int64_t total;
     } counter[BOARD_COUNTERS_MAX];
+    size_t limits;
+    struct gauges_limit limit[CONTROL_LIMITS_MAX];
 };
 
 struct gauges_view {

@@ -144,13 +144,14 @@ static void answered(struct ticket *ticket, const struct msg_answer *given)
 /* False if only a later version knows the verb, or an option that is given. */
 static bool is_known(const struct msg_ask *ask)
 {
-    bool has_options = ask->held || ask->compares || ask->for_ms > 0 || ask->of.len > 0 ||
-                       ask->text.len > 0 || ask->old.len > 0;
+    const bool of_notes = ask->compares || ask->text.len > 0 || ask->old.len > 0;
 
+    if (ask->held)
+        return false;
     if (ask->verb == VERB_COUNT)
-        return !has_options;
+        return !of_notes;
     if (ask->verb == VERB_GET)
-        return !has_options && ask->max == 0;
+        return !of_notes && ask->for_ms == 0 && ask->max == 0;
     return component_by_verb(ask->verb) != NULL;
 }
 

@@ -391,6 +391,7 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
     node_set_limits(s->node, new.counters, new.checkpoint_bytes, new.checkpoint_ms);
     keep = limits_of(s, new.keep_days, new.keep_bytes);
     node_set_keep(s->node, &keep);
+    node_set_format(s->node, (uint8_t) new.format);
     programs_group_set(s->group, &new.programs);
     s->about.programs_failed = programs_group_failed(s->group);
     s->metrics = new.metrics;
@@ -636,6 +637,7 @@ static void configure(struct state *s, struct node_config *config)
         .random = randombytes_buf};
     config->core.crypto = &crypto_real;
     config->core.items_max = conf->counters;
+    config->core.format = (uint8_t)conf->format;
     config->core.requests = CORE_REQUESTS;
     static_assert(sizeof config->core.node_name == sizeof conf->node_name, "one limit");
     memcpy(config->core.node_name, conf->node_name, sizeof conf->node_name);

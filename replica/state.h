@@ -27,7 +27,7 @@ enum {
  * master: both ends are one program. There also comes one byte, which asks whether the process still runs; it
  * answers with one, and says one unasked when it has recovered and serves. */
 struct state_settings {
-    unsigned copies, copies_wait_ms;
+    unsigned copies, copies_wait_ms, format;
     unsigned counters, checkpoint_ms, keep_days;
     size_t checkpoint_bytes, keep_bytes;
     struct conf_programs programs;

@@ -44,21 +44,21 @@ struct workers {
 /* ---- the node ---- */
 
 /* True if that is why, perhaps. */
-static bool log_crowded(struct workers *w)
+static bool log_crowded(struct workers *w, uint8_t component, const char *what)
 {
     char text[LOG_MORE_SIZE];
     size_t count;
-    const char *name = core_crowded_notes(node_core(w->node), &count);
+    const char *name = core_crowded(node_core(w->node), component, &count);
     uint64_t more;
 
     if (name == NULL)
         return false;
     if (log_limit_pass(&w->denied, clock_mono_ms(), &more))
         log_warn(
-            "a new note was refused: there are %zu called \"%s\", and other names need room, "
+            "a new %s was refused: there are %zu called \"%s\", and other names need room, "
             "too. Does \"of\" say a key that comes again, and not one of each call's own? "
-            "tallyctl notes shows them%s",
-            count, name, log_more(more, text));
+            "tallyctl %s shows them%s",
+            what, count, name, components[component]->name, log_more(more, text));
     return true;
 }
 
@@ -71,7 +71,8 @@ static void log_denied(void *arg)
     char text[LOG_MORE_SIZE];
     uint64_t more;
 
-    if (log_crowded(w))
+    if (log_crowded(w, COMPONENT_NOTES, "note") ||
+        log_crowded(w, COMPONENT_LIMITS, "count of a quota"))
         return;
     node_figures(w->node, &figures);
     if (!control_settings_look(&settings) || figures.core.items < settings.counters ||

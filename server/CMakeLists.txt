@@ -1,12 +1,12 @@
 # What decides about calls, and does no I/O.
 add_library(tally_agi STATIC call/agi.c call/arguments.c call/call.c call/call_answer.c call/call_command.c call/call_input.c
-    call/call_note.c call/call_question.c call/call_start.c call/call_text.c call/call_voter.c call/call_why.c call/misspelt.c call/script.c call/sent.c
+    call/call_note.c call/call_words.c call/call_place.c call/call_dialplan.c call/call_question.c call/call_start.c call/call_text.c call/call_voter.c call/call_why.c call/misspelt.c call/script.c call/sent.c
     call/script_ask.c call/script_draft.c call/script_fixed.c call/script_keys.c call/script_line.c call/script_ready.c call/script_rules.c call/script_step.c
     call/script_table.c call/script_variable.c call/script_words.c)
 target_link_libraries(tally_agi PUBLIC tally_common PkgConfig::SODIUM PRIVATE PkgConfig::INIH)
 
 # What tallyd is made of beside its main files, apart so that tests reach it.
-add_library(tally_server STATIC adopted.c asks.c backoff.c client.c figures.c gap.c listen.c orphan.c sandbox.c tether.c timers.c zone.c)
+add_library(tally_server STATIC adopted.c asks.c backoff.c client.c figures.c gap.c holders.c listen.c orphan.c sandbox.c tether.c timers.c zone.c)
 target_link_libraries(tally_server PUBLIC tally_agi tally_common PkgConfig::JANSSON PkgConfig::SECCOMP)
 
 # The pages in the browser. Their files are in the program.

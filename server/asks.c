@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/verb.h"
+
 /* Without memory uthash would end the process; here the table stays as it was and the
  * caller finds the item not to be in it. */
 #define HASH_NONFATAL_OOM 1

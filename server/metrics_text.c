@@ -117,6 +117,41 @@ static void put_totals(FILE *to, const struct gauges_totals *totals)
         "1 if more counters are listed than the 100 that are shown.", totals->left_out);
 }
 
+/* Where a figure is negative, the limit has none. */
+static void put_limits(FILE *to, const struct gauges_totals *v, const char *name,
+                       const char *type, const char *help,
+                       int64_t (*figure)(const struct core_limit *))
+{
+    bool begun = false;
+
+    for (const struct gauges_limit *l = v->limit; l < v->limit + v->limits; l++) {
+        if (figure(&l->figures) < 0)
+            continue;
+        if (!begun)
+            family(to, name, type, help);
+        begun = true;
+        fprintf(to, "tally_%s{limit=\"", name);
+        put_value(to, l->name);
+        fprintf(to, "\",kind=\"%s\"} %" PRId64 "\n",
+                l->figures.is_quota ? "quota" : "calls", figure(&l->figures));
+    }
+}
+
+static int64_t places_of(const struct core_limit *limit)
+{
+    return limit->is_quota ? -1 : limit->places;
+}
+
+static int64_t max_of(const struct core_limit *limit)
+{
+    return limit->keyed || limit->max == 0 ? -1 : limit->max;
+}
+
+static int64_t refused_of(const struct core_limit *limit)
+{
+    return (int64_t)limit->refused;
+}
+
 static void put_state(FILE *to, const struct gauges_view *v)
 {
     one(to, "joining", "gauge",
@@ -294,6 +329,12 @@ char *metrics_text(const char *node_name, const struct figures *figures,
         put_state(to, &view);
         put_peers(to, &view);
         put_totals(to, &view.totals);
+        put_limits(to, &view.totals, "limit_places", "gauge",
+                   "Places of a limit that calls have, at all nodes.", places_of);
+        put_limits(to, &view.totals, "limit_max", "gauge",
+                   "The maximum that a limit without of= was last asked with.", max_of);
+        put_limits(to, &view.totals, "limit_refused_total", "counter",
+                   "Callers whom a limit or quota has refused at this node.", refused_of);
         histogram(to, "commit_seconds", "Writing and syncing one block or more.",
                   &times.commits);
         put_etcd(to, &view.etcd, &times.etcd);

@@ -23,6 +23,7 @@
 #include "common/log.h"
 #include "server/call/call.h"
 #include "server/client.h"
+#include "server/holders.h"
 #include "server/orphan.h"
 #include "server/sandbox.h"
 #include "server/timers.h"
@@ -47,11 +48,17 @@ enum {
     IDS_DRAWN = 64,
     /* How often the time zone is asked for, at most, while counters have the time in their names. */
     ZONE_MS = 10,
-    /* Seconds after which a silent connection is probed, and between two probes; how many may be lost. */
-    PROBE_AFTER_S = 60,
-    PROBE_EVERY_S = 10,
-    PROBES = 6,
 };
+
+/* How a connection notices that Asterisk's machine has gone. */
+struct probing {
+    int after_s,
+        every_s; /* a silent connection is probed after so long, and again so often */
+    int lost;    /* probes that may be lost */
+};
+static const struct probing probing_of_waits = {60, 10, 6};
+/* Other callers wait for these places. */
+static const struct probing probing_of_places = {10, 5, 3};
 
 /* What an epoll event is about; the first member of whatever its data points to. */
 enum watched {
@@ -85,6 +92,7 @@ struct conn {
     uint64_t whole_ms;  /* the end of greeting-time, then of call-time */
     uint64_t taken_ms;
     uint64_t asked_us;
+    struct holder holder;
     struct unsent *unsent;
     struct conn *prev, *next;
     struct in6_addr peer; /* IPv4 as ::ffff:a.b.c.d */
@@ -107,6 +115,7 @@ struct worker {
     struct watch master_watch;
     uint64_t resends; /* already in the figures */
     struct timers *timers;
+    struct holders holders;
     struct conn *conns, *dead; /* conns: the oldest first */
     size_t conn_count;
     /* A refused connection that is closed once it has said what it is, or at refused_ms. fd -1: none; others are closed at once. */
@@ -255,6 +264,7 @@ static void conn_close(struct conn *c)
     close(c->watch.fd); /* The only descriptor of this socket, so epoll forgets it too. */
     c->watch.fd = -1;
     drop_question(c);
+    holders_end(&w->holders, &c->holder, client_asks(w->client), w->now_ms);
     timers_stop(w->timers, &c->timer);
     call_free(c->call);
     free(c->unsent);
@@ -338,6 +348,42 @@ static struct id draw_id(struct worker *w)
     return w->ids[--w->ids_left];
 }
 
+/* Notice that Asterisk's machine has gone. Only for places, and for a wait without a limit of its own: each of these costs a system
+ * call. The kernel sends no probes while a command is unacknowledged, so TCP_USER_TIMEOUT bounds that time. A UNIX socket, which has
+ * no port, needs neither: its other end is on this machine. */
+static void conn_probe(const struct conn *c, const struct probing *p)
+{
+    const struct {
+        int level, name, value;
+    } options[] = {
+        {IPPROTO_TCP, TCP_KEEPIDLE, p->after_s},
+        {IPPROTO_TCP, TCP_KEEPINTVL, p->every_s},
+        {IPPROTO_TCP, TCP_KEEPCNT, p->lost},
+        {IPPROTO_TCP, TCP_USER_TIMEOUT, 1000 * (p->after_s + p->lost * p->every_s)},
+        {SOL_SOCKET, SO_KEEPALIVE, 1}};
+
+    if (c->peer_port == 0)
+        return;
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
+        if (setsockopt(c->watch.fd, options[i].level, options[i].name, &options[i].value,
+                       sizeof options[i].value) != 0)
+            err_errno("probe", "a connection");
+}
+
+/* The id of the connection's places. It becomes their holder when it first asks for one. */
+static struct id conn_hold(struct conn *c, const struct msg_ask *ask)
+{
+    struct worker *w = c->worker;
+
+    if (id_is_zero(&c->holder.id))
+        c->holder.id = draw_id(w);
+    if (ask->verb == VERB_LIMIT && ask->max > 0 && c->holder.due_ms == 0) {
+        holders_add(&w->holders, &c->holder, w->now_ms);
+        conn_probe(c, &probing_of_places);
+    }
+    return c->holder.id;
+}
+
 /* asks.c bounds the time for an answer. False without memory. */
 static bool ask(struct conn *c, const struct msg_ask *asked)
 {
@@ -345,7 +391,7 @@ static bool ask(struct conn *c, const struct msg_ask *asked)
     struct msg_ask ask = *asked;
 
     if (id_is_zero(&ask.id))
-        ask.id = draw_id(w);
+        ask.id = verb_rows[ask.verb].for_calls ? conn_hold(c, &ask) : draw_id(w);
     conn_wait(c, UINT64_MAX, asks_ask(client_asks(w->client), &ask, c, w->now_ms));
     c->asked_us = clock_mono_us();
     c->counts = ask.verb == VERB_COUNT;
@@ -362,25 +408,6 @@ static void log_mistake(const struct conn *c, const struct call_todo *todo)
     snprintf(text, sizeof text, "%s%s%s%s", todo->script[0] != '\0' ? "script " : "",
              todo->script, todo->script[0] != '\0' ? ": " : "", todo->why);
     log_peer(&w->limit_mistake, w, LOG_LEVEL_WARN, &c->peer, c->peer_port, text);
-}
-
-/* Notice that Asterisk's machine has gone. Only for a wait without a limit of its own: each of these costs a system call.
- * A UNIX socket, which has no port, needs no probes: its other end is on this machine. */
-static void conn_probe(const struct conn *c)
-{
-    static const struct {
-        int level, name, value;
-    } options[] = {{IPPROTO_TCP, TCP_KEEPIDLE, PROBE_AFTER_S},
-                   {IPPROTO_TCP, TCP_KEEPINTVL, PROBE_EVERY_S},
-                   {IPPROTO_TCP, TCP_KEEPCNT, PROBES},
-                   {SOL_SOCKET, SO_KEEPALIVE, 1}};
-
-    if (c->peer_port == 0)
-        return;
-    for (size_t i = 0; i < sizeof options / sizeof *options; i++)
-        if (setsockopt(c->watch.fd, options[i].level, options[i].name, &options[i].value,
-                       sizeof options[i].value) != 0)
-            err_errno("probe", "a connection");
 }
 
 /* Do what the call wants; it is over when that is done, or waits for the next event. */
@@ -400,8 +427,10 @@ static void conn_act(struct conn *c, struct call_todo *todo)
                 call_eof(c->call, todo);
                 continue;
             }
-            if (todo->ms == UINT_MAX)
-                conn_probe(c);
+            if (todo->ms == UINT_MAX && c->holder.due_ms == 0)
+                conn_probe(c, &probing_of_waits);
+            else if (todo->ms == UINT_MAX)
+                c->whole_ms = UINT64_MAX; /* A place lasts as long as its call. */
             /* fallthrough */
         case CALL_WAIT:
             conn_wait(c, todo->ms == UINT_MAX ? UINT64_MAX : w->now_ms + todo->ms, NULL);
@@ -731,6 +760,7 @@ static void on_timers(struct worker *w)
 
     while ((timer = timers_over(w->timers, w->now_ms)) != NULL)
         conn_timer((struct conn *)((char *)timer - offsetof(struct conn, timer)));
+    holders_keep(&w->holders, client_asks(w->client), w->now_ms);
     if (w->refused.fd >= 0 && w->now_ms >= w->refused_ms)
         close_refused(w);
     if (w->stopping && w->now_ms >= cut_ms(w))
@@ -771,6 +801,7 @@ static int timeout_ms(const struct worker *w)
     uint64_t due = min_u64(timers_due_ms(w->timers), client_due_ms(w->client));
 
     due = min_u64(due, orphan_due_ms(&w->orphan));
+    due = min_u64(due, holders_due_ms(&w->holders));
     if (!w->listening && !w->stopping && has_room(w))
         due = min_u64(due, w->listen_again_ms);
     if (w->refused.fd >= 0)
@@ -907,6 +938,16 @@ static bool has_peers(const struct conf *conf)
     return false;
 }
 
+/* Instances on one machine may have the same name, but not the same directory. */
+static void mark_node(const struct conf *conf, struct call_limits *limits)
+{
+    const struct id id = id_of_text(conf->node_name, (uint8_t)strlen(conf->node_name),
+                                    conf->state_dir, strlen(conf->state_dir));
+
+    sodium_bin2hex(limits->node_mark, sizeof limits->node_mark, id.byte,
+                   sizeof limits->node_mark / 2);
+}
+
 int worker_main(const struct worker_start *start)
 {
     const struct conf *conf = start->conf;
@@ -934,6 +975,7 @@ int worker_main(const struct worker_start *start)
                                      .zone_owner = w};
     err = open_all(w);
     if (err == ERR_OK) {
+        mark_node(conf, &w->limits);
         serve_on(w, start->listeners);
         code = run(w);
     } else {

@@ -37,6 +37,15 @@ const struct component *component_by_verb(uint8_t verb)
     return NULL;
 }
 
+const struct component *component_asked(const struct core *core,
+                                        const struct msg_ask *ask)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->takes != NULL && components[i]->takes(core, ask))
+            return components[i];
+    return component_by_verb(ask->verb);
+}
+
 const struct verb_row *component_verb(uint8_t verb)
 {
     const struct verb_row *row = NULL;

@@ -69,12 +69,16 @@ struct origin {
 
 /* One key of a component's list. It is good until the state changes. */
 struct listed {
-    /* "NAME"; or "NAME", a zero byte and the text of its `of`. */
+    /* "NAME"; or "NAME", a zero byte and the text of its `of`. Behind one more zero byte stands what is not for people. */
     const char *key;
     uint8_t key_len;
     bool hidden; /* nothing is stored under the key any longer */
     struct msg_text value;
     uint64_t ends_ms; /* wall clock; 0: never */
+    /* Each of these is 0 or empty if the component has no such thing. */
+    uint64_t since_ms;
+    int64_t amount, max;
+    struct msg_text node; /* that wrote it */
 };
 
 enum { COMPONENT_VERBS_MAX = 8 };
@@ -90,6 +94,8 @@ struct component {
      * component_reads() returns without it. 0: every version can read it. */
     uint8_t reads;
 
+    /* True if it answers this question, although the verb is another component's. NULL: it never does. */
+    bool (*takes)(const struct core *core, const struct msg_ask *ask);
     /* Answer a verb that does not write. */
     void (*look)(const struct core *core, const struct msg_ask *ask,
                  struct msg_answer *answer);
@@ -113,6 +119,8 @@ struct component {
     bool (*apply)(struct core *core, const struct op *op, const struct origin *from);
     /* Gather what this node writes unasked. It runs before each block, which has room for so many bytes. NULL: nothing. */
     void (*gather)(struct core *core, size_t room);
+    /* When gather() has to run, by core_now(), though nobody asks anything; UINT64_MAX: never. NULL: the same. */
+    uint64_t (*due)(const struct core *core);
 };
 
 /* All components. Their numbers stand in blocks and checkpoints, and are never given out twice. A line X(NOTES, 4, notes) needs
@@ -138,6 +146,9 @@ uint8_t component_reads(void);
 /* Each of these returns NULL if there is none. */
 const struct component *component_by_number(uint8_t number);
 const struct component *component_by_verb(uint8_t verb);
+/* The one that takes the question, else the one that has its verb. */
+const struct component *component_asked(const struct core *core,
+                                        const struct msg_ask *ask);
 const struct verb_row *component_verb(uint8_t verb);
 const struct verb_row *component_verb_named(const char *name);
 

@@ -32,6 +32,8 @@
 enum {
     /* The core remembers the answers of so many requests, for those that are repeated. */
     CORE_REQUESTS = 1 << 18,
+    /* A count of a quota is known by its id for so long. Then it becomes a part of a sum, so that a key takes little memory for ever. */
+    CORE_QUOTA_IDS_MS = 10 * 60 * 1000,
     /* At most so many counts wait for the disk or for other nodes; and as many repeats. */
     CORE_UNWRITTEN_MAX = 1 << 15,
 };
@@ -50,6 +52,10 @@ struct core_config {
     size_t items_max;
     /* CORE_REQUESTS, or less in tests: a power of two, and more than the caller ever leaves unwritten. */
     size_t requests;
+    /* In place of CORE_QUOTA_IDS_MS, for tests; 0: that one. */
+    uint64_t quota_ids_ms;
+    /* FORMAT_VOTES: write only what the version with that block format can read, to go back to it. Anything else: write the newest. */
+    uint8_t format;
 };
 
 struct core;
@@ -61,8 +67,9 @@ void core_free(struct core *core);
 /* Free at most so many items, since a million at once would keep callers waiting. Afterwards the core is only good for core_clear()
  * and core_free(). Returns true when core_free() will be quick. */
 bool core_clear(struct core *core, size_t items);
-/* Change items_max of the config. */
+/* Change these two of the config. */
 void core_set_items_max(struct core *core, size_t items_max);
+void core_set_format(struct core *core, uint8_t format);
 
 /* ---- recovery: a checkpoint (core_checkpoint.h), then each record of the log ---- */
 
@@ -135,6 +142,8 @@ void core_inherit_voters(struct core *core, const struct key_pair *former);
 
 /* Let components add what they write unasked, such as the end of an expired note. Call it before each core_seal(). */
 void core_gather_unasked(struct core *core, size_t room);
+/* When that has to be called though nobody asks anything, by the clock of core_time(); UINT64_MAX: never. */
+uint64_t core_gather_due(const struct core *core);
 /* True if ops wait for core_seal(). */
 bool core_gathered(const struct core *core);
 /* The most bytes that their block will take; 0 if there are none. */
@@ -171,8 +180,24 @@ struct item *core_counter_from(struct core *core, const char *name, size_t len,
                                bool past);
 /* True if the node knows at least one voter. */
 bool core_has_voters(const struct core *core);
-/* The name that has so many notes that this node takes no more of it, and how many it has. Returns NULL if there is none. */
-const char *core_crowded_notes(const struct core *core, size_t *count);
+/* The name that has so many notes, or counts of quotas, that this node takes no more of it; and how many it has. component:
+ * COMPONENT_NOTES or COMPONENT_LIMITS. Returns NULL if there is none. */
+const char *core_crowded(const struct core *core, uint8_t component, size_t *count);
+
+/* All limits or quotas with one name, whatever their `of`. */
+struct core_limit {
+    const char *name; /* good until the state changes */
+    bool is_quota;
+    bool keyed;     /* it was last asked with an `of`, so max is that of one key */
+    int64_t places; /* in use at all nodes; 0 for a quota */
+    int64_t max;    /* as it was last asked; 0: none */
+    /* How many callers this node has refused since its start, and when the last one, by the wall clock. */
+    uint64_t refused, refused_ms;
+};
+/* Write those that are in use or were lately, `size` at most. Returns how many. */
+size_t core_limits(const struct core *core, struct core_limit *limits, size_t size);
+/* The places in use of the limit with this name; 0 if there is none. */
+int64_t core_places(const struct core *core, const char *name, size_t len);
 
 struct core_figures {
     struct id cluster, stream;

@@ -287,6 +287,8 @@ static void move_copies(struct core *core, struct core *old)
     core->now_ms = old->now_ms;
     core->copies_wait_ms = old->copies_wait_ms;
     core->late = old->late;
+    core->silent = old->silent;
+    core->least_read = old->least_read;
     core->lags = old->lags;
     core->again_changed = true;
     for (size_t i = 0; i < old->streams.own_count; i++) {

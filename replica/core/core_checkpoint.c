@@ -26,7 +26,7 @@ static uint8_t parts_of(const struct core *core)
     uint8_t parts = 0;
 
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->store->encodes(core->state[i]) > 0)
+        if (core_encodes(core, i) > 0)
             parts++;
     return parts;
 }
@@ -40,10 +40,10 @@ void core_encode_state(struct core *core, struct writer *w)
     streams_encode(&core->streams, w);
     write_u8(w, parts_of(core));
     for (size_t i = 1; i < COMPONENT_END; i++) {
-        if (components[i]->store->encodes(core->state[i]) == 0)
+        if (core_encodes(core, i) == 0)
             continue;
         write_u8(w, (uint8_t)i);
-        write_varint(w, components[i]->store->encodes(core->state[i]));
+        write_varint(w, core_encodes(core, i));
         components[i]->store->encode(core->state[i], w);
     }
 }
@@ -193,7 +193,7 @@ static uint8_t tail_of(const struct core_snapshot *s)
     const struct core *core = s->core;
     /* Members that have said nothing since the start are away, and most likely of this version. */
     const bool saves = core->saves_known || core_members_are_silent(core),
-               known = saves && requests_count(core->known) > 0;
+               known = saves && !core_goes_back(core) && requests_count(core->known) > 0;
 
     return (uint8_t)((core->joins ? TAIL_JOINS : 0) |
                      (core_epoch(core) > 0 || has_final(s) ? TAIL_NUMBERS : 0) |
@@ -240,7 +240,7 @@ enum err core_snapshot_new(struct core *core, size_t requests,
         return err;
     }
     for (size_t i = 1; i < COMPONENT_END; i++) {
-        s->versions[i] = components[i]->store->encodes(core->state[i]);
+        s->versions[i] = core_encodes(core, i);
         if (s->versions[i] > 0)
             components[i]->store->snapshot_begin(core->state[i]);
     }

@@ -61,9 +61,24 @@ bool core_own_are_written(const struct core *core)
 
 void core_gather_unasked(struct core *core, size_t room)
 {
+    for (size_t i = 1; i < COMPONENT_END; i++) {
+        const struct component *component = components[i];
+
+        if (component->gather != NULL && (room > 0 || component->due != NULL))
+            component->gather(
+                core,
+                component->reads == 0 || core_may_write(core, component) ? room : 0);
+    }
+}
+
+uint64_t core_gather_due(const struct core *core)
+{
+    uint64_t due = UINT64_MAX;
+
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->gather != NULL)
-            components[i]->gather(core, room);
+        if (components[i]->due != NULL)
+            due = least(due, components[i]->due(core));
+    return due;
 }
 
 enum err core_seal(struct core *core, uint64_t wall_ms, const uint8_t **bytes,

@@ -52,6 +52,11 @@ size_t core_names_max(const struct core *core)
     return core->config.items_max;
 }
 
+uint64_t core_quota_ids_ms(const struct core *core)
+{
+    return core->config.quota_ids_ms > 0 ? core->config.quota_ids_ms : CORE_QUOTA_IDS_MS;
+}
+
 const struct public_key *core_trusted(const struct core *core)
 {
     return core->trusted;

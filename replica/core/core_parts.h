@@ -7,6 +7,7 @@
  *   core_inside.c      what FINAL numbers, votes and entries may see
  *   entries/           limits and notes
  *   final/, votes/     these, as far as they only look or remember
+ *   core_formats.c     which components may be written
  *   core.c             a core from its beginning to its end, and what is asked of it
  *   core_counters.c    what an op does to its counter, and to what this node remembers
  *   core_apply.c       blocks into the state: the one way there is
@@ -120,8 +121,11 @@ struct core {
     struct waits settling; /* answers that wait until all members agree */
     struct own_place agreed_here, agreed; /* see core_agreed() */
     bool alike, told;                     /* told: members are known */
-    struct waits numbered;                /* answers that wait for a FINAL number */
-    uint64_t numbered_due_ms;             /* when the first of them no longer waits */
+    uint32_t silent;                      /* see core_set_presence() */
+    bool met_all;
+    uint8_t least_read;       /* see core_set_least_read() */
+    struct waits numbered;    /* answers that wait for a FINAL number */
+    uint64_t numbered_due_ms; /* when the first of them no longer waits */
 };
 
 /* ---- core.c ---- */
@@ -130,6 +134,15 @@ struct core {
 void core_join(struct core *core, const struct id *cluster);
 /* Room for so many bytes more among the unwritten blocks. False without memory. */
 bool core_unwritten_reserve(struct core *core, size_t bytes);
+
+/* ---- core_formats.c ---- */
+
+/* True if this node writes nothing that the version with format 4 cannot read. */
+bool core_goes_back(const struct core *core);
+/* As encodes() of the store of the component with this number; but 0 if it is to be left out of checkpoints and digests. */
+unsigned core_encodes(const struct core *core, size_t number);
+/* True if all members can read what the component writes. */
+bool core_may_write(const struct core *core, const struct component *component);
 
 /* ---- core_counters.c ---- */
 
@@ -167,6 +180,15 @@ enum err core_apply_proof(struct core *core, const struct block *block,
 enum err core_apply_record(struct core *core, const uint8_t *bytes, size_t len);
 
 /* ---- core_settle.c ---- */
+
+/* Which component answers the question. NULL: none has its verb. */
+static inline const struct component *core_asked(const struct core *core,
+                                                 const struct msg_ask *ask)
+{
+    if (ask->verb == VERB_COUNT && ask->of.len == 0 && ask->for_ms == 0)
+        return &counters_component;
+    return component_asked(core, ask);
+}
 
 /* What was asked of another component than counters has written what is durable here, and on as many nodes as are wanted. False:
  * nothing is to be waited for, or there is no memory. */

@@ -321,7 +321,7 @@ void core_digest(struct core *core, struct hash *digest)
 
     /* What is empty is left out: older nodes do not know it. */
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->store->encodes(core->state[i]) > 0)
+        if (core_encodes(core, i) > 0)
             components[i]->store->digest(core->state[i], core->config.crypto->hash,
                                          &parts[count++]);
     core->config.crypto->hash(digest, parts, count * sizeof parts[0]);

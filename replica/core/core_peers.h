@@ -28,6 +28,13 @@ bool core_trusts(const struct core *core, const struct public_key *key);
 /* The first `members` keys of core_trust() are the present peers. reads: the least that any of them says it can read (READS_... of
  * op.h); 0 while that is not known. The core begins to write a newer format only when all can read it. */
 void core_set_members(struct core *core, size_t members, uint8_t reads);
+/* The least that those members read who have said it; UINT8_MAX if none has. */
+void core_set_least_read(struct core *core, uint8_t reads);
+/* What this node tells its peers that it reads. */
+uint8_t core_reads(const struct core *core);
+/* silent: the members that have not been heard for PLACE_KEPT_MS, as 1 << their place in core_trust(). Their calls' places are free
+ * meanwhile. met_all: this run has caught up with each member at some time. */
+void core_set_presence(struct core *core, uint32_t silent, bool met_all);
 /* False until each member has spoken since the start. Until then this node cannot tell by which spelling of a number the others
  * know a voter. */
 bool core_knows_members(const struct core *core);
@@ -126,6 +133,8 @@ const struct stream_end *core_ended_before(const struct core *core,
                                            const struct id *stream);
 /* A digest of the replicated state. It is equal at nodes that hold the same blocks. */
 void core_digest(struct core *core, struct hash *digest);
+/* False if only one of this node and a peer that reads so much leaves components out of its digest, to go back to an older version. */
+bool core_digests_compare(const struct core *core, uint8_t peer_reads);
 /* Write the ids [16] of the frozen streams. Returns the bytes written; *more: not all did fit. */
 size_t core_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
 bool core_is_frozen(const struct core *core, const struct id *stream);

@@ -14,21 +14,15 @@ bool core_looks(uint8_t verb)
 void core_look(const struct core *core, const struct msg_ask *ask,
                struct msg_answer *answer)
 {
-    component_by_verb(ask->verb)->look(core, ask, answer);
-}
-
-/* True if all members can read what the component writes. */
-static bool is_read(const struct core *core, const struct component *component)
-{
-    return core->trusted_count == 0 || core_members_read(core) >= component->reads;
+    core_asked(core, ask)->look(core, ask, answer);
 }
 
 enum core_verdict core_question(struct core *core, const struct msg_ask *ask,
                                 uint64_t ticket, size_t room, struct msg_answer *answer)
 {
-    const struct component *component = component_by_verb(ask->verb);
+    const struct component *component = core_asked(core, ask);
 
-    if (component != NULL && is_read(core, component))
+    if (component != NULL && (component->reads == 0 || core_may_write(core, component)))
         return component->ask(core, ask, ticket, room, answer);
     *answer = (struct msg_answer){
         .id = ask->id, .status = component != NULL ? STATUS_UNAVAILABLE : STATUS_ERROR};

@@ -41,6 +41,28 @@ bool core_has_left(const struct core *core, const struct public_key *key)
     return core->trusted_count == 0 || core->told;
 }
 
+void core_set_presence(struct core *core, uint32_t silent, bool met_all)
+{
+    core->silent = silent;
+    core->met_all = met_all;
+}
+
+bool core_has_met_all(const struct core *core)
+{
+    return core->met_all && core->trusted_count > 0;
+}
+
+bool core_is_silent(const struct core *core, const struct id *stream)
+{
+    const struct stream *held =
+        core->silent != 0 ? streams_find(&core->streams, stream) : NULL;
+
+    for (size_t i = 0; held != NULL && i < core_members(core); i++)
+        if (memcmp(&core->trusted[i], &held->key, sizeof held->key) == 0)
+            return (core->silent >> i & 1) != 0;
+    return false;
+}
+
 bool core_all_alike(const struct core *core)
 {
     return core->trusted_count == 0 || core->alike;
@@ -73,7 +95,7 @@ struct msg_answer core_settled(const struct core *core, const struct wait *wait)
                                               ? STATUS_FINAL
                                               : STATUS_PROVISIONAL};
 
-    component_by_verb(wait->ask->verb)->settle(core, wait->ask, &answer);
+    core_asked(core, wait->ask)->settle(core, wait->ask, &answer);
     return answer;
 }
 

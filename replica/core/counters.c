@@ -22,7 +22,7 @@ enum {
 
 /* The origin lets no total pass this; so no merge of origins that each keep to it in good faith comes near
  * the end of 64 bits. */
-static const int64_t total_max = INT64_C(1) << 62;
+static const int64_t total_max = TOTAL_MAX;
 static const int64_t amount_max = INT64_C(1) << 31;
 
 /* What is encoded of a counter. */

@@ -29,6 +29,12 @@ uint64_t core_now(const struct core *core);
 uint64_t core_wall(const struct core *core);
 /* True if this is no member's key, and the members are known. */
 bool core_has_left(const struct core *core, const struct public_key *key);
+/* True if this run has caught up with each member at some time. */
+bool core_has_met_all(const struct core *core);
+/* As in the config. */
+uint64_t core_quota_ids_ms(const struct core *core);
+/* True if a member writes this stream that core_set_presence() has named. */
+bool core_is_silent(const struct core *core, const struct id *stream);
 /* How many names this node may bring into being. */
 size_t core_names_max(const struct core *core);
 /* The keys of peers that core_trust() was given. */

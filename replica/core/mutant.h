@@ -5,7 +5,7 @@
 #ifndef REPLICA_CORE_MUTANT_H
 #define REPLICA_CORE_MUTANT_H
 
-/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes in one. */
+/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes and for limits in one. */
 #define NODE_MUTANTS(X)                                                              \
     X(answer_before_sync, "counts are answered, and then synced")                    \
     X(retry_sync, "a sync that failed is tried again")                               \
@@ -113,7 +113,23 @@
     X(end_first, "a note that has ended goes before those that it stands above")     \
     X(pass_max, "a count goes beyond the most that its caller named")
 
-#define MUTANTS(X) NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X)
+#define LIMITS_MUTANTS(X)                                                                \
+    X(look_first, "who has found a free place keeps it, whoever came at the same time")  \
+    X(rank_first, "a share does not rank above those that its node has seen")            \
+    X(take_twice, "who asks again takes another share")                                  \
+    X(trust_rank, "a node that has lost its disk trusts the ranks that it gives")        \
+    X(keep_refused, "who is refused keeps his share")                                    \
+    X(miss_gathered, "a place that is not written yet is not given back")                \
+    X(forget_calls, "the place of a call that lasts is freed")                           \
+    X(keep_orphans, "the place of a call that nobody names stays taken")                 \
+    X(free_others, "a node frees the places of other nodes' calls")                      \
+    X(expire_asleep, "a node that stood still frees places before it hears its workers") \
+    X(wait_for_the_dead, "the places of a node that is silent stay taken")               \
+    X(count_for_ever, "a quota does not begin again")                                    \
+    X(slide_quota, "each count of a quota ends at a time of its own")                    \
+    X(fold_any, "a node makes a sum of other nodes' counts, too")
+
+#define MUTANTS(X) NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X) LIMITS_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

@@ -73,6 +73,7 @@ enum {
     /* Voters by other spellings (common/voter.h), known requests in checkpoints (known.h), amounts in etcd (final/registers.h). */
     READS_SPELLINGS = 5,
     READS_ENTRIES = 6, /* entries/entries.h */
+    READS_LIMITS = 7,  /* entries/shares.h */
 };
 /* The format that a block needs for it; 0: any will do. */
 static inline uint8_t op_format(const struct op *op)

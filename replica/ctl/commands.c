@@ -11,7 +11,6 @@ static const struct ctl_command *const first[] = {CTL_FIRST_COMMANDS(ADDRESS) NU
 const struct ctl_command *const ctl_counters_commands[] = {CTL_COUNTERS_COMMANDS(ADDRESS)
                                                                NULL};
 const struct ctl_command *const ctl_voting_commands[] = {&ctl_close_command, NULL};
-const struct ctl_command *const ctl_limits_commands[] = {NULL};
 static const struct ctl_command *const last[] = {CTL_LAST_COMMANDS(ADDRESS) NULL};
 
 #define LIST(upper, number, name) ctl_##name##_commands,

@@ -12,8 +12,11 @@ static enum ctl_exit get_run(struct ctl *ctl)
         return CTL_USAGE;
     for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
         json_t *counter;
-        enum ctl_exit one = ctl_request(
-            ctl, json_pack("{s:s, s:s}", "do", "get", "name", words->arg[i]), &counter);
+        enum ctl_exit one =
+            ctl_request(ctl,
+                        json_pack("{s:s, s:s, s:s*}", "do", "get", "name", words->arg[i],
+                                  "of", words->option[CTL_OPT_OF]),
+                        &counter);
 
         if (one == CTL_UNREACHABLE)
             return one;
@@ -33,6 +36,7 @@ static enum ctl_exit get_run(struct ctl *ctl)
 
 const struct ctl_command ctl_get_command = {
     .name = "get",
+    .asks = true,
     .args = "NAME...",
     .least = 1,
     .most = CTL_MANY,

@@ -30,7 +30,7 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
         return CTL_UNREACHABLE;
     }
     if (row->has_value && equals == NULL)
-        return ctl_usage("%.80s: expected NAME=VALUE, such as agent=201", word);
+        return ctl_usage("%.80s: expected NAME=VALUE, such as %s", word, row->example);
     *question =
         (struct question){.given.value = text_of(equals != NULL ? equals + 1 : NULL)};
     snprintf(question->name, sizeof question->name, "%.*s", len, word);

@@ -4,6 +4,7 @@
 
 #include "common/clock.h"
 #include "replica/ctl/ctl.h"
+#include "replica/ctl/limits.h"
 #include "replica/ctl/processes.h"
 #include "replica/ctl/room.h"
 #include "replica/ctl/verdict.h"
@@ -372,6 +373,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
         print_status(status);
         print_calls(status);
         print_old_workers(status);
+        limits_print_status(status);
         print_dropped(status);
         print_settings(status);
         print_around(&o);

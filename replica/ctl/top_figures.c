@@ -442,6 +442,36 @@ void top_free(struct top_figures *f)
     f->counters = 0;
 }
 
+/* ---- limits ---- */
+
+static void take_limit(struct top_figures *f, const json_t *limit)
+{
+    struct top_limit new = {
+        .places = member_number(limit, "places"),
+        .max = member_true(limit, "keyed") ? 0 : member_number(limit, "max")};
+    size_t at = f->limits < TOP_LIMITS ? f->limits++ : TOP_LIMITS;
+
+    snprintf(new.name, sizeof new.name, "%s", member_text(limit, "name", ""));
+    for (; at > 0 && f->limit[at - 1].places < new.places; at--)
+        if (at < TOP_LIMITS)
+            f->limit[at] = f->limit[at - 1];
+    if (at < TOP_LIMITS)
+        f->limit[at] = new;
+}
+
+static void take_limits(struct top_figures *f, const json_t *limits)
+{
+    const json_t *limit;
+    size_t i;
+
+    f->limits = 0;
+    json_array_foreach(limits, i, limit)
+    {
+        if (!member_true(limit, "quota"))
+            take_limit(f, limit);
+    }
+}
+
 /* ---- a sample ---- */
 
 void top_take(struct top_figures *f, const json_t *status, const json_t *peers,
@@ -455,6 +485,7 @@ void top_take(struct top_figures *f, const json_t *status, const json_t *peers,
     take_quantiles(f, status);
     take_node(f, status, moment);
     take_etcd(f, json_object_get(status, "etcd"), seconds);
+    take_limits(f, json_object_get(status, "limits"));
     take_verdict(f, moment);
     take_peers(f, peers);
     for (size_t i = 0; i < f->counters; i++)

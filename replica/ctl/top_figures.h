@@ -14,6 +14,7 @@ enum {
     TOP_TREND = 120,     /* of each counter */
     TOP_COUNTERS = 1000, /* kept; of more, those that changed last */
     TOP_PEERS = 64,      /* shown; more than tally.conf takes */
+    TOP_LIMITS = 12,     /* more do not fit into a row */
     TOP_NAME = 64,       /* bytes of a name, at most: a longer one is cut */
     TOP_TEXT = 400,      /* of a sentence */
     TOP_WINDOW = 5,      /* samples that a rate of now is the mean of */
@@ -59,6 +60,11 @@ struct top_etcd {
     double p99_now_us;        /* of its answers in the last TOP_WINDOW; NAN */
 };
 
+struct top_limit {
+    char name[TOP_NAME + 1];
+    int64_t places, max; /* max 0: each key has its own */
+};
+
 /* In the order of its values. */
 enum top_verdict { TOP_OK, TOP_ATTENTION, TOP_NOT_OK };
 enum top_sort { TOP_BY_RATE, TOP_BY_TOTAL, TOP_BY_NAME, TOP_SORTS };
@@ -87,6 +93,8 @@ struct top_figures {
     size_t peers, peers_connected, peers_all;
     struct top_peer peer[TOP_PEERS];
     struct top_etcd etcd;
+    size_t limits;
+    struct top_limit limit[TOP_LIMITS]; /* those with the most places in use first */
     size_t counters;
     struct top_counter *counter[TOP_COUNTERS]; /* in the order of the last top_sort() */
     uint64_t samples;

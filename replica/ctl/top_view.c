@@ -333,7 +333,7 @@ static struct plan plan_of(int rows, int columns, const struct top_figures *f)
     struct plan p = {.graphs = graphs_of(columns, f),
                      .height = 1,
                      .columns = columns >= WIDE ? 2 : 1,
-                     .facts = 2 + f->etcd.used,
+                     .facts = 2 + f->etcd.used + (f->limits > 0),
                      .gaps = true,
                      .air = rows >= AIRY,
                      .footer = rows >= 5};
@@ -566,6 +566,25 @@ static void draw_etcd(struct top_screen *s, const struct top_view *v,
     put_fact_number(s, v, row, &at, "counters waiting", etcd->waiting, 0);
 }
 
+static void draw_limits(struct top_screen *s, const struct top_view *v,
+                        const struct top_figures *f, int row)
+{
+    int at = 0;
+
+    for (const struct top_limit *l = f->limit; l < f->limit + f->limits; l++) {
+        char label[TOP_NAME + 8], text[64];
+
+        snprintf(label, sizeof label, "%s%.*s", at == 0 ? "limit " : "", TOP_NAME,
+                 l->name);
+        if (l->max > 0)
+            snprintf(text, sizeof text, "%" PRId64 " of %" PRId64, l->places, l->max);
+        else
+            snprintf(text, sizeof text, "%" PRId64, l->places);
+        put_fact(s, v, row, &at, label,
+                 l->max > 0 && l->places >= l->max ? TOP_BAD : TOP_PLAIN, text);
+    }
+}
+
 static int widest(int least, int most, int found)
 {
     return found < least ? least : found > most ? most : found;
@@ -782,6 +801,7 @@ static void draw_help(struct top_screen *s, const struct top_view *v)
         "commit p99     the same of writing and syncing the log",
         "behind         blocks that the peer lacks, as far as it has said",
         "etcd           its answers, and how many counters wait for FINAL numbers",
+        "limit          places that calls have, at all nodes together",
     };
 
     put_text(s, v, 1, 0, s->columns, TOP_STRONG, "Keys and figures");
@@ -813,8 +833,10 @@ static void draw_figures(struct top_screen *s, const struct top_figures *f,
         draw_calls(s, v, f, row++);
     if (p.facts > 1)
         draw_store(s, v, f, row++);
-    if (p.facts > 2)
+    if (p.facts > 2 && f->etcd.used)
         draw_etcd(s, v, &f->etcd, row++);
+    if (p.facts > 2 && f->limits > 0)
+        draw_limits(s, v, f, row++);
     row += p.gaps;
     if (p.peers > 0)
         draw_peers(s, v, f, row, p.peers);

@@ -307,6 +307,7 @@ static bool shares(const struct node *node, uint64_t now_ms)
     return !core_gathered(node->core) && !node->hurry && !node->forked &&
            !core_stream_lost(node->core) && core_is_open(node->core) &&
            wal_mark(node->wal).lsn == node->synced_lsn &&
+           core_gather_due(node->core) > now_ms &&
            (now_ms - node->synced_ms < NODE_SHARE_MS || MUTANT(share_for_ever));
 }
 
@@ -321,6 +322,13 @@ static bool must_seal(const struct node *node)
     return core_must_seal(node->core) && wal_room(node->wal) >= BLOCK_FIXED_MAX;
 }
 
+/* A node's first block makes it a member, which no longer waits to catch up with peers. Only a caller is reason enough for that. */
+static bool writes_unasked(const struct node *node)
+{
+    return core_gathered(node->core) || core_has_joined(node->core) ||
+           (core_is_open(node->core) && core_position(node->core).number > 0);
+}
+
 static enum err commit(struct node *node, struct node_time now)
 {
     const uint8_t *bytes = NULL;
@@ -328,8 +336,7 @@ static enum err commit(struct node *node, struct node_time now)
     enum err err = ERR_OK;
 
     core_set_wall(node->core, now.wall_ms);
-    if (core_gathered(node->core) || core_has_joined(node->core))
-        core_gather_unasked(node->core, count_room(node));
+    core_gather_unasked(node->core, writes_unasked(node) ? count_room(node) : 0);
     if (!core_gathered(node->core) && !must_seal(node)) {
         /* Not where it merely has no peers for a moment: it joins on when they are back, also after a crash. */
         err = core_has_joined(node->core) ? log_joins(node, false) : ERR_OK;
@@ -759,6 +766,7 @@ static uint64_t next_turn(const struct node *node, uint64_t now_ms)
     uint64_t next_ms = next_make(node, now_ms);
 
     next_ms = earlier(next_ms, core_due(node->core));
+    next_ms = earlier(next_ms, core_gather_due(node->core));
     next_ms = earlier(next_ms, search_due(&node->search));
     next_ms = earlier(next_ms, holes_due(&node->holes));
     return core_unwritten(node->core) ? earlier(next_ms, node->synced_ms + NODE_SHARE_MS)
@@ -839,6 +847,12 @@ void node_set_limits(struct node *node, size_t items_max, uint64_t checkpoint_by
     node->config.checkpoint_bytes = checkpoint_bytes;
     node->config.checkpoint_ms = checkpoint_ms;
     core_set_items_max(node->core, items_max);
+}
+
+void node_set_format(struct node *node, uint8_t format)
+{
+    node->config.core.format = format;
+    core_set_format(node->core, format);
 }
 
 void node_set_keep(struct node *node, const struct keeper_limits *keep)

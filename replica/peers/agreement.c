@@ -37,6 +37,7 @@ static void take_last(const struct core *core, struct peer *peer, uint64_t now_m
     a->held = held_by(core_streams(core), peer);
     a->heard_ms = now_ms;
     a->newer = false;
+    a->whole = true;
     a->count = 0;
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
@@ -48,6 +49,7 @@ static void take_last(const struct core *core, struct peer *peer, uint64_t now_m
         if (a->count == AGREEMENT_LACKS) {
             a->held = a->agreed; /* This node still has much to catch up with. */
             a->count = 0;
+            a->whole = false;
             return;
         }
         a->lacks[a->count++] = *said;
@@ -65,6 +67,7 @@ static void forget_held(const struct core *core, struct agreement *a)
     a->count = count;
     if (count == 0)
         a->agreed = a->held;
+    a->met = a->met || (count == 0 && a->whole);
 }
 
 void agreement_heard(struct peer *peer, const struct core *core)
@@ -99,17 +102,25 @@ uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
     struct own_place here = everything, all = everything;
-    bool alike = true;
+    uint32_t silent = 0;
+    bool alike = true, met = true;
 
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 
         look(core, peer, now_ms);
+        if (peer->here || peer->agreement.here_ms == 0)
+            peer->agreement.here_ms = now_ms;
+        /* It is here for PEERS_SILENT_MS after its last word. */
+        if (now_ms - peer->agreement.here_ms >= PLACE_KEPT_MS - PEERS_SILENT_MS)
+            silent |= UINT32_C(1) << i;
+        met = met && peer->agreement.met;
         all = earlier(all, peer->agreement.agreed);
         alike = alike && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
         /* After a start it takes a moment until a peer is heard. */
         if (peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS)
             here = earlier(here, peer->agreement.agreed);
     }
+    core_set_presence(core, silent, met);
     return core_agreed(core, here, all, alike) ? now_ms : UINT64_MAX;
 }

@@ -24,6 +24,9 @@ struct agreement {
     struct position lacks[AGREEMENT_LACKS];
     size_t count;
     uint64_t heard_ms; /* when that was looked at */
+    uint64_t here_ms;  /* when the peer was last here, or first looked for */
+    bool whole;        /* `lacks` had all that was lacking */
+    bool met;          /* in this run, all was here at some time that the peer held */
     bool newer;        /* there is a later HAVE that was not */
 };
 

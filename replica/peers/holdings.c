@@ -271,7 +271,8 @@ static void compare(struct peers *p, struct peer *peer, const uint8_t *theirs)
     bool differs;
 
     core_digest(node_core(p->config.node), &ours);
-    differs = memcmp(ours.byte, theirs, HASH_BYTES) != 0;
+    differs = memcmp(ours.byte, theirs, HASH_BYTES) != 0 &&
+              core_digests_compare(node_core(p->config.node), peer->reads);
     if (differs && !peer->figures.differs)
         log_alarm(
             "peer %s holds the same blocks, and has another state: compare `tallyctl counters` of both, "
@@ -498,7 +499,7 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     size_t room = sizeof p->payload - head, frozen;
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
-    const struct id words[] = {reads_id(component_reads()), epoch_id(core_epoch(core))};
+    const struct id words[] = {reads_id(core_reads(core)), epoch_id(core_epoch(core))};
     struct hash digest;
     bool more;
     uint64_t unsaid;

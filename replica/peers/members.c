@@ -53,7 +53,8 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
 void members_tell(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    uint64_t reads = component_reads();
+    uint64_t reads = core_reads(core);
+    uint8_t least = UINT8_MAX;
     bool older = false;
 
     /* Blocks of a newer format are written once all can read them. */
@@ -62,11 +63,14 @@ void members_tell(const struct peers *p, uint64_t now_ms)
 
         if (peer->reads < reads)
             reads = peer->reads;
+        if (peer->reads < least && (peer->reads > 0 || peer->heard_have))
+            least = peer->reads;
         older = older ||
                 (peer->reads < READS_SPELLINGS && (peer->reads > 0 || peer->heard_have));
     }
     core_set_members(core, p->count, (uint8_t)reads);
     core_set_older(core, older);
+    core_set_least_read(core, least);
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 

@@ -417,6 +417,11 @@ static bool run(struct fake *f, const struct fake_command *c, const char *const 
         return true;
     case VERB_GET_VARIABLE:
         return get_variable_answer(f, w[2]);
+    case VERB_GOSUB:
+        text_puts(&f->out, "100 result=0 Trying...\n");
+        f->run_ms = f->caller->think_ms;
+        text_puts(&f->answer, "200 result=0 Gosub complete (abnormal exit)");
+        return true;
     case VERB_HANGUP:
         f->over = own_channel(f, w[1]);
         answer_result(f, f->over ? 1 : -1);

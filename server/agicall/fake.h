@@ -5,7 +5,8 @@
  * same places, and the same silence where a server sends a command before the last one is
  * answered. Where Asterisk would go wrong (a NUL byte, a line that never ends) the call
  * ends as FAKE_BREACH, which tells more.
- * What is made up: a sound takes fake_caller's think_ms, whatever it is; so are the words
+ * What is made up: a sound takes fake_caller's think_ms, whatever it is, and so does
+ * the dialplan that GOSUB runs, which ends without Return(); so are the words
  * of a command's usage in a 520; the database is empty; of expressions only ${NAME} is
  * played. */
 #ifndef SERVER_AGICALL_FAKE_H

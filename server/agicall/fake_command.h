@@ -14,6 +14,7 @@ enum fake_verb {
     VERB_GET_FULL_VARIABLE,
     VERB_GET_OPTION,
     VERB_GET_VARIABLE,
+    VERB_GOSUB,
     VERB_HANGUP,
     VERB_SAY,        /* what says something and checks nothing of it */
     VERB_SAY_DIGITS, /* takes a number as its first argument, and says its digits */

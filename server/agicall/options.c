@@ -45,7 +45,7 @@ static const char help[] =
     "  --hangup-after D       the caller hangs up so long after the connect\n"
     "  --no-sighup            no HANGUP line, as with AGISIGHUP=no\n"
     "  --dead                 a channel that is hung up already, as in extension h\n"
-    "  --think D              how long each sound takes (0)\n"
+    "  --think D              how long each sound takes, and a call with a place (0)\n"
     "  --answer-time D        how long ANSWER takes (0)\n"
     "  --timeout D            give up when the server says nothing for so long (60s)\n"
     "  --retry-connect D      try again for so long when there is no connection (0)\n"

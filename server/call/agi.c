@@ -261,6 +261,20 @@ enum agi_line agi_parse_line(struct agi_parser *parser, const char *line, size_t
     return starts(line, len, PREFIX) ? AGI_STRAY : AGI_JUNK;
 }
 
+void agi_split(const struct agi_text *text, struct agi_text *field, size_t count)
+{
+    struct agi_text rest = {text->at != NULL ? text->at : "", text->len};
+
+    for (size_t i = 0; i < count; i++) {
+        const char *bar = i + 1 < count ? memchr(rest.at, '|', rest.len) : NULL;
+        const size_t len = bar != NULL ? (size_t)(bar - rest.at) : rest.len;
+
+        field[i] = (struct agi_text){rest.at, len};
+        rest.at += len + (bar != NULL);
+        rest.len -= len + (bar != NULL);
+    }
+}
+
 /* ---- commands ---- */
 
 struct agi_command agi_command_of(char *buf, size_t size)

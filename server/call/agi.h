@@ -117,6 +117,9 @@ struct agi_parser {
 enum agi_line agi_parse_line(struct agi_parser *parser, const char *line, size_t len,
                              struct agi_response *response);
 
+/* Take a text apart at "|", into so many fields. The last one has all the rest; those that are missing are empty. */
+void agi_split(const struct agi_text *text, struct agi_text *field, size_t count);
+
 /* A command in the making. Like a struct writer it remembers the first mistake, and
  * agi_command_end() tells. */
 struct agi_command {

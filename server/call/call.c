@@ -6,6 +6,7 @@
 
 #include "server/call/call_answer.h"
 #include "server/call/call_command.h"
+#include "server/call/call_dialplan.h"
 #include "server/call/call_input.h"
 #include "server/call/call_note.h"
 #include "server/call/call_question.h"
@@ -33,7 +34,9 @@ void call_free(struct call *call)
     free(call->pending);
     free(call->long_line);
     free(call->why);
-    free(call->notes);
+    free(call->said);
+    free(call->key);
+    places_free(call->places);
     free(call);
 }
 
@@ -107,26 +110,46 @@ static void begin_telling(struct call *call, const struct agi_text *line,
                                .len = line->len};
 }
 
-/* Also for a step that is under way: each note begins again. */
-static enum begun begin_notes(struct call *call, const struct script_step *step,
-                              int64_t unix_s, struct call_todo *todo)
+/* A step about notes or places. Also for one that is under way: it begins again after each answer and each response. */
+static enum begun begin_said(struct call *call, const struct script_step *step,
+                             int64_t unix_s, struct call_todo *todo)
 {
     struct agi_text line;
 
-    if (!notes_begin(call, step, unix_s))
+    if (!said_begin(call, step, unix_s))
         return mistaken(call);
-    switch (notes_next(call, &line)) {
-    case NOTES_ASK:
+    switch (step->verb == SCRIPT_NOTES ? notes_next(call, &line)
+                                       : places_next(call, &line)) {
+    case NEXT_ASK:
         return begin_question(call, todo);
-    case NOTES_TELL:
+    case NEXT_TELL:
         begin_telling(call, &line, todo);
+        call->listens = step->verb == SCRIPT_PLACES;
         return BEGUN;
-    case NOTES_DONE:
+    case NEXT_DONE:
         return DONE;
-    case NOTES_FAILED:
+    case NEXT_FAILED:
         break;
     }
     return FAILED;
+}
+
+static enum begun begin_dialplan(struct call *call, struct call_todo *todo)
+{
+    struct agi_text line;
+    const enum dialplan_next next = dialplan_next(call, &line);
+
+    if (next == DIALPLAN_DONE)
+        return DONE;
+    if (next == DIALPLAN_OVER) {
+        close_call(call, CALL_END_HANGUP, todo);
+        return BEGUN;
+    }
+    begin_telling(call, &line, todo);
+    call->listens = true;
+    if (next == DIALPLAN_RUN)
+        todo->ms = UINT_MAX;
+    return BEGUN;
 }
 
 static enum begun begin_wait(struct call *call, const struct script_step *step,
@@ -173,7 +196,10 @@ static enum begun begin_step(struct call *call, const struct script_step *step,
     case SCRIPT_GET:
         return begin_get(call, step, unix_s, todo);
     case SCRIPT_NOTES:
-        return begin_notes(call, step, unix_s, todo);
+    case SCRIPT_PLACES:
+        return begin_said(call, step, unix_s, todo);
+    case SCRIPT_DIALPLAN:
+        return begin_dialplan(call, todo);
     default:
         return begin_command(call, step, unix_s, todo);
     }
@@ -252,16 +278,33 @@ static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
 
 /* ---- responses ---- */
 
-/* The console has been told why a step makes no sense, or the dialplan what a note holds. */
+/* The response to a command that is no step of the script. */
 static void told(struct call *call, const struct agi_response *r, int64_t unix_s,
                  struct call_todo *todo)
 {
-    call->telling = false;
+    const bool listens = call->listens;
+
+    call->telling = call->listens = false;
     command_free(call);
-    if (r->code == 511)
+    if (r->code == 511 || call->hangs_up) {
         close_call(call, CALL_END_HANGUP, todo);
-    else
-        advance(call, unix_s, todo);
+        return;
+    }
+    if (listens && steps_of(call)->step[call->step].verb == SCRIPT_PLACES)
+        places_heard(call, r);
+    else if (listens)
+        dialplan_heard(call, r);
+    advance(call, unix_s, todo);
+}
+
+/* Dial() answers -1 when the called party hangs up after a talk. In a dialplan that ends the call, and it is no error. */
+static void hang_up(struct call *call, struct call_todo *todo)
+{
+    static const char line[] = "HANGUP\n";
+
+    command_free(call);
+    call->hangs_up = true;
+    begin_telling(call, &(struct agi_text){line, sizeof line - 1}, todo);
 }
 
 static void answered(struct call *call, const struct agi_response *r, int64_t unix_s,
@@ -332,6 +375,9 @@ static enum err take_bytes(struct call *call, const char *bytes, size_t len,
         advance(call, unix_s, todo);
     else if (lines.answered && call->telling)
         told(call, &lines.response, unix_s, todo);
+    else if (lines.answered && lines.response.result == -1 &&
+             steps_of(call)->step[call->step].dials)
+        hang_up(call, todo);
     else if (lines.answered)
         answered(call, &lines.response, unix_s, todo);
     return ERR_OK;
@@ -405,6 +451,9 @@ static const char *count_fault(const struct call *call, const struct msg_answer 
 {
     if (rep->closed)
         return "the vote is closed";
+    if (rep->status == STATUS_DENIED && call->out.ask.max > 0 &&
+        rep->total > call->out.ask.max - call->out.ask.amount)
+        return "the total would pass max";
     if (id_is_zero(&rep->id))
         return NULL;
     if (rep->status == STATUS_UNKNOWN && wants_final(call))
@@ -424,14 +473,14 @@ static void numbered(struct call *call, enum status status, int64_t number, int6
                      const char *fault, int64_t unix_s, struct call_todo *todo)
 {
     call->status = status;
-    call->has_number = status_has_number(status);
+    call->has_number = status_has_number(status) || call->at_max;
     call->number = number;
     call->total = total;
     if (fault != NULL)
         why_set(call, "%s", fault);
     else
         blame_status(call, status);
-    if (call->has_number)
+    if (status_has_number(status))
         call->step++;
     else
         step_failed(call, true);
@@ -446,12 +495,14 @@ void call_answered(struct call *call, const struct msg_answer *answer, int64_t u
     *todo = (struct call_todo){.what = CALL_READ};
     if (call->state != ASKING)
         return;
-    if (steps_of(call)->step[call->step].verb == SCRIPT_NOTES) {
-        notes_answered(call, answer);
+    if (script_step_says(&steps_of(call)->step[call->step])) {
+        (call->said->verb->for_calls ? places_answered : notes_answered)(call, answer);
         advance(call, unix_s, todo);
         return;
     }
     call->counted_before = counted && answer->repeat;
+    call->at_max = counted && answer->status == STATUS_DENIED && !answer->closed &&
+                   call->out.ask.max > 0;
     numbered(call, answer->status, counted ? answer->number : answer->total,
              answer->total, counted ? count_fault(call, answer) : NULL, unix_s, todo);
 }

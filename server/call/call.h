@@ -42,6 +42,8 @@ struct call_limits {
     unsigned command_ms, answer_ms;
     size_t greeting_bytes;
     const char *node_name; /* for TALLY_NODE */
+    /* 8 letters and digits that tell this node from all others, for the name of a channel variable. */
+    char node_mark[9];
     const char *default_script;
     unsigned country; /* as phone_read() takes it */
     /* The next four are for the reason why a count has no number. */
@@ -59,7 +61,8 @@ struct call_todo {
     unsigned ms;
     const char *bytes; /* CALL_SEND: good until the next event of this call */
     size_t len;
-    /* CALL_ASK: the question. The worker fills in `heard`, and draws the id unless the script has id=. Good until the next
+    /* CALL_ASK: the question. The worker fills in `heard`, and draws the id if that is zero. All
+     * questions about places get the same id; once one has asked for a place, the worker keeps that id's places. Good until the next
      * event of this call. */
     const struct msg_ask *ask;
     enum call_end end;

@@ -126,23 +126,40 @@ enum err command_build(struct call *call, const struct script_step *step, int64_
     return err;
 }
 
+bool command_begin(struct call *call, struct agi_command *c)
+{
+    command_free(call);
+    call->long_line = malloc(call->command_max);
+    *c = agi_command_of(call->long_line, call->command_max);
+    return call->long_line != NULL;
+}
+
+/* A call may wait for hours with its last command, so that takes no more memory than it needs. */
+bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
+{
+    char *smaller;
+
+    if (agi_command_end(c) != ERR_OK) {
+        command_free(call);
+        return false;
+    }
+    smaller = realloc(call->long_line, c->len);
+    if (smaller != NULL)
+        call->long_line = smaller;
+    *line = (struct agi_text){call->long_line, c->len};
+    return true;
+}
+
 enum err command_tell_why(struct call *call, struct agi_text *line)
 {
     struct agi_command c;
-    enum err err;
 
-    if (call->why == NULL)
+    if (call->why == NULL || !command_begin(call, &c))
         return ERR_MEMORY;
-    call->long_line = malloc(call->command_max);
-    if (call->long_line == NULL)
-        return ERR_MEMORY;
-    c = agi_command_of(call->long_line, call->command_max);
     agi_puts(&c, "VERBOSE \"tally: script ");
     agi_put_escaped(&c, call->blamed, strlen(call->blamed));
     agi_puts(&c, ": ");
     agi_put_escaped(&c, call->why, strlen(call->why));
     agi_puts(&c, "\" 1");
-    err = agi_command_end(&c);
-    *line = (struct agi_text){c.buf, c.len};
-    return err;
+    return command_finish(call, &c, line) ? ERR_OK : ERR_TOO_LONG;
 }

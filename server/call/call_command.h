@@ -16,4 +16,9 @@ enum err command_tell_why(struct call *call, struct agi_text *line);
 /* The command was answered, or is not to be sent. */
 void command_free(struct call *call);
 
+/* Begin a command that is no step's; command_free() frees it. False without memory. */
+bool command_begin(struct call *call, struct agi_command *c);
+/* End it. False if Asterisk would not take it: then it is freed. */
+bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line);
+
 #endif

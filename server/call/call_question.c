@@ -1,7 +1,9 @@
 #include "server/call/call_question.h"
 
+#include <stdlib.h>
 #include <string.h>
 
+#include "common/note.h"
 #include "server/call/call_text.h"
 #include "server/call/call_voter.h"
 #include "server/call/call_why.h"
@@ -66,6 +68,46 @@ static void expand_tag(const struct call *call, const struct script_text *text,
     req->tag_len = tag_write(tag, len, req->tag);
 }
 
+/* Whose quota it is. A caller without a number must not share one with all others of his kind. */
+static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
+                      struct msg_ask *req)
+{
+    char word[OF_MAX_BYTES + 1]; /* One more shows that it is too long. */
+    struct voter_text given = {.at = word,
+                               .country = call->limits->country,
+                               .from = text_is_callers(call, of) ? VOTER_FROM_CALLER
+                                                                 : VOTER_GIVEN};
+    const char *expected = "there is no memory left for it";
+    bool gap = false;
+
+    if (!text_is_given(call, of))
+        return true;
+    text_expand(call, of, unix_s, word, sizeof word, &given.len, &gap);
+    if (call->key == NULL)
+        call->key = malloc(OF_MAX_BYTES);
+    if (call->key != NULL)
+        expected = note_read_key(&given, call->key, &req->of.len);
+    req->of.bytes = call->key;
+    if (expected == NULL && req->of.len == 0)
+        expected = "a caller without a number has no quota";
+    if (expected != NULL)
+        why_refuse(call, OPTION_OF, word, given.len, expected);
+    return expected == NULL;
+}
+
+static bool fits_quota(struct call *call, const struct script_step *step,
+                       const struct msg_ask *req)
+{
+    for (enum verb_option o = 0; o < VERB_OPTIONS && (req->of.len > 0 || req->for_ms > 0);
+         o++) {
+        if (verb_quota_takes(o) || !text_is_given(call, &step->option[o]))
+            continue;
+        why_set(call, "%s=: %s", verb_options[o].name, verb_not_of_quotas);
+        return false;
+    }
+    return true;
+}
+
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
                     struct msg_ask *req)
 {
@@ -78,7 +120,9 @@ bool question_count(struct call *call, const struct script_step *step, int64_t u
         !expand_option(call, step, OPTION_MAX, unix_s, req) ||
         !expand_option(call, step, OPTION_WAIT, unix_s, req) ||
         !expand_option(call, step, OPTION_LATE, unix_s, req) ||
-        !call_name_voter(call, step, unix_s, req))
+        !expand_option(call, step, OPTION_FOR, unix_s, req) ||
+        !expand_of(call, &step->option[OPTION_OF], unix_s, req) ||
+        !fits_quota(call, step, req) || !call_name_voter(call, step, unix_s, req))
         return false;
     if (req->wait_ms > most)
         req->wait_ms = most;
@@ -90,5 +134,7 @@ bool question_get(struct call *call, const struct script_step *step, int64_t uni
                   struct msg_ask *req)
 {
     *req = (struct msg_ask){.verb = VERB_GET};
-    return question_name(call, "counter", &step->text, unix_s, req->name, &req->name_len);
+    return question_name(call, "counter", &step->text, unix_s, req->name,
+                         &req->name_len) &&
+           expand_of(call, &step->option[OPTION_OF], unix_s, req);
 }

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "server/call/call_note.h"
+#include "server/call/call_place.h"
 #include "server/call/call_text.h"
 #include "server/call/call_why.h"
 #include "server/call/misspelt.h"
@@ -77,7 +77,9 @@ static enum err take_variables(struct call *call, const struct agi_env *env)
     enum err err = text_keep_variables(call, env);
 
     if (err == ERR_OK)
-        err = notes_read_arguments(call, env);
+        err = said_read_arguments(call, env);
+    if (err == ERR_OK && !places_begin(call, env))
+        err = ERR_MEMORY;
     if (err != ERR_OK)
         return err;
     if (misspelt_find(env, call->script, call->counter_len > 0, &misspelt)) {

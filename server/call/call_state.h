@@ -39,7 +39,9 @@ struct call {
     char *long_line; /* a command that does not fit out.line, until it is answered */
     char *why; /* what failed last, in WHY_MAX bytes; NULL: nothing has failed yet */
     const char *blamed;    /* the script in which that was */
-    struct notes *notes;   /* call_note.h; NULL most of the time */
+    struct said *said;     /* call_words.h; NULL most of the time */
+    struct places *places; /* call_place.h; NULL if the script has no step about them */
+    char *key; /* the `of` of a count or get, in OF_MAX_BYTES; NULL: there was none */
     int64_t number, total; /* of the last count or get; if has_number */
     int64_t say_most;      /* the largest number that Asterisk can say to this caller */
     struct agi_parser parser;
@@ -50,10 +52,13 @@ struct call {
     bool on_error;        /* the on-error steps run */
     bool failed; /* a step failed and on-error steps ran, or the call was refused */
     bool refused;
-    bool has_number;     /* the last count or get has one */
+    bool has_number; /* the last count or get has one */
+    bool at_max;     /* the last count was refused for its max: its number is the total */
     bool counted_before; /* as the last count's answer says */
     bool untold;         /* Asterisk's console is to get `why` before the next step */
     bool telling; /* the command under way does that, or tells of a note: it is no step */
+    bool listens; /* and the step under way wants its response */
+    bool hangs_up; /* the command under way is the last one */
     bool unlogged; /* the next todo has to report `why` */
     bool doubtful; /* `why` holds only if the caller is still there */
     bool cleared;  /* a count or get went well since: ${error} is empty */
@@ -69,6 +74,6 @@ struct call {
         char line[sizeof(struct msg_ask)];
     } out;
 };
-static_assert(sizeof(struct call) <= 576, "10,000 calls wait at once");
+static_assert(sizeof(struct call) <= 608, "10,000 calls wait at once");
 
 #endif

@@ -251,3 +251,17 @@ bool text_expand(const struct call *call, const struct script_text *text, int64_
     }
     return true;
 }
+
+bool text_is_given(const struct call *call, const struct script_text *text)
+{
+    for (size_t i = 0; i < text->count; i++)
+        if (text->piece[i].from != SCRIPT_SLOT || call->slots[text->piece[i].slot].given)
+            return true;
+    return false;
+}
+
+bool text_is_callers(const struct call *call, const struct script_text *text)
+{
+    return text->count == 1 && text->piece->from == SCRIPT_SLOT &&
+           call->slots[text->piece->slot].callers;
+}

@@ -25,6 +25,11 @@ void text_set_variable(struct call *call, uint16_t slot, const struct agi_text *
 struct agi_text text_of_piece(const struct call *call, const struct script_piece *piece,
                               int64_t unix_s, char scratch[SCRATCH_SIZE]);
 
+/* False if the text is only there for an argument of AGI() that was not given. */
+bool text_is_given(const struct call *call, const struct script_text *text);
+/* True if the text is all of something that Asterisk says of the caller, such as his number. */
+bool text_is_callers(const struct call *call, const struct script_text *text);
+
 /* Put the pieces together. False if they take more than size bytes: then buf has the first ones. *gap is set if a
  * variable is empty. */
 bool text_expand(const struct call *call, const struct script_text *text, int64_t unix_s,

@@ -47,15 +47,6 @@ static bool is_not_unique(const struct call *call, const struct script_text *tex
     return false;
 }
 
-/* False if the text is only there for an argument of AGI() that was not given. */
-static bool is_given(const struct call *call, const struct script_text *text)
-{
-    for (size_t i = 0; i < text->count; i++)
-        if (text->piece[i].from != SCRIPT_SLOT || call->slots[text->piece[i].slot].given)
-            return true;
-    return false;
-}
-
 /* True if the text names the call beside its caller, as ${callerid}-${uniqueid} does. */
 static bool names_call(const struct call *call, const struct script_text *text)
 {
@@ -182,7 +173,7 @@ bool call_name_request(struct call *call, const struct script_text *id, int64_t 
     struct voter_names names;
     enum voter_kind kind;
 
-    if (id->count == 0 || !is_given(call, id) || is_not_unique(call, id))
+    if (id->count == 0 || !text_is_given(call, id) || is_not_unique(call, id))
         return true;
     if (!expand_key(call, &use, id, unix_s, &kind, &names))
         return false;
@@ -202,7 +193,7 @@ static bool lacks_voter(struct call *call, const struct script_text *vote, int64
     struct agi_text cited = {name, 0};
     bool gap = false;
 
-    if (!is_given(call, vote))
+    if (!text_is_given(call, vote))
         return false;
     text_expand(call, vote, unix_s, name, sizeof name, &cited.len, &gap);
     why_refuse(call, OPTION_VOTE, cited.at, cited.len, verb_lacks_once);
@@ -217,7 +208,7 @@ static bool expand_vote(struct call *call, const struct script_text *text, int64
     struct agi_text cited = {name, 0};
     bool gap = false;
 
-    if (!is_given(call, text)) {
+    if (!text_is_given(call, text)) {
         memcpy(name, req->name, req->name_len);
         *len = req->name_len;
         return true;
@@ -241,7 +232,7 @@ bool call_name_voter(struct call *call, const struct script_step *step, int64_t 
     struct voter_names names;
     enum voter_kind kind;
 
-    if (!is_given(call, &step->option[OPTION_ONCE]))
+    if (!text_is_given(call, &step->option[OPTION_ONCE]))
         return !lacks_voter(call, &step->option[OPTION_VOTE], unix_s);
     if (!expand_vote(call, &step->option[OPTION_VOTE], unix_s, req, vote,
                      &use.name_len) ||

@@ -50,7 +50,7 @@ static const char *resembled(const struct agi_text *name)
     near.distance = 2; /* One letter may be wrong. */
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
-            o != OPTION_MAX) /* "fax" is none. */
+            o < OPTION_MAX) /* Released dialplans may have "fax" or "fog". */
             nearest_try(&near, verb_options[o].name);
     return near.best;
 }
@@ -84,8 +84,7 @@ static const char *resembled_without_name(const struct agi_text *argument)
            !is_digit(argument->at[name.len]))
         name.len++;
     option = verb_option_named(name.at, name.len);
-    return option != VERB_OPTIONS &&
-                   verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option) &&
+    return option < OPTION_OF && verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option) &&
                    name.len < argument->len
                ? verb_options[option].name
                : NULL;

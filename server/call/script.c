@@ -38,6 +38,9 @@ static enum err compile_steps(struct compiler *c, const struct conf_script *sour
                                    SCRIPT_STEPS_MAX, name);
         if (out->count > 0 && steps[out->count - 1].verb == SCRIPT_HANGUP)
             return compiler_refuse(c, ERR_MALFORMED, "nothing can follow hangup");
+        if (out->count > 0 && steps[out->count - 1].verb == SCRIPT_DIALPLAN)
+            return compiler_refuse(c, ERR_MALFORMED,
+                                   "nothing can follow dialplan: the call is over then");
         draft->step = &steps[out->count++];
         err = step_compile(c, source->lines[i].value, draft);
         if (err != ERR_OK)
@@ -90,7 +93,7 @@ static enum err check_names(struct compiler *c, const struct conf_script *source
             return compiler_refuse(
                 c, ERR_MALFORMED,
                 "\"%s\" in a script: expected step, on-error or counter; or, without "
-                "steps, by, id, tag, wait, late, once and vote",
+                "steps, by, id, tag, wait, late, once, vote, max, of and for",
                 name);
     }
     return ERR_OK;

@@ -30,7 +30,7 @@
 
 struct script; /* one script: immutable */
 
-/* All of them. The ready-made ones (hits, count, get, vote, recall, remember, forget, refused) are there too, unless tally.conf has
+/* All of them. The ready-made ones (hits, count, get, vote, recall, remember, forget, limit, free, refused) are there too, unless tally.conf has
  * one of the same name. */
 struct script_table;
 
@@ -119,7 +119,9 @@ enum script_verb {
     SCRIPT_WAIT,
     SCRIPT_COUNT,
     SCRIPT_GET,
-    SCRIPT_NOTES, /* recall, remember, forget */
+    SCRIPT_NOTES,  /* recall, remember, forget */
+    SCRIPT_PLACES, /* limit, free */
+    SCRIPT_DIALPLAN,
     SCRIPT_STREAM_FILE,
     SCRIPT_SAY_NUMBER,
     SCRIPT_SAY_DIGITS,
@@ -139,8 +141,8 @@ struct script_step {
     /* Of a question; piece is NULL if it was not given. For count and get, what comes out empty was not given. Only `once` must
      * not come out empty, if it was given. */
     struct script_text option[VERB_OPTIONS];
-    enum verb asks;                 /* SCRIPT_NOTES: which of the three */
-    const struct script_text *note; /* SCRIPT_NOTES: the names */
+    enum verb asks;                 /* the verb of its question; 0: it has none */
+    const struct script_text *note; /* SCRIPT_NOTES, SCRIPT_PLACES: the names */
     size_t notes; /* how many; 0: the arguments of AGI() say all of it */
     /* In milliseconds. wait: that long. Others: what the command may take beyond command-time, which is Asterisk's wait for a
      * key, and no limit (UINT_MAX) for exec. */
@@ -149,7 +151,14 @@ struct script_step {
     const char *digits; /* the same two: the keys that count, "" for any, even none */
     uint8_t more_tries; /* the same two: how often the caller is asked again */
     const char *gender; /* say-number: one letter or "" */
+    bool dials;         /* exec Dial */
 };
+
+/* True if call_words.h reads the step. */
+static inline bool script_step_says(const struct script_step *step)
+{
+    return step->verb == SCRIPT_NOTES || step->verb == SCRIPT_PLACES;
+}
 
 struct script_steps {
     const struct script_step *step;
@@ -162,6 +171,7 @@ struct script {
     struct script_text counter;          /* for a URL that names none */
     const struct script_slot *slot;
     size_t slots;
+    bool has_places, runs_dialplan; /* it has a step SCRIPT_PLACES; SCRIPT_DIALPLAN */
 };
 
 #endif

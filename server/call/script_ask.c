@@ -6,7 +6,7 @@
 #include "server/call/script_rules.h"
 #include "server/call/script_variable.h"
 
-enum err ask_get(struct compiler *c, struct step_draft *s)
+static enum err name_counter(struct compiler *c, struct step_draft *s)
 {
     static const struct script_piece counter = {.from = SCRIPT_COUNTER};
 
@@ -84,9 +84,18 @@ static enum err keep_options(struct compiler *c, struct step_draft *s)
     return err;
 }
 
+enum err ask_get(struct compiler *c, struct step_draft *s)
+{
+    enum err err = name_counter(c, s);
+
+    if (err == ERR_OK)
+        err = read_options(c, s);
+    return err == ERR_OK ? keep_options(c, s) : err;
+}
+
 enum err ask_count(struct compiler *c, struct step_draft *s)
 {
-    enum err err = ask_get(c, s);
+    enum err err = name_counter(c, s);
 
     if (err == ERR_OK)
         err = read_options(c, s);
@@ -95,7 +104,7 @@ enum err ask_count(struct compiler *c, struct step_draft *s)
     return err == ERR_OK ? keep_options(c, s) : err;
 }
 
-/* ---- notes ---- */
+/* ---- notes and places ---- */
 
 /* Take NAME=VALUE apart, at the first "=" that is written out. False: there is none. */
 static bool split_note(const struct draft *word, struct draft *name, struct draft *value)
@@ -128,21 +137,24 @@ static bool split_note(const struct draft *word, struct draft *name, struct draf
 }
 
 /* The name, and ${note.NAME} for the steps behind this one. */
-static enum err keep_note(struct compiler *c, const struct word *word,
-                          struct script_text *out)
+static enum err keep_note(struct compiler *c, const struct verb_row *verb,
+                          const struct word *word, struct script_text *out)
 {
     struct script_slot slot = {.kind = SCRIPT_SLOT_NOTE, .max = TEXT_MAX_BYTES};
     char name[NAME_MAX_BYTES + 1];
     const char *text, *expected;
     uint16_t index;
     size_t len;
-    enum err err = rule_name(c, "a note's name", &word->draft, out);
+    enum err err = rule_name(c, verb->for_calls ? "a limit's name" : "a note's name",
+                             &word->draft, out);
 
     if (err != ERR_OK || !word_fixed(word, &text, &len) || memchr(text, '%', len) != NULL)
         return err;
-    expected = note_refuse_name(text, len);
+    expected = verb->refuse_name(text, len);
     if (expected != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "%.*s: %s", (int)len, text, expected);
+    if (verb->for_calls)
+        return ERR_OK;
     memcpy(name, text, len);
     name[len] = '\0';
     slot.name = name;
@@ -153,8 +165,14 @@ static enum err keep_value(struct compiler *c, struct step_draft *s, struct word
 {
     enum err err = ERR_OK;
     const char *text;
+    const char *expected;
+    int64_t max;
     size_t len;
 
+    if (s->step->asks == VERB_LIMIT && word_fixed(value, &text, &len) &&
+        (expected = verb_read_places(text, len, &max)) != NULL)
+        return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\": %s", (int)len, text,
+                               expected);
     if (word_fixed(value, &text, &len))
         err = variable_sent(c, "value", &value->draft);
     if (err == ERR_OK && word_fixed(value, &text, &len) && !note_text_valid(text, len))
@@ -171,8 +189,8 @@ static enum err compile_value(struct compiler *c, struct step_draft *s)
     if (both == NULL)
         return ERR_OK;
     if (!split_note(&both->draft, name, &value->draft))
-        return compiler_refuse(c, ERR_MALFORMED,
-                               "expected NAME=VALUE, such as agent=201");
+        return compiler_refuse(c, ERR_MALFORMED, "expected NAME=VALUE, such as %s",
+                               verb_rows[s->step->asks].example);
     both->draft = *name;
     s->line.count = s->line.len = 0;
     return keep_value(c, s, value);
@@ -184,10 +202,10 @@ enum err ask_notes(struct compiler *c, struct step_draft *s)
         script_keep(c->table, (s->places + 1) * sizeof *s->step->note);
     enum err err = note != NULL ? read_options(c, s) : compiler_no_memory(c);
 
-    if (err == ERR_OK && s->step->asks == VERB_REMEMBER)
+    if (err == ERR_OK && verb_rows[s->step->asks].has_value)
         err = compile_value(c, s);
     for (size_t i = 0; i < s->places && err == ERR_OK; i++)
-        err = keep_note(c, s->place[i], &note[i]);
+        err = keep_note(c, &verb_rows[s->step->asks], s->place[i], &note[i]);
     if (err != ERR_OK)
         return err;
     s->step->note = note;

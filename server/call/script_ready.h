@@ -3,7 +3,7 @@
 #define SERVER_CALL_SCRIPT_READY_H
 #include "server/call/script_table.h"
 
-enum { SCRIPT_READY_MAX = 11, SCRIPT_READY_LINES_MAX = 16 };
+enum { SCRIPT_READY_MAX = 13, SCRIPT_READY_LINES_MAX = 16 };
 
 struct script_ready {
     struct conf_script script[SCRIPT_READY_MAX];

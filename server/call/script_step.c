@@ -3,6 +3,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/name.h"
 #include "common/nearest.h"
@@ -24,6 +25,23 @@ static enum err compile_hangup(struct compiler *c, struct step_draft *s)
 {
     draft_puts(&s->line, "HANGUP");
     return step_line(c, s);
+}
+
+static enum err compile_places(struct compiler *c, struct step_draft *s)
+{
+    c->script->has_places = c->numbered = true;
+    return ask_notes(c, s);
+}
+
+static enum err compile_dialplan(struct compiler *c, struct step_draft *s)
+{
+    (void)s;
+    c->script->runs_dialplan = true;
+    return c->script->has_places
+               ? ERR_OK
+               : compiler_refuse(
+                     c, ERR_MALFORMED,
+                     "dialplan keeps the places of a limit step before it; without one, the dialplan goes on when the script ends");
 }
 
 static enum err compile_wait(struct compiler *c, struct step_draft *s)
@@ -146,6 +164,7 @@ static enum err compile_exec(struct compiler *c, struct step_draft *s)
     if (!name_valid(name, strlen(name)))
         return compiler_refuse(c, ERR_MALFORMED, "\"%s\" is no application's name", name);
     s->step->ms = UINT_MAX; /* A call that Dial connects lasts as long as people talk. */
+    s->step->dials = strcasecmp(name, "Dial") == 0;
     draft_puts(&s->line, "EXEC");
     step_word(&s->line, s->place[0]);
     if (s->place[1] != NULL)
@@ -193,6 +212,20 @@ static const struct step_row {
      .most = SCRIPT_NOTES_MAX,
      .asks = VERB_FORGET,
      .compile = ask_notes},
+    {.name = "limit",
+     .verb = SCRIPT_PLACES,
+     .most = 1,
+     .asks = VERB_LIMIT,
+     .compile = compile_places},
+    {.name = "free",
+     .verb = SCRIPT_PLACES,
+     .most = SCRIPT_NOTES_MAX,
+     .asks = VERB_FREE,
+     .compile = compile_places},
+    {.name = "dialplan",
+     .verb = SCRIPT_DIALPLAN,
+     .usage = "dialplan",
+     .compile = compile_dialplan},
     {.name = "stream-file",
      .verb = SCRIPT_STREAM_FILE,
      .least = 1,

@@ -7,7 +7,7 @@ import re
 import shutil
 import subprocess
 
-from harness import ServerTest, free_port
+from harness import BIN, ServerTest, free_port
 
 RIG = os.path.join(os.path.dirname(os.path.abspath(__file__)), "rig.sh")
 DIRECTORY = os.environ.get("ASTERISK_DIR", "")
@@ -91,3 +91,17 @@ class AsteriskTest(ServerTest):
             callers.setdefault(channel, []).append(sound)
         self.assertNotRegex(log, r"does not exist in any format")
         return list(callers.values())
+
+    def put_tally_agi(self, *nodes):
+        """Into Asterisk's chroot, with the library that it needs: the command for AGI()."""
+        own = self.rig_folder()
+        library, = re.findall(r"libsodium\S+ => (\S+)", subprocess.run(
+            ["ldd", os.path.join(BIN, "tally-agi")], capture_output=True, text=True, check=True).stdout)
+        shutil.copy(os.path.join(BIN, "tally-agi"), own)
+        shutil.copy(library, own)
+        inside = own.removeprefix(DIRECTORY.rstrip("/"))
+        with open(os.path.join(own, "agi"), "w", encoding="utf-8") as file:
+            file.write(f'#!/bin/sh\nLD_LIBRARY_PATH={inside} exec {inside}/tally-agi -c {inside}/agi.conf "$@"\n')
+        os.chmod(os.path.join(own, "agi"), 0o755)
+        with open(os.path.join(own, "agi.conf"), "w", encoding="utf-8") as file:
+            file.write("[tally-agi]\n" + "".join(f"node = {node}\n" for node in nodes))

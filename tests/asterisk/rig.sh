@@ -62,7 +62,7 @@ start() {
     rm -rf "$rig"
     mkdir -p "$rig"/{etc,log,run,lib,spool/outgoing,spool/tmp,cache}
     # Files Asterisk would complain about if they were missing.
-    touch "$rig"/etc/{acl,ccss,cdr,cel,features,indications,udptl}.conf
+    touch "$rig"/etc/{acl,ccss,cdr,cel,indications,udptl}.conf
     local file modules
     # The module folder's name depends on the machine's architecture.
     modules=$(echo "$dir"/usr/lib/*/asterisk/modules)

@@ -195,20 +195,6 @@ exten => ticket,1,AGI(agi://127.0.0.1/count,tickets,id=${SYSTEMNAME}-${UNIQUEID}
         self.rig("call", "ticket", 2)
         self.assertEqual(re.findall(r"\"system '(.*)' NUMBER=(\d*)\"", self.log()), [("", "1"), ("", "2")])
 
-    def put_tally_agi(self, *nodes):
-        """Into Asterisk's chroot, with the library that it needs: the command for AGI()."""
-        own = self.rig_folder()
-        library, = re.findall(r"libsodium\S+ => (\S+)", subprocess.run(
-            ["ldd", os.path.join(BIN, "tally-agi")], capture_output=True, text=True, check=True).stdout)
-        shutil.copy(os.path.join(BIN, "tally-agi"), own)
-        shutil.copy(library, own)
-        inside = own.removeprefix(DIRECTORY.rstrip("/"))
-        with open(os.path.join(own, "agi"), "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nLD_LIBRARY_PATH={inside} exec {inside}/tally-agi -c {inside}/agi.conf "$@"\n')
-        os.chmod(os.path.join(own, "agi"), 0o755)
-        with open(os.path.join(own, "agi.conf"), "w", encoding="utf-8") as file:
-            file.write("[tally-agi]\n" + "".join(f"node = {node}\n" for node in nodes))
-
     def test_callers_reach_the_second_node_through_tally_agi_while_the_first_one_is_down(self):
         program = f"/srv/rig-{self.env['AMI_PORT']}/agi"
         self.use(f"[tally]\nexten => 31415,1,AGI({program},hits)\n"

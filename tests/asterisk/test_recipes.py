@@ -8,6 +8,7 @@ import subprocess
 import unittest
 
 from harness import BIN, call, eventually, free_port
+from holders import Holder
 from one_asterisk import AsteriskTest
 from page import blocks_of
 
@@ -58,11 +59,30 @@ class Recipes(AsteriskTest):
         for code, heard in (("48152", wrong), ("48151", right), ("48151", wrong)):
             self.assertEqual(self.heard(31417, CALL_DTMF="wwww" + code + 24 * "w"), [heard])
 
-    def dialled(self, extension):
+    def dialled(self, extension, **env):
         """What the caller of this extension has rung."""
         mark = len(self.log())
-        self.rig("call", extension)
+        self.rig("call", extension, **env)
         return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[mark:])
+
+    def test_a_full_trunk_and_a_customer_with_two_calls_dial_nobody_until_a_call_ends(self):
+        phone = {"CALL_ID": '"Anna" <4930123>'}
+        for extension, places, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
+            holders = [Holder(self.node_, *arguments) for _ in range(places)]
+            self.assertEqual(self.dialled(extension, **phone), [])
+            holders.pop().end()
+            self.assertEqual(self.dialled(extension, **phone), ["PJSIP/301@trunk1"])
+            for holder in holders:
+                holder.end()
+
+    def test_a_sim_card_is_used_until_its_minutes_are_and_each_minute_that_has_begun_counts(self):
+        card = f"sim7-{datetime.date.today():%Y%m}"
+        self.use("[tally]\n" + all_of("dialplan").replace("PJSIP/${EXTEN:1}@sim7", "Local/s@answers/n") +
+                 "\n[answers]\nexten => s,1,Answer()\n same => n,Wait(2.1)\n")
+        call(self.node_, "count", [card, "by=2999"])
+        self.assertEqual(self.dialled(9301), ["Local/s@answers/n"])
+        eventually(lambda: self.node_.total(card) == 3000, 10, "the minute is counted")
+        self.assertEqual(self.dialled(9301), ["PJSIP/301@trunk1"])
 
     def test_no_asterisk_rings_a_phone_that_is_not_to_be_disturbed_or_any_at_night(self):
         phone = {"CALL_ID": '"Anna" <203>'}

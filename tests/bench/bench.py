@@ -16,6 +16,7 @@ from counts import durable
 from figures import Report
 from finals import finals
 from growth import growth
+from limits import limits
 from notes import notes
 from past import past
 from recovery import recovery
@@ -27,7 +28,7 @@ from viewers import viewers
 
 PARTS = {"calls": closed_loop, "arrivals": arrivals, "memory": memory, "counts": durable, "counters": counters,
          "recovery": recovery, "growth": growth, "past": past, "cluster": replication, "finals": finals,
-         "notes": notes, "pages": viewers, "sizes": sizes, "soak": soak}
+         "notes": notes, "limits": limits, "pages": viewers, "sizes": sizes, "soak": soak}
 
 
 class Settings:

@@ -22,6 +22,7 @@
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
 #                      finals     three nodes that get FINAL numbers from etcd, beside a client that only asks etcd
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
+#                      limits     a place beside a count, at one node and at three; the memory of calls that hold one
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      sizes      network, checkpoint and kernel memory per count, counter and call; in no run unless it
 #                                 is named

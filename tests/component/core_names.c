@@ -97,7 +97,7 @@ static const struct verb_row enrolled = {
 const struct component names_component = {.name = "names",
                                           .store = &entries_store,
                                           .verbs = {&enrol, &strike, &enrolled},
-                                          .reads = READS_ENTRIES + 1,
+                                          .reads = READS_LIMITS + 1,
                                           .look = look,
                                           .ask = change,
                                           .settle = settle,

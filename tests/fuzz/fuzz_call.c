@@ -42,7 +42,13 @@ static const char scripts[] =
     "[script notes]\n"
     "step = recall a b-${arg1} of=${arg2} default=${calleridname}\n"
     "step = remember ${arg1}=${calleridname} of=${callerid} if=${arg2} for=${arg.for}\n"
-    "step = verbose ${note.a}\n";
+    "step = verbose ${note.a}\n"
+    "[script places]\n"
+    "step = limit a-${arg1}=${arg2} of=${callerid}\n"
+    "step = free a b of=${arg1}\n"
+    "step = count q of=${arg1} for=${arg.for} max=3\n"
+    "step = exec Dial ${arg1}\n"
+    "step = dialplan\n";
 
 static const char *const canned[] = {
     "agi_network: yes\nagi_network_script: all\n",
@@ -71,6 +77,13 @@ static const char *const canned[] = {
     "agi_network: yes\nagi_network_script: remember\n",
     "agi_arg_1: a=agi_callerid\nagi_arg_2: of=agi_callerid\nagi_arg_3: for=1d\nagi_arg_4: if=\n\n",
     "agi_arg_1: a\nagi_arg_2: b\nagi_arg_3: of=x\nagi_arg_4: default=agi_channel\n\n",
+    "agi_network: yes\nagi_network_script: places\n",
+    "agi_network: yes\nagi_network_script: limit\nagi_channel: A/b;1\nagi_threadid: 7\nagi_arg_1: t=2\n\n",
+    "200 result=1 (0123456789abcdef0123456789abcdef/7||1||1|||)\n",
+    "200 result=1 (3|2|a \"b|c|d)\n",
+    "200 result=1 (1999999999||a|b)\n",
+    "100 result=0 Trying...\n200 result=0 Gosub complete\n",
+    "200 result=0 Gosub complete (abnormal exit)\n",
 };
 
 struct run {
@@ -86,7 +99,8 @@ static const struct {
     {"ANSWER", NULL, 1, 1},  {"HANGUP", NULL, 1, 1},    {"VERBOSE", NULL, 3, 3},
     {"EXEC", NULL, 2, 3},    {"STREAM", "FILE", 4, 4},  {"SAY", "NUMBER", 4, 5},
     {"SAY", "DIGITS", 4, 4}, {"SET", "VARIABLE", 4, 4}, {"GET", "DATA", 5, 5},
-    {"WAIT", "FOR", 4, 4},
+    {"WAIT", "FOR", 4, 4},   {"GET", "FULL", 4, 4},     {"SET", "PRIORITY", 3, 3},
+    {"GOSUB", NULL, 4, 5},
 };
 
 static void check_sent(const struct call_todo *todo)
@@ -126,7 +140,7 @@ static void check(struct run *run)
         assert(tag_valid(todo->ask->tag, todo->ask->tag_len));
         if (todo->ask->verb == VERB_COUNT)
             assert(todo->ask->amount >= 1);
-        else
+        else if (!verb_rows[todo->ask->verb].for_calls)
             assert(id_is_zero(&todo->ask->id));
         break;
     case CALL_CLOSE:

@@ -58,6 +58,7 @@ struct cluster {
     bool cut[CLUSTER_MAX][CLUSTER_MAX];      /* from, to */
     bool unlisted[CLUSTER_MAX][CLUSTER_MAX]; /* node, and who is not in its list */
     unsigned lost, repeated;
+    bool ordered;
     struct packet *network;
     uint64_t now_ms, chance, requests, wakes;
     void (*tap)(void *arg, const uint8_t *bytes, size_t len);
@@ -109,8 +110,9 @@ static void packet_add(struct cluster *c, size_t to, const uint8_t *bytes, size_
     *packet =
         (struct packet){.to = to, .len = len, .due_ms = c->now_ms + 1 + chance(c) % 5};
     memcpy(packet->bytes, bytes, len);
-    while (*end != NULL)
-        end = &(*end)->next;
+    for (; *end != NULL; end = &(*end)->next)
+        if (c->ordered && (*end)->to == to && (*end)->due_ms > packet->due_ms)
+            packet->due_ms = (*end)->due_ms;
     *end = packet;
 }
 
@@ -326,6 +328,11 @@ void cluster_set_loss(struct cluster *c, unsigned lost, unsigned repeated)
 {
     c->lost = lost;
     c->repeated = repeated;
+}
+
+void cluster_keep_order(struct cluster *c)
+{
+    c->ordered = true;
 }
 
 void cluster_cut(struct cluster *c, size_t from, size_t to, bool cut)

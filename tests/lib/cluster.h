@@ -22,6 +22,8 @@ uint64_t cluster_seeds(uint64_t few, uint64_t many);
 
 /* Of 100 messages so many are lost; so many arrive twice. */
 void cluster_set_loss(struct cluster *c, unsigned lost, unsigned repeated);
+/* From now on no message overtakes another, as on a connection that holds. */
+void cluster_keep_order(struct cluster *c);
 /* Cut, or mend, the way from one node to another. */
 void cluster_cut(struct cluster *c, size_t from, size_t to, bool cut);
 

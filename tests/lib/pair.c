@@ -13,7 +13,7 @@ uint64_t now_ms = 100000;
 static bool names_members = true;
 struct msg_answer heard[CALLS];
 size_t requests_kept = 256;
-uint8_t peer_reads = READS_ENTRIES;
+uint8_t peer_reads = READS_LIMITS;
 
 /* ---- nodes ---- */
 

@@ -29,6 +29,7 @@ rm -f "$TALLY_LOGS/$PART"-*_seeds_from_*.log
         # run of the tests must not end by that chance.
         seeds --cluster cluster 200 1
         seeds --notes notes 100 1
+        seeds --limits limits 100 1
         seeds "" node 60 1
         seeds "" node 30 "$new"
         echo 'one node is dead while the disks of the others fill up: "$sim" --month'
@@ -36,6 +37,7 @@ rm -f "$TALLY_LOGS/$PART"-*_seeds_from_*.log
         seeds --cluster cluster 10000 1
         seeds --cluster cluster 10000 "$new"
         seeds --notes notes 10000 1
+        seeds --limits limits 10000 1
         seeds "" node 10000 1
         seeds "" node 10000 "$new"
         echo 'one node is dead for 30 days at 100 calls a second: "$sim" --month --hours 720'
@@ -44,6 +46,7 @@ rm -f "$TALLY_LOGS/$PART"-*_seeds_from_*.log
 each mutant of a node is noticed: "$sim" --mutants
 each mutant of a cluster is noticed: "$sim" --cluster --mutants
 each mutant of notes is noticed: "$sim" --notes --mutants
+each mutant of limits is noticed: "$sim" --limits --mutants
 seeds that failed once: "$sim" --kept tests/simulation/seeds.txt
 END
 } | beside
@@ -56,6 +59,7 @@ if build asan sim; then
 10 seeds with AddressSanitizer and UBSan: "$sim" --seeds 1..10
 20 cluster seeds with AddressSanitizer and UBSan: "$sim" --cluster --seeds 1..20
 10 notes seeds with AddressSanitizer and UBSan: "$sim" --notes --seeds 1..10
+10 limits seeds with AddressSanitizer and UBSan: "$sim" --limits --seeds 1..10
 one seed leaves no memory behind: "$sim" --seed 3
 one cluster seed leaves no memory behind: "$sim" --cluster --seed 3
 END

@@ -5,6 +5,7 @@
 build release tallyd tallyctl agicall nng_ask kv_ask store_ask doubled_log bench_ipc || exit 0
 # What takes longest comes first.
 TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(jobs_that_wait) python_tests servers \
+    test_limits \
     test_master \
     test_ctl_fsck \
     test_backup \

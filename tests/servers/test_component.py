@@ -114,7 +114,7 @@ static bool by_clock(struct core *core, const struct op *op, const struct origin
     return core_now(core) % 2 == 0 || entries_apply(core, op, from);
 }
 #define CHANGE""")
-        link = run("ninja", "-C", os.path.dirname(folder), "-t", "commands", "-s", "sim").stdout
+        link = run("ninja", "-C", os.path.dirname(folder), "-t", "commands", "-s", "bin/sim").stdout
         subprocess.run(link.replace("-o bin/sim", f"-o broken/sim -I{COPY} -x c - -x none"), input=source, text=True, shell=True,
                        cwd=os.path.dirname(folder), check=True)
         done = run(os.path.join(folder, "sim"), *self.SEEDS, limit=600, check=False)

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from cluster import Cluster
 from harness import AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run, setting_tables
+from holders import Holder
 from kept import KeptNode, Talker
 from test_ctl_fsck import flip
 from test_tallyctl import doubled
@@ -282,6 +283,11 @@ class Json(Cluster):
         self.ask("notes --import", node, "notes", "agent", "--import", file.name)
         self.first_lines("watch --notes", node, "watch", "--notes", "agent", until="of")
         self.ask("forget", node, "forget", "agent", "--of", "anna")
+        self.addCleanup(Holder(node, "trunk=30", "of=anna").end)
+        self.addCleanup(Holder(node, "line=1").end)
+        Holder(node, "line=1")
+        self.ask("count", node, "count", "tries", "--of", "anna", "--for", "1h", "--max", "3")
+        self.ask("limits", node, "limits")
         self.ask("get", node, "get", "hits")
         self.ask("counters", node, "counters", "--all")
         self.ask("log, export --format json", node, "export", "--format", "json")

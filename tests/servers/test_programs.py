@@ -61,7 +61,7 @@ class Numbers(Counts):
         with ThreadPoolExecutor(8) as pool:
             calls = pool.map(lambda _: call(node, "count", ["orders", "max=50"]).variables, range(8))
         self.assertEqual(sorted((said["TALLY_STATUS"], said["TALLY_NUMBER"]) for said in calls),
-                         6 * [("DENIED", "")] + [("FINAL", "49"), ("FINAL", "50")])
+                         6 * [("DENIED", "50")] + [("FINAL", "49"), ("FINAL", "50")])
         self.assertEqual(count(self.socket, "orders", "b", max=50)["status"], "DENIED")
         refused = node.ctl("count", "orders", "--max", "50", check=False)
         self.assertEqual((refused.returncode, refused.stdout), (1, ""))

@@ -10,6 +10,7 @@ import unittest
 
 from cluster import Cluster
 from harness import AGICALL, TALLYCTL, call
+from holders import Holder
 from terminal import Terminal
 
 BLOCKS = "▁▂▃▄▅▆▇█"
@@ -42,6 +43,12 @@ class Top(Cluster):
         self.assertTrue(text.startswith("before\n"), text)
         self.assertNotIn("calls/s", text)
         return int(re.search(r"left with (\d+)", text)[1])
+
+    def test_the_places_of_limits_are_shown_with_the_fullest_first(self):
+        node = self.node().start()
+        for arguments in (["each=1", "of=x"], ["trunk=30"], ["trunk=30"]):
+            self.addCleanup(Holder(node, *arguments).end)
+        self.top(node).shows(lambda text: re.search(r"(?m)^limit trunk +2 of 30 +each +1\b", text))
 
     def test_a_cluster_under_load_is_shown_at_every_size(self):
         a, b, c = self.cluster()

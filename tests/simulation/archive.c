@@ -269,7 +269,8 @@ static void push_ops(struct archive *a, struct archived *block, const struct blo
     }
     cursor = block_ops(b);
     while (block_next_op(&cursor, &op))
-        if (op.component == COMPONENT_NOTES && a->entry != NULL)
+        if ((op.component == COMPONENT_NOTES || op.component == COMPONENT_LIMITS) &&
+            a->entry != NULL)
             a->entry(a->entry_arg, block, &op, seen, b->stamp_ms);
         else if (op.kind == OP_CLOSE)
             ballots_end(&a->ballots, &(struct ballots_op){&op, block, a, seen, 0});

@@ -14,6 +14,7 @@
 #include "tests/simulation/fastcrypto.h"
 #include "tests/simulation/patience.h"
 #include "tests/simulation/sim_etcd.h"
+#include "tests/simulation/sim_limits.h"
 #include "tests/simulation/sim_notes.h"
 #include "tests/simulation/trace.h"
 
@@ -181,6 +182,10 @@ static bool look(struct cluster *c)
         cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
         return false;
     }
+    if (!sim_limits_finish(c)) {
+        cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
+        return false;
+    }
     if (c->equal_ms == 0) {
         equal_again(c);
         cluster_event(c, SETTLE_MS, EVENT_LOOK, 0, NULL);
@@ -280,6 +285,9 @@ static bool handle(struct cluster *c, const struct event *e)
     case EVENT_NOTE:
         happens(c, EVENT_NOTE);
         break;
+    case EVENT_LIMITS:
+        sim_limits_turn(c, e->number);
+        break;
     case EVENT_CALM:
         calm(c);
         break;
@@ -340,6 +348,9 @@ static void begin(struct cluster *c)
     c->notes = sim_notes_new(c);
     if (c->notes != NULL)
         about(c, NOTE_MS, EVENT_NOTE);
+    c->limits = sim_limits_new(c);
+    if (c->limits != NULL)
+        cluster_event(c, 0, EVENT_LIMITS, 0, NULL);
     if (c->etcd != NULL)
         cluster_event(c, 1000, EVENT_ETCD, 0, NULL);
     cluster_event(c, c->options->length_ms, EVENT_CALM, 0, NULL);
@@ -373,6 +384,7 @@ static void end(struct cluster *c)
     sim_etcd_free(c->etcd);
     numbers_free(c->numbers);
     sim_notes_free(c->notes);
+    sim_limits_free(c->limits);
     held_clear(&c->reference);
     archive_free(c->archive);
 }
@@ -433,6 +445,10 @@ static void print(const struct sim_result *sum)
     if (f->notes > 0)
         printf("notes        %" PRIu64 " read or written, %" PRIu64 " of them FINAL\n",
                f->notes, f->notes_final);
+    if (f->places + f->refused_places > 0)
+        printf("places       %" PRIu64 " given, %" PRIu64 " of them FINAL; %" PRIu64
+               " refused\n",
+               f->places, f->final_places, f->refused_places);
     if (f->further > 0)
         printf("further      %" PRIu64 " answers of components without a model\n",
                f->further);
@@ -460,6 +476,15 @@ const struct kind kind_notes = {.option = " --notes",
                                 .mutants = &mutants_of_notes,
                                 .run = run,
                                 .print = print};
+
+const struct kind kind_limits = {.option = " --limits",
+                                 .length_ms = 2 * 60 * 1000,
+                                 .seconds_max = 300,
+                                 .faults = fault_names,
+                                 .fault_count = CLUSTER_FAULT_COUNT,
+                                 .mutants = &mutants_of_limits,
+                                 .run = run,
+                                 .print = print};
 
 const struct kind kind_cluster = {.option = " --cluster",
                                   .length_ms = 6 * 60 * 1000,

@@ -74,6 +74,7 @@ struct cluster_figures {
     uint64_t stuck[NODE_STUCK_LOG + 1]; /* nodes that wait for people at the end */
     uint64_t messages, bytes, dropped, checks, replays;
     uint64_t etcds, numbers; /* histories with an etcd, and FINAL numbers in them */
+    uint64_t places, final_places, refused_places;
     uint64_t further; /* questions to components without a model that were answered */
     uint64_t notes, notes_final; /* read, and perhaps written; and written with FINAL */
     uint64_t equal_ms,
@@ -136,6 +137,7 @@ enum cluster_event {
     EVENT_ABSENT, /* absent.h: of node `number` */
     EVENT_CALM,
     EVENT_LOOK,
+    EVENT_LIMITS, /* sim_limits.h */
 };
 
 /* ---- one machine ---- */
@@ -279,11 +281,12 @@ struct cluster {
     unsigned tidy;
     struct msg_ask shared[64]; /* asked at some node, and perhaps at others */
     size_t shared_count;
-    struct sim_etcd *etcd;   /* NULL: there is none */
-    struct numbers *numbers; /* likewise */
-    struct sim_notes *notes; /* NULL: nobody writes any */
-    struct member *acting;   /* whose code runs; NULL: nobody's */
-    struct member *last;     /* all others are gone for good */
+    struct sim_etcd *etcd;     /* NULL: there is none */
+    struct numbers *numbers;   /* likewise */
+    struct sim_notes *notes;   /* NULL: nobody writes any */
+    struct sim_limits *limits; /* NULL: nobody takes places */
+    struct member *acting;     /* whose code runs; NULL: nobody's */
+    struct member *last;       /* all others are gone for good */
 };
 
 /* cluster_plan.c */

@@ -40,6 +40,6 @@ struct kind {
     void (*print)(const struct sim_result *sum);
 };
 
-extern const struct kind kind_node, kind_cluster, kind_notes, kind_month;
+extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_month;
 
 #endif

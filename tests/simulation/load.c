@@ -9,6 +9,7 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster.h"
 #include "tests/simulation/patience.h"
+#include "tests/simulation/sim_limits.h"
 #include "tests/simulation/sim_notes.h"
 #include "tests/simulation/trace.h"
 
@@ -260,6 +261,8 @@ enum err load_take(struct member *m, size_t most)
          * the node's last life. */
         if (ask->tries++ == 0)
             ask->req.heard = ask->patient ? node_position(m->process) : m->position;
+        if (sim_limits_asked(&ask->req))
+            ask->req.resent = ask->tries > 1;
         m->cluster->figures->asked++;
         err = node_count(m->process, &ask->req, (uint64_t)(uintptr_t)ask, member_time(m));
         /* It may have written a full block, and applied it, though nobody is answered: copies are waited for. A record of joining
@@ -379,6 +382,11 @@ void load_answered(struct member *m, struct ask *ask, const struct msg_answer *r
         return;
     }
     m->position = node_position(m->process);
+    if (sim_limits_asked(&ask->req)) {
+        sim_limits_answered(m, &ask->req, rep);
+        free(ask);
+        return;
+    }
     if (rep->status == STATUS_UNAVAILABLE && rng_chance(&c->load, 1, 2)) {
         again_later(m, ask);
         return;

@@ -15,19 +15,22 @@
 enum { MUTANT_SEEDS = 2000, SHOWN_MAX = 12, TASKS_MAX = 64, SAID_MAX = 100 };
 
 static const char usage[] =
-    "usage: sim [--cluster | --notes] --seed S [--minutes M] [--verbose | --shrink]\n"
-    "       sim [--cluster | --notes] --seeds A..B [--step N] [--minutes M] [--jobs N]\n"
-    "       sim [--cluster | --notes] --mutants   break one rule after another: is each noticed?\n"
+    "usage: sim [KIND] --seed S [--minutes M] [--verbose | --shrink]\n"
+    "       sim [KIND] --seeds A..B [--step N] [--minutes M] [--jobs N]\n"
+    "       sim [KIND] --mutants        break one rule after another: is each noticed?\n"
     "       sim --kept FILE             the histories of a list: each line a seed, and minutes;\n"
-    "                                   before them the word cluster or notes where it is of one\n"
+    "                                   before them the word cluster, notes or limits for such a kind\n"
     "       sim --month [--hours H]     one of three nodes is dead for so long (default: 11.25), and\n"
     "                                   disks fill up. --hours 720: 100 calls a second for 30 days\n"
+    "Without a KIND, a history is of one node. The kinds:\n"
     "  --cluster       one to seven nodes and the network between them, instead of one node\n"
     "  --notes         the same clusters, and callers who write notes there, too\n"
+    "  --limits        the same clusters, and callers who take places and count against quotas\n"
+    "Options:\n"
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
     "  --minutes M     simulated time of one history, before faults cease (default: 60 for a\n"
-    "                  node, 6 for a cluster, 2 with notes); --hours H: likewise\n"
+    "                  node, 6 for a cluster, 2 with notes or limits); --hours H: likewise\n"
     "  --without F,..  leave out kinds of faults; --without list names them\n"
     "  --mutant NAME   break a rule; --mutant list names them\n"
     "  --verbose       tell the history\n"
@@ -147,15 +150,16 @@ static int run_many(const struct options *o)
     return t.failed > 0;
 }
 
-/* One line: [cluster | notes] SEED [MINUTES] and then what is said of it. False where it is none. */
+/* One line: [cluster | notes | limits] SEED [MINUTES] and then what is said of it. False where it is none. */
 static bool parse_kept(const char *line, struct sim_options *sim)
 {
     double minutes;
     int n;
 
-    sim->kind = strncmp(line, "cluster ", 8) == 0 ? &kind_cluster
-                : strncmp(line, "notes ", 6) == 0 ? &kind_notes
-                                                  : &kind_node;
+    sim->kind = strncmp(line, "cluster ", 8) == 0  ? &kind_cluster
+                : strncmp(line, "notes ", 6) == 0  ? &kind_notes
+                : strncmp(line, "limits ", 7) == 0 ? &kind_limits
+                                                   : &kind_node;
     line += strlen(sim->kind->option) > 0 ? strcspn(line, " ") : 0;
     n = sscanf(line, "%" SCNu64 " %lf", &sim->seed, &minutes);
     sim->length_ms = n == 2 ? (uint64_t)(minutes * 60000) : sim->kind->length_ms;
@@ -192,7 +196,8 @@ static int run_kept_of(struct options *o, FILE *file)
 
 static int run_kept(struct options *o)
 {
-    static const struct kind *const kinds[] = {&kind_node, &kind_cluster, &kind_notes};
+    static const struct kind *const kinds[] = {&kind_node, &kind_cluster, &kind_notes,
+                                               &kind_limits};
     FILE *file = fopen(o->kept, "r");
     int worst = 0;
 
@@ -402,6 +407,7 @@ static void parse(struct options *o, int argc, char **argv)
                                           {"step", required_argument, NULL, 't'},
                                           {"cluster", no_argument, NULL, 'c'},
                                           {"notes", no_argument, NULL, 'N'},
+                                          {"limits", no_argument, NULL, 'L'},
                                           {"month", no_argument, NULL, 'a'},
                                           {"hours", required_argument, NULL, 'h'},
                                           {"minutes", required_argument, NULL, 'n'},
@@ -439,6 +445,9 @@ static void parse(struct options *o, int argc, char **argv)
             break;
         case 'N':
             o->sim.kind = &kind_notes;
+            break;
+        case 'L':
+            o->sim.kind = &kind_limits;
             break;
         case 'a':
             o->sim.kind = &kind_month;

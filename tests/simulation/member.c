@@ -12,6 +12,7 @@
 #include "tests/simulation/patience.h"
 #include "tests/simulation/sim_etcd.h"
 #include "tests/simulation/sim_further.h"
+#include "tests/simulation/sim_limits.h"
 #include "tests/simulation/sim_notes.h"
 #include "tests/simulation/trace.h"
 
@@ -171,7 +172,9 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
         return; /* It died before it could say so. */
     trace(TRACE_ANSWER, rep->status, (uint64_t)rep->number);
     patience_answered(m, ask, rep);
-    if (ask->req.verb == VERB_COUNT)
+    if (sim_limits_asked(&ask->req))
+        trace(TRACE_GET, (uint64_t)rep->total, ask->req.question);
+    else if (ask->req.verb == VERB_COUNT)
         check_number(m, ask, rep);
     else if (sim_further_verb(ask->req.verb))
         sim_further_answered(m, &ask->req, rep);
@@ -208,6 +211,7 @@ static void configure(struct member *m, struct node_config *config)
     snprintf(config->core.node_name, sizeof config->core.node_name, "node-%u", m->node);
     config->core.items_max = 1000;
     config->core.requests = plan->requests;
+    config->core.quota_ids_ms = SIM_QUOTA_IDS_MS;
     draw(&config->core.cluster, sizeof config->core.cluster);
     draw(&config->core.stream, sizeof config->core.stream);
 }
@@ -362,6 +366,7 @@ void member_start(struct member *m)
     core_set_copies(node_core(m->process), c->plan.copies, c->plan.copies_wait_ms);
     sim_etcd_configure(m);
     load_connected(m);
+    sim_limits_started(m);
     member_turn_soon(m);
 }
 

@@ -8,6 +8,7 @@ static const char *const of_node[] = {"sync_nothing", "no_folder_sync",
                                       NODE_MUTANTS(MUTANT_TEXT)};
 static const char *const of_cluster[] = {CLUSTER_MUTANTS(MUTANT_TEXT)};
 static const char *const of_notes[] = {NOTES_MUTANTS(MUTANT_TEXT)};
+static const char *const of_limits[] = {LIMITS_MUTANTS(MUTANT_TEXT)};
 
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it goes on from
  * there. `sim --mutants` prints the seeds to write here. */
@@ -26,6 +27,8 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_expect_older] = 178,     [MUTANT_keep_shares] = 57,
     [MUTANT_note_later] = 9979,      [MUTANT_keep_told] = 14458,
     [MUTANT_keep_old] = 57,          [MUTANT_end_first] = 147,
+    [MUTANT_expire_asleep] = 82,     [MUTANT_wait_for_the_dead] = 15,
+    [MUTANT_trust_rank] = 756,
 };
 
 enum mutant mutant_active;
@@ -35,6 +38,8 @@ const struct mutant_names mutants_of_cluster = {of_cluster,
                                                 sizeof of_cluster / sizeof *of_cluster};
 const struct mutant_names mutants_of_notes = {of_notes,
                                               sizeof of_notes / sizeof *of_notes};
+const struct mutant_names mutants_of_limits = {of_limits,
+                                               sizeof of_limits / sizeof *of_limits};
 
 /* MUTANT_none for NULL, and for what the disk breaks. */
 static enum mutant find(const char *name)

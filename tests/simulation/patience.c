@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "tests/simulation/broken.h"
+#include "tests/simulation/sim_limits.h"
 #include "tests/simulation/sim_notes.h"
 
 enum {
@@ -36,7 +37,7 @@ static uint64_t most_ms(const struct member *m, const struct msg_ask *req)
     const struct cluster_plan *plan = &m->cluster->plan;
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
 
-    if (req->verb != VERB_COUNT)
+    if (req->verb != VERB_COUNT || sim_limits_asked(req))
         ms += sim_notes_wait_ms();
     else if (plan->etcd && !m->without_etcd)
         ms += req->waits ? req->wait_ms : plan->number_wait_ms;

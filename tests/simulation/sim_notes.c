@@ -483,9 +483,13 @@ void sim_notes_plan(struct cluster *c)
     struct cluster_plan *p = &c->plan;
 
     p->notes = c->options->kind == &kind_notes;
-    for (size_t i = 0; i < sizeof others / sizeof *others && p->notes; i++)
+    if (!p->notes && c->options->kind != &kind_limits)
+        return;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
         p->has[others[i]] = false;
-    p->unlisted = p->unlisted && !p->notes;
+    p->unlisted = false;
+    /* A copy of a machine frees the places of calls that only the machine itself has. */
+    p->has[CLUSTER_clone] = p->has[CLUSTER_clone] && p->notes;
 }
 
 struct sim_notes *sim_notes_new(struct cluster *c)

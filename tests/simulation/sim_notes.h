@@ -12,7 +12,7 @@ struct sim_notes;
 /* NULL: it is another kind of history. */
 struct sim_notes *sim_notes_new(struct cluster *c);
 void sim_notes_free(struct sim_notes *n);
-/* What these histories draw otherwise. */
+/* What these histories, and those with limits, draw otherwise. */
 void sim_notes_plan(struct cluster *c);
 /* Some who count name the most that the counter may have. */
 void sim_notes_draw_max(struct cluster *c, struct msg_ask *count);

@@ -365,6 +365,7 @@ Test(conf, the_listing_has_what_is_in_force_and_the_line_that_says_so)
                                    "0 [node] copies = 1\n"
                                    "0 [node] copies-wait = 2s\n"
                                    "0 [node] country = \n"
+                                   "0 [node] format = 5\n"
                                    "0 [fastagi] listen = 127.0.0.1:4573\n"
                                    "0 [fastagi] listen = [::1]:4573\n"
                                    "6 [fastagi] allow = any\n"

@@ -84,10 +84,9 @@ static int64_t total(const void *of, const char *name)
     return item != NULL ? item->total : -1;
 }
 
-Test(counter, its_number_and_name_are_those_that_stand_in_logs)
+Test(counter, its_number_is_the_one_that_stands_in_logs)
 {
     cr_expect_eq(COMPONENT_COUNTER, 1);
-    cr_expect_str_eq(counters_component.name, "counter");
     cr_expect_eq(component_by_number(1), &counters_component);
     cr_expect_null(component_by_number(0));
     cr_expect_null(component_by_number(COMPONENT_END));

@@ -288,12 +288,12 @@ Test(notes, a_key_of_each_calls_own_fills_the_share_of_its_name_and_not_the_node
     unsigned count = 0;
     size_t crowd;
 
-    cr_expect_null(core_crowded_notes(a.core, &crowd));
+    cr_expect_null(core_crowded(a.core, COMPONENT_NOTES, &crowd));
     while (count < most && remember_of("wrong", count) == STATUS_FINAL)
         count++;
     cr_expect_eq(count, most / 2);
     cr_expect_eq(heard.status, STATUS_DENIED);
-    cr_expect_str_eq(core_crowded_notes(a.core, &crowd), "wrong");
+    cr_expect_str_eq(core_crowded(a.core, COMPONENT_NOTES, &crowd), "wrong");
     cr_expect_eq(crowd, count);
     cr_expect_eq(remember_of("wrong", 0), STATUS_FINAL, "what is there can be changed");
     for (unsigned i = 0; i < most / 4; i++)

@@ -198,14 +198,15 @@ Test(questions, a_verb_or_an_option_that_is_not_known_here_is_an_error)
 {
     struct msg_ask asks[] = {count(1), count(2), count(3), count(4), count(5), count(6)};
 
-    asks[0].verb = VERB_FORGET + 1;
+    asks[0].verb = UINT8_MAX;
     asks[1].old = (struct msg_text){"old", 3};
-    asks[2].for_ms = 1;
-    asks[3].of = (struct msg_text){"key", 3};
+    asks[2].compares = true;
+    asks[3].verb = VERB_GET;
+    asks[3].max = 5;
     asks[4].held = true;
     asks[5].verb = VERB_GET;
     asks[5].max = 0;
-    asks[5].of = (struct msg_text){"key", 3};
+    asks[5].for_ms = 1;
     for (unsigned i = 0; i < 6; i++) {
         take_one(ONE, &asks[i]);
         questions_send(questions);

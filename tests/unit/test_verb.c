@@ -110,7 +110,7 @@ Test(verb, usage_has_each_option_that_a_step_takes)
     }
     cr_expect_eq(usage[strlen(usage) - 1], ']', "it was cut: %s", usage);
     verb_usage(&verb_rows[VERB_GET], usage);
-    cr_expect_str_eq(usage, "get [COUNTER]");
+    cr_expect_str_eq(usage, "get [COUNTER] [of=KEY]");
 }
 
 /* deploy/SCRIPTS.md has the usage that a mistake in a step shows. */

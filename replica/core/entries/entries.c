@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/core/entries/key_counts.h"
 #include "replica/core/inside.h"
 #include "replica/core/mutant.h"
 
@@ -278,12 +279,60 @@ bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_as
     return true;
 }
 
+/* There may be so many keys, if those of the name count twice. */
+static bool is_full(const struct core *core, const struct keyed *state, size_t with_name)
+{
+    return keyed_count(state) + with_name >= 2 * core_names_max(core);
+}
+
+bool entries_have_room(const struct core *core, uint8_t component, const char *key,
+                       uint8_t key_len)
+{
+    const struct keyed *state = core_held_by(core, component);
+
+    return keyed_get(state, key, key_len).bytes != NULL ||
+           !is_full(core, state, key_counts_of(keyed_names(state), key, key_len));
+}
+
+const char *core_crowded(const struct core *core, uint8_t component, size_t *count)
+{
+    const struct keyed *state = core_held_by(core, component);
+    const char *name;
+
+    *count = 0;
+    if (!is_full(core, state, keyed_count(state)))
+        return NULL; /* Without a look at all names. */
+    name = key_counts_most(keyed_names(state), count);
+    return is_full(core, state, *count) ? name : NULL;
+}
+
+bool entries_is_ours(const struct core *core, const struct position *at)
+{
+    const struct stream *stream = streams_find(core_streams(core), &at->stream);
+
+    return stream == NULL || core_own_key(core, &stream->key) ||
+           core_has_left(core, &stream->key);
+}
+
+/* core_fits() measures in the ops of counters, whose keys and texts are shorter. */
+bool entries_fit(const struct core *core, size_t ops, size_t room)
+{
+    enum {
+        COUNTS = 3,
+        LONGER = ENTRIES_KEY_MAX - NAME_MAX_BYTES + UINT8_MAX - TAG_MAX_BYTES
+    };
+    static_assert(LONGER <= (COUNTS - 1) * (BLOCK_GROUP_MAX + BLOCK_OP_MAX),
+                  "an entry takes no more than so many counts");
+
+    return core_fits(core, COUNTS * ops, room);
+}
+
 bool entries_lack_room(const struct core *core, size_t ops, size_t room,
                        struct msg_answer *answer, enum core_verdict *verdict)
 {
     const bool copied = core_copies_to_be_had(core);
 
-    if (copied && core_fits(core, ops, room))
+    if (copied && entries_fit(core, ops, room))
         return false;
     answer->status = STATUS_UNAVAILABLE;
     *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_ANSWERED;

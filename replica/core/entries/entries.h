@@ -9,8 +9,8 @@
 #include "replica/core/component.h"
 #include "replica/core/entries/keyed.h"
 
-/* NAME, a byte 0, OF: as people write NAME of=OF. */
-enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES };
+/* NAME, a byte 0, OF: as people write NAME of=OF. Limits have more behind that (shares.h). */
+enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 
 struct entry {
     struct position at; /* the block that put it */
@@ -57,6 +57,14 @@ enum status entries_status(const struct core *core, const struct msg_ask *ask);
 bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_ask *ask,
                        uint64_t ticket, struct msg_answer *answer,
                        enum core_verdict *verdict);
+/* True if the component may have this key. A wrong `of`, such as one of each call's own, may fill the share of its name, and not the
+ * node: a name may have as many keys as there is room for others. */
+bool entries_have_room(const struct core *core, uint8_t component, const char *key,
+                       uint8_t key_len);
+/* True if this node is to drop what that block put: it wrote the block itself, or the block's node has left the cluster. */
+bool entries_is_ours(const struct core *core, const struct position *at);
+/* True if so many ops more fit into a block with room for so many bytes. */
+bool entries_fit(const struct core *core, size_t ops, size_t room);
 /* True if so many ops cannot be written now, in a block with room for so many bytes. Then ask() returns *verdict. */
 bool entries_lack_room(const struct core *core, size_t ops, size_t room,
                        struct msg_answer *answer, enum core_verdict *verdict);

@@ -33,7 +33,9 @@ struct keyed {
     size_t count, bytes; /* of keys that are there; bytes: theirs and their values' */
     struct digest digest;
     struct key_counts names;
-    struct node *walked; /* the last one of keyed_walk(); NULL: none */
+    void *index;
+    keyed_changed_fn *changed; /* NULL: there is no index */
+    struct node *walked;       /* the last one of keyed_walk(); NULL: none */
     struct {
         bool under_way, begun; /* begun: it has said how many keys come */
         struct node *next;     /* NULL: all keys have come */
@@ -216,8 +218,8 @@ static struct node *before(const struct keyed *k, const struct node *new,
     return old != NULL ? old : &nothing;
 }
 
-bool keyed_set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
-               uint32_t len)
+static bool set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
+                uint32_t len)
 {
     struct node *old = find(k, key, key_len), *new;
     const bool was_walked = old != NULL && k->walked == old,
@@ -249,6 +251,24 @@ bool keyed_set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t 
         k->walked = new;
     account(k, new, false);
     return true;
+}
+
+bool keyed_set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
+               uint32_t len)
+{
+    return set(k, key, key_len, bytes, len) &&
+           (k->changed == NULL || k->changed(k, key, key_len, k->decoding.left > 0));
+}
+
+void keyed_set_index(struct keyed *k, void *index, keyed_changed_fn *changed)
+{
+    k->index = index;
+    k->changed = changed;
+}
+
+void *keyed_index(const struct keyed *k)
+{
+    return k->index;
 }
 
 /* ---- the store ---- */

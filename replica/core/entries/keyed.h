@@ -21,6 +21,13 @@ struct keyed_value keyed_get(const struct keyed *k, const char *key, uint8_t key
 /* Copies the bytes; the old ones may be among them. 0 of them: the key goes. False without memory: nothing has changed. */
 bool keyed_set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
                uint32_t len);
+/* A component may keep an index beside the keys. changed() runs after each change of a key, and while a checkpoint is read. It returns
+ * false without memory; then keyed_set() does, too, though the key has changed. The index is the component's to free. */
+typedef bool keyed_changed_fn(struct keyed *k, const char *key, uint8_t key_len,
+                              bool decoding);
+void keyed_set_index(struct keyed *k, void *index, keyed_changed_fn *changed);
+void *keyed_index(const struct keyed *k);
+
 size_t keyed_count(const struct keyed *k);
 /* How many keys each name has. */
 const struct key_counts *keyed_names(const struct keyed *k);

@@ -1,7 +1,523 @@
-/* replica/core/entries/limits.c: places of calls. This version has no verb for them, and only keeps what a later one writes. */
-#include "replica/core/entries/entries.h"
+/* replica/core/entries/limits.c: at most so many calls at the same time, and at most so many counts in some time.
+ *
+ * Write first, then look. A caller puts his share, and ranks it above all that his node has seen. The node answers once all nodes
+ * agree. Then they all see the same shares below his, and he is refused if these leave no room for him.
+ *
+ * A place lasts while a worker names its call again and again. So nobody has to tell that a worker, or its Asterisk, has died.
+ * A count of a quota lasts until a time, or for ever. */
+#include <string.h>
 
-const struct component limits_component = {.name = "limits",
-                                           .store = &entries_store,
-                                           .check = entries_check,
-                                           .apply = entries_apply};
+#include "replica/core/entries/shares.h"
+#include "replica/core/inside.h"
+#include "replica/core/mutant.h"
+
+enum {
+    FOLD_MAX = 16,   /* counts that become one at a time */
+    FOLD_REACH = 64, /* neighbours on each side that are looked at for that */
+    DROPS_MAX = 3,   /* entries of one share that are dropped at a time */
+    LOOK_MS = 1000,  /* from one look at the queues to the next */
+    LOOKS_MAX = 512, /* shares in one look: callers wait meanwhile */
+};
+
+/* The first limit leaves an entry under this key for ever. It shows that all members can read limits, also after a restart during
+ * which one of them is away. */
+static const char used_key[] = "limits";
+
+static struct keyed *state_of(const struct core *core)
+{
+    return core_held_by(core, COMPONENT_LIMITS);
+}
+
+static enum share_kind kind_of(const struct msg_ask *ask)
+{
+    return ask->verb == VERB_COUNT || ask->verb == VERB_GET ? SHARE_COUNT : SHARE_PLACE;
+}
+
+/* ---- what is taken ---- */
+
+static bool has_ended(const struct core *core, uint64_t ends_ms)
+{
+    return ends_ms != 0 && ends_ms <= core_wall(core) && !MUTANT(count_for_ever);
+}
+
+/* True if the places of this stream do not count: its node has been silent for so long that its calls are taken to be over. */
+static bool is_lost(const struct core *core, const struct limit_name *name,
+                    const struct id *stream)
+{
+    return name->key[0] == SHARE_PLACE && core_is_silent(core, stream) &&
+           !MUTANT(wait_for_the_dead);
+}
+
+struct taken {
+    int64_t amount;
+    bool sure; /* no place was left out as lost */
+};
+
+static struct taken add_up(const struct core *core, const struct limit_name *name,
+                           const struct share_sum *sum)
+{
+    uint64_t amount = 0;
+    bool sure = true;
+
+    for (; sum != NULL; sum = sum->next)
+        if (is_lost(core, name, &sum->stream))
+            sure = false;
+        else if (!has_ended(core, sum->ends_ms))
+            amount += sum->amount;
+    return (struct taken){(int64_t)least(amount, TOTAL_MAX), sure};
+}
+
+static struct taken taken_of(const struct core *core, const struct limit *limit)
+{
+    return limit != NULL ? add_up(core, limit->name, limit->sums)
+                         : (struct taken){0, true};
+}
+
+/* What the shares above this one take. Few came after a new one. */
+static int64_t taken_above(const struct core *core, const struct share *share)
+{
+    uint64_t amount = 0;
+
+    while ((share = share->above) != NULL)
+        if (!is_lost(core, share->limit->name, &share->at.stream) &&
+            !has_ended(core, share->ends_ms))
+            amount += (uint64_t)share->amount;
+    return (int64_t)least(amount, TOTAL_MAX);
+}
+
+/* A quota begins again at 0 when the time since its first count has passed. */
+static uint64_t end_of(const struct core *core, const struct limit *limit,
+                       const struct msg_ask *ask)
+{
+    uint64_t ends_ms = ask->for_ms > 0 ? core_wall(core) + ask->for_ms : 0;
+
+    for (const struct share_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
+         sum = sum->next)
+        if (sum->ends_ms != 0 && !has_ended(core, sum->ends_ms) && !MUTANT(slide_quota))
+            ends_ms = ends_ms == 0 ? sum->ends_ms : least(ends_ms, sum->ends_ms);
+    return ends_ms;
+}
+
+/* ---- questions ---- */
+
+static void look(const struct core *core, const struct msg_ask *ask,
+                 struct msg_answer *answer)
+{
+    const struct share_key key = share_key_of(ask, kind_of(ask));
+
+    *answer = (struct msg_answer){.id = ask->id, .status = entries_status(core, ask)};
+    answer->number = answer->total =
+        taken_of(core, shares_limit(shares_of(state_of(core)), &key)).amount;
+}
+
+static bool is_leaving(const struct share *share)
+{
+    return share->queue >= QUEUE_GIVEN_UP;
+}
+
+/* gather() drops it. Until then it is taken like any other: a crash would bring it back. */
+static void give_up(const struct core *core, struct share *share)
+{
+    struct shares *s = shares_of(state_of(core));
+
+    if (!is_leaving(share))
+        shares_queue(s, share, QUEUE_GIVEN_UP);
+    s->due_ms = 0;
+}
+
+static void deny(const struct core *core, const struct msg_ask *ask,
+                 struct msg_answer *answer)
+{
+    struct limit_name *name = shares_add_name(shares_of(state_of(core)), kind_of(ask),
+                                              ask->name, ask->name_len);
+
+    answer->status = STATUS_DENIED;
+    if (name == NULL)
+        return;
+    name->refused++;
+    name->refused_ms = core_wall(core);
+    name->max = ask->max > 0 ? ask->max : 0;
+    name->keyed = ask->of.len > 0;
+}
+
+static void put(struct core *core, const char *key, uint8_t key_len, struct entry entry,
+                const struct share_text *text)
+{
+    char bytes[SHARE_TEXT_MAX];
+    struct op op;
+
+    entry.text = bytes;
+    entry.text_len = share_text_write(text, bytes);
+    op = entries_put(COMPONENT_LIMITS, OP_PUT, key, key_len, &entry);
+    core_write(core, &op);
+}
+
+static void drop(struct core *core, struct share *share)
+{
+    const struct share_key key = share_key(share);
+
+    entries_drop_seen(core, COMPONENT_LIMITS, key.bytes, key.len, DROPS_MAX);
+    shares_queue(shares_of(state_of(core)), share, QUEUE_DROPPED);
+}
+
+static void put_share(struct core *core, const struct msg_ask *ask,
+                      const struct share_key *key)
+{
+    struct shares *s = shares_of(state_of(core));
+    const bool counts = kind_of(ask) == SHARE_COUNT;
+    const struct share_text text = {.amount = counts ? ask->amount : 1,
+                                    .max = ask->max > 0 ? ask->max : 0,
+                                    .since_s = core_wall(core) / 1000,
+                                    .call = ask->text};
+    const struct entry entry = {.id = ask->id,
+                                .when_ms = MUTANT(rank_first) ? 1 : ++s->top_rank,
+                                .ends_ms =
+                                    counts ? end_of(core, shares_limit(s, key), ask) : 0};
+
+    if (!s->marked &&
+        keyed_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
+        put(core, used_key, sizeof used_key - 1, (struct entry){.id = ask->id},
+            &(struct share_text){.amount = 1});
+    s->marked = true;
+    if (s->sure_rank == 0 && core_has_met_all(core))
+        s->sure_rank = entry.when_ms;
+    put(core, key->bytes, key->len, entry, &text);
+}
+
+/* The same call or request has its share already. Unless it only missed the answer, it keeps that share whatever came since. */
+static enum core_verdict ask_again(struct core *core, const struct msg_ask *ask,
+                                   const struct share *share, uint64_t ticket,
+                                   struct msg_answer *answer)
+{
+    struct msg_ask again = *ask;
+
+    again.held = !ask->resent;
+    return core_await_again(core, &again, ticket, &share->at, answer);
+}
+
+static enum core_verdict take(struct core *core, const struct msg_ask *ask,
+                              uint64_t ticket, size_t room, struct msg_answer *answer)
+{
+    const struct share_key key = share_key_of(ask, kind_of(ask));
+    struct share *mine = shares_find(shares_of(state_of(core)), &key);
+    const int64_t amount = ask->verb == VERB_COUNT ? ask->amount : 1;
+    const int64_t max = ask->max > 0 ? ask->max : TOTAL_MAX;
+    enum core_verdict verdict = CORE_ANSWERED;
+
+    if (mine != NULL && !is_leaving(mine) && !has_ended(core, mine->ends_ms) &&
+        !MUTANT(take_twice))
+        return ask_again(core, ask, mine, ticket, answer);
+    if (mine != NULL && !has_ended(core, mine->ends_ms))
+        answer->number = answer->total -= mine->amount;
+    if (answer->total > max - amount)
+        deny(core, ask, answer);
+    else if (ask->verb == VERB_COUNT &&
+             !entries_have_room(core, COMPONENT_LIMITS, key.bytes, key.len))
+        answer->status = STATUS_DENIED;
+    else if (!entries_lack_room(core, DROPS_MAX + 2, room, answer, &verdict)) {
+        if (mine != NULL && mine->queue != QUEUE_DROPPED)
+            drop(core, mine);
+        put_share(core, ask, &key);
+        verdict = core_await(core, ask, ticket, answer);
+    }
+    return verdict;
+}
+
+/* Of all places of the call, or of the one that the question names. */
+static void free_places(const struct core *core, const struct msg_ask *ask)
+{
+    const struct shares *s = shares_of(state_of(core));
+    const struct share_key key = share_key_of(ask, SHARE_PLACE);
+    const struct limit *limit = shares_limit(s, &key);
+
+    for (struct share *share = shares_of_call(s, &ask->id); share != NULL;
+         share = share->same_id)
+        if (ask->name_len == 0 || share->limit == limit)
+            give_up(core, share);
+}
+
+static enum core_verdict change(struct core *core, const struct msg_ask *ask,
+                                uint64_t ticket, size_t room, struct msg_answer *answer)
+{
+    look(core, ask, answer);
+    if (ask->verb == VERB_FREE && ask->name_len == 0)
+        answer->status = core_status(core);
+    if (ask->verb == VERB_COUNT && (ask->amount <= 0 || ask->votes))
+        answer->status = STATUS_ERROR;
+    if (!status_has_number(answer->status) || (ask->verb == VERB_LIMIT && ask->max <= 0))
+        return CORE_ANSWERED;
+    /* What the call asked a moment ago is in the index once it is written. */
+    if (core_gathers(core, &ask->id) && !MUTANT(miss_gathered))
+        return CORE_SEAL_FIRST;
+    if (ask->verb != VERB_FREE)
+        return take(core, ask, ticket, room, answer);
+    free_places(core, ask);
+    return CORE_ANSWERED;
+}
+
+/* The call still lasts. */
+static void keep_places(const struct core *core, const struct msg_ask *ask)
+{
+    struct shares *s = shares_of(state_of(core));
+
+    for (struct share *share = shares_of_call(s, &ask->id); share != NULL;
+         share = share->same_id)
+        if (share->queue == QUEUE_PLACES && !MUTANT(forget_calls))
+            shares_queue(s, share, QUEUE_PLACES);
+}
+
+static void look_or_keep(const struct core *core, const struct msg_ask *ask,
+                         struct msg_answer *answer)
+{
+    if (ask->verb != VERB_KEEP) {
+        look(core, ask, answer);
+        return;
+    }
+    keep_places(core, ask);
+    *answer = (struct msg_answer){.id = ask->id, .status = core_status(core)};
+}
+
+/* A node that was restored from a backup has forgotten places, and ranks new ones below them until it has met its peers. So such a
+ * share is only sure to fit if all of them fit. */
+static bool may_have_jumped(const struct core *core, const struct share *share,
+                            int64_t max, int64_t taken)
+{
+    const uint64_t sure_rank = shares_of(state_of(core))->sure_rank;
+
+    return max > 0 && taken > max && core_trusted_count(core) > 0 &&
+           (sure_rank == 0 || share->rank < sure_rank) && !MUTANT(trust_rank);
+}
+
+static void settle(const struct core *core, const struct msg_ask *ask,
+                   struct msg_answer *answer)
+{
+    const struct share_key key = share_key_of(ask, kind_of(ask));
+    struct share *mine = shares_find(shares_of(state_of(core)), &key);
+    struct taken taken;
+    bool fits;
+
+    if (mine == NULL ||
+        is_leaving(mine)) { /* The call is over, or this is its question once more. */
+        answer->status =
+            mine != NULL && ask->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
+        return;
+    }
+    taken = taken_of(core, mine->limit);
+    answer->total = taken.amount;
+    answer->number = taken.amount - taken_above(core, mine);
+    answer->repeat = ask->held;
+    fits = ask->max <= 0 || answer->number <= ask->max || MUTANT(look_first);
+    if (!fits && !ask->held) {
+        answer->number = answer->total -= mine->amount;
+        deny(core, ask, answer);
+        if (!MUTANT(keep_refused))
+            give_up(core, mine);
+    } else if (!fits || !taken.sure ||
+               may_have_jumped(core, mine, ask->max, taken.amount)) {
+        answer->status = STATUS_PROVISIONAL;
+    }
+    if (ask->held && ask->verb == VERB_LIMIT)
+        answer->number = answer->total;
+}
+
+/* ---- what is over ---- */
+
+static bool may_fold(const struct core *core, const struct share *share,
+                     const struct share *with)
+{
+    const struct stream *stream = streams_find(core_streams(core), &share->at.stream);
+
+    /* Only its own node folds a count: two nodes would each add the sum. */
+    return share->queue == QUEUE_COUNTS && share->ends_ms == with->ends_ms &&
+           share->came_ms + core_quota_ids_ms(core) <=
+               shares_of(state_of(core))->awake_ms &&
+           stream != NULL && (core_own_key(core, &stream->key) || MUTANT(fold_any));
+}
+
+/* Make one count of this one and its old neighbours. The sum has the lowest rank of them, so it is below all that they were. */
+static void fold(struct core *core, struct share *share)
+{
+    struct share *parts[FOLD_MAX], *at = share;
+    struct share_text sum = {.max = share->limit->name->max};
+    struct share_key key;
+    size_t count = 0;
+
+    for (size_t i = 0; i < FOLD_REACH && at != share->limit->shares; i++)
+        at = at->below;
+    for (size_t i = 0; i <= 2 * (size_t)FOLD_REACH && at != NULL && count < FOLD_MAX;
+         i++, at = at->above)
+        if (may_fold(core, at, share) && at->amount <= TOTAL_MAX - sum.amount) {
+            parts[count++] = at;
+            sum.amount += at->amount;
+        }
+    if (count < 2)
+        return;
+    for (size_t i = 0; i < count; i++)
+        drop(core, parts[i]);
+    key = share_key(parts[0]);
+    put(core, key.bytes, key.len,
+        (struct entry){
+            .id = parts[0]->id, .when_ms = parts[0]->rank, .ends_ms = share->ends_ms},
+        &sum);
+}
+
+/* The share has waited in its queue for long enough. It leaves the queue's head. */
+static void look_at(struct core *core, struct share *share)
+{
+    const enum share_queue queue = share->queue;
+    const bool ours = entries_is_ours(core, &share->at) || MUTANT(free_others);
+
+    if (queue >= QUEUE_GIVEN_UP ||
+        (ours && (queue == QUEUE_PLACES ? !MUTANT(keep_orphans)
+                                        : has_ended(core, share->ends_ms)))) {
+        drop(core, share);
+        return;
+    }
+    shares_queue(shares_of(state_of(core)), share, queue);
+    if (ours && queue == QUEUE_COUNTS)
+        fold(core, share);
+}
+
+/* NULL: no share has waited for long enough. A dropped one is still here if its key had more entries than were dropped. */
+static struct share *find_due(const struct core *core, const struct shares *s)
+{
+    const uint64_t wait_ms[QUEUES] = {[QUEUE_PLACES] = PLACE_KEPT_MS,
+                                      [QUEUE_COUNTS] = core_quota_ids_ms(core),
+                                      [QUEUE_DROPPED] = LOOK_MS};
+
+    for (size_t i = QUEUES; i-- > 0;)
+        if (s->queue[i] != NULL && s->queue[i]->queued_ms + wait_ms[i] <= s->awake_ms)
+            return s->queue[i];
+    return NULL;
+}
+
+static void gather(struct core *core, size_t room)
+{
+    struct shares *s = shares_of(state_of(core));
+    const uint64_t now_ms = core_now(core),
+                   passed_ms = now_ms - least(s->looked_ms, now_ms);
+    struct share *share;
+    size_t looks = 0;
+
+    /* A process that stood still has not heard its workers: their calls may go on. */
+    if (room > 0)
+        s->awake_ms +=
+            MUTANT(expire_asleep) ? passed_ms : least(passed_ms, 2 * (uint64_t)LOOK_MS);
+    s->looked_ms = now_ms;
+    while ((share = find_due(core, s)) != NULL && looks < LOOKS_MAX &&
+           entries_fit(
+               core, share->queue == QUEUE_COUNTS ? FOLD_MAX * DROPS_MAX + 1 : DROPS_MAX,
+               room)) {
+        look_at(core, share);
+        looks++;
+    }
+    s->due_ms =
+        share != NULL && (looks > 0 || core_gathered(core)) ? now_ms : now_ms + LOOK_MS;
+}
+
+static uint64_t due(const struct core *core)
+{
+    const struct shares *s = shares_of(state_of(core));
+
+    return s->limits != NULL ? s->due_ms : UINT64_MAX;
+}
+
+/* ---- for people ---- */
+
+static bool next(const struct core *core, const char *key, uint8_t key_len,
+                 struct listed *item)
+{
+    struct share_key found;
+    struct keyed_place at;
+    const struct share *share;
+    const struct stream *stream;
+    struct entries_cursor c;
+    struct share_text text;
+    struct entry entry;
+
+    if (!keyed_next(state_of(core), key, key_len, &at))
+        return false;
+    *item = (struct listed){.key = at.key, .key_len = at.key_len, .hidden = true};
+    if (at.key_len <= ID_BYTES || at.key_len > sizeof found.bytes)
+        return true;
+    found.len = at.key_len;
+    memcpy(found.bytes, at.key, at.key_len);
+    share = shares_find(shares_of(state_of(core)), &found);
+    c = entries_of(state_of(core), at.key, at.key_len);
+    if (share == NULL || has_ended(core, share->ends_ms) ||
+        is_lost(core, share->limit->name, &share->at.stream) ||
+        !entries_next(&c, &entry) || !share_text_read(entry.text, entry.text_len, &text))
+        return true;
+    stream = streams_find(core_streams(core), &share->at.stream);
+    item->hidden = false;
+    item->value = text.call;
+    item->ends_ms = share->ends_ms;
+    item->since_ms = text.since_s * 1000;
+    item->max = text.max;
+    item->amount = share->limit->name->key[0] == SHARE_COUNT ? share->amount : 0;
+    if (stream != NULL)
+        item->node = (struct msg_text){stream->name, stream->name_len};
+    return true;
+}
+
+static struct core_limit figures_of(const struct core *core,
+                                    const struct limit_name *name)
+{
+    const bool is_quota = name->key[0] == SHARE_COUNT;
+
+    return (struct core_limit){.name = name->key + 1,
+                               .is_quota = is_quota,
+                               .keyed = name->keyed,
+                               .places =
+                                   is_quota ? 0 : add_up(core, name, name->sums).amount,
+                               .max = name->max,
+                               .refused = name->refused,
+                               .refused_ms = name->refused_ms};
+}
+
+size_t core_limits(const struct core *core, struct core_limit *limits, size_t size)
+{
+    const struct limit_name *name = shares_of(state_of(core))->names;
+    size_t count = 0;
+
+    /* The newest first: old ones may be those of days that are over. */
+    if (name != NULL)
+        name = ELMT_FROM_HH(name->hh.tbl, name->hh.tbl->tail);
+    for (; name != NULL && count < size; name = name->hh.prev)
+        limits[count++] = figures_of(core, name);
+    return count;
+}
+
+int64_t core_places(const struct core *core, const char *name, size_t len)
+{
+    const struct limit_name *found =
+        shares_name(shares_of(state_of(core)), SHARE_PLACE, name, len);
+
+    return found != NULL ? figures_of(core, found).places : 0;
+}
+
+/* True if this count or get is one of a quota, and not of a counter. */
+static bool is_quota(const struct core *core, const struct msg_ask *ask)
+{
+    if (ask->of.len > 0 || ask->for_ms > 0)
+        return ask->verb == VERB_COUNT || ask->verb == VERB_GET;
+    return ask->verb == VERB_GET && shares_of(state_of(core))->limits != NULL &&
+           shares_name(shares_of(state_of(core)), SHARE_COUNT, ask->name,
+                       ask->name_len) != NULL &&
+           counters_find(core_counters(core), ask->name, ask->name_len) == NULL;
+}
+
+const struct component limits_component = {
+    .name = "limits",
+    .store = &shares_store,
+    .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_KEEP]},
+    .reads = READS_LIMITS,
+    .takes = is_quota,
+    .look = look_or_keep,
+    .ask = change,
+    .settle = settle,
+    .next = next,
+    .check = entries_check,
+    .apply = entries_apply,
+    .gather = gather,
+    .due = due};

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "replica/core/entries/entries.h"
-#include "replica/core/entries/key_counts.h"
 #include "replica/core/inside.h"
 #include "replica/core/mutant.h"
 
@@ -165,32 +164,6 @@ static void settle(const struct core *core, const struct msg_ask *ask,
         answer->status = STATUS_DENIED;
 }
 
-/* How many keys there may be, and with that name. A wrong key, such as one of each call's own, may fill the share of its name, and not the
- * node: a name may have as many as there is room for others. */
-static bool is_full(const struct core *core, size_t with_name)
-{
-    return keyed_count(notes(core)) + with_name >= 2 * core_names_max(core);
-}
-
-static bool has_room(const struct core *core, const char *key, uint8_t key_len)
-{
-    const struct keyed *state = notes(core);
-
-    return keyed_get(state, key, key_len).bytes != NULL ||
-           !is_full(core, key_counts_of(keyed_names(state), key, key_len));
-}
-
-const char *core_crowded_notes(const struct core *core, size_t *count)
-{
-    const char *name;
-
-    *count = 0;
-    if (!is_full(core, keyed_count(notes(core))))
-        return NULL; /* Without a look at all names. */
-    name = key_counts_most(keyed_names(notes(core)), count);
-    return is_full(core, *count) ? name : NULL;
-}
-
 static enum core_verdict write_note(struct core *core, const struct msg_ask *ask,
                                     uint64_t ticket, size_t room,
                                     struct msg_answer *answer)
@@ -212,7 +185,7 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
     }
     if (is_forgotten(ask) && !ask->compares && !find_holder(core, key, key_len, &e))
         return CORE_ANSWERED;
-    if (!has_room(core, key, key_len)) {
+    if (!entries_have_room(core, COMPONENT_NOTES, key, key_len)) {
         answer->status = STATUS_DENIED;
         return CORE_ANSWERED;
     }
@@ -224,15 +197,6 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
 
 /* ---- what is over ---- */
 
-/* This node put it, or one that has left the cluster. */
-static bool is_ours(const struct core *core, const struct entry *entry)
-{
-    const struct stream *stream = streams_find(core_streams(core), &entry->at.stream);
-
-    return stream == NULL || core_own_key(core, &stream->key) ||
-           core_has_left(core, &stream->key);
-}
-
 /* What does not hold goes first, so that it cannot come back when the one that does has ended. */
 static void drop_over(struct core *core, const struct keyed_place *at, size_t room)
 {
@@ -243,7 +207,7 @@ static void drop_over(struct core *core, const struct keyed_place *at, size_t ro
 
     if (!find_holder(core, at->key, at->key_len, &holder))
         return;
-    while (entries_next(&c, &e) && core_fits(core, 1, room)) {
+    while (entries_next(&c, &e) && entries_fit(core, 1, room)) {
         const struct op op = entries_drop(COMPONENT_NOTES, at->key, at->key_len, &e);
         const bool holds = id_equal(&e.id, &holder.id) &&
                            e.at.number == holder.at.number &&
@@ -251,11 +215,11 @@ static void drop_over(struct core *core, const struct keyed_place *at, size_t ro
 
         count++;
         if (!holds && (e.asked_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
-            is_ours(core, &e))
+            entries_is_ours(core, &e.at))
             core_write(core, &op);
     }
     if ((count == 1 || MUTANT(end_first)) && is_over(core, &holder) &&
-        is_ours(core, &holder) && core_fits(core, 1, room)) {
+        entries_is_ours(core, &holder.at) && entries_fit(core, 1, room)) {
         const struct op op = entries_drop(COMPONENT_NOTES, at->key, at->key_len, &holder);
 
         core_write(core, &op);

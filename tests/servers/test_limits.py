@@ -1,0 +1,188 @@
+"""Limits and quotas on one node: what callers hear, what tallyctl, metrics and pages show, and what becomes of places after kills."""
+
+import json
+import os
+import re
+import signal
+import time
+import unittest
+import urllib.request
+
+from harness import AGICALL, ServerTest, call, eventually, free_port, run
+from holders import Holder, in_use
+from kept import KeptNode
+
+SCRIPT = """[script menu]
+step = limit lines=1
+step = free lines
+step = limit lines=${arg1} of=${callerid}
+step = set-variable GOT "${status} ${number}"
+step = exec Wait 1
+on-error = set-variable FAILED "${status}: ${error}"
+"""
+
+
+class LimitTest(ServerTest):
+    def hold(self, node, *args, **options):
+        holder = Holder(node, *args, **options)
+        self.addCleanup(holder.caller.close)
+        return holder
+
+    def expect(self, node, places, limit=10):
+        eventually(lambda: in_use(node) == places or time.sleep(0.1), limit, f"{places} are in use")
+
+
+class Places(LimitTest):
+    def test_the_third_caller_is_refused_until_one_of_two_has_gone_in_whichever_way(self):
+        node = self.node().start()
+        first, second, third = (self.hold(node, "trunk=2") for _ in range(3))
+        self.assertEqual([(h.status, h.number, h.holds) for h in (first, second, third)],
+                         [("FINAL", 1, True), ("FINAL", 2, True), ("DENIED", 2, False)])
+        self.assertEqual(third.heard.variables["TALLY_ERROR"], "all places are taken")
+        self.assertEqual((self.hold(node, "trunk=0").number, in_use(node)), (2, {"trunk": 2}), "with 0 it only looks")
+        for holder, leave in ((first, Holder.end), (second, Holder.reset)):
+            leave(holder)
+            self.expect(node, {"trunk": 1})
+            self.assertEqual(self.hold(node, "trunk=2").status, "FINAL")
+        self.assertNotRegex(node.log(), "warn|error")
+
+    def test_a_number_has_its_own_places_however_it_is_written_and_a_hidden_one_has_none(self):
+        node = self.node().start()
+        self.assertEqual([self.hold(node, " each = 1 ", f"OF={key}").status for key in ("+49 30 123456", "004930123456", "4930999999", "")],
+                         ["FINAL", "DENIED", "FINAL", "ERROR"])
+        self.assertEqual(in_use(node), {("each", "4930123456"): 1, ("each", "4930999999"): 1})
+
+    def test_what_makes_no_sense_is_refused_with_the_cause_and_takes_no_place(self):
+        node = self.node().start()
+        for args, cause in (((), "such as trunk1=30"), (("trunk",), "limit [LIMIT=MAX] [of=KEY]"), (("trunk=",), "a number from 0"),
+                            (("trunk=many",), "trunk=many: expected how many calls"), (("trunk=-1",), "a number from 0"),
+                            (("a b=1",), "a limit's name"), (("trunk=1", "fo=x"), "'fo=x' is no argument")):
+            holder = self.hold(node, *args)
+            self.assertEqual((holder.status, holder.holds), ("ERROR", False), args)
+            self.assertIn(cause, holder.heard.variables["TALLY_ERROR"])
+        self.assertEqual(node.ctl("limits").stdout, "no place is in use\n")
+
+    def test_a_later_step_of_the_call_joins_its_connection_and_may_give_a_place_back(self):
+        node = self.node().start()
+        first = self.hold(node, "trunk=1")
+        later = [self.hold(node, argument, inside=first) for argument in ("trunk=1", "lines=5")]
+        self.assertEqual([(h.status, h.number, h.holds) for h in later], [("FINAL", 1, False)] * 2)
+        self.assertEqual(self.hold(node, "trunk", path="free").status, "FINAL", "another call has no such place")
+        self.assertEqual(in_use(node), {"trunk": 1, "lines": 1})
+        self.hold(node, "trunk", path="free", inside=first)
+        self.expect(node, {"lines": 1})
+        first.end()
+        self.expect(node, {})
+
+    def test_a_script_has_its_places_until_it_ends(self):
+        node = self.node(scripts=SCRIPT).start()
+        self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"GOT": "FINAL 1"})
+        self.expect(node, {})
+        self.hold(node, "lines=1")
+        self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"FAILED": "DENIED: all places are taken"})
+
+    def test_agicall_holds_a_place_for_as_long_as_it_thinks(self):
+        node = self.node().start()
+        said = run(AGICALL, "--think", "300ms", node.url("limit"), "trunk=1").stdout
+        self.assertRegex(said, r'(?s)TALLY_STATUS "FINAL".*GOSUB .*HANGUP')
+        self.expect(node, {})
+
+    def test_places_outlast_a_restart_and_the_state_process_and_those_of_a_killed_worker_are_free_after_30_s(self):
+        node = KeptNode(os.path.join(self.folder, "n"), workers=1, fastagi="call-time = 2s")
+        self.nodes.append(node)
+        node.start()
+        self.hold(node, "dead=1")
+        worker, = node.workers(1)
+        os.kill(worker, signal.SIGKILL)
+        eventually(lambda: node.workers(1) != [worker], 10, "another worker runs")
+        living = self.hold(node, "living=1")
+        node.restart().old_workers(1)
+        state = node.state_pid()
+        os.kill(state, signal.SIGKILL)
+        node.state_pid(other_than=state)
+        node.wait_serving()
+        begun = time.monotonic()
+        self.assertEqual([self.hold(node, f"{name}=1").status for name in ("dead", "living")], ["DENIED"] * 2)
+        self.expect(node, {"living": 1}, 40)
+        self.assertGreater(time.monotonic() - begun, 25)
+        self.assertFalse(living.is_cut(), "call-time does not end a call that has a place")
+        living.end()
+        self.expect(node, {})
+
+    def test_status_metrics_and_a_page_show_the_places_and_who_was_refused(self):
+        metrics, web = free_port(), free_port()
+        node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{metrics}\ncounters = trunk ea* faxes\n[web]\nlisten = 127.0.0.1:{web}\n"
+                             "[page lines]\ncounter = trunk\ngoal = 2\n").start()
+        for _ in range(3):
+            self.hold(node, "trunk=2")
+        self.hold(node, "each=1", "of=4930123456")
+        self.hold(node, "unlisted=1")
+        call(node, "count", ["faxes", "of=x", "by=2", "max=1"])
+        status = node.ctl("status").stdout
+        self.assertRegex(status, r"\nlimit +trunk: 2 of 2 in use; refused callers today, the last at \d\d:\d\d:\d\d\n")
+        self.assertRegex(status, r"\nlimit +each: 1 in use, of all keys\n")
+        self.assertRegex(status, r"\nquota +faxes: refused callers today")
+        self.assertRegex(node.ctl("limits", "trunk").stdout,
+                         r"\Atrunk: 2 of 2 in use\n(    test +since [-\d]+ [:\d]+  Local/1@default-00000000;2\n){2}\Z")
+
+        def get(port, path):
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
+                return answer.read().decode()
+        eventually(lambda: sorted(re.findall(r"(?m)^tally_limit_.*", get(metrics, "/metrics"))) == [
+            'tally_limit_max{limit="trunk",kind="calls"} 2', 'tally_limit_places{limit="each",kind="calls"} 1',
+            'tally_limit_places{limit="trunk",kind="calls"} 2', 'tally_limit_refused_total{limit="each",kind="calls"} 0',
+            'tally_limit_refused_total{limit="faxes",kind="quota"} 1', 'tally_limit_refused_total{limit="trunk",kind="calls"} 1'],
+            10, "the metrics have them")
+        eventually(lambda: [c["total"] for c in json.loads(get(web, "/lines.json")).get("counters", [])] == [2], 10, "the page has them")
+
+
+class Quotas(LimitTest):
+    @staticmethod
+    def count(node, *args):
+        said = call(node, "count", args).variables
+        return said["TALLY_STATUS"], said["TALLY_NUMBER"]
+
+    def test_each_key_has_its_own_quota_which_begins_again_after_its_time(self):
+        node = self.node().start()
+        faxes = ("faxes", "max=3", "for=3s", "by=2")
+        self.assertEqual([self.count(node, *faxes, f"of={key}") for key in ("+49 30 123456", "4930123456", "other")],
+                         [("FINAL", "2"), ("DENIED", "2"), ("FINAL", "2")])
+        self.assertEqual(call(node, "get", ["faxes", "of=004930123456"]).number, 2)
+        self.assertRegex(node.ctl("limits").stdout, r"\Afaxes of 4930123456: 2 of 3 counted, until [-\d]+ [:\d]+\nfaxes of other: ")
+        self.assertEqual(node.ctl("counters").stdout, "", "a quota is no counter")
+        eventually(lambda: self.count(node, *faxes, "of=4930123456") == ("FINAL", "2") or time.sleep(0.2), 10, "it begins again")
+
+    def test_a_quota_survives_a_kill_and_counts_a_request_once(self):
+        node = self.node().start()
+        self.assertEqual(node.ctl("count", "minutes", "--of", "sim7", "--by", "5", "--id", "a").stdout, "5\n")
+        node.ctl("count", "hourly", "--for", "1h")
+        node.kill()
+        self.assertEqual(node.ctl("get", "minutes", "--of", "sim7").stdout, "5\n", "from the files")
+        node.start()
+        again = json.loads(node.ctl("--json", "count", "minutes", "--of", "sim7", "--by", "5", "--id", "a").stdout)
+        self.assertEqual((again["number"], again["repeat"]), (5, True))
+        self.assertEqual(self.count(node, "minutes", "of=sim7", "max=6"), ("FINAL", "6"))
+        self.assertIn("would pass max", node.ctl("count", "minutes", "--of", "sim7", "--max", "6", check=False).stderr)
+        self.assertEqual((node.total("hourly"), call(node, "get", ["hourly"]).number), (1, 1))
+        node.ctl("verify")
+
+    def test_what_a_quota_cannot_do_is_refused_with_the_cause(self):
+        node = self.node().start()
+        for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
+                            (("of=x", "tag=web"), "takes by, id and max"), (("for=1h", "once=agi_callerid"), "takes by, id and max")):
+            said = call(node, "count", ["faxes", *args]).variables
+            self.assertEqual(said["TALLY_STATUS"], "ERROR", args)
+            self.assertIn(cause, said["TALLY_ERROR"])
+        self.assertIn("takes by, id and max", node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
+        self.assertEqual(in_use(node), {})
+
+    def test_a_key_of_each_calls_own_fills_its_share_and_leaves_room_for_places_and_other_quotas(self):
+        node = self.node(log="counters = 10").start()
+        statuses = [self.count(node, "wrong", f"of=call-{number}")[0] for number in range(14)]
+        self.assertEqual(statuses, ["FINAL"] * 10 + ["DENIED"] * 4)
+        node.wait_log('a new count of a quota was refused: there are 10 called "wrong"')
+        self.assertEqual((self.count(node, "right", "of=x")[0], self.hold(node, "trunk=1").status), ("FINAL", "FINAL"))
+
+
+if __name__ == "__main__":
+    unittest.main()
