@@ -17,6 +17,7 @@
 #include "common/ipc.h"
 #include "common/log.h"
 #include "replica/control.h"
+#include "replica/core/core_final.h"
 #include "replica/core/core_peers.h"
 #include "replica/dir.h"
 #include "replica/finals.h"
@@ -37,6 +38,8 @@ enum {
     GAUGES_MS = 250, /* between two looks that others get */
     MEMBERS_MS =
         1000, /* for peers to be heard after a start; one that is away is not waited for longer */
+    ETCD_MS =
+        1500, /* for etcd's first answer after a start, and its last ones before an end, at most */
     CONTROLS_MAX = 64,
     /* Files that may be open: those connections, other nodes' ones, and the log's, generously. */
     DESCRIPTORS = STATE_WORKERS_MAX + WORKERS_ADDS_MAX + CONTROLS_MAX +
@@ -77,11 +80,13 @@ struct state {
     struct programs_group *group;
     struct finals *finals;
     bool stopping;
-    bool restored; /* STATE_RESTORED is there */
-    bool waiting;  /* for a segment or for peers: counts are kept meanwhile */
+    uint64_t end_ms; /* see is_over(); 0: workers are still heard */
+    bool restored;   /* STATE_RESTORED is there */
+    bool waiting;    /* for a segment or for peers: counts are kept meanwhile */
     uint64_t
         peers_due_ms; /* until then it waits for the peers that are to hold copies; see awaits_peers() */
     uint64_t members_due_ms; /* and until then for all to say which version they are */
+    uint64_t etcd_due_ms;    /* and until then for etcd: see awaits_etcd() */
     int exit_code;
 };
 
@@ -107,6 +112,16 @@ static bool awaits_peers(const struct state *s, uint64_t now_ms)
             s->network != NULL && network_awaits_peers(s->network));
 }
 
+/* After a start, numbers are PROVISIONAL until etcd has said that it still has them. Counts that have waited through a restart
+ * wait that moment, too, unless etcd has failed already. */
+static bool awaits_etcd(const struct state *s, uint64_t now_ms)
+{
+    enum giver giver = core_giver(node_core(s->node));
+
+    return now_ms < s->etcd_due_ms && (giver == GIVER_LOOKS || giver == GIVER_BEGINS) &&
+           finals_failed(s->finals) == 0;
+}
+
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
  * less. */
 static void wait_before_counts(struct state *s, uint64_t now_ms)
@@ -115,7 +130,7 @@ static void wait_before_counts(struct state *s, uint64_t now_ms)
 
     if (s->network != NULL)
         network_pause(s->network, is_short);
-    s->waiting = is_short || awaits_peers(s, now_ms);
+    s->waiting = is_short || awaits_peers(s, now_ms) || awaits_etcd(s, now_ms);
 }
 
 static uint64_t earlier(uint64_t a, uint64_t b)
@@ -221,6 +236,29 @@ static uint64_t see_archive(struct state *s, uint64_t now_ms)
     return next_ms;
 }
 
+/* True if workers' counts are about to get their answers. */
+static bool owes_answers(struct state *s)
+{
+    struct node_figures figures;
+
+    node_figures(s->node, &figures);
+    return workers_keep(s->workers) ||
+           (figures.core.giver == GIVER_ETCD && figures.core.unnumbered > 0);
+}
+
+/* An end begins with a checkpoint. After that, workers are no longer heard: they ask the next state process. What was taken is
+ * still answered, until end_ms at most, because the next process may have no FINAL number for a count that etcd was asked about. */
+static bool is_over(struct state *s, uint64_t now_ms)
+{
+    if (!s->stopping || node_busy(s->node))
+        return false;
+    if (s->end_ms == 0) {
+        s->end_ms = now_ms + ETCD_MS;
+        uv_poll_stop(&s->workers_readable);
+    }
+    return now_ms >= s->end_ms || !owes_answers(s);
+}
+
 /* What follows a commit. */
 static void settle(struct state *s)
 {
@@ -239,7 +277,7 @@ static void settle(struct state *s)
         state_fail(s, err);
         return;
     }
-    if (s->stopping && !node_busy(s->node)) {
+    if (is_over(s, now.mono_ms)) {
         uv_stop(&s->loop);
         return;
     }
@@ -252,6 +290,10 @@ static void settle(struct state *s)
     if (awaits_peers(s, now.mono_ms))
         next_ms = earlier(next_ms, now.mono_ms < s->members_due_ms ? s->members_due_ms
                                                                    : s->peers_due_ms);
+    if (awaits_etcd(s, now.mono_ms))
+        next_ms = earlier(next_ms, s->etcd_due_ms);
+    if (s->end_ms > now.mono_ms)
+        next_ms = earlier(next_ms, s->end_ms);
     next_ms = earlier(next_ms, earlier(network_ms, earlier(finals_ms, show_ms)));
     next_ms = earlier(next_ms, earlier(board_ms, pages_ms));
     next_ms = earlier(next_ms, see_archive(s, now.mono_ms));
@@ -298,7 +340,9 @@ static enum err commit(struct state *s)
 /* Does the node take counts now, or is it soon to? */
 static bool is_ready(const struct state *s)
 {
-    return !node_short(s->node) && !awaits_peers(s, clock_mono_ms());
+    uint64_t now_ms = clock_mono_ms();
+
+    return !node_short(s->node) && !awaits_peers(s, now_ms) && !awaits_etcd(s, now_ms);
 }
 
 static enum err ask_kept(struct state *s, struct programs *programs)
@@ -330,7 +374,7 @@ static void turn(void *arg)
 {
     struct state *s = arg;
     struct programs *group = programs_group(s->group);
-    enum err err = workers_take(s->workers, is_ready(s));
+    enum err err = s->end_ms == 0 ? workers_take(s->workers, is_ready(s)) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
         err = programs_take(group, is_ready(s), node_time_now());
@@ -693,6 +737,7 @@ static enum err open_node(struct state *s)
         core_set_copies(node_core(s->node), s->conf->copies, s->conf->copies_wait_ms);
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
+    s->etcd_due_ms = clock_mono_ms() + earlier(s->conf->etcd.wait_ms, ETCD_MS);
     if (err == ERR_OK)
         err = open_network(s, &config.core.key);
     s->about = (struct control_about){.node_name = s->conf->node_name,

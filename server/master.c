@@ -44,6 +44,9 @@ enum {
     SLEEP_MAX_MS = 10000,
     /* Between two looks whether the node serves, for the service manager. */
     SERVED_MS = 2000,
+    /* A node that is ready serves so long before it is restarted: old workers need a moment to find the state process.
+     * Otherwise they could miss one after another of quick restarts. */
+    SERVE_MIN_MS = 200,
 };
 
 static void log_figures(const struct master *m, const char *what)
@@ -80,6 +83,7 @@ static void stop(struct master *m, const char *signal_name)
     if (m->phase == PHASE_RUN) {
         log_info("%s: taking no more calls; calls in progress have %u s to end",
                  signal_name, m->conf->drain_ms / 1000);
+        m->leaves = false;
         service_stopping();
         service_drop_sockets();
         m->ask_ms = now; /* drain-time may be longer than the manager waits by itself */
@@ -95,13 +99,18 @@ static void stop(struct master *m, const char *signal_name)
 }
 
 /* Workers take calls until this process has ended. After that, callers wait in the sockets' queues for the next master. */
-static void leave(struct master *m)
+static void leave(struct master *m, uint64_t now)
 {
     log_info("a restart: workers go on with their calls");
     service_keep_sockets(&m->listeners);
-    m->leaves = true;
-    m->ask_ms = clock_mono_ms();
-    tree_end_state(m, m->ask_ms);
+    m->ask_ms = now;
+    tree_end_state(m, now);
+}
+
+/* When leave() is due; UINT64_MAX: never. */
+static uint64_t leave_ms(const struct master *m)
+{
+    return m->leaves && m->phase == PHASE_RUN ? m->ready_ms + SERVE_MIN_MS : UINT64_MAX;
 }
 
 /* systemd sends RestartKillSignal= in place of SIGTERM if the unit's job is a restart (systemd.kill(5)). That is SIGINT
@@ -128,7 +137,7 @@ static void on_signal(struct master *m, const struct signalfd_siginfo *info)
         break;
     case SIGINT:
         if (is_restart(m, info))
-            leave(m);
+            m->leaves = true;
         else
             stop(m, "SIGINT");
         break;
@@ -150,6 +159,8 @@ static void read_signals(struct master *m)
 /* What is due of an end that was asked for. */
 static void go_on_ending(struct master *m, uint64_t now)
 {
+    if (now >= leave_ms(m))
+        leave(m, now);
     if (m->phase == PHASE_WORKERS_END && !tree_workers_left(m) &&
         !adopted_any(m->adopted))
         tree_end_state(m, now);
@@ -212,6 +223,8 @@ static int timeout_ms(const struct master *m)
     /* It was asked for while the one before was not in force yet. */
     if (m->phase == PHASE_RUN && m->reload_asked && !m->replacing)
         return 0;
+    if (leave_ms(m) < due)
+        due = leave_ms(m);
     if (adopted_due_ms(m->adopted) < due)
         due = adopted_due_ms(m->adopted);
     if (m->phase == PHASE_RUN && m->ready_said && m->served_ms < due)

@@ -96,6 +96,7 @@ struct master {
     struct process old[OLD_MAX];
     size_t old_count;
     struct adopted *adopted; /* NULL: workers do not outlive masters here */
+    uint64_t ready_ms;       /* when the node became ready; 0: it has not */
     bool leaves; /* the master ends, and its workers go on under the next one */
 
     unsigned generation;

@@ -203,6 +203,7 @@ static void say_ready_if_so(struct master *m)
     if (m->phase != PHASE_RUN || m->ready_said || !m->state.now.ready)
         return;
     m->ready_said = true;
+    m->ready_ms = clock_mono_ms();
     service_keep_sockets(&m->listeners);
     listeners_text(&m->listeners, where, sizeof where);
     if (m->conf->workers > 0)

@@ -97,10 +97,16 @@ class RestartTest(unittest.TestCase):
         self.assertNotIn(master_of(machine), ("0", before))
         eventually(lambda: old_calls(machine) >= waiting, 20, f"old workers have {waiting} calls")
 
-    def logged(self, machine, counter):
-        """(tag, number) of each count in the log."""
-        lines = machine.sh(f"tallyctl export --format json --counter {counter}", limit=200).splitlines()
-        return sorted((count["tag"], count["number"]) for count in map(json.loads, lines))
+    def assertLogged(self, machine, counter, heard):
+        """heard: (tag, number) of each count. In a cluster, the log gets FINAL numbers after their counts."""
+        def final():
+            lines = machine.sh(f"tallyctl export --format json --counter {counter}", limit=200).splitlines()
+            counts = [(count["tag"], count["number"] if count["numbers"] == "FINAL" else count.get("final"))
+                      for count in map(json.loads, lines)]
+            return all(number for _, number in counts) and counts or time.sleep(1)
+        logged = eventually(final, 30, "the log has all FINAL numbers")
+        self.assertEqual(sorted(set(logged) ^ set(heard))[:10], [], f"in the log of {counter}, or heard, but not both")
+        self.assertEqual(len(logged), len(heard))
 
     def assertWhole(self, machine, calls):
         """Each call went on to its end, was counted once on each counter, and heard its FINAL numbers in the log."""
@@ -111,7 +117,7 @@ class RestartTest(unittest.TestCase):
         for counter in ("begun", "ended"):
             heard = sorted((call["id"], int(call[counter][0])) for call in calls)
             self.assertTrue(sorted(number for _, number in heard) == list(range(1, len(calls) + 1)), "consecutive")
-            self.assertTrue(self.logged(machine, counter) == heard, f"the log has what callers heard of {counter}")
+            self.assertLogged(machine, counter, heard)
             self.assertEqual(machine.run("tallyctl", "get", counter).stdout.strip(), str(len(calls)))
 
     def assertNobodyWaitedLong(self, newcomers):

@@ -14,7 +14,7 @@ import unittest
 from callers import DIRECTORY, RIG, Rig
 from harness import LONG, ROOT, TMP, die_with_parent, eventually, run
 from machines import Lan
-from restarts import DEB, DRAIN, ENDING, EVENTS, RATE, WAITING, RestartTest, restart, status_of
+from restarts import COUNTERS, DEB, DRAIN, ENDING, EVENTS, RATE, WAITING, RestartTest, restart, status_of
 from site_of_nodes import ETCD, NAMES
 from talkers import SCRIPT
 
@@ -24,7 +24,7 @@ MENU = """
 step = answer
 step = count pbx tag=${arg1}
 step = set-variable FIRST "${number} ${status}"
-step = exec Gosub "hold,s,1(${arg2})"
+step = exec Dial "Local/${arg2}@hold"
 step = count pbx tag=${arg1}
 step = say-number
 step = set-variable SECOND "${number} ${status}"
@@ -37,9 +37,9 @@ exten => _[12]X,1,AGI(agi://192.0.2.${EXTEN:1}/menu,${UNIQUEID},${EXTEN:0:1})
  same => n,Hangup()
 
 [hold]
-exten => s,1,Wait(1)
- same => n,GotoIf($[${ARG1} = 1 & "${GLOBAL(RELEASED)}" = ""]?1)
- same => n,Return()
+exten => _X,1,Wait(1)
+ same => n,GotoIf($[${EXTEN} = 1 & "${GLOBAL(RELEASED)}" = ""]?1)
+ same => n,Hangup()
 """
 
 
@@ -118,16 +118,21 @@ class Cluster(RestartTest):
             counts += [(uniqueid, int(number)) for number in whole.groups()]
         self.assertEqual(sorted(number for _, number in counts), list(range(1, 2 * self.placed + 1)))
         self.assertEqual(sorted(self.rig.said()), sorted(number for _, number in counts[1::2]))
-        self.assertEqual(self.logged(self.machines[0], "pbx"), sorted(counts))
+        self.assertLogged(self.machines[0], "pbx", counts)
 
     def test_no_call_notices_upgrades_restarts_and_killed_masters_of_one_node_after_another(self):
         self.fill(self.machines[0])
+        for machine in self.machines:
+            eventually(lambda: (status := status_of(machine))["counters"] == COUNTERS and status["etcd"]["waiting"] == 0
+                       or time.sleep(0.2), 300, f"{machine.name} has all counters, and etcd has numbered them")
         self.wait_well()
         for number in range(HELD * len(NAMES)):
             self.dial(11 + number % len(NAMES))
         eventually(lambda: self.machines[0].sh("tallyctl get pbx", check=False).strip() == str(self.placed), 60,
                    "the Asterisk has calls on each node")
         waiting = [self.talkers(machine, "hold", WAITING, ENDING) for machine in self.machines]
+        for machine in self.machines:
+            self.assertEqual(status_of(machine)["calls"]["open"], WAITING + HELD)
         newcomers = [self.talkers(machine, "come", RATE // 5, 2) for machine in self.machines]
         over = threading.Event()
         dialer = threading.Thread(target=self.dial_until, args=(over,))

@@ -70,6 +70,29 @@ class Final(ServerTest):
             self.assertTrue(node.ctl("verify").stdout.endswith(
                 "\nFINAL numbers from etcd: 270 checked, none was given twice\n"))
 
+    def test_a_count_that_waits_for_the_next_state_process_waits_for_its_first_word_with_etcd_too(self):
+        node = self.three()[0]
+        state, thaw = node.state_pid(), threading.Timer(0.3, self.etcd.go_on)
+        self.etcd.stand_still()
+        thaw.start()
+        os.kill(state, signal.SIGKILL)
+        said = node.count("hits")
+        thaw.join()
+        self.assertEqual((said["TALLY_STATUS"], said["TALLY_NUMBER"]), ("FINAL", "1"))
+
+    def test_a_state_process_that_is_asked_to_end_waits_for_the_numbers_that_it_has_claimed(self):
+        node = self.three()[0]
+        self.assertEqual(node.count("hits")["TALLY_NUMBER"], "1")
+        timers = [threading.Timer(0.1, os.kill, [node.state_pid(), signal.SIGTERM]),
+                  threading.Timer(0.3, self.etcd.go_on)]
+        self.etcd.stand_still()
+        for timer in timers:
+            timer.start()
+        said = node.count("hits")
+        for timer in timers:
+            timer.join()
+        self.assertEqual((said["TALLY_STATUS"], said["TALLY_NUMBER"]), ("FINAL", "2"))
+
     def test_a_number_that_a_correction_took_back_is_given_again_and_verify_says_so(self):
         nodes = self.three()
         self.assertEqual([int(node.count("hits")["TALLY_NUMBER"]) for node in nodes], [1, 2, 3])
