@@ -8,12 +8,15 @@ import unittest
 
 from cluster import Member
 from etcd import Etcd
-from harness import BIN, ROOT, ServerTest, eventually
+from harness import BIN, LONG, ROOT, ServerTest, eventually
+from kept import KeptNode, Talker
 from people import VOTE, Crowd, ask
 from sums import Sums, Syncs
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first one that knows votes and etcd
+# The first version whose workers outlive an upgrade, and each release after it for as long as common/msg.h keeps it.
+KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee",)
 
 
 def programs_of(release):
@@ -41,6 +44,23 @@ def build_release(release, folder):
                     ["ninja", "-C", "build", "tallyd", "tallyctl"]):
         subprocess.run(command, cwd=folder, stdout=subprocess.DEVNULL, check=True)
     return programs
+
+
+class OldWorkers(ServerTest):
+    """Only with TALLY_LONG=1, since each version has to be built. test_spoken.c has their messages."""
+
+    if LONG:
+        def test_the_workers_of_each_released_version_count_through_this_state_process_and_end_at_a_stop(self):
+            for release in KEEP_CALLS:
+                node = KeptNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
+                self.nodes.append(node)
+                node.programs = programs_of(release)
+                with Talker(node.start()) as counted, Talker(node) as cut:
+                    node.programs = BIN
+                    node.restart().old_workers(2)
+                    self.assertEqual(counted.finish().number, 1, release)
+                    node.stop()
+                    self.assertIsNone(cut.command(), release)
 
 
 class Upgrade(ServerTest):

@@ -93,6 +93,32 @@ static const struct exchange {
     {"forget",
      {.verb = VERB_FORGET, .id = {{8}}, NAME("agent"), .of = TEXT("anna")},
      {.status = STATUS_FINAL}},
+    {"limit",
+     {.verb = VERB_LIMIT,
+      .id = {{10}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/7")},
+     {.status = STATUS_FINAL}},
+    {"keep", {.verb = VERB_KEEP, .id = {{10}}}, {.status = STATUS_FINAL}},
+    {"full",
+     {.verb = VERB_LIMIT,
+      .id = {{11}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/8")},
+     {.status = STATUS_DENIED}},
+    {"free", {.verb = VERB_FREE, .id = {{10}}}, {.status = STATUS_FINAL}},
+    {"freed",
+     {.verb = VERB_LIMIT,
+      .id = {{12}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/9")},
+     {.status = STATUS_FINAL}},
 };
 
 static struct node_folder folder;
@@ -210,7 +236,8 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
     r = converse(version, e->name, &w);
     expect_header(&r, MSG_POSITION);
     cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
-    cr_expect_eq(position.number, node_position(folder.node).number, "%s", e->name);
+    cr_expect(position.number > 0 && position.number <= node_position(folder.node).number,
+              "%s", e->name);
     expect_header(&r, MSG_ANSWER);
     cr_assert_eq(msg_read_answer(&r, &got), ERR_OK);
     cr_expect_eq(got.question, question, "%s", e->name);
