@@ -18,6 +18,8 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OLD = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 # The analyzer follows 225,000 steps in a function by default: with the macros of uthash 20 s. 10,000 find as much.
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
+# tests/component/add.sh gives this one its line in the table.
+MORE = {"tests/component/core_names.c": ["--extra-arg=-DCOMPONENT_NAMES=COMPONENT_END"]}
 KINDS = (".c", ".sh", ".py")
 FINDING = re.compile(r"(?P<file>[^:\s][^:]*):(?P<line>\d+):")
 
@@ -64,7 +66,8 @@ def findings(names: list[str], folder: str, pool: ThreadPoolExecutor) -> str:
         of_kind.setdefault(kind_of(name), []).append(name)
     said = ""
     if of_kind.get(".c"):
-        said += "".join(pool.map(lambda name: run("clang-tidy", "--quiet", *LESS, "-p", folder, name), of_kind[".c"]))
+        said += "".join(pool.map(
+            lambda name: run("clang-tidy", "--quiet", *LESS, *MORE.get(name, ()), "-p", folder, name), of_kind[".c"]))
     if of_kind.get(".sh"):
         said += run("shellcheck", "--external-sources", "--format=gcc", *of_kind[".sh"])
     if of_kind.get(".py"):

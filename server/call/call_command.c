@@ -134,7 +134,8 @@ bool command_begin(struct call *call, struct agi_command *c)
     return call->long_line != NULL;
 }
 
-/* A call may wait for hours with its last command, so that takes no more memory than it needs. */
+/* A call may wait for hours with its last command, so that takes no more memory than it needs. Not by realloc(): that
+ * leaves a gap behind each command, which is just too small for the next. */
 bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
 {
     char *smaller;
@@ -143,9 +144,12 @@ bool command_finish(struct call *call, struct agi_command *c, struct agi_text *l
         command_free(call);
         return false;
     }
-    smaller = realloc(call->long_line, c->len);
-    if (smaller != NULL)
+    smaller = malloc(c->len);
+    if (smaller != NULL) {
+        memcpy(smaller, call->long_line, c->len);
+        free(call->long_line);
         call->long_line = smaller;
+    }
     *line = (struct agi_text){call->long_line, c->len};
     return true;
 }

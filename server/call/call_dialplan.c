@@ -127,23 +127,27 @@ static enum stage give_up(struct call *call, enum stage next, const char *why)
 /* Begin a command for a later stage, or go on with it. Without memory it has no room. */
 static struct agi_command later_begin(const struct call *call)
 {
-    struct places *p = call->places;
-    char *room = realloc(p->command, call->command_max);
+    const struct places *p = call->places;
+    char *room = malloc(call->command_max);
     struct agi_command c =
         agi_command_of(room, room != NULL ? call->command_max - 1U : 0);
 
-    if (room != NULL) {
-        p->command = room;
-        c.len = p->command_len;
-    }
+    if (p->command != NULL)
+        agi_put(&c, p->command, p->command_len);
     return c;
 }
 
-/* False if Asterisk would not take it. */
+/* Keep it in as many bytes as it has. False without memory, or if Asterisk would not take it. */
 static bool later_end(struct places *p, const struct agi_command *c)
 {
-    p->command_len = c->len;
-    return c->err == ERR_OK;
+    forget_command(p);
+    p->command = c->err == ERR_OK ? malloc(c->len) : NULL;
+    if (p->command != NULL) {
+        memcpy(p->command, c->buf, c->len);
+        p->command_len = c->len;
+    }
+    free(c->buf);
+    return p->command != NULL;
 }
 
 static enum stage heard_where(struct call *call, const struct agi_response *r)

@@ -27,9 +27,10 @@ static void set_slot(struct call *call, const struct said *notes,
 /* The command that sets the variable of the next note, which is thereby done. */
 static bool tell(struct call *call, struct said *notes, struct agi_text *line)
 {
-    const struct text *text = notes->verb->number == VERB_RECALL && notes->stored.len == 0
-                                  ? &notes->standard
-                                  : &notes->stored;
+    const struct text *text =
+        notes->verb->number == VERB_RECALL && notes->note->stored.len == 0
+            ? &notes->note->standard
+            : &notes->note->stored;
     const struct agi_text value = {text->at, text->len};
     struct agi_command c;
 
@@ -94,9 +95,9 @@ void notes_answered(struct call *call, const struct msg_answer *answer)
     assert(notes != NULL && notes->next < notes->count);
     notes->answered = true;
     notes->silent = id_is_zero(&answer->id) && notes->verb->number != VERB_RECALL;
-    notes->stored.len = answer->text.len;
+    notes->note->stored.len = answer->text.len;
     if (answer->text.len > 0)
-        memcpy(notes->stored.at, answer->text.bytes, answer->text.len);
+        memcpy(notes->note->stored.at, answer->text.bytes, answer->text.len);
     if (said_answered(call, answer->status))
         blame(call, answer->status);
 }

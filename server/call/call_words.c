@@ -15,8 +15,10 @@
 /* The call's, with nothing in it. NULL without memory. */
 static struct said *said_new(struct call *call, enum verb verb)
 {
+    const size_t notes = verb != VERB_LIMIT && verb != VERB_FREE;
+
     free(call->said);
-    call->said = calloc(1, sizeof *call->said);
+    call->said = calloc(1, sizeof *call->said + notes * sizeof *call->said->note);
     if (call->said != NULL)
         call->said->verb = &verb_rows[verb];
     return call->said;
@@ -81,9 +83,9 @@ static bool set_option(struct call *call, struct said *said, enum verb_option op
         return set_period(call, said, text);
     case OPTION_IF:
         said->compares = true;
-        return set_text(call, "if=", text, &said->old);
+        return set_text(call, "if=", text, &said->note->old);
     case OPTION_DEFAULT:
-        return set_text(call, "default=", text, &said->standard);
+        return set_text(call, "default=", text, &said->note->standard);
     default:
         return true;
     }
@@ -311,8 +313,9 @@ void said_ask(const struct said *said, struct msg_ask *ask)
                             .for_ms = said->for_ms,
                             .of = text_of(&said->key),
                             .text = text_of(&said->value),
-                            .old = text_of(&said->old),
                             .name_len = said->name[said->next].len};
+    if (said->compares)
+        ask->old = text_of(&said->note->old);
     memcpy(ask->name, said->name[said->next].at, ask->name_len);
 }
 

@@ -9,6 +9,10 @@ struct text {
     char at[TEXT_MAX_BYTES];
 };
 
+struct note_texts {
+    struct text old, standard, stored;
+};
+
 /* All that a step says, and how far it is. */
 struct said {
     const struct verb_row *verb;
@@ -16,7 +20,7 @@ struct said {
     bool nobodys; /* its key is a hidden number, which has neither notes nor places */
     bool compares;
     uint64_t for_ms;
-    struct text key, value, old, standard;
+    struct text key, value;
     size_t count, next; /* names; the one that is asked next */
     struct {
         uint8_t len;
@@ -26,7 +30,8 @@ struct said {
     /* ---- for call_note.c ---- */
     bool answered; /* the next one has an answer, which is `stored` */
     bool silent;   /* but nothing came, and its variable stays as it is */
-    struct text stored;
+    /* One with a verb of notes, else none: thousands of calls may wait for their places at once. */
+    struct note_texts note[];
 };
 
 /* Read the arguments of AGI(), if a step of the script wants them. Such a call is refused if one of them makes no sense: "fro=24h" must

@@ -210,7 +210,8 @@ class LimitCalls(AsteriskTest):
                                ("BlindTransfer", {"Channel": r"Local/talks@.*;1"})):
             self.talk()
             self.wait_bridged()
-            self.act(action, Exten="elsewhere", Context="calls", **fields | {"Channel": self.channel(fields["Channel"])})
+            self.act(action, Exten="elsewhere", Context="calls",
+                     **fields | {"Channel": self.channel(fields["Channel"])})
             self.expect("elsewhere")
             self.assertEqual(self.places(), {"trunk": 1})
             self.hang_up(r"Local/out-.*;1")
@@ -277,7 +278,8 @@ class LimitCalls(AsteriskTest):
         eventually(lambda: (self.places(), self.places(self.other)) == ({}, {}), 10, "both are free")
 
     def test_in_a_subroutine_that_dial_runs_it_is_refused_with_the_cause_and_they_talk(self):
-        refused = "ERROR: limit cannot keep a place in a subroutine that Dial() runs (options b and U): put it before Dial()"
+        refused = ("ERROR: limit cannot keep a place in a subroutine that Dial() runs (options b and U): "
+                   "put it before Dial()")
         for extension, marks in (("before", (refused, "rings")), ("after", ("rings", refused))):
             self.dial(extension)
             self.expect(*marks)

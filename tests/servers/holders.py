@@ -25,7 +25,8 @@ class Holder:
             self.caller.close()
             raise
         self.status, self.number = self.heard.variables.get("TALLY_STATUS"), self.heard.number
-        self.mark = next((value for name, value in self.heard.variables.items() if name.startswith("TALLY_PLACES_")), self.mark)
+        marks = (value for name, value in self.heard.variables.items() if name.startswith("TALLY_PLACES_"))
+        self.mark = next(marks, self.mark)
 
     def answer(self, command):
         if "${TALLY_PLACES_" in command:
@@ -70,8 +71,8 @@ def in_use(node, name=None):
 
 
 class Ledger:
-    """Callers who come at all nodes, and stay for some seconds if they get a place. It counts the open connections that were told
-    FINAL."""
+    """Callers who come at all nodes, and stay for some seconds if they get a place. It counts the open
+    connections that were told FINAL."""
 
     def __init__(self, nodes, argument, calls, rate, seed):
         self.nodes, self.argument, self.left, self.lock = nodes, argument, calls, threading.Lock()

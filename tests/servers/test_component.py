@@ -1,4 +1,5 @@
-"""A component that is added as replica/COMPONENTS.md says gets all that the page promises. tests/component/add.sh has built it."""
+"""A component that is added as replica/COMPONENTS.md says gets all that the page promises.
+tests/component/add.sh has built it."""
 
 import json
 import os
@@ -59,7 +60,8 @@ class Names(Cluster):
         node.start()
         self.assertRegex(node.ctl("--help").stdout, r"\n  enrol SET +add a name to a set\n")
         self.assertIn("--of KEY", node.ctl("enrol", "--help").stdout)
-        for words, code, said in ((("enrol", "choir", "--for", "1h"), 2, "--for"), (("enrol", "a b", "--of", "Ada"), 2, "1 to 64 letters"),
+        for words, code, said in ((("enrol", "choir", "--for", "1h"), 2, "--for"),
+                                  (("enrol", "a b", "--of", "Ada"), 2, "1 to 64 letters"),
                                   (("enrol", "choir"), 1, "it is not said which name")):
             done = node.ctl(*words, check=False)
             self.assertEqual(done.returncode, code, words)
@@ -67,7 +69,8 @@ class Names(Cluster):
 
     def test_it_replicates_also_to_a_node_that_has_lost_its_disk(self):
         a, b, c = self.acquainted(self.with_names(self.cluster(start=False)))
-        eventually(lambda: a.ctl("enrol", "choir", "--of", "Ada", check=False).returncode == 0, 20, "all have said what they read")
+        eventually(lambda: a.ctl("enrol", "choir", "--of", "Ada", check=False).returncode == 0, 20,
+                   "all have said what they read")
         c.kill()
         c.wipe()
         self.assertEqual(enrol(b, "Bo"), {"status": "PROVISIONAL", "number": 2})
@@ -115,7 +118,8 @@ static bool by_clock(struct core *core, const struct op *op, const struct origin
 }
 #define CHANGE""")
         link = run("ninja", "-C", os.path.dirname(folder), "-t", "commands", "-s", "bin/sim").stdout
-        subprocess.run(link.replace("-o bin/sim", f"-o broken/sim -I{COPY} -x c - -x none"), input=source, text=True, shell=True,
+        subprocess.run(link.replace("-o bin/sim", f"-o broken/sim -I{COPY} -x c - -x none"),
+                       input=source, text=True, shell=True,
                        cwd=os.path.dirname(folder), check=True)
         done = run(os.path.join(folder, "sim"), *self.SEEDS, limit=600, check=False)
         self.assertEqual(done.returncode, 1, done.stdout)

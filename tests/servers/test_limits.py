@@ -1,4 +1,5 @@
-"""Limits and quotas on one node: what callers hear, what tallyctl, metrics and pages show, and what becomes of places after kills."""
+"""Limits and quotas on one node: what callers hear, what tallyctl, metrics and pages show, and what becomes
+of places after kills."""
 
 import json
 import os
@@ -48,14 +49,17 @@ class Places(LimitTest):
 
     def test_a_number_has_its_own_places_however_it_is_written_and_a_hidden_one_has_none(self):
         node = self.node().start()
-        self.assertEqual([self.hold(node, " each = 1 ", f"OF={key}").status for key in ("+49 30 123456", "004930123456", "4930999999", "")],
+        self.assertEqual([self.hold(node, " each = 1 ", f"OF={key}").status
+                          for key in ("+49 30 123456", "004930123456", "4930999999", "")],
                          ["FINAL", "DENIED", "FINAL", "ERROR"])
         self.assertEqual(in_use(node), {("each", "4930123456"): 1, ("each", "4930999999"): 1})
 
     def test_what_makes_no_sense_is_refused_with_the_cause_and_takes_no_place(self):
         node = self.node().start()
-        for args, cause in (((), "such as trunk1=30"), (("trunk",), "limit [LIMIT=MAX] [of=KEY]"), (("trunk=",), "a number from 0"),
-                            (("trunk=many",), "trunk=many: expected how many calls"), (("trunk=-1",), "a number from 0"),
+        for args, cause in (((), "such as trunk1=30"), (("trunk",), "limit [LIMIT=MAX] [of=KEY]"),
+                            (("trunk=",), "a number from 0"),
+                            (("trunk=many",), "trunk=many: expected how many calls"),
+                            (("trunk=-1",), "a number from 0"),
                             (("a b=1",), "a limit's name"), (("trunk=1", "fo=x"), "'fo=x' is no argument")):
             holder = self.hold(node, *args)
             self.assertEqual((holder.status, holder.holds), ("ERROR", False), args)
@@ -111,7 +115,8 @@ class Places(LimitTest):
 
     def test_status_metrics_and_a_page_show_the_places_and_who_was_refused(self):
         metrics, web = free_port(), free_port()
-        node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{metrics}\ncounters = trunk ea* faxes\n[web]\nlisten = 127.0.0.1:{web}\n"
+        node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{metrics}\ncounters = trunk ea* faxes\n"
+                             f"[web]\nlisten = 127.0.0.1:{web}\n"
                              "[page lines]\ncounter = trunk\ngoal = 2\n").start()
         for _ in range(3):
             self.hold(node, "trunk=2")
@@ -126,14 +131,18 @@ class Places(LimitTest):
                          r"\Atrunk: 2 of 2 in use\n(    test +since [-\d]+ [:\d]+  Local/1@default-00000000;2\n){2}\Z")
 
         def get(port, path):
-            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
+            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+            with opener.open(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
                 return answer.read().decode()
         eventually(lambda: sorted(re.findall(r"(?m)^tally_limit_.*", get(metrics, "/metrics"))) == [
             'tally_limit_max{limit="trunk",kind="calls"} 2', 'tally_limit_places{limit="each",kind="calls"} 1',
-            'tally_limit_places{limit="trunk",kind="calls"} 2', 'tally_limit_refused_total{limit="each",kind="calls"} 0',
-            'tally_limit_refused_total{limit="faxes",kind="quota"} 1', 'tally_limit_refused_total{limit="trunk",kind="calls"} 1'],
+            'tally_limit_places{limit="trunk",kind="calls"} 2',
+            'tally_limit_refused_total{limit="each",kind="calls"} 0',
+            'tally_limit_refused_total{limit="faxes",kind="quota"} 1',
+            'tally_limit_refused_total{limit="trunk",kind="calls"} 1'],
             10, "the metrics have them")
-        eventually(lambda: [c["total"] for c in json.loads(get(web, "/lines.json")).get("counters", [])] == [2], 10, "the page has them")
+        eventually(lambda: [c["total"] for c in json.loads(get(web, "/lines.json")).get("counters", [])] == [2], 10,
+                   "the page has them")
 
 
 class Quotas(LimitTest):
@@ -148,9 +157,11 @@ class Quotas(LimitTest):
         self.assertEqual([self.count(node, *faxes, f"of={key}") for key in ("+49 30 123456", "4930123456", "other")],
                          [("FINAL", "2"), ("DENIED", "2"), ("FINAL", "2")])
         self.assertEqual(call(node, "get", ["faxes", "of=004930123456"]).number, 2)
-        self.assertRegex(node.ctl("limits").stdout, r"\Afaxes of 4930123456: 2 of 3 counted, until [-\d]+ [:\d]+\nfaxes of other: ")
+        self.assertRegex(node.ctl("limits").stdout,
+                         r"\Afaxes of 4930123456: 2 of 3 counted, until [-\d]+ [:\d]+\nfaxes of other: ")
         self.assertEqual(node.ctl("counters").stdout, "", "a quota is no counter")
-        eventually(lambda: self.count(node, *faxes, "of=4930123456") == ("FINAL", "2") or time.sleep(0.2), 10, "it begins again")
+        eventually(lambda: self.count(node, *faxes, "of=4930123456") == ("FINAL", "2") or time.sleep(0.2), 10,
+                   "it begins again")
 
     def test_a_quota_survives_a_kill_and_counts_a_request_once(self):
         node = self.node().start()
@@ -169,11 +180,13 @@ class Quotas(LimitTest):
     def test_what_a_quota_cannot_do_is_refused_with_the_cause(self):
         node = self.node().start()
         for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
-                            (("of=x", "tag=web"), "takes by, id and max"), (("for=1h", "once=agi_callerid"), "takes by, id and max")):
+                            (("of=x", "tag=web"), "takes by, id and max"),
+                            (("for=1h", "once=agi_callerid"), "takes by, id and max")):
             said = call(node, "count", ["faxes", *args]).variables
             self.assertEqual(said["TALLY_STATUS"], "ERROR", args)
             self.assertIn(cause, said["TALLY_ERROR"])
-        self.assertIn("takes by, id and max", node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
+        self.assertIn("takes by, id and max",
+                      node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
         self.assertEqual(in_use(node), {})
 
     def test_a_key_of_each_calls_own_fills_its_share_and_leaves_room_for_places_and_other_quotas(self):

@@ -1,4 +1,5 @@
-"""Limits of several nodes together: FINAL is exact whatever fails, and the places of what has died become free by themselves."""
+"""Limits of several nodes together: FINAL is exact whatever fails, and the places of what has died
+become free by themselves."""
 
 import os
 import random
@@ -18,7 +19,8 @@ from test_upgrade import WITH_VOTES, programs_of
 def wait_limits(members):
     """Until each has heard that the others know limits."""
     for member in members:
-        eventually(lambda m=member: Holder(m, "any=0").status == "PROVISIONAL" or time.sleep(0.1), 30, f"{member.name} takes limits")
+        eventually(lambda m=member: Holder(m, "any=0").status == "PROVISIONAL" or time.sleep(0.1), 30,
+                   f"{member.name} takes limits")
 
 
 class Nodes(Cluster, LimitTest):
@@ -26,7 +28,8 @@ class Nodes(Cluster, LimitTest):
         a, b, c = members = self.cluster()
         wait_limits(members)
         eventually(lambda: self.hold(c, "trunk=2").holds, 10, "it has a place")
-        self.assertEqual([(h.status, h.number) for h in (self.hold(b, "trunk=2"), self.hold(a, "trunk=2"))], [("FINAL", 2), ("DENIED", 2)])
+        self.assertEqual([(h.status, h.number) for h in (self.hold(b, "trunk=2"), self.hold(a, "trunk=2"))],
+                         [("FINAL", 2), ("DENIED", 2)])
         c.kill()
         a.stop()
         a.start()
@@ -80,7 +83,8 @@ class Nodes(Cluster, LimitTest):
             member.more = "format = 4"
             member.write_conf()
             member.reload()
-        eventually(lambda: all(self.hold(m, "trunk=0").status == "UNAVAILABLE" for m in members), 10, "the setting is in force")
+        eventually(lambda: all(self.hold(m, "trunk=0").status == "UNAVAILABLE" for m in members), 10,
+                   "the setting is in force")
         eventually(lambda: all(peer["behind"] == 0 for m in members for peer in m.all_peers()), 20, "all hold the same")
         for turn, member in enumerate(members, 4):
             member.ctl("checkpoint")
@@ -177,7 +181,8 @@ class Faults(Networked, LimitTest):
         self.wait_connected(members, 60)
         eventually(lambda: not any(map(in_use, members)) or time.sleep(0.5), 60, "all places are free")
         self.assertLess(time.monotonic() - last, 60)
-        self.assertEqual([self.hold(members[number % 3], "trunk=30").holds for number in range(33)], [True] * 30 + [False] * 3)
+        self.assertEqual([self.hold(members[number % 3], "trunk=30").holds for number in range(33)],
+                         [True] * 30 + [False] * 3)
         self.assertVerified(members)
 
 

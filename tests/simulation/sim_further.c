@@ -84,7 +84,7 @@ static void call(struct cluster *c, const struct component *component, struct rn
 
 void sim_further_call(struct cluster *c, struct rng *rng)
 {
-    for (uint8_t i = 1; i < COMPONENT_END; i++)
-        if (sim_further_component(i) && components[i]->verbs[0] != NULL)
+    for (unsigned i = 1; i < COMPONENT_END; i++)
+        if (sim_further_component((uint8_t)i) && components[i]->verbs[0] != NULL)
             call(c, components[i], rng);
 }
