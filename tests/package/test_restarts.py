@@ -119,7 +119,7 @@ class Restarts(RestartTest):
             asking, waiting = (self.talkers(self.machine, "hold", 10, 0) for _ in range(2))
             self.install_broken()
             begun = time.monotonic()
-            self.assertEqual([call.get("ended") for call in asking.calls()], [None] * 10)
+            self.assertEqual([call.get("ended") for call in asking.calls()], [["UNAVAILABLE"]] * 10)
             failed = time.monotonic() - begun
             eventually(lambda: "worker" not in self.processes(), DRAIN + 10, "old workers have ended")
             ended = time.monotonic() - begun
