@@ -78,7 +78,7 @@ enum verb {
     VERBS
 };
 
-/* A worker asks VERB_KEEP for each call with places so often. The node frees places that nobody has kept for the second time. */
+/* A worker asks VERB_KEEP for each call with places every PLACE_KEEP_MS. The node frees a place after PLACE_KEPT_MS without one. */
 enum { PLACE_KEEP_MS = 10 * 1000, PLACE_KEPT_MS = 30 * 1000 };
 
 /* What is known of a number. The words for people and dialplans are status_name()'s. */

@@ -6,8 +6,8 @@
 #include "replica/core/core_parts.h"
 #include "replica/core/mutant.h"
 
-/* All nodes may write under the same key at the same moment. So nobody is told that his is what holds before each node has it,
- * and this one has all that they wrote before they had it. Then every node sees the same, and who comes later sees it, too. */
+/* All nodes may write under the same key at the same moment. So a caller is answered once every node has this write, and this node has
+ * all that they wrote before. Then all nodes see the same writes, and so does every later caller. */
 
 enum { AGREE_MS = 500 };
 
@@ -110,7 +110,7 @@ void core_settle(const struct core *core, const struct wait *wait, bool known,
     free(wait->ask);
 }
 
-/* The first has waited for the longest, and its place is the first, too, unless somebody has asked again. */
+/* The oldest question comes first. That is also the order of the log, except for questions that were asked again. */
 void core_answer_settling(struct core *core, core_reply_fn *reply, void *arg)
 {
     for (; core->settling.count > 0; waits_drop_first(&core->settling)) {

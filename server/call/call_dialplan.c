@@ -27,6 +27,7 @@ enum stage {
     /* The places cannot be kept, and the call goes on without them. */
     UNPARK,
     CONFESS,
+    EXPLAIN,
     UNMARK,
     HANG_UP,
     DONE,
@@ -81,6 +82,11 @@ static void put_command(const struct call *call, struct agi_command *c)
         break;
     case CONFESS:
         agi_puts(c, "SET VARIABLE TALLY_STATUS ERROR");
+        break;
+    case EXPLAIN:
+        agi_puts(c, "SET VARIABLE TALLY_ERROR \"");
+        agi_put_escaped(c, why_text(call), strlen(why_text(call)));
+        agi_puts(c, "\"");
         break;
     case HANG_UP:
         agi_puts(c, "HANGUP");
@@ -161,6 +167,8 @@ static enum stage heard_where(struct call *call, const struct agi_response *r)
     if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &p->priority) ||
         p->priority < 0 || p->priority >= PARKED)
         return give_up(call, CONFESS, "Asterisk does not say where it stands");
+    if (places_misleads_gosub(&field[CONTEXT]) || places_misleads_gosub(&field[EXTEN]))
+        return give_up(call, CONFESS, "its extension has a comma or a bracket");
     if (!agi_number(field[ARGC].at, field[ARGC].len, &p->args) || p->args < 0)
         p->args = 0;
     c = later_begin(call);
@@ -253,6 +261,8 @@ static enum stage next_stage(struct call *call, const struct agi_response *r)
     case UNPARK:
         return CONFESS;
     case CONFESS:
+        return EXPLAIN;
+    case EXPLAIN:
         return UNMARK;
     case UNMARK:
     case DONE:

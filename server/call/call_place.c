@@ -16,6 +16,12 @@ static uint8_t keep(char *to, size_t size, const struct agi_text *text)
     return (uint8_t)len;
 }
 
+bool places_misleads_gosub(const struct agi_text *name)
+{
+    return name->len > 0 && (memchr(name->at, ',', name->len) != NULL ||
+                             memchr(name->at, '(', name->len) != NULL);
+}
+
 bool places_begin(struct call *call, const struct agi_env *env)
 {
     struct places *p;
@@ -27,6 +33,8 @@ bool places_begin(struct call *call, const struct agi_env *env)
         return false;
     p->thread_len = keep(p->thread, sizeof p->thread, &env->value[AGI_THREADID]);
     p->channel_len = keep(p->channel, sizeof p->channel, &env->value[AGI_CHANNEL]);
+    p->misleads = places_misleads_gosub(&env->value[AGI_EXTENSION]) ||
+                  places_misleads_gosub(&env->value[AGI_CONTEXT]);
     return true;
 }
 
@@ -146,6 +154,16 @@ static enum step_next refuse(struct call *call, const char *name, const char *wh
     return NEXT_FAILED;
 }
 
+/* A caller chooses his extension. He hears DENIED, because most dialplans let an ERROR through. */
+static enum step_next deny_extension(struct call *call)
+{
+    const enum step_next next = refuse(
+        call, "", "limit cannot keep a place if the extension has a comma or a bracket");
+
+    call->status = STATUS_DENIED;
+    return next;
+}
+
 static enum step_next ask_limit(struct call *call)
 {
     const struct places *p = call->places;
@@ -155,13 +173,16 @@ static enum step_next ask_limit(struct call *call)
     char given[NAME_MAX_BYTES + 32];
 
     ask->text = (struct msg_text){p->channel, p->channel_len};
-    if (expected == NULL)
-        return ask->max > 0 && p->unfit != NULL && call->script->runs_dialplan
-                   ? refuse(call, "", p->unfit)
-                   : NEXT_ASK;
-    snprintf(given, sizeof given, "%.*s=%.*s", ask->name_len, ask->name, value->len,
-             value->at);
-    return refuse(call, given, expected);
+    if (expected != NULL) {
+        snprintf(given, sizeof given, "%.*s=%.*s", ask->name_len, ask->name, value->len,
+                 value->at);
+        return refuse(call, given, expected);
+    }
+    if (ask->max <= 0 || p->joined || !call->script->runs_dialplan)
+        return NEXT_ASK;
+    if (p->unfit != NULL)
+        return refuse(call, "", p->unfit);
+    return p->misleads ? deny_extension(call) : NEXT_ASK;
 }
 
 enum step_next places_next(struct call *call, struct agi_text *line)

@@ -15,6 +15,7 @@ struct places {
     bool asked;        /* Asterisk was asked where the call stands */
     bool joined;       /* another connection keeps the places */
     bool any;          /* the call got a place here */
+    bool misleads;     /* its extension or context is no name for GOSUB */
     const char *unfit; /* why the dialplan cannot go on from here; NULL: it can */
     /* For call_dialplan.c. */
     uint8_t stage;
@@ -35,6 +36,10 @@ enum step_next places_next(struct call *call, struct agi_text *line);
 void places_heard(struct call *call, const struct agi_response *r);
 /* The answer's id is zero if none came. */
 void places_answered(struct call *call, const struct msg_answer *answer);
+
+/* Asterisk joins the words of GOSUB, and splits them again at commas and brackets, quoted or not. So a caller who dials "0123,7" would
+ * choose priority 7. Source: apps/app_stack.c, handle_gosub(). */
+bool places_misleads_gosub(const struct agi_text *name);
 
 /* Write the name of the channel variable, and what it is to hold. */
 void places_put_variable(const struct call *call, struct agi_command *c);

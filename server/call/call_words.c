@@ -278,6 +278,9 @@ static void said_free(struct call *call)
 
 bool said_begin(struct call *call, const struct script_step *step, int64_t unix_s)
 {
+    /* The arguments of AGI() were read for a step with another verb. */
+    if (call->said != NULL && call->said->verb->number != step->asks)
+        said_free(call);
     if (call->said != NULL && call->said->going)
         return true;
     if (step->notes > 0 && said_new(call, step->asks) == NULL) {

@@ -205,6 +205,10 @@ class LimitCalls(AsteriskTest):
         self.dial("out-talks")
         self.expect("status FINAL 2", "rings")
 
+    def test_a_caller_who_dials_a_comma_does_not_choose_where_the_dialplan_goes_on(self):
+        self.dial("out-talks,5")
+        self.expect_end("status DENIED ", "end out")
+
     def test_a_caller_keeps_his_place_when_he_is_redirected_or_transferred(self):
         for action, fields in (("Redirect", {"Channel": r"Local/out-.*;2", "Priority": "1"}),
                                ("BlindTransfer", {"Channel": r"Local/talks@.*;1"})):

@@ -89,6 +89,8 @@ static void come_to_gosub(void)
 static void expect_it_goes_on_without_places(void)
 {
     exchange("SET VARIABLE TALLY_STATUS ERROR\n", "200 result=1\n");
+    exchange("SET VARIABLE TALLY_ERROR \"the call goes on without its places: ",
+             "200 result=1\n");
     exchange("SET VARIABLE TALLY_PLACES_0a0b0c0d \"\"\n", "200 result=1\n");
     cr_expect_eq(todo.what, CALL_CLOSE);
 }
@@ -153,6 +155,25 @@ Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)
         cr_expect(why == NULL || memmem(todo.bytes, todo.len, why, strlen(why)) != NULL,
                   "%zu", i);
     }
+}
+
+Test(call_place, an_extension_that_a_subroutine_returns_to_cannot_choose_the_priority)
+{
+    get_a_place();
+    exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (3||out|0123,7)\n");
+    expect_it_goes_on_without_places();
+}
+
+Test(call_place, a_step_does_not_take_the_arguments_that_were_read_for_another_verb)
+{
+    table = compiled("[script s]\nstep = count\nstep = limit\non-error = recall\n");
+    call = call_new(table, &limits);
+    receive("agi_network: yes\nagi_network_script: s\nagi_arg_1: trunk=30\n\n");
+    cr_assert_eq(todo.what, CALL_ASK);
+    call_answered(call, &(struct msg_answer){.status = STATUS_UNAVAILABLE}, 0, &todo);
+    for (int i = 0; i < 5 && todo.what == CALL_SEND; i++)
+        receive("200 result=1\n");
+    cr_expect_eq(todo.what, CALL_CLOSE);
 }
 
 Test(call_place, an_asterisk_without_gosub_gets_its_priority_back)

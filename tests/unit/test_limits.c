@@ -115,6 +115,15 @@ Test(limits, of_callers_who_come_at_all_nodes_at_once_just_so_many_get_a_place)
     }
 }
 
+Test(limits, a_peer_that_has_written_the_highest_rank_stops_no_node)
+{
+    begin(NODES, 1);
+    shares_of(core_held_by(core_at(1), COMPONENT_LIMITS))->top_rank = INT64_MAX - 1;
+    cr_assert_eq(take(1, 1, 2), STATUS_FINAL);
+    cr_expect_eq(take(0, 2, 2), STATUS_FINAL);
+    cr_expect_eq(take(2, 3, 2), STATUS_DENIED);
+}
+
 Test(limits, a_place_lasts_while_its_call_is_named_and_30_s_longer)
 {
     begin(NODES, 1);

@@ -160,6 +160,13 @@ static void drop(struct core *core, struct share *share)
     shares_queue(shares_of(state_of(core)), share, QUEUE_DROPPED);
 }
 
+/* Only a faulty peer can bring the ranks to the highest that an op has room for. */
+static uint64_t next_rank(struct shares *s)
+{
+    s->top_rank = least(s->top_rank + 1, INT64_MAX);
+    return s->top_rank;
+}
+
 static void put_share(struct core *core, const struct msg_ask *ask,
                       const struct share_key *key)
 {
@@ -170,7 +177,7 @@ static void put_share(struct core *core, const struct msg_ask *ask,
                                     .since_s = core_wall(core) / 1000,
                                     .call = ask->text};
     const struct entry entry = {.id = ask->id,
-                                .when_ms = MUTANT(rank_first) ? 1 : ++s->top_rank,
+                                .when_ms = MUTANT(rank_first) ? 1 : next_rank(s),
                                 .ends_ms =
                                     counts ? end_of(core, shares_limit(s, key), ask) : 0};
 
@@ -184,7 +191,7 @@ static void put_share(struct core *core, const struct msg_ask *ask,
     put(core, key->bytes, key->len, entry, &text);
 }
 
-/* The same call or request has its share already. Unless it only missed the answer, it keeps that share whatever came since. */
+/* The same call or request has its share already. A question that is sent again is judged again. A new one keeps the share, even above max. */
 static enum core_verdict ask_again(struct core *core, const struct msg_ask *ask,
                                    const struct share *share, uint64_t ticket,
                                    struct msg_answer *answer)
@@ -296,15 +303,18 @@ static void settle(const struct core *core, const struct msg_ask *ask,
     struct taken taken;
     bool fits;
 
-    if (mine == NULL ||
-        is_leaving(mine)) { /* The call is over, or this is its question once more. */
+    /* The call has ended, or this repeats a question that was refused. */
+    if (mine == NULL || is_leaving(mine)) {
         answer->status =
             mine != NULL && ask->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
         return;
     }
     taken = taken_of(core, mine->limit);
     answer->total = taken.amount;
-    answer->number = taken.amount - taken_above(core, mine);
+    answer->number = taken.amount;
+    /* A call that passes the line again is not told its rank, so thousands of younger places need not be looked at. */
+    if (!ask->held || ask->verb != VERB_LIMIT || taken.amount > ask->max)
+        answer->number -= taken_above(core, mine);
     answer->repeat = ask->held;
     fits = ask->max <= 0 || answer->number <= ask->max || MUTANT(look_first);
     if (!fits && !ask->held) {
@@ -356,8 +366,9 @@ static void fold(struct core *core, struct share *share)
         drop(core, parts[i]);
     key = share_key(parts[0]);
     put(core, key.bytes, key.len,
-        (struct entry){
-            .id = parts[0]->id, .when_ms = parts[0]->rank, .ends_ms = share->ends_ms},
+        (struct entry){.id = parts[0]->owner.id,
+                       .when_ms = parts[0]->rank,
+                       .ends_ms = share->ends_ms},
         &sum);
 }
 

@@ -31,7 +31,7 @@ struct share_key share_key(const struct share *share)
     struct share_key key = {.len = (uint8_t)(share->limit->key_len + ID_BYTES)};
 
     memcpy(key.bytes, share->limit->key, share->limit->key_len);
-    memcpy(key.bytes + share->limit->key_len, share->id.byte, ID_BYTES);
+    memcpy(key.bytes + share->limit->key_len, share->owner.id.byte, ID_BYTES);
     return key;
 }
 
@@ -90,22 +90,38 @@ struct limit *shares_limit(const struct shares *s, const struct share_key *key)
     return find_limit(s, key->bytes, key->len);
 }
 
-struct share *shares_of_call(const struct shares *s, const struct id *id)
+static struct share *first_of(const struct shares *s, const struct share_owner *owner)
 {
     struct share *share;
 
-    HASH_FIND(hh, s->by_id, id, sizeof *id, share);
+    HASH_FIND(hh, s->by_id, owner, sizeof *owner, share);
     return share;
+}
+
+struct share *shares_of_call(const struct shares *s, const struct id *id)
+{
+    return first_of(s, &(struct share_owner){.id = *id});
+}
+
+static struct share_owner owner_of(const struct limit *limit, const char *key)
+{
+    struct share_owner owner = {.quota =
+                                    limit->name->key[0] == SHARE_COUNT ? limit : NULL};
+
+    memcpy(owner.id.byte, key + limit->key_len, ID_BYTES);
+    return owner;
 }
 
 static struct share *find_share(const struct shares *s, const char *key, uint8_t key_len)
 {
     const struct limit *limit = find_limit(s, key, key_len);
+    struct share_owner owner;
     struct share *share;
-    struct id id;
 
-    memcpy(id.byte, key + key_len - ID_BYTES, ID_BYTES);
-    share = limit != NULL ? shares_of_call(s, &id) : NULL;
+    if (limit == NULL)
+        return NULL;
+    owner = owner_of(limit, key);
+    share = first_of(s, &owner);
     while (share != NULL && share->limit != limit)
         share = share->same_id;
     return share;
@@ -239,7 +255,7 @@ static struct limit *add_limit(struct shares *s, const char *key, uint8_t key_le
 static bool ranks_above(const struct share *a, const struct share *b)
 {
     return a->rank != b->rank ? a->rank > b->rank
-                              : memcmp(a->id.byte, b->id.byte, ID_BYTES) > 0;
+                              : memcmp(a->owner.id.byte, b->owner.id.byte, ID_BYTES) > 0;
 }
 
 static int order_of(const struct share *a, const struct share *b)
@@ -247,22 +263,29 @@ static int order_of(const struct share *a, const struct share *b)
     return ranks_above(a, b) - ranks_above(b, a);
 }
 
-/* A new one belongs at the top, or nearly. Those of a checkpoint come in any order, and are sorted afterwards. */
+/* A new one belongs near the top, and the sum of old counts near the bottom: so both ends are searched at once. Those of a checkpoint
+ * come in any order, and are sorted afterwards. */
 static void rank(struct limit *limit, struct share *share, bool in_order)
 {
-    struct share *below = limit->shares != NULL ? limit->shares->below : NULL;
+    struct share *low = limit->shares, *below = low != NULL ? low->below : NULL;
 
-    while (in_order && below != NULL && ranks_above(below, share))
-        below = below != limit->shares ? below->below : NULL;
+    while (in_order && below != NULL && ranks_above(below, share)) {
+        if (ranks_above(low, share)) {
+            below = low != limit->shares ? low->below : NULL;
+            break;
+        }
+        low = low->above;
+        below = below->below;
+    }
     DL_APPEND_ELEM2(limit->shares, below, share, below, above);
 }
 
 static bool link_call(struct shares *s, struct share *share)
 {
-    struct share *first = shares_of_call(s, &share->id);
+    struct share *first = first_of(s, &share->owner);
 
     if (first == NULL) {
-        HASH_ADD(hh, s->by_id, id, sizeof share->id, share);
+        HASH_ADD(hh, s->by_id, owner, sizeof share->owner, share);
         return share->hh.tbl != NULL;
     }
     share->same_id = first->same_id;
@@ -272,7 +295,7 @@ static bool link_call(struct shares *s, struct share *share)
 
 static bool unlink_call(struct shares *s, struct share *share)
 {
-    struct share *first = shares_of_call(s, &share->id), *next = share->same_id;
+    struct share *first = first_of(s, &share->owner), *next = share->same_id;
 
     if (first != share) {
         LL_DELETE2(first, share, same_id);
@@ -280,7 +303,7 @@ static bool unlink_call(struct shares *s, struct share *share)
     }
     HASH_DEL(s->by_id, share);
     if (next != NULL)
-        HASH_ADD(hh, s->by_id, id, sizeof next->id, next);
+        HASH_ADD(hh, s->by_id, owner, sizeof next->owner, next);
     return next == NULL || next->hh.tbl != NULL;
 }
 
@@ -297,6 +320,7 @@ static bool add_share(struct shares *s, const char *key, uint8_t key_len,
     if (!share_text_read(entry->text, entry->text_len, &text))
         text = (struct share_text){.amount = 1};
     *new = (struct share){.limit = limit,
+                          .owner = owner_of(limit, key),
                           .at = entry->at,
                           .rank = entry->when_ms,
                           .ends_ms = entry->ends_ms,
@@ -305,7 +329,6 @@ static bool add_share(struct shares *s, const char *key, uint8_t key_len,
                           .queued_ms = s->awake_ms,
                           .queue = limit->name->key[0] == SHARE_PLACE ? QUEUE_PLACES
                                                                       : QUEUE_COUNTS};
-    memcpy(new->id.byte, key + limit->key_len, ID_BYTES);
     DL_APPEND(s->queue[new->queue], new);
     rank(limit, new, in_order);
     if (new->rank > s->top_rank)

@@ -66,9 +66,15 @@ struct limit {
 /* Each share waits in one of these, the oldest first. */
 enum share_queue { QUEUE_PLACES, QUEUE_COUNTS, QUEUE_GIVEN_UP, QUEUE_DROPPED, QUEUES };
 
+/* What a share is found by. One id may be counted under thousands of keys, but a call has few places. */
+struct share_owner {
+    struct id id;
+    const struct limit *quota; /* NULL for a place */
+};
+
 struct share {
     struct limit *limit;
-    struct id id;
+    struct share_owner owner;
     struct position at; /* the block that put it */
     uint64_t rank, ends_ms;
     int64_t amount;
@@ -77,7 +83,7 @@ struct share {
     enum share_queue queue;
     struct share *below, *above; /* in its limit */
     struct share *prev, *next;   /* in its queue */
-    struct share *same_id;       /* another share of the same call */
+    struct share *same_id;       /* another place of the same call */
     UT_hash_handle hh;           /* only the first of a call is in the table */
 };
 
@@ -105,7 +111,7 @@ struct shares *shares_of(const struct keyed *state);
 /* Each of these returns NULL if there is none. What they return is good until the state changes. */
 struct limit *shares_limit(const struct shares *s, const struct share_key *key);
 struct share *shares_find(const struct shares *s, const struct share_key *key);
-/* The first share of a call; same_id has the others. */
+/* The first place of a call; same_id has the others. */
 struct share *shares_of_call(const struct shares *s, const struct id *id);
 struct limit_name *shares_name(const struct shares *s, enum share_kind kind,
                                const char *name, size_t len);
