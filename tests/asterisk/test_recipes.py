@@ -48,10 +48,10 @@ class Recipes(AsteriskTest):
     def test_who_votes_again_is_not_counted_again_and_nobody_is_after_the_end(self):
         vote = {"CALL_DTMF": "wwwwww2wwwwwwww"}
         for _ in range(2):
-            self.assertEqual(self.heard(31406, CALL_ID='"A" <4730123>', **vote), [["vm-press", "auth-thankyou"]])
+            self.assertEqual(self.heard(31406, CALL_ID='"A" <4930123>', **vote), [["vm-press", "auth-thankyou"]])
         self.assertEqual(self.node_.total("song-2"), 1)
         self.node_.ctl("close", "songs")
-        self.assertEqual(self.heard(31406, CALL_ID='"B" <4730124>', **vote), [["vm-press", *SORRY]])
+        self.assertEqual(self.heard(31406, CALL_ID='"B" <4930124>', **vote), [["vm-press", *SORRY]])
 
     def test_a_voucher_is_good_for_one_call(self):
         self.node_.ctl("remember", "voucher=new", "--of", "48151")
@@ -66,7 +66,7 @@ class Recipes(AsteriskTest):
         return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[mark:])
 
     def test_a_full_trunk_and_a_customer_with_two_calls_dial_nobody_until_a_call_ends(self):
-        phone = {"CALL_ID": '"Anna" <4730123>'}
+        phone = {"CALL_ID": '"Anna" <4930123>'}
         for extension, places, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
             holders = [Holder(self.node_, *arguments) for _ in range(places)]
             self.assertEqual(self.dialled(extension, **phone), [])
