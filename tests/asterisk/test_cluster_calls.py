@@ -101,6 +101,8 @@ class Notes(SiteCalls):
     dialplan = """[tally]
 exten => 501,1,AGI(agi://127.0.0.1/remember,agent=201,of=+4930123456)
 exten => 502,1,AGI(agi://127.0.0.1/recall,agent,of=004930123456,default=none)
+exten => 504,1,AGI(agi://127.0.0.1/remember,night=on)
+exten => 505,1,AGI(agi://127.0.0.1/recall,night,default=off)
 exten => 503,1,AGI(agi://127.0.0.1/forget,agent,of=+49 30 123456)
 """
 
@@ -113,6 +115,21 @@ exten => 503,1,AGI(agi://127.0.0.1/forget,agent,of=+49 30 123456)
         self.rigs["tally-2"].forget()
         self.place(("tally-2", 502))
         self.assertIn('SET VARIABLE agent "none"', self.rigs["tally-2"].log())
+
+    def night_at(self, name):
+        self.rigs[name].forget()
+        self.place((name, 505))
+        return re.search(r'SET VARIABLE night "(\w+)"', self.rigs[name].log())[1]
+
+    def test_what_an_asterisk_remembers_while_it_is_cut_off_the_others_recall_once_the_nodes_meet(self):
+        machine = self.site.machines["tally-1"]
+        machine.unplug()
+        self.addCleanup(machine.plug_in)
+        self.place(("tally-1", 504))
+        self.assertEqual([self.night_at(name) for name in NAMES], ["on", "off", "off"])
+        machine.plug_in()
+        for name in NAMES:
+            eventually(lambda there=name: self.night_at(there) == "on", 60, f"{name} has the note")
 
 
 if __name__ == "__main__":
