@@ -127,7 +127,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
 /* Close a vote (votes/polls.h). */
 struct core_closing {
     struct id id; /* random */
-    bool forget;  /* also forget who has voted */
+    bool forget;  /* also delete the list of its voters */
     uint8_t name_len;
     /* It has passed name_valid(). The caller keeps it until the block is sealed. */
     const char *name;
@@ -180,8 +180,8 @@ struct item *core_counter_from(struct core *core, const char *name, size_t len,
                                bool past);
 /* True if the node knows at least one voter. */
 bool core_has_voters(const struct core *core);
-/* The name that has so many notes, or counts of quotas, that this node takes no more of it; and how many it has. component:
- * COMPONENT_NOTES or COMPONENT_LIMITS. Returns NULL if there is none. */
+/* Find a name that has used up its share of notes or of quota counts, and tell how many it has. component: COMPONENT_NOTES or
+ * COMPONENT_LIMITS. Returns NULL if there is none. */
 const char *core_crowded(const struct core *core, uint8_t component, size_t *count);
 
 /* All limits or quotas with one name, whatever their `of`. */

@@ -11,7 +11,7 @@
 enum {
     CORE_MEMBERS_MAX = 16, /* other nodes of the cluster */
     /* A stream is open until a later one of its node says where it ended. A restart does that, so open ones come from old copies of
-     * a disk or from a stolen key. Each HAVE names them all, and no more than this are taken of one node. */
+     * a disk or from a stolen key. Each HAVE lists all open streams. This is the limit for one node. */
     CORE_OPEN_STREAMS = 4096,
     /* The core keeps so many bytes of proofs of forks. Further proofs are in the log alone. */
     CORE_PROOF_BYTES = 4 * 1024 * 1024,

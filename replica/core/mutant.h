@@ -114,7 +114,7 @@
     X(pass_max, "a count goes beyond the most that its caller named")
 
 #define LIMITS_MUTANTS(X)                                                                \
-    X(look_first, "who has found a free place keeps it, whoever came at the same time")  \
+    X(look_first, "a call keeps a place although another node gave it away first")       \
     X(rank_first, "a share does not rank above those that its node has seen")            \
     X(take_twice, "who asks again takes another share")                                  \
     X(trust_rank, "a node that has lost its disk trusts the ranks that it gives")        \

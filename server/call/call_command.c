@@ -134,8 +134,8 @@ bool command_begin(struct call *call, struct agi_command *c)
     return call->long_line != NULL;
 }
 
-/* A call may wait for hours with its last command, so that takes no more memory than it needs. Not by realloc(): that
- * leaves a gap behind each command, which is just too small for the next. */
+/* A call may wait for hours with its last command, so the command is copied into memory of its own size. realloc() would leave a gap
+ * behind each one, just too small for the next. */
 bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
 {
     char *smaller;

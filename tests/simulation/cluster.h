@@ -282,7 +282,7 @@ struct cluster {
     struct msg_ask shared[64]; /* asked at some node, and perhaps at others */
     size_t shared_count;
     struct sim_etcd *etcd;     /* NULL: there is none */
-    struct numbers *numbers;   /* likewise */
+    struct numbers *numbers;   /* NULL without an etcd */
     struct sim_notes *notes;   /* NULL: nobody writes any */
     struct sim_limits *limits; /* NULL: nobody takes places */
     struct member *acting;     /* whose code runs; NULL: nobody's */

@@ -30,7 +30,7 @@ static const char usage[] =
     "  --step N        take every Nth seed of the range. The clusters of 1, 4, 7 and so on have an\n"
     "                  etcd if they have several nodes: --seeds 1..30000 --step 3\n"
     "  --minutes M     simulated time of one history, before faults cease (default: 60 for a\n"
-    "                  node, 6 for a cluster, 2 with notes or limits); --hours H: likewise\n"
+    "                  node, 6 for a cluster, 2 with notes or limits); --hours H: in hours\n"
     "  --without F,..  leave out kinds of faults; --without list names them\n"
     "  --mutant NAME   break a rule; --mutant list names them\n"
     "  --verbose       tell the history\n"
