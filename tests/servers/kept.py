@@ -29,6 +29,7 @@ class KeptNode(Node):
         self.notify.bind(os.path.join(folder, "notify"))
         self.env = {**os.environ, "NOTIFY_SOCKET": self.notify.getsockname(), "TALLY_KEEP": "1"}
         self.heard_all = threading.Event()
+        self.ready = threading.Event()
         threading.Thread(target=self._listen, daemon=True).start()
 
     def _listen(self):
@@ -42,6 +43,8 @@ class KeptNode(Node):
                 if said == ["FDSTORE=1", "FDNAME=calls"]:
                     self.stored.append(fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, 100))
                 os.close(fd)
+            if "READY=1" in said:
+                self.ready.set()
             if said == ["ALL"]:
                 self.heard_all.set()
 
@@ -54,6 +57,7 @@ class KeptNode(Node):
 
     def launch(self):
         fds = self.sockets()
+        self.ready.clear()
         moves = " ".join(f"{3 + place}<&{fd} {fd}<&-" for place, fd in enumerate(fds))
         given = {"LISTEN_FDS": str(len(fds)), "LISTEN_FDNAMES": ":".join(["calls"] * len(fds))} if fds else {}
         with open(self.log_path, "ab") as log:
@@ -63,6 +67,11 @@ class KeptNode(Node):
                 start_new_session=True, preexec_fn=self.enter, env=self.env | given, pass_fds=fds)
         self.groups.append(self.master.pid)
         return self
+
+    def wait_serving(self, limit=20):
+        """As systemctl start does, this waits for READY=1. A worker may answer before the sockets are kept."""
+        super().wait_serving(limit)
+        assert self.ready.wait(seconds(limit)), self.log()[-4000:]
 
     def leave(self):
         """The first half of a restart."""
