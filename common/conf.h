@@ -18,6 +18,9 @@
 #include "common/err.h"
 #include "common/log.h"
 
+/* In the state directory: the list of nodes that tallyctl cluster makes (replica/cluster/roster.h). */
+#define CONF_NODES_FILE "nodes"
+
 enum {
     CONF_LINE_MAX = 198,     /* bytes of a line */
     CONF_FILE_MAX = 1 << 20, /* bytes of the file */
@@ -101,6 +104,11 @@ struct conf_etcd {
     unsigned line; /* of the section; 0: there is none */
     struct conf_endpoint endpoints[CONF_ENDPOINTS_MAX];
     size_t endpoint_count; /* 0: etcd is not used, and the rest has no effect */
+    /* The file has the setting endpoint, even if it is empty. If not, a node with a list of nodes runs etcd itself. */
+    bool named;
+    /* For the state process alone: this is that etcd, in this era (replica/cluster.h). */
+    bool is_ours;
+    uint64_t era;
     char user[33];
     unsigned password_line;     /* of the next, in the file */
     char password_file[4096];   /* password-file: absolute; see conf_etcd_password() */
@@ -161,7 +169,9 @@ struct conf {
     char path[4096]; /* of the file, absolute */
 
     /* [node] */
-    char node_name[33];   /* name: 1 to 32 letters, digits and ._- */
+    char node_name[33]; /* name: 1 to 32 letters, digits and ._- */
+    char own_name
+        [33]; /* the same, even after the master has put the name from the list of nodes there */
     char state_dir[4096]; /* state: absolute, whatever the file has */
     char user[33];        /* user: whom to become when started as root; "": nobody else */
     /* peer-listen: where the other nodes reach this one, an address and a port, which are bound; "": nowhere */
@@ -183,6 +193,9 @@ struct conf {
     size_t listen_count;
     struct conf_network allow[CONF_ALLOW_MAX];
     size_t allow_count;
+    /* asterisk: other machines that may call. `allow` and `listen` are widened for them. */
+    struct conf_network asterisks[CONF_ALLOW_MAX];
+    size_t asterisk_count;
     unsigned workers;     /* workers: processes; 0: a witness, which takes no calls */
     unsigned calls;       /* calls: per worker, at once */
     unsigned backlog;     /* backlog: of each listening socket */
@@ -219,6 +232,8 @@ struct conf {
 
     struct conf_peer peers[CONF_MEMBERS_MAX];
     size_t peer_count;
+    /* For the master and its workers: the state directory has a list of nodes, which counts in place of `peers`. */
+    bool listed;
 
     struct conf_script *scripts;
     size_t script_count;

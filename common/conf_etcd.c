@@ -183,11 +183,14 @@ enum err conf_check_etcd(struct conf_parse *p)
     enum err err;
 
     etcd->password_line = conf_line_of(p->conf, "etcd", "password-file");
-    if (etcd->line != 0 && conf_line_of(p->conf, "etcd", "endpoint") == 0)
+    etcd->named = conf_line_of(p->conf, "etcd", "endpoint") != 0;
+    if (etcd->line != 0 && !etcd->named && !conf_may_be_listed(p->conf))
         return conf_refuse(
             p, etcd->line, ERR_MALFORMED,
             "[etcd] has no endpoint: add endpoint = http://HOST:2379 for each "
             "machine that runs etcd");
+    if (!etcd->named)
+        return check_wait(p); /* The node may join a cluster at any time. */
     if (etcd->endpoint_count == 0)
         return ERR_OK;
     memcpy(etcd->reader, p->conf->user, sizeof etcd->reader);

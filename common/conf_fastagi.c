@@ -1,5 +1,6 @@
 /* common/conf_fastagi.c: [fastagi] and [tally-agi] of tally.conf: where a node takes calls, from whom, and where tally-agi
  * finds nodes. */
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -39,21 +40,32 @@ static const struct conf_kind kind_listen = {
     .print = conf_print_address,
 };
 
+static enum err add_network(struct conf_parse *p, struct conf_network *list,
+                            size_t *count, const char *text)
+{
+    enum err err;
+
+    if (*count == CONF_ALLOW_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d %s lines",
+                           CONF_ALLOW_MAX, p->setting->name);
+    err = value_network_parse(text, &list[*count]);
+    if (err == ERR_OK)
+        list[(*count)++].line = p->line;
+    return err;
+}
+
 static enum err parse_allow(struct conf_parse *p, void *field, const char *text)
 {
     struct conf *conf = field;
-    struct conf_network *network = &conf->allow[conf->allow_count];
-    enum err err;
 
-    if (conf->allow_count == CONF_ALLOW_MAX)
-        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d allow lines",
-                           CONF_ALLOW_MAX);
-    err = value_network_parse(text, network);
-    if (err != ERR_OK)
-        return err;
-    network->line = p->line;
-    conf->allow_count++;
-    return ERR_OK;
+    return add_network(p, conf->allow, &conf->allow_count, text);
+}
+
+static enum err parse_asterisk(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf *conf = field;
+
+    return add_network(p, conf->asterisks, &conf->asterisk_count, text);
 }
 
 static void print_allow(const void *field, char out[CONF_TEXT_SIZE])
@@ -67,6 +79,15 @@ static const struct conf_kind kind_allow = {
         "an address, or any",
     .list = CONF_LIST(struct conf, allow, allow_count),
     .parse = parse_allow,
+    .print = print_allow,
+};
+
+static const struct conf_kind kind_asterisk = {
+    .expected =
+        "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
+        "beyond its prefix",
+    .list = CONF_LIST(struct conf, asterisks, asterisk_count),
+    .parse = parse_asterisk,
     .print = print_allow,
 };
 
@@ -93,6 +114,7 @@ static const struct conf_kind kind_workers = {
 static const struct conf_setting settings[] = {
     {"fastagi", "listen", &kind_listen, 0, 0, 0, "127.0.0.1:4573 [::1]:4573"},
     {"fastagi", "allow", &kind_allow, 0, 0, 0, "127.0.0.0/8 ::1/128"},
+    {"fastagi", "asterisk", &kind_asterisk, 0, 0, 0, NULL},
     {"fastagi", "workers", &kind_workers, FIELD(workers), 0, CONF_WORKERS_MAX, "auto"},
     {"fastagi", "calls", &kind_number, FIELD(calls), 1, 100000, "10000"},
     {"fastagi", "backlog", &kind_number, FIELD(backlog), 1, 65535, "4096"},
@@ -119,6 +141,17 @@ static bool prefix_equal(const struct in6_addr *a, const struct in6_addr *b,
     return rest == 0 || ((a->s6_addr[whole] ^ b->s6_addr[whole]) >> (8 - rest)) == 0;
 }
 
+static bool has_client(const struct conf_network *list, size_t count, sa_family_t family,
+                       const struct in6_addr *client)
+{
+    for (const struct conf_network *network = list; network < list + count; network++)
+        if (network->family == AF_UNSPEC ||
+            (network->family == family &&
+             prefix_equal(client, &network->addr, network->bits)))
+            return true;
+    return false;
+}
+
 bool conf_allows(const struct conf *conf, const struct sockaddr_storage *addr)
 {
     struct in6_addr client = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
@@ -133,15 +166,8 @@ bool conf_allows(const struct conf *conf, const struct sockaddr_storage *addr)
     } else {
         return addr->ss_family == AF_UNIX;
     }
-    for (size_t i = 0; i < conf->allow_count; i++) {
-        const struct conf_network *network = &conf->allow[i];
-
-        if (network->family == AF_UNSPEC ||
-            (network->family == family &&
-             prefix_equal(&client, &network->addr, network->bits)))
-            return true;
-    }
-    return false;
+    return has_client(conf->allow, conf->allow_count, family, &client) ||
+           has_client(conf->asterisks, conf->asterisk_count, family, &client);
 }
 
 static bool is_loopback(const struct in6_addr *addr)
@@ -165,7 +191,7 @@ static bool allows_others(const struct conf *conf)
     for (size_t i = 0; i < conf->allow_count; i++)
         if (conf->allow[i].family == AF_UNSPEC || !is_loopback(&conf->allow[i].addr))
             return true;
-    return false;
+    return conf->asterisk_count > 0;
 }
 
 const struct conf_listen *conf_vain_listen(const struct conf *conf)
@@ -174,6 +200,50 @@ const struct conf_listen *conf_vain_listen(const struct conf *conf)
         if (is_for_others(&conf->listen[i]))
             return &conf->listen[i];
     return NULL;
+}
+
+/* Let other machines of this family in, unless a line of the file does already. 0.0.0.0 or [::] takes the place of loopback,
+ * with the same port. */
+static enum err open_to_others(struct conf_parse *p, sa_family_t family, unsigned line)
+{
+    struct conf *conf = p->conf;
+    struct conf_listen all = {.line = line};
+    const char *port = ":4573";
+    char text[sizeof all.text];
+    size_t kept = 0;
+
+    for (size_t i = conf->listen_count; i > 0; i--) {
+        const struct conf_listen *at = &conf->listen[i - 1];
+
+        if (at->addr.ss_family == family && is_for_others(at))
+            return ERR_OK;
+        if (at->addr.ss_family != AF_UNIX)
+            port = strrchr(at->text, ':');
+    }
+    snprintf(text, sizeof text, "%s%s", family == AF_INET ? "0.0.0.0" : "[::]", port);
+    (void)value_listen_parse(text, &all); /* The port was read before. */
+    for (size_t i = 0; i < conf->listen_count; i++)
+        if (!conf_clash(&all, &conf->listen[i]))
+            conf->listen[kept++] = conf->listen[i];
+    conf->listen_count = kept;
+    if (kept == CONF_LISTEN_MAX)
+        return conf_refuse(p, line, ERR_TOO_LONG,
+                           "asterisk needs a listen line more than %d", CONF_LISTEN_MAX);
+    conf->listen[conf->listen_count++] = all;
+    return ERR_OK;
+}
+
+enum err conf_check_asterisks(struct conf_parse *p)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < p->conf->asterisk_count && err == ERR_OK; i++) {
+        const struct conf_network *network = &p->conf->asterisks[i];
+
+        err = open_to_others(p, network->family == AF_INET6 ? AF_INET6 : AF_INET,
+                             network->line);
+    }
+    return err;
 }
 
 /* ---- [tally-agi] ---- */

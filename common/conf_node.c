@@ -80,6 +80,7 @@ enum err conf_check_node_name(struct conf_parse *p)
     char host[65] = ""; /* HOST_NAME_MAX and a NUL */
     size_t len;
 
+    memcpy(conf->own_name, conf->node_name, sizeof conf->own_name);
     if (conf->node_name[0] != '\0')
         return ERR_OK;
     if (gethostname(host, sizeof host - 1) != 0)
@@ -93,6 +94,7 @@ enum err conf_check_node_name(struct conf_parse *p)
             "[node], 1 to 32 letters, digits and ._-",
             host);
     memcpy(conf->node_name, host, len + 1);
+    memcpy(conf->own_name, host, len + 1);
     return ERR_OK;
 }
 
@@ -109,7 +111,7 @@ enum err conf_check_copies(struct conf_parse *p)
     for (size_t i = 0; i < conf->peer_count; i++)
         nodes +=
             !conf->peers[i].gone && strcmp(conf->peers[i].name, conf->node_name) != 0;
-    if (conf->copies > nodes)
+    if (conf->copies > nodes && !conf_may_be_listed(conf))
         return conf_refuse(
             p, line, ERR_RANGE,
             "copies = %u: expected at most %u, this node and every [peer NAME] "

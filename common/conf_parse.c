@@ -1,8 +1,10 @@
 /* common/conf_parse.c: what all files that read tally.conf need: messages, words and lists. */
+#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/conf_parse.h"
 
@@ -97,6 +99,14 @@ unsigned conf_line_of(const struct conf *conf, const char *section, const char *
             strcmp(conf->set[i].name, name) == 0)
             return conf->set[i].line;
     return 0;
+}
+
+bool conf_may_be_listed(const struct conf *conf)
+{
+    char path[sizeof conf->state_dir + sizeof "/" CONF_NODES_FILE];
+
+    snprintf(path, sizeof path, "%s/" CONF_NODES_FILE, conf->state_dir);
+    return access(path, F_OK) == 0 || errno == EACCES;
 }
 
 bool conf_may_go_on(struct conf_parse *p)

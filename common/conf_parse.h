@@ -125,6 +125,7 @@ void conf_scripts_free(struct conf *conf);
 
 /* ---- Checks across settings, and defaults that depend on others. Behind the last line, each once ---- */
 
+enum err conf_check_asterisks(struct conf_parse *p);
 enum err conf_check_archive(struct conf_parse *p);
 enum err conf_check_ports(struct conf_parse *p);
 enum err conf_check_peers(struct conf_parse *p);
@@ -152,6 +153,9 @@ enum err conf_refuse_address(struct conf_parse *p, enum err err, const char *nam
 /* Note the first thing that is taken, but may not be meant. */
 void conf_warn(struct conf_parse *p, unsigned line, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+
+/* True if the state directory has a list of nodes, or may have: this user cannot look. */
+bool conf_may_be_listed(const struct conf *conf);
 
 /* Returns false if a mistake ends the reading. */
 bool conf_may_go_on(struct conf_parse *p);

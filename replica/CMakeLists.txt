@@ -2,13 +2,18 @@
 file(GLOB_RECURSE core_sources CONFIGURE_DEPENDS core/*.c)
 add_library(tally_replica STATIC
     board.c
+    cluster.c
+    cluster_entry.c
+    cluster_files.c
     control.c
     control_calls.c
+    control_cluster.c
     control_components.c
     control_count.c
     control_counters.c
     control_given.c
     control_node.c
+    control_nodes.c
     control_peers.c
     control_request.c
     control_settings.c
@@ -27,8 +32,19 @@ add_library(tally_replica STATIC
     served.c
     state.c
     ticket.c
+    warden_board.c
     workers.c
     zone_name.c
+    cluster/admit.c
+    cluster/application.c
+    cluster/certificate.c
+    cluster/council.c
+    cluster/guests.c
+    cluster/invitation.c
+    cluster/report.c
+    cluster/roster.c
+    cluster/row.c
+    cluster/steward.c
     log/disk_archive.c
     log/disk_archiver.c
     log/disk_copy.c
@@ -80,10 +96,14 @@ add_library(tally_etcd STATIC etcd/advice.c etcd/endpoints.c etcd/etcd.c etcd/et
 target_link_libraries(tally_etcd PUBLIC tally_common PkgConfig::UV
     PRIVATE PkgConfig::CURL PkgConfig::JANSSON PkgConfig::SODIUM)
 
+add_library(tally_warden STATIC warden/fence.c warden/look.c warden/plan.c warden/program.c warden/reach.c warden/sight.c warden/steps.c
+    warden/warden.c)
+target_link_libraries(tally_warden PUBLIC tally_replica PkgConfig::JANSSON PRIVATE tally_etcd)
+
 # What of tallyctl is pure, and what unit tests need besides.
 add_library(tally_ctl STATIC ctl/csv.c ctl/doubled.c ctl/etcd_settings.c ctl/events.c ctl/given.c ctl/history.c ctl/history_begin.c
     ctl/history_count.c ctl/history_filter.c ctl/interrupt.c ctl/member.c ctl/moment.c ctl/note_rows.c ctl/numbered.c ctl/out.c ctl/past.c ctl/sums.c ctl/top_figures.c
-    ctl/top_view.c ctl/totals.c ctl/totals_line.c ctl/totals_words.c ctl/verdict.c ctl/words.c)
+    ctl/top_view.c ctl/totals.c ctl/totals_line.c ctl/totals_words.c ctl/firewall.c ctl/verdict.c ctl/verdict_nodes.c ctl/words.c)
 target_link_libraries(tally_ctl PUBLIC tally_replica tally_common PkgConfig::JANSSON m)
 
 # All other files of ctl/: a new command needs no line here.

@@ -16,7 +16,12 @@
     X(retire)       \
     X(close)        \
     X(checkpoint)   \
-    X(epoch)
+    X(epoch)        \
+    X(invite)       \
+    X(remove)       \
+    X(adopt)        \
+    X(apply)        \
+    X(enter)
 #define DECLARE(name) extern const struct control_request control_##name##_request;
 #define ADDRESS(name) &control_##name##_request,
 REQUESTS(DECLARE)

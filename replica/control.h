@@ -41,6 +41,7 @@
  *       began, "says": what is wrong and what to do, or "", "numbers": it gives them now, "epoch", "doubt": why it gives none
  *       until epoch: "lost": etcd lost what it knew, "older": it was restored from an old copy, "strange": it holds what no
  *       node of this cluster writes; null, "waiting": counters with counts that have no FINAL number yet}
+ *       "nodes": null, or the list of nodes, as deploy/man/tallyctl-json.5 has it
  *       "programs_failed": the socket of [programs] could not be opened
  *       "lost_zone": the value of TZ in the process's environment if that names no time zone, so that times are UTC, or null
  *       "archive": null, or where old files of the log go: {"folder", "trouble": why it takes none, or null}
@@ -93,7 +94,18 @@
  *       a greater number it is on disk; where nothing has changed since the last, status is soon
  *       no longer "busy".
  *   {"do": "epoch"}
- *       begin FINAL numbers anew, after etcd lost what it knew. "numbers": as in status. Only from a process. */
+ *       begin FINAL numbers anew, after etcd lost what it knew. "numbers": as in status. Only from a process.
+ *
+ * For tallyctl cluster, and only from a process. Keys are hexadecimal. What they change is durable when they are answered.
+ *   {"do": "invite", "keys": [KEY], "address": "HOST:PORT"}
+ *       remember invitations with these public keys; "address" is this node's. "ends_ms": wall clock.
+ *   {"do": "remove", "names": [NAME]}
+ *   {"do": "adopt", "address": "HOST:PORT"}
+ *       make the list of nodes from tally.conf. "address" is this node's, for a file that leaves it out.
+ *   {"do": "apply", "invitation": KEY, "reached": "HOST:PORT", "new_key": BOOLEAN, "empty": BOOLEAN}
+ *       "application": LINK_JOIN in hexadecimal, "key": the one in it. "empty": the node will not keep its log.
+ *   {"do": "enter", "nodes": TEXT, "key": KEY, "log": "keep", "drop" or "add"}
+ *       take this list, as the node with this key (cluster_entry.h). */
 #ifndef REPLICA_CONTROL_H
 #define REPLICA_CONTROL_H
 #include <stdbool.h>
@@ -144,6 +156,8 @@ struct control_ask {
     void *arg;
 };
 
+struct cluster;
+
 /* What is known beside the node. */
 struct control_about {
     bool for_group;        /* the request came to the socket of [programs] */
@@ -155,6 +169,7 @@ struct control_about {
     uint64_t now_ms;                   /* as in peer_figures */
     const struct network *network;     /* NULL: none */
     const struct finals *finals;       /* NULL: none */
+    struct cluster *cluster;           /* NULL: none */
     const char *peer_listen;           /* "": none */
     bool programs_failed;              /* the socket of [programs] could not be opened */
     const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
@@ -167,7 +182,7 @@ struct control_about {
 
 /* Answer one request; never fails but for memory (NULL): a request that makes no sense gets a reply
  * that says so. The reply is a NUL-terminated text, to be freed with free(). It is also NULL if about->ask was called,
- * whose answer comes later. Changes nothing but by that, node_want_checkpoint(), core_new_epoch() and about->retire. */
+ * whose answer comes later. Changes nothing but by that, node_want_checkpoint(), core_new_epoch(), about->retire and about->cluster. */
 char *control_answer(struct node *node, const struct control_about *about,
                      const char *request, size_t len);
 

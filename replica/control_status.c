@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "replica/control_nodes.h"
 #include "replica/control_request.h"
 #include "replica/control_settings.h"
 #include "replica/core/core_final.h"
@@ -166,14 +167,15 @@ static int status_cluster(json_t *status, const struct control_view *view)
     if (view->node == NULL)
         return 0;
     more = json_pack(
-        "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b}", "digest",
+        "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}", "digest",
         json_digest(view->core), "numbers", status_name(core_told_status(view->core)),
         "giver", giver_row(core_giver(view->core))->name, "joining",
         !core_is_open(view->core), "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",
-        view->about.lost_zone, "programs_failed", view->about.programs_failed);
+        view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
+        control_nodes(view->about.cluster, view->about.now_ms));
     failed = json_object_update(status, more);
     json_decref(more);
     return failed;

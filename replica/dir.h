@@ -3,6 +3,7 @@
  *     lock        locked by the master; holds its process id
  *     node.key    the node's key pair (key.h)
  *     restored    STATE_RESTORED, after a restore
+ *     nodes, invitations, etcd/   of a cluster that tallyctl cluster has made (cluster_files.h)
  *     log/        segments and checkpoints (FORMAT.md)
  *     ipc/        sockets (common/ipc.h) */
 #ifndef REPLICA_DIR_H

@@ -62,7 +62,8 @@ static enum err open_etcd(struct finals *f)
                                  .password = f->password,
                                  .ca = given(s->ca),
                                  .cert = given(s->cert),
-                                 .key = given(s->key)};
+                                 .key = given(s->key),
+                                 .is_ours = s->is_ours};
     struct conf_error error;
 
     for (size_t i = 0; i < s->endpoint_count; i++)

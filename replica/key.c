@@ -20,17 +20,17 @@ enum {
     LINE = sizeof prefix - 1 + SEED_HEX + 1,
 };
 
-static enum err check_owner(int fd)
+static enum err check_owner(int fd, const char *file)
 {
     struct stat st;
 
     if (fstat(fd, &st) != 0)
-        return err_errno("stat", KEY_FILE);
+        return err_errno("stat", file);
     if ((st.st_mode & 077) != 0 || (st.st_uid != geteuid() && geteuid() != 0)) {
         log_error(
             "%s may be read by others: make it 0600 and this user's own (chmod 600), or, "
             "if it may have been read already, set the state directory aside",
-            KEY_FILE);
+            file);
         return ERR_REFUSED;
     }
     return ERR_OK;
@@ -51,23 +51,24 @@ size_t key_trim(char *text, size_t len)
     return len + 1;
 }
 
-static enum err parse(const char *line, size_t len, struct key_pair *key)
+static enum err parse(const char *file, const char *line, size_t len,
+                      struct key_pair *key)
 {
     uint8_t seed[crypto_sign_SEEDBYTES];
     size_t bytes;
     int bad;
 
     if (typed_is_utf16(line, len)) {
-        log_error("%s is UTF-16: save it as UTF-8", KEY_FILE);
+        log_error("%s is UTF-16: save it as UTF-8", file);
         return ERR_MALFORMED;
     }
     if (len < sizeof prefix - 1 || memcmp(line, prefix, sizeof prefix - 1) != 0) {
         if (len > sizeof prefix - 1 &&
             memcmp(line, any_prefix, sizeof any_prefix - 1) == 0) {
-            log_error("%s is of a newer version: run that version", KEY_FILE);
+            log_error("%s is of a newer version: run that version", file);
             return ERR_VERSION;
         }
-        log_error("%s holds no key: restore it from a backup", KEY_FILE);
+        log_error("%s holds no key: restore it from a backup", file);
         return ERR_MALFORMED;
     }
     bad = len != LINE || line[LINE - 1] != '\n' ||
@@ -79,11 +80,11 @@ static enum err parse(const char *line, size_t len, struct key_pair *key)
     sodium_memzero(seed, sizeof seed);
     if (!bad)
         return ERR_OK;
-    log_error("%s is damaged: restore it from a backup", KEY_FILE);
+    log_error("%s is damaged: restore it from a backup", file);
     return ERR_MALFORMED;
 }
 
-static enum err make_key(struct key_pair *key)
+static enum err make_key(const char *file, struct key_pair *key)
 {
     uint8_t seed[crypto_sign_SEEDBYTES];
     char line[LINE + 1];
@@ -93,7 +94,7 @@ static enum err make_key(struct key_pair *key)
     memcpy(line, prefix, sizeof prefix - 1);
     sodium_bin2hex(line + sizeof prefix - 1, SEED_HEX + 1, seed, sizeof seed);
     line[LINE - 1] = '\n';
-    err = state_dir_put(KEY_FILE, line, LINE);
+    err = state_dir_put(file, line, LINE);
     if (err == ERR_OK)
         crypto_sign_seed_keypair(key->public.byte, key->secret, seed);
     sodium_memzero(seed, sizeof seed);
@@ -101,26 +102,31 @@ static enum err make_key(struct key_pair *key)
     return err;
 }
 
-enum err key_read(bool make, struct key_pair *key)
+enum err key_read_named(const char *file, bool make, struct key_pair *key)
 {
     char text[KEY_TEXT_MAX + 1];
     ssize_t len;
     enum err err;
-    int fd = open(KEY_FILE, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    int fd = open(file, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 
     if (fd < 0 && errno == ENOENT)
-        return make ? make_key(key) : ERR_NOT_FOUND;
+        return make ? make_key(file, key) : ERR_NOT_FOUND;
     if (fd < 0)
-        return err_errno("open", KEY_FILE);
-    err = check_owner(fd);
+        return err_errno("open", file);
+    err = check_owner(fd, file);
     if (err == ERR_OK) {
         len = read(fd, text, KEY_TEXT_MAX);
-        err = len < 0 ? err_errno("read", KEY_FILE)
-                      : parse(text, key_trim(text, (size_t)len), key);
+        err = len < 0 ? err_errno("read", file)
+                      : parse(file, text, key_trim(text, (size_t)len), key);
     }
     close(fd);
     sodium_memzero(text, sizeof text);
     return err;
+}
+
+enum err key_read(bool make, struct key_pair *key)
+{
+    return key_read_named(KEY_FILE, make, key);
 }
 
 void key_format(const struct public_key *key, char hex[KEY_HEX_SIZE],

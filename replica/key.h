@@ -27,6 +27,8 @@ size_t key_trim(char *text, size_t len);
  *   ERR_NOT_FOUND  there is none, and `make` is not set; not logged
  *   ERR_IO, ERR_FULL */
 enum err key_read(bool make, struct key_pair *key);
+/* The same with a file of another name. */
+enum err key_read_named(const char *file, bool make, struct key_pair *key);
 
 /* For people: the key in hexadecimal, and the start of its hash in groups, to compare. */
 enum { KEY_HEX_SIZE = 2 * PUBLIC_KEY_BYTES + 1, KEY_FINGERPRINT_SIZE = 40 };

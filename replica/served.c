@@ -37,6 +37,7 @@ void served_read(const json_t *status, struct served_facts *facts)
 
     *facts = (struct served_facts){
         .stopping = is_true(calls, "stopping"),
+        .removed = is_true(json_object_get(status, "nodes"), "removed"),
         .full = is_true(status, "full"),
         .joining = is_true(status, "joining"),
         .alone = number(json_object_get(status, "peers"), "connected") == 0,
@@ -58,6 +59,7 @@ static enum served_reason reason_of(const struct served_facts *f)
         [SERVED_STOPPING] = f->stopping,
         [SERVED_AWAY] = f->away,
         [SERVED_HANGS] = f->hangs,
+        [SERVED_REMOVED] = f->removed,
         [SERVED_FULL] = f->full,
         [SERVED_JOINING] = f->joining,
         [SERVED_COPIES] = f->copies_missing,
@@ -87,6 +89,10 @@ static const struct {
     [SERVED_HANGS] =
         {"the state process hangs, and nothing is counted",
          "look at the disk of the state directory, and at the machine's load"},
+    [SERVED_REMOVED] =
+        {"this node was removed from its cluster, and refuses all counts",
+         "stop it: systemctl disable --now tally. To bring it back, get an invitation at "
+         "another node, and run here: tallyctl cluster join --drop"},
     [SERVED_FULL] =
         {"the disk is full: new counts are refused, or soon will be",
          "make room on the state directory's file system; counting goes on by "

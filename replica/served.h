@@ -14,6 +14,7 @@
     X(STOPPING, "stopping") /* the node takes no more calls */                 \
     X(AWAY, "starting")     /* no state process that has recovered */          \
     X(HANGS, "hanging")     /* it runs, and does nothing */                    \
+    X(REMOVED, "removed")   /* from its cluster */                             \
     X(FULL, "disk-full")                                                       \
     X(JOINING, "joining")         /* it has to catch up with a peer first */   \
     X(COPIES, "copies")           /* too few nodes are there to hold copies */ \
@@ -27,7 +28,7 @@ enum served_reason { SERVED_YES, SERVED_REASONS(SERVED_REASON) SERVED_REASON_COU
 /* All zero: a node that serves. */
 struct served_facts {
     bool stopping, away, hangs;
-    bool full;
+    bool removed, full;
     bool joining, alone; /* alone: no peer is connected */
     bool copies_missing; /* new counts are refused for want of copies */
     uint64_t copies, nodes;

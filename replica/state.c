@@ -4,6 +4,7 @@
 #include "replica/state.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <signal.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -16,6 +17,8 @@
 #include "common/clock.h"
 #include "common/ipc.h"
 #include "common/log.h"
+#include "replica/cluster.h"
+#include "replica/cluster_entry.h"
 #include "replica/control.h"
 #include "replica/core/core_final.h"
 #include "replica/core/core_peers.h"
@@ -54,7 +57,13 @@ struct state {
     struct disk *disk;
     struct archived_disk *archive; /* NULL: old files of the log are deleted */
     struct node *node;
-    struct network *network;    /* NULL: without peer-listen */
+    struct cluster cluster;
+    struct cluster_settings in_force;
+    const struct warden_board *warden_board;
+    char name[NODE_NAME_MAX + 1];
+    unsigned copies_wait_ms;
+    uint8_t told_bits;          /* that the master has heard */
+    struct network *network;    /* NULL: it has listened for no peer so far */
     struct control_about about; /* for programs */
     struct control_calls_source calls;
     struct gauges *gauges;   /* which /metrics shows */
@@ -102,6 +111,7 @@ static void state_fail(struct state *s, enum err err)
 
 static void on_due(uv_timer_t *timer);
 static void on_slice(uv_idle_t *idle);
+static void turn(void *arg);
 
 /* For copies-wait after the start: new counts would be refused only because it takes a moment until the peers are
  * there. And for MEMBERS_MS: a voter could be counted by another spelling of his number than at an older node. */
@@ -270,6 +280,7 @@ static void settle(struct state *s)
     workers_send(s->workers);
     if (s->network != NULL)
         network_turn(s->network, now.mono_ms, &network_ms);
+    network_ms = earlier(network_ms, cluster_turn(&s->cluster, now.mono_ms));
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
     workers_send(s->workers); /* Some may have waited long enough. */
@@ -352,6 +363,101 @@ static enum err ask_kept(struct state *s, struct programs *programs)
     return programs_ask(programs, node_time_now());
 }
 
+/* ---- peers and etcd ---- */
+
+static uint8_t bits_for_master(const struct state *s)
+{
+    return (uint8_t)((cluster_has_list(&s->cluster) ? STATE_HAS_LIST : 0) |
+                     (cluster_runs_etcd(&s->cluster) ? STATE_RUNS_ETCD : 0));
+}
+
+static void tell_alive(struct state *s)
+{
+    const uint8_t bits = bits_for_master(s);
+
+    /* A master that is no more, or has many such answers to read, needs none. */
+    if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
+        s->told_bits = bits;
+    else if (errno != EPIPE && errno != EAGAIN)
+        err_errno("answer", "the master");
+}
+
+static enum err open_network(struct state *s)
+{
+    const struct network_config config = {.loop = &s->loop,
+                                          .node = s->node,
+                                          .key = &s->cluster.key,
+                                          .name = s->name,
+                                          .listen = s->in_force.listen,
+                                          .join_wait_ms = s->conf->join_ms,
+                                          .readable = turn,
+                                          .arg = s,
+                                          .nodes = cluster_take_nodes,
+                                          .guest = cluster_take_guest,
+                                          .cluster = &s->cluster};
+    enum err err = network_open(&config, clock_mono_ms(), &s->network);
+
+    s->about.network = s->network;
+    return err;
+}
+
+/* Nothing may be gathered or unwritten. A port that is open stays so. */
+static enum err set_peers(struct state *s)
+{
+    char listen[sizeof s->in_force.listen];
+    enum err err = ERR_OK;
+
+    memcpy(listen, s->in_force.listen, sizeof listen);
+    cluster_settings(&s->cluster, &s->in_force);
+    core_set_copies(node_core(s->node), s->in_force.copies, s->copies_wait_ms);
+    if (s->network != NULL)
+        memcpy(s->in_force.listen, listen, sizeof listen);
+    else if (s->in_force.listen[0] != '\0')
+        err = open_network(s);
+    if (err != ERR_OK || s->network == NULL)
+        return err;
+    err = network_set(s->network, s->in_force.peers, s->in_force.count);
+    cluster_set_network(&s->cluster, s->network);
+    return err;
+}
+
+static bool is_same_etcd(const struct conf_etcd *a, const struct conf_etcd *b)
+{
+    bool same = a->era == b->era && a->endpoint_count == b->endpoint_count;
+
+    for (size_t i = 0; i < a->endpoint_count && same; i++)
+        same = strcmp(a->endpoints[i].url, b->endpoints[i].url) == 0;
+    return same;
+}
+
+/* The list of nodes has changed, or with `reloaded` tally.conf has. */
+static enum err follow_cluster(struct state *s, bool reloaded)
+{
+    const struct conf_etcd before = s->in_force.etcd;
+    enum err err =
+        s->network != NULL || !reloaded ? node_flush(s->node, node_time_now()) : ERR_OK;
+
+    if (err == ERR_OK)
+        err = set_peers(s);
+    if (err == ERR_OK) /* Some who wait may have enough now. */
+        err = node_commit(s->node, node_time_now());
+    if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
+        finals_set(s->finals, &s->in_force.etcd);
+    if (bits_for_master(s) != s->told_bits)
+        tell_alive(s);
+    s->board_ms = 0;
+    return err;
+}
+
+static void begin_to_stop(struct state *s)
+{
+    if (!s->stopping)
+        node_want_checkpoint(s->node);
+    s->stopping = true;
+}
+
+/* ---- what comes in ---- */
+
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
@@ -363,6 +469,10 @@ static void commit_and_settle(struct state *s)
         err = ask_kept(s, programs_group(s->group));
     if (err == ERR_OK)
         err = commit(s);
+    if (err == ERR_OK && cluster_has_changed(&s->cluster))
+        err = follow_cluster(s, false);
+    if (s->cluster.enters)
+        begin_to_stop(s);
     if (err != ERR_OK)
         state_fail(s, err);
     else
@@ -393,20 +503,24 @@ static void on_workers_readable(uv_poll_t *poll, int status, int events)
     turn(poll->data);
 }
 
-static void tell_alive(const struct state *s)
-{
-    /* A master that is no more, or has many such answers to read, needs none. */
-    if (send(s->settings_fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 && errno != EPIPE &&
-        errno != EAGAIN)
-        err_errno("answer", "the master");
-}
-
 /* With an archive, old log goes there at once: it may be the only copy on another machine. */
 static struct keeper_limits limits_of(const struct state *s, unsigned days, size_t bytes)
 {
     return (struct keeper_limits){.bytes = s->archive != NULL ? 0 : bytes,
                                   .ms = days * UINT64_C(24 * 3600 * 1000),
                                   .free = LEFT_FREE};
+}
+
+static void take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
+                         const struct conf_peer *peers, size_t count)
+{
+    struct cluster_settings *written = &s->cluster.written;
+
+    memcpy(written->listen, s->conf->peer_listen, sizeof written->listen);
+    written->copies = copies;
+    written->etcd = *etcd;
+    written->count = count;
+    memcpy(written->peers, peers, count * sizeof *peers);
 }
 
 /* The master has read another tally.conf, or asks. */
@@ -416,7 +530,7 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
     static struct state_settings new;
     struct keeper_limits keep;
     ssize_t len = recv(s->settings_fd, &new, sizeof new, MSG_DONTWAIT);
-    enum err err = ERR_OK;
+    enum err err;
 
     (void)status;
     (void)events;
@@ -431,7 +545,8 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
         return;
     }
     assert(len == sizeof new &&new.count <= CONF_MEMBERS_MAX);
-    core_set_copies(node_core(s->node), new.copies, new.copies_wait_ms);
+    s->copies_wait_ms = new.copies_wait_ms;
+    take_written(s, new.copies, &new.etcd, new.peers, new.count);
     node_set_limits(s->node, new.counters, new.checkpoint_bytes, new.checkpoint_ms);
     keep = limits_of(s, new.keep_days, new.keep_bytes);
     node_set_keep(s->node, &keep);
@@ -442,15 +557,7 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
     s->web = new.web;
     s->pages = new.pages;
     s->shown_ms = s->totals_ms = s->board_ms = s->pages_ms = 0;
-    if (s->network != NULL)
-        err = node_flush(s->node, node_time_now());
-    if (s->network != NULL && err == ERR_OK)
-        err = network_set(s->network, new.peers, new.count);
-    if (err == ERR_OK)
-        err = node_commit(s->node,
-                          node_time_now()); /* Some who wait may have enough now. */
-    if (err == ERR_OK)
-        finals_set(s->finals, &new.etcd);
+    err = follow_cluster(s, true);
     if (err != ERR_OK)
         state_fail(s, err); /* The next start has the list from its configuration. */
     else
@@ -515,8 +622,7 @@ static void on_term(uv_signal_t *signal, int number)
     (void)number;
     if (s->stopping)
         return;
-    s->stopping = true;
-    node_want_checkpoint(s->node);
+    begin_to_stop(s);
     settle(s);
 }
 
@@ -561,7 +667,7 @@ static enum err open_finals(struct state *s)
     if (s->finals == NULL)
         return ERR_MEMORY;
     s->about.finals = s->finals;
-    finals_set(s->finals, &s->conf->etcd);
+    finals_set(s->finals, &s->in_force.etcd);
     return ERR_OK;
 }
 
@@ -683,29 +789,22 @@ static void configure(struct state *s, struct node_config *config)
     config->core.items_max = conf->counters;
     config->core.format = (uint8_t)conf->format;
     config->core.requests = CORE_REQUESTS;
-    static_assert(sizeof config->core.node_name == sizeof conf->node_name, "one limit");
-    memcpy(config->core.node_name, conf->node_name, sizeof conf->node_name);
     randombytes_buf(&config->core.cluster, sizeof config->core.cluster);
     randombytes_buf(&config->core.stream, sizeof config->core.stream);
 }
 
-static enum err open_network(struct state *s, const struct key_pair *key)
+static enum err open_cluster(struct state *s, struct node_config *config)
 {
     const struct conf *conf = s->conf;
-    const struct network_config config = {.loop = &s->loop,
-                                          .node = s->node,
-                                          .key = key,
-                                          .name = conf->node_name,
-                                          .listen = conf->peer_listen,
-                                          .join_wait_ms = conf->join_ms,
-                                          .readable = turn,
-                                          .arg = s};
-    enum err err;
+    enum err err =
+        cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_board);
 
-    if (conf->peer_listen[0] == '\0')
-        return ERR_OK;
-    err = network_open(&config, clock_mono_ms(), &s->network);
-    return err == ERR_OK ? network_set(s->network, conf->peers, conf->peer_count) : err;
+    s->copies_wait_ms = conf->copies_wait_ms;
+    take_written(s, conf->copies, &conf->etcd, conf->peers, conf->peer_count);
+    cluster_name(&s->cluster, s->name);
+    static_assert(sizeof config->core.node_name == sizeof s->name, "one limit");
+    memcpy(config->core.node_name, s->name, sizeof s->name);
+    return err;
 }
 
 static enum err open_disk(struct state *s)
@@ -732,20 +831,23 @@ static enum err open_node(struct state *s)
     s->restored = config.rejoin = access(STATE_RESTORED, F_OK) == 0;
     err = open_key(s->disk, &config.core.key);
     if (err == ERR_OK)
+        err = open_cluster(s, &config);
+    if (err == ERR_OK)
         err = node_open(&config, start, &s->node);
     if (err == ERR_OK)
-        core_set_copies(node_core(s->node), s->conf->copies, s->conf->copies_wait_ms);
+        s->cluster.core = node_core(s->node);
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
     s->etcd_due_ms = clock_mono_ms() + earlier(s->conf->etcd.wait_ms, ETCD_MS);
-    if (err == ERR_OK)
-        err = open_network(s, &config.core.key);
-    s->about = (struct control_about){.node_name = s->conf->node_name,
+    if (err == ERR_OK && !entry_is_noted())
+        err = set_peers(s);
+    s->about = (struct control_about){.node_name = s->name,
                                       .key = config.core.key.public,
                                       .key_known = true,
                                       .started_ms = start.wall_ms,
                                       .network = s->network,
-                                      .peer_listen = s->conf->peer_listen,
+                                      .cluster = &s->cluster,
+                                      .peer_listen = s->in_force.listen,
                                       .lost_zone = zone_name_known(tz) ? NULL : tz,
                                       .close = {close_vote, s},
                                       .retire = {retire, s},
@@ -778,6 +880,35 @@ static int exit_code(enum err err)
     }
 }
 
+static void close_node(struct state *s)
+{
+    node_close(s->node);
+    if (s->archive != NULL)
+        archived_disk_close(s->archive);
+    disk_posix_close(s->disk);
+}
+
+/* Returns the exit code. */
+static int enter_cluster(struct state *s)
+{
+    struct node_figures figures;
+    enum err err;
+
+    node_figures(s->node, &figures);
+    while (node_busy(s->node)) { /* It may be making a file. */
+        uint64_t next_ms;
+
+        poll(NULL, 0, 1);
+        if (node_maintain(s->node, node_time_now(), &next_ms) != ERR_OK)
+            return STATE_EXIT_FAILED;
+    }
+    close_node(s);
+    err = entry_finish(figures.core.streams > 0);
+    if (err == ERR_FULL)
+        room_wait();
+    return err == ERR_OK ? STATE_EXIT_AGAIN : exit_code(err);
+}
+
 /* The master decides when to stop; a Ctrl-C or a hang-up of the terminal reaches it, too. */
 static void ignore_signals(void)
 {
@@ -788,6 +919,7 @@ static void ignore_signals(void)
 
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
                struct board *board, struct page_board *page_board,
+               const struct warden_board *warden_board,
                const struct control_calls_source *calls)
 {
     static struct state state; /* all zero; one per process */
@@ -801,6 +933,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     s->gauges = gauges;
     s->board = board;
     s->page_board = page_board;
+    s->warden_board = warden_board;
     s->metrics = conf->metrics;
     s->web = conf->web;
     conf_pages_patterns(&conf->pages, &s->pages);
@@ -812,6 +945,8 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     err = open_loop(s);
     if (err == ERR_OK)
         err = open_node(s);
+    if (err == ERR_OK && entry_is_noted())
+        return enter_cluster(s);
     if (err == ERR_OK)
         err = open_doors(s);
     if (err == ERR_FULL)
@@ -824,12 +959,9 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     do
         uv_run(&s->loop, UV_RUN_DEFAULT);
     while (s->exit_code == STATE_EXIT_OK && node_busy(s->node));
-    if (s->exit_code == STATE_EXIT_OK) {
-        node_close(s->node);
-        if (s->archive != NULL)
-            archived_disk_close(s->archive);
-        disk_posix_close(s->disk);
-        log_info("stopped, with all on disk");
-    }
-    return s->exit_code;
+    if (s->exit_code != STATE_EXIT_OK)
+        return s->exit_code;
+    close_node(s);
+    log_info("stopped, with all on disk");
+    return s->cluster.enters ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
 }

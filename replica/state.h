@@ -9,6 +9,7 @@
 #include "replica/core/crypto.h"
 #include "replica/gauges.h"
 #include "replica/page_board.h"
+#include "replica/warden_board.h"
 
 /* Workers that may be connected to the state process at once: all that the master may have, replaced ones that finish
  * their calls included, and the old ones of earlier masters. */
@@ -21,11 +22,19 @@ enum {
     STATE_EXIT_REFUSED =
         2, /* the state directory cannot be used (logged: why, and what to do): starting
                              * again changes nothing, so the master ends too */
+    STATE_EXIT_AGAIN =
+        3, /* all is on disk, and the next one goes on with a step of cluster_entry.h */
+};
+
+/* Bits of each byte that the state process sends to the master. */
+enum {
+    STATE_HAS_LIST = 1,  /* of nodes */
+    STATE_RUNS_ETCD = 2, /* a warden is to run */
 };
 
 /* What a new configuration changes in the state process that runs, as one message of a SOCK_SEQPACKET socket from the
  * master: both ends are one program. There also comes one byte, which asks whether the process still runs; it
- * answers with one, and says one unasked when it has recovered and serves. */
+ * answers with one, and says one unasked when it has recovered and serves, and when its bits change. */
 struct state_settings {
     unsigned copies, copies_wait_ms, format;
     unsigned counters, checkpoint_ms, keep_days;
@@ -43,6 +52,7 @@ struct state_settings {
  * page_board: where it shows itself. */
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
                struct board *board, struct page_board *page_board,
+               const struct warden_board *warden_board,
                const struct control_calls_source *calls);
 
 /* In the state directory, where no state process runs: the node's public key, made where there is none and

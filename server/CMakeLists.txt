@@ -21,7 +21,7 @@ target_link_libraries(tally_web PUBLIC tally_server tally_ctl tally_common PkgCo
 
 add_executable(tallyd master.c metrics.c reload.c service.c spawn.c tree.c web.c web_answer.c web_guests.c web_pages.c worker.c
     ${CMAKE_CURRENT_BINARY_DIR}/web_files.c)
-target_link_libraries(tallyd PRIVATE tally_web tally_server tally_agi tally_replica tally_common PkgConfig::MICROHTTPD
+target_link_libraries(tallyd PRIVATE tally_web tally_server tally_agi tally_warden tally_replica tally_common PkgConfig::MICROHTTPD
     PkgConfig::SYSTEMD PkgConfig::BSD Threads::Threads)
 
 # Asterisk's side of a call, as agicall and tests play it; no I/O.

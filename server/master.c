@@ -210,7 +210,7 @@ static bool turn(struct master *m)
     if (m->phase == PHASE_RUN)
         tree_replace_one(m, now);
     go_on_ending(m, now);
-    return m->phase != PHASE_RUN && m->state.now.pid == 0 &&
+    return m->phase != PHASE_RUN && m->state.now.pid == 0 && m->warden.now.pid == 0 &&
            m->metrics.slot.now.pid == 0 && m->web.slot.now.pid == 0 &&
            (m->leaves || !tree_workers_left(m)) && m->phase != PHASE_WORKERS_END;
 }
@@ -331,10 +331,11 @@ static enum err prepare(struct master *m)
     m->board = board_map();
     m->page_board = page_board_map();
     m->rates = rates_map();
+    m->warden_board = warden_board_map();
     m->zone = zone_new();
     if (m->conf_path == NULL || m->figures == NULL || m->gauges == NULL ||
         m->board == NULL || m->page_board == NULL || m->rates == NULL ||
-        m->zone == NULL || control_settings_map() != ERR_OK) {
+        m->warden_board == NULL || m->zone == NULL || control_settings_map() != ERR_OK) {
         log_error("cannot start: out of memory");
         return ERR_MEMORY;
     }
@@ -355,6 +356,8 @@ static enum err prepare(struct master *m)
         err = sandbox_become(conf->user, conf->state_dir);
     if (err == ERR_OK)
         err = state_dir_enter(conf, &m->lock_fd);
+    if (err == ERR_OK)
+        reload_take_list(conf);
     if (err == ERR_OK && service_keeps())
         err = adopted_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
                            &m->adopted);
@@ -378,6 +381,7 @@ static int serve(struct master *m)
     snprintf(m->state.role, sizeof m->state.role, "state");
     snprintf(m->metrics.slot.role, sizeof m->metrics.slot.role, "metrics");
     snprintf(m->web.slot.role, sizeof m->web.slot.role, "web");
+    snprintf(m->warden.role, sizeof m->warden.role, "warden");
     tree_fit(m);
     return run(m);
 }

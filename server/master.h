@@ -92,6 +92,12 @@ struct master {
 
     struct slot state, worker[CONF_WORKERS_MAX];
     struct site metrics, web;
+    struct slot warden; /* runs this node's member of etcd */
+    struct warden_board *warden_board;
+    bool warden_ends;   /* it was asked to */
+    uint8_t state_bits; /* as the state process said them last */
+    bool
+        list_asked; /* the list of nodes may have another name for this node, or be new */
     unsigned workers;
     struct process old[OLD_MAX];
     size_t old_count;

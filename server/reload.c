@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "replica/cluster_files.h"
 #include "replica/control_settings.h"
 #include "replica/programs_folder.h"
 #include "replica/programs_group.h"
@@ -26,7 +27,7 @@ static const struct {
     const char *name;
     size_t offset, size; /* size 0: a text */
 } fixed[] = {
-    {"name", offsetof(struct conf, node_name), 0},
+    {"name", offsetof(struct conf, own_name), 0},
     {"state", offsetof(struct conf, state_dir), 0},
     {"user", offsetof(struct conf, user), 0},
     {"segment-size", offsetof(struct conf, segment_bytes), sizeof(size_t)},
@@ -38,6 +39,25 @@ static bool needs_new_state(const struct conf *old, const struct conf *new)
 {
     return strcmp(old->peer_listen, new->peer_listen) != 0 ||
            (new->peer_listen[0] != '\0' && old->join_ms != new->join_ms);
+}
+
+/* If the list cannot be read, the state process says why. */
+bool reload_take_list(struct conf *conf)
+{
+    static struct roster roster;
+    const struct roster_node *node = NULL;
+    char name[sizeof conf->node_name];
+    const bool was_listed = conf->listed;
+    struct public_key self;
+
+    conf->listed = files_read_roster(ROSTER_FILE, &roster, &self) == ERR_OK;
+    if (conf->listed)
+        node = roster_find(&roster, &self);
+    memcpy(name, conf->node_name, sizeof name);
+    memcpy(conf->node_name, conf->own_name, sizeof name);
+    if (node != NULL)
+        roster_name(&roster, node, conf->node_name);
+    return conf->listed != was_listed || strcmp(name, conf->node_name) != 0;
 }
 
 /* Keeps the old values of fixed settings, and names those that have changed, with a comma between. */
@@ -57,7 +77,8 @@ static void keep_fixed(const struct conf *old, struct conf *new, char *names, si
         len += (size_t)snprintf(names + len, size - len, "%s%s", len > 0 ? ", " : "",
                                 fixed[i].name);
     }
-    if (new->peer_listen[0] == '\0') {
+    reload_take_list(new);
+    if (new->peer_listen[0] == '\0' && !new->listed) {
         new->peer_count = 0;
         new->copies = 1;
     }
@@ -295,10 +316,24 @@ static bool is_in_force(const struct master *m)
     return true;
 }
 
+/* Workers say the node's name, and whether it has peers. So they get successors, with tally.conf as it was read last. */
+static void follow_list(struct master *m)
+{
+    if (m->phase != PHASE_RUN || !m->list_asked || m->replacing ||
+        m->old_count + 2 * m->workers > OLD_MAX)
+        return;
+    m->list_asked = false;
+    if (!reload_take_list(m->conf))
+        return;
+    m->generation++;
+    m->replacing = true;
+}
+
 void reload_if_asked(struct master *m)
 {
     struct figures_master *figures = figures_master(m->figures);
 
+    follow_list(m);
     /* A start may have left sockets, too. Its workers have taken those callers once the node is ready. */
     if (m->phase == PHASE_RUN && is_in_force(m) && (m->ready_said || m->reload_asked))
         listeners_end_left(&m->listeners);

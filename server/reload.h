@@ -27,4 +27,7 @@ bool reload_is_untold(const struct master *m);
  * this does nothing, and m->settings_fd is writable once there is room. */
 void reload_tell_state(struct master *m);
 
+/* In the state directory: take from the list of nodes what workers need of it. Returns true if that has changed. */
+bool reload_take_list(struct conf *conf);
+
 #endif

@@ -12,6 +12,7 @@
 #include "common/log.h"
 #include "replica/control.h"
 #include "replica/state.h"
+#include "replica/warden/warden.h"
 #include "server/metrics.h"
 #include "server/sandbox.h"
 #include "server/service.h"
@@ -91,7 +92,8 @@ static int state_child(const struct master *m, int settings_fd)
     close(m->ready_fd[1]);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    return state_main(m->conf, settings_fd, m->gauges, m->board, m->page_board, &calls);
+    return state_main(m->conf, settings_fd, m->gauges, m->board, m->page_board,
+                      m->warden_board, &calls);
 }
 
 static int metrics_child(const struct master *m)
@@ -216,6 +218,20 @@ void spawn_metrics(struct master *m)
 void spawn_web(struct master *m)
 {
     spawn_site(m, &m->web, web_child, &figures_master(m->figures)->webs_started);
+}
+
+void spawn_warden(struct master *m)
+{
+    pid_t pid = fork_slot(&m->warden);
+
+    if (pid == 0) {
+        child_begin(m, &m->warden, LISTEN_NOBODY);
+        close(m->lock_fd);
+        close(m->ready_fd[1]);
+        exit(warden_main(m->conf, m->warden_board));
+    }
+    if (pid > 0)
+        started(m, &m->warden, &m->warden.now, pid, 0);
 }
 
 /* With a new way for new settings: what its predecessor left in the old one is not for it. */

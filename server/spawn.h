@@ -11,6 +11,7 @@ void spawn_title(const struct master *m, const char *text);
 void spawn_worker(struct master *m, struct slot *slot, struct process *process);
 void spawn_metrics(struct master *m);
 void spawn_web(struct master *m);
+void spawn_warden(struct master *m);
 void spawn_state(struct master *m);
 
 /* A worker's place in the figures is free: its process is no more, and with it its calls. */

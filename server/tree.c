@@ -126,6 +126,21 @@ static bool site_wanted(const struct master *m, const struct site *site)
     return state_wanted(m) && listeners_fd(&m->listeners, site->use) >= 0;
 }
 
+static bool warden_wanted(const struct master *m)
+{
+    return state_wanted(m) && (m->state_bits & STATE_RUNS_ETCD) != 0;
+}
+
+/* The state process needs etcd for its last answers. */
+static void end_warden_if_due(struct master *m)
+{
+    if (m->warden.now.pid == 0 || m->warden_ends || warden_wanted(m) ||
+        (m->phase == PHASE_STATE_ENDS && m->state.now.pid > 0))
+        return;
+    m->warden_ends = true;
+    signal_process(&m->warden.now, SIGTERM);
+}
+
 static bool workers_wanted(const struct master *m)
 {
     return m->phase == PHASE_RUN;
@@ -147,6 +162,9 @@ void tree_start_due(struct master *m, uint64_t now)
         spawn_metrics(m);
     if (site_wanted(m, &m->web) && now >= slot_due(&m->web.slot))
         spawn_web(m);
+    if (warden_wanted(m) && now >= slot_due(&m->warden))
+        spawn_warden(m);
+    end_warden_if_due(m);
     for (unsigned i = 0; i < m->workers && workers_wanted(m); i++)
         if (now >= slot_due(&m->worker[i]))
             spawn_worker(m, &m->worker[i], &m->worker[i].now);
@@ -184,6 +202,8 @@ uint64_t tree_due_ms(const struct master *m)
         due = min_u64(due, slot_due(&m->metrics.slot));
     if (site_wanted(m, &m->web))
         due = min_u64(due, slot_due(&m->web.slot));
+    if (warden_wanted(m))
+        due = min_u64(due, slot_due(&m->warden));
     if (workers_wanted(m))
         due = min_u64(due, replace_due(m));
     for (unsigned i = 0; i < m->workers && workers_wanted(m); i++)
@@ -216,10 +236,12 @@ static void say_ready_if_so(struct master *m)
 /* It has recovered, or was asked whether it still runs. */
 void tree_hear_state(struct master *m)
 {
-    char said;
+    uint8_t said;
 
     while (recv(m->settings_fd, &said, sizeof said, MSG_DONTWAIT) == sizeof said) {
         m->unheard = 0;
+        m->list_asked = m->list_asked || said != m->state_bits || !m->state.now.ready;
+        m->state_bits = said;
         m->state.now.ready = true;
         m->renewing = m->renewing && m->state.now.generation != m->generation;
     }
@@ -354,6 +376,7 @@ void tree_kill(struct master *m, int exit_code)
     signal_process(&m->metrics.slot.now, SIGKILL);
     signal_process(&m->web.slot.now, SIGKILL);
     signal_process(&m->state.now, SIGKILL);
+    signal_process(&m->warden.now, SIGKILL);
     m->phase = PHASE_KILLED;
     m->exit_code = exit_code;
 }
@@ -381,10 +404,16 @@ void tree_renew_state(struct master *m)
     signal_process(&m->state.now, SIGTERM);
 }
 
+static bool asks_for_successor(int status)
+{
+    return WIFEXITED(status) && WEXITSTATUS(status) == STATE_EXIT_AGAIN;
+}
+
 /* SIGTERM kills it only before it has a handler for it, and it opens the log after that. */
 static bool is_end_by_request(int status)
 {
-    return status == 0 || (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM);
+    return status == 0 || asks_for_successor(status) ||
+           (WIFSIGNALED(status) && WTERMSIG(status) == SIGTERM);
 }
 
 static void state_ended(struct master *m, int status, uint64_t now)
@@ -406,6 +435,9 @@ static void state_ended(struct master *m, int status, uint64_t now)
             return;
         log_error("state (pid %d) %s while it was asked to end", (int)process.pid, how);
         m->exit_code = EXIT_FAILED;
+    } else if (asks_for_successor(status)) {
+        m->renewing = true;
+        m->state.start_ms = now;
     } else if (m->renewing && is_end_by_request(status)) {
         m->state.start_ms = now;
     } else {
@@ -426,6 +458,17 @@ static void site_ended(const struct master *m, struct site *site, int status,
     }
     if (state_wanted(m))
         start_later(&site->slot, &process, status, now);
+}
+
+static void warden_ended(struct master *m, int status, uint64_t now)
+{
+    const struct process process = m->warden.now;
+
+    m->warden.now.pid = 0;
+    warden_board_tell(m->warden_board, &(struct warden_news){.says = ""});
+    if (!m->warden_ends && warden_wanted(m))
+        start_later(&m->warden, &process, status, now);
+    m->warden_ends = false;
 }
 
 /* Its clients come again in any case, and one that hangs must not keep its successor waiting. */
@@ -463,6 +506,10 @@ static void on_ended(struct master *m, pid_t pid, int status)
 
     if (pid == m->state.now.pid) {
         state_ended(m, status, now);
+        return;
+    }
+    if (pid == m->warden.now.pid) {
+        warden_ended(m, status, now);
         return;
     }
     if (pid == m->metrics.slot.now.pid) {
@@ -514,4 +561,5 @@ void tree_end_state(struct master *m, uint64_t now)
     signal_process(&m->state.now, SIGTERM);
     signal_process(&m->metrics.slot.now, SIGTERM);
     signal_process(&m->web.slot.now, SIGTERM);
+    end_warden_if_due(m);
 }

@@ -935,7 +935,7 @@ static bool has_peers(const struct conf *conf)
     for (size_t i = 0; i < conf->peer_count; i++)
         if (strcmp(conf->peers[i].name, conf->node_name) != 0)
             return true;
-    return false;
+    return conf->listed;
 }
 
 /* Instances on one machine may have the same name, but not the same directory. */
@@ -968,7 +968,8 @@ int worker_main(const struct worker_start *start)
                                      .default_script = conf->default_script,
                                      .country = conf->country,
                                      .has_peers = has_peers(conf),
-                                     .uses_etcd = conf->etcd.endpoint_count > 0,
+                                     .uses_etcd = conf->etcd.endpoint_count > 0 ||
+                                                  (conf->listed && !conf->etcd.named),
                                      .copies = conf->copies,
                                      .late_fails = conf->etcd.late == CONF_LATE_FAIL,
                                      .follow_zone = follow_zone,

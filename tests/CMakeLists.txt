@@ -22,7 +22,7 @@ foreach(source ${unit_tests})
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} ${source})
     target_link_libraries(${name} PRIVATE tally_criterion tests_lib tally_fake tally_web tally_server tally_agi tally_greeting
-        tally_ctl tally_etcd tally_replica tally_common)
+        tally_ctl tally_warden tally_etcd tally_replica tally_common)
     target_compile_definitions(${name} PRIVATE TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
     target_compile_options(${name} PRIVATE ${unit_speed})
     add_test(NAME ${name} COMMAND ${name})
@@ -36,7 +36,7 @@ if(TALLY_FUZZ)
         add_executable(${name} ${source})
         add_dependencies(fuzzers ${name})
         target_link_options(${name} PRIVATE -fsanitize=fuzzer)
-        target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_etcd tally_replica
+        target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_warden tally_etcd tally_replica
             tally_common)
     endforeach()
     target_sources(fuzz_tether PRIVATE ${CMAKE_SOURCE_DIR}/server/tether.c)

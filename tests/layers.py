@@ -17,17 +17,18 @@ from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 # Each folder, and those whose headers it may include beside its own.
-STATE = ("common", "replica/core", "replica/log", "replica/node", "replica/peers", "replica")
+STATE = ("common", "replica/core", "replica/log", "replica/node", "replica/peers", "replica/cluster", "replica")
 ROOMS = ("replica/core/final", "replica/core/votes", "replica/core/entries")
 CALLS = ("common", "server/call")
 LAYERS = {folder: STATE[:place] for place, folder in enumerate(STATE)} | dict.fromkeys(ROOMS, STATE[:2]) | {
     "replica/etcd": ("common", "replica/core"),
     "replica": (*STATE[:-1], "replica/etcd"),
     "replica/ctl": (*STATE, "replica/etcd", *CALLS),
+    "replica/warden": (*STATE, "replica/etcd"),
     "server/call": ("common",),
     "server/relay": ("common",),
     "server/agicall": ("common",),
-    "server": (*STATE, "replica/ctl", *CALLS),
+    "server": (*STATE, "replica/ctl", "replica/warden", *CALLS),
 }
 # Headers with a wall around them, and the folders that may include them all the same.
 WALLS = {

@@ -5,7 +5,7 @@
 #ifndef REPLICA_CORE_MUTANT_H
 #define REPLICA_CORE_MUTANT_H
 
-/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes and for limits in one. */
+/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits and joins. */
 #define NODE_MUTANTS(X)                                                              \
     X(answer_before_sync, "counts are answered, and then synced")                    \
     X(retry_sync, "a sync that failed is tried again")                               \
@@ -129,7 +129,28 @@
     X(slide_quota, "each count of a quota ends at a time of its own")                    \
     X(fold_any, "a node makes a sum of other nodes' counts, too")
 
-#define MUTANTS(X) NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X) LIMITS_MUTANTS(X)
+#define JOINS_MUTANTS(X)                                                             \
+    X(invite_twice, "an invitation lets in a second machine")                        \
+    X(invite_for_ever, "an invitation does not end")                                 \
+    X(forget_use, "a restart forgets that an invitation was used")                   \
+    X(trust_applicant, "a machine need not prove that it has the key that it names") \
+    X(admit_copy, "a machine gets in with the key of another node")                  \
+    X(admit_foreign, "a machine gets in with the log of another cluster")            \
+    X(share_name, "two nodes that joined at the same moment keep one name")          \
+    X(keep_own_entry, "of two entries for one key, a node keeps its own")            \
+    X(revive, "a late list brings a removed node back")                              \
+    X(hear_removed, "a removed node still changes the list")                         \
+    X(use_unsaved, "a list is used though it could not be saved")                    \
+    X(tell_once, "a list that was lost is not sent again")                           \
+    X(no_farewell, "a node that was away when it was removed never hears of it")     \
+    X(take_last_era, "the era of the list that came last wins")                      \
+    X(begin_apart, "etcd begins anew while a node is not heard")                     \
+    X(begin_in_vain, "etcd begins anew though it works")                             \
+    X(wait_for_lost, "etcd waits for members that are removed")                      \
+    X(found_newer, "the node with the newer etcd begins")
+
+#define MUTANTS(X) \
+    NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X) LIMITS_MUTANTS(X) JOINS_MUTANTS(X)
 
 #define MUTANT_NAME(name, text) MUTANT_##name,
 enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };

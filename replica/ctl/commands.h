@@ -6,7 +6,7 @@
 #include "replica/ctl/ctl.h"
 
 /* The help has the first of these, then those of all components, then the last. */
-#define CTL_FIRST_COMMANDS(X) X(status) X(peers)
+#define CTL_FIRST_COMMANDS(X) X(status) X(cluster) X(peers)
 #define CTL_COUNTERS_COMMANDS(X) \
     X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)
 #define CTL_LAST_COMMANDS(X) \

@@ -101,6 +101,9 @@ bool ctl_check_reason(const char *reason);
  * answer, CTL_NOT_FINE for other errors. */
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **reply);
 
+/* Print one of verdict_of()'s problems. Further lines of its "do" are commands, and are not broken. */
+void ctl_print_problem(const json_t *problem);
+
 /* Print a counter's total on a line. */
 void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total,
                      bool retired);

@@ -1,5 +1,7 @@
 #include "replica/ctl/member.h"
 
+#include <string.h>
+
 json_int_t member_number(const json_t *json, const char *name)
 {
     return json_integer_value(json_object_get(json, name));
@@ -20,4 +22,19 @@ const char *member_text(const json_t *json, const char *name, const char *otherw
     const char *text = json_string_value(json_object_get(json, name));
 
     return text != NULL ? text : otherwise;
+}
+
+int member_width(const json_t *list, const char *member)
+{
+    size_t width = strlen(member);
+    const json_t *item;
+    size_t i;
+
+    json_array_foreach(list, i, item)
+    {
+        size_t len = strlen(member_text(item, member, "-"));
+
+        width = len > width ? len : width;
+    }
+    return (int)width;
 }

@@ -14,5 +14,7 @@ uint64_t member_unsigned(const json_t *json, const char *name);
 bool member_true(const json_t *json, const char *name);
 /* A text, which lives as long as json does, or `otherwise`. */
 const char *member_text(const json_t *json, const char *name, const char *otherwise);
+/* For a table of a list of objects: the length of the member's longest text, or of its name. */
+int member_width(const json_t *list, const char *member);
 
 #endif

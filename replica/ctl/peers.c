@@ -58,24 +58,9 @@ static void print_peer(const json_t *peer, int name_width, int address_width)
     putchar('\n');
 }
 
-static int width_of(const json_t *list, const char *member)
-{
-    size_t width = strlen(member);
-    const json_t *item;
-    size_t i;
-
-    json_array_foreach(list, i, item)
-    {
-        size_t len = strlen(member_text(item, member, "-"));
-
-        width = len > width ? len : width;
-    }
-    return (int)width;
-}
-
 static void print_peers(const json_t *list)
 {
-    int name = width_of(list, "name"), address = width_of(list, "address");
+    int name = member_width(list, "name"), address = member_width(list, "address");
     const json_t *peer;
     size_t i;
 

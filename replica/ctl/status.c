@@ -148,16 +148,6 @@ static enum ctl_exit judge(struct ctl *ctl, const json_t *status, struct outlook
     return o->word == VERDICT_OK ? CTL_FINE : CTL_NOT_FINE;
 }
 
-static void print_problem(const json_t *problem, bool bad)
-{
-    const char *word = bad ? "NOT OK" : "ATTENTION";
-
-    printf("%s%s%s: ", ctl_color(bad ? CTL_BAD : CTL_WARN), word, ctl_color(CTL_PLAIN));
-    ctl_print_wrapped(member_text(problem, "what", "-"), (int)strlen(word) + 2, 2);
-    fputs("    ", stdout);
-    ctl_print_wrapped(member_text(problem, "do", "-"), 4, 4);
-}
-
 static void print_well(const json_t *status, const struct outlook *o)
 {
     const json_t *peers = json_object_get(status, "peers");
@@ -236,12 +226,7 @@ static void print_verdict(const struct ctl *ctl, const json_t *status,
         print_stopped(ctl, status);
     else if (o->word == VERDICT_OK)
         print_well(status, o);
-    json_array_foreach(o->problems, i, problem)
-    {
-        const char *severity = member_text(problem, "severity", "-");
-
-        print_problem(problem, strcmp(severity, "not ok") == 0);
-    }
+    json_array_foreach(o->problems, i, problem) ctl_print_problem(problem);
     putchar('\n');
 }
 

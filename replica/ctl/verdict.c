@@ -9,6 +9,7 @@
 #include "replica/core/giver.h"
 #include "replica/ctl/member.h"
 #include "replica/ctl/out.h"
+#include "replica/ctl/verdict_nodes.h"
 
 enum {
     BEHIND_MANY = 10000, /* blocks; under load some are always on their way */
@@ -24,6 +25,7 @@ enum {
 struct verdict {
     enum verdict_word word;
     json_t *not_ok, *attention; /* problems */
+    bool listed;                /* the node has a list of nodes */
 };
 
 /* text: what is wrong, a newline, what to do. */
@@ -48,6 +50,12 @@ add(struct verdict *v, enum verdict_word word, const char *format, ...)
                                     "what", text, "do", newline));
     if (word > v->word)
         v->word = word;
+}
+
+static void add_found(void *arg, enum verdict_word word, const char *what,
+                      const char *todo)
+{
+    add(arg, word, "%s\n%s", what, todo);
 }
 
 /* ---- the node itself ---- */
@@ -228,7 +236,8 @@ static void see_etcd(struct verdict *v, const json_t *status)
     const struct giver_row *giver = giver_of(status);
     const char *says = member_text(etcd, "says", "");
 
-    if (!json_is_object(etcd) || !giver->etcd)
+    if (!json_is_object(etcd) || !giver->etcd ||
+        member_true(json_object_get(status, "nodes"), "runs_etcd"))
         return;
     if (giver->doubts)
         add(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->why, giver->cure);
@@ -383,8 +392,16 @@ static void see_way(struct verdict *v, const json_t *peer, const char *name)
         add(v, VERDICT_ATTENTION,
             "peer %s at %s is not reachable, %s\n"
             "is its machine up, and does tallyd run there? Is the address right, and is a "
-            "firewall in between?",
-            name, member_text(peer, "address", "?"), when);
+            "firewall in between?%s%s",
+            name, member_text(peer, "address", "?"), when,
+            v->listed ? " If it is lost for good, run:\n  tallyctl cluster remove " : "",
+            v->listed ? name : "");
+    else if (!member_true(peer, "connected") && v->listed)
+        add(v, VERDICT_ATTENTION,
+            "peer %s at %s is reached but does not answer, %s\n"
+            "does tallyctl cluster there list this node? If that machine was set up anew, run:\n"
+            "  tallyctl cluster remove %s",
+            name, member_text(peer, "address", "?"), when, name);
     else if (!member_true(peer, "connected"))
         add(v, VERDICT_ATTENTION,
             "peer %s at %s is reached but does not answer, %s\n"
@@ -439,10 +456,13 @@ static void see_share(struct verdict *v, const json_t *peer, const char *name,
     ctl_format_size(around->free, free_text);
     add(v, VERDICT_ATTENTION,
         "%s of the log are kept for peer %s, which is away, and %s of the disk are free\n"
-        "start that node again, or set its address = none in tally.conf if it is gone for good, "
-        "and run: systemctl reload tally. Otherwise this log goes when the disk is full, and the "
+        "start that node again, or %s. Otherwise this log goes when the disk is full, and the "
         "node gets a checkpoint once it is back",
-        kept, name, free_text);
+        kept, name, free_text,
+        v->listed
+            ? "remove it with tallyctl cluster remove if it is gone for good"
+            : "set its address = none in tally.conf if it is gone for good, and run: "
+              "systemctl reload tally");
 }
 
 static void see_peers(struct verdict *v, const json_t *peers,
@@ -467,7 +487,8 @@ static void see_peers(struct verdict *v, const json_t *peers,
 enum verdict_word verdict_of(const json_t *status, const json_t *peers,
                              const struct verdict_around *around, json_t **problems)
 {
-    struct verdict v = {VERDICT_OK, json_array(), json_array()};
+    struct verdict v = {VERDICT_OK, json_array(), json_array(),
+                        json_is_object(json_object_get(status, "nodes"))};
     struct served_facts facts;
     struct served served;
 
@@ -485,6 +506,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     see_old_file(&v, status);
     see_copied(&v, status);
     see_etcd(&v, status);
+    verdict_nodes(status, add_found, &v);
     see_listening(&v, status);
     see_forks(&v, status);
     see_stuck(&v, status);
@@ -498,7 +520,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
 
 enum verdict_word verdict_of_unserved(const struct served *served, json_t **problems)
 {
-    struct verdict v = {VERDICT_OK, json_array(), json_array()};
+    struct verdict v = {VERDICT_OK, json_array(), json_array(), false};
 
     see_served(&v, served);
     json_decref(v.attention);

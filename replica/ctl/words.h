@@ -53,7 +53,11 @@ struct ctl_option_row {
     X(IMPORT, "import", 0, "FILE", NULL)               \
     X(NOTES, "notes", 0, "NOTE", NULL)                 \
     X(RUN, "run", 0, "COMMAND", NULL)                  \
-    X(YES, "yes", 0, NULL, NULL)
+    X(YES, "yes", 0, NULL, NULL)                       \
+    X(ADDRESS, "address", 0, "HOST", NULL)             \
+    X(ADD, "add", 0, NULL, NULL)                       \
+    X(DROP, "drop", 0, NULL, NULL)                     \
+    X(NO_INSTALL, "no-install", 0, NULL, NULL)
 #define CTL_OPTION_NUMBER(number, name, letter, value, values) CTL_OPT_##number,
 enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 

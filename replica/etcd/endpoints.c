@@ -83,7 +83,7 @@ static const char *text_of(const struct endpoints *e)
     const struct advice *advice = &e->list[e->used];
     const char *members = members_text(e->members);
 
-    if (e->health.trouble != TROUBLE_NONE)
+    if (e->health.trouble != TROUBLE_NONE || e->health.is_ours)
         return e->health.text;
     if (*members != '\0')
         return members;
@@ -109,6 +109,7 @@ bool endpoints_init(struct endpoints *e, const struct etcd_config *config,
     *e = (struct endpoints){.count = config->endpoint_count, .seen = seen, .arg = arg};
     for (size_t i = 0; i < e->count; i++)
         e->list[i] = advice_new(config->endpoints[i], web, &e->health);
+    e->health.is_ours = config->is_ours;
     e->members = members_new(&(struct members_config){.web = web,
                                                       .endpoints = config->endpoints,
                                                       .count = e->count,

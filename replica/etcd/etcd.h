@@ -29,6 +29,7 @@ struct etcd_config {
     const char *user, *password;
     const char *ca; /* NULL: the CAs that the system trusts */
     const char *cert, *key;
+    bool is_ours; /* Tally runs it, so people are told no cure */
 };
 
 struct etcd;

@@ -19,7 +19,7 @@ static void note_well(struct health *health, const char *endpoint, bool writes)
         return;
     if (health->trouble != TROUBLE_NONE || health->endpoint != endpoint)
         log_info("etcd answers at %s", endpoint);
-    *health = (struct health){.endpoint = endpoint};
+    *health = (struct health){.is_ours = health->is_ours, .endpoint = endpoint};
 }
 
 void health_note(struct health *health, const char *endpoint, enum trouble trouble,
@@ -33,9 +33,11 @@ void health_note(struct health *health, const char *endpoint, enum trouble troub
     }
     health->trouble = trouble;
     health->endpoint = endpoint;
-    trouble_explain(trouble, endpoint, detail, health->text);
+    (health->is_ours ? trouble_name : trouble_explain)(trouble, endpoint, detail,
+                                                       health->text);
     if ((health->told & bit) == 0)
-        log_warn("etcd: %s", health->text);
+        log_write(health->is_ours ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "etcd: %s",
+                  health->text);
     health->told |= bit;
 }
 

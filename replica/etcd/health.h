@@ -9,6 +9,7 @@
 
 /* Zero-initialised: nothing is known. */
 struct health {
+    bool is_ours; /* as in etcd_config */
     enum trouble trouble;
     const char *
         endpoint; /* that answered last, or that has the trouble; NULL: nothing is known */

@@ -109,16 +109,24 @@ static void add_cure(const char *cure, const char *endpoint, char text[TROUBLE_T
     snprintf(text + strlen(text), TROUBLE_TEXT_MAX - strlen(text), "%s", cure);
 }
 
-void trouble_explain(enum trouble trouble, const char *endpoint, const char *detail,
-                     char text[TROUBLE_TEXT_MAX])
+void trouble_name(enum trouble trouble, const char *endpoint, const char *detail,
+                  char text[TROUBLE_TEXT_MAX])
 {
     const char *open = *detail == '\0' ? "" : " (", *close = *detail == '\0' ? "" : ")";
 
     text[0] = '\0';
+    if (trouble != TROUBLE_NONE)
+        snprintf(text, TROUBLE_TEXT_MAX, "%s %s%s%s%s", endpoint, troubles[trouble].cause,
+                 open, detail, close);
+}
+
+void trouble_explain(enum trouble trouble, const char *endpoint, const char *detail,
+                     char text[TROUBLE_TEXT_MAX])
+{
+    trouble_name(trouble, endpoint, detail, text);
     if (trouble == TROUBLE_NONE)
         return;
-    snprintf(text, TROUBLE_TEXT_MAX, "%s %s%s%s%s: ", endpoint, troubles[trouble].cause,
-             open, detail, close);
+    add_cure(": ", endpoint, text);
     add_cure(troubles[trouble].cure, endpoint, text);
 }
 

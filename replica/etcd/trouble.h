@@ -48,6 +48,10 @@ bool trouble_is_of_writing(enum trouble trouble);
 void trouble_explain(enum trouble trouble, const char *endpoint, const char *detail,
                      char text[TROUBLE_TEXT_MAX]);
 
+/* The same without the cure. */
+void trouble_name(enum trouble trouble, const char *endpoint, const char *detail,
+                  char text[TROUBLE_TEXT_MAX]);
+
 /* What to say of a version of etcd, as in "3.4.23": TROUBLE_VERSION if it is too old to work. Otherwise *advice is a sentence,
  * or "" if there is nothing to say. */
 enum trouble trouble_of_version(const char *version, const char **advice);

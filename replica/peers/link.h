@@ -49,6 +49,9 @@ enum link_type {
     LINK_RIVALS = 6,
     LINK_FORK = 7,
     LINK_BLOCKS_AWAITED = 8,
+    LINK_NODES = 9,   /* cluster/report.h */
+    LINK_JOIN = 10,   /* cluster/application.h */
+    LINK_ANSWER = 11, /* the same */
 };
 
 enum link_verdict {

@@ -58,19 +58,27 @@ struct network {
 
 /* ---- connections from others ---- */
 
-static void remote_text(nng_pipe pipe, char out[FROM_SIZE])
+/* Returns the port. */
+static uint16_t remote_host(nng_pipe pipe, char host[INET6_ADDRSTRLEN])
 {
-    char text[INET6_ADDRSTRLEN] = "an unknown address";
     struct in6_addr addr;
     uint16_t port;
 
-    if (sockets_remote(pipe, &addr, &port)) {
-        if (IN6_IS_ADDR_V4MAPPED(&addr))
-            inet_ntop(AF_INET, addr.s6_addr + 12, text, sizeof text);
-        else
-            inet_ntop(AF_INET6, &addr, text, sizeof text);
-    }
-    snprintf(out, FROM_SIZE, strchr(text, ':') != NULL ? "[%s]:%u" : "%s:%u", text, port);
+    if (!sockets_remote(pipe, &addr, &port))
+        snprintf(host, INET6_ADDRSTRLEN, "an unknown address");
+    else if (IN6_IS_ADDR_V4MAPPED(&addr))
+        inet_ntop(AF_INET, addr.s6_addr + 12, host, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &addr, host, INET6_ADDRSTRLEN);
+    return port;
+}
+
+static void remote_text(nng_pipe pipe, char out[FROM_SIZE])
+{
+    char host[INET6_ADDRSTRLEN];
+    const uint16_t port = remote_host(pipe, host);
+
+    snprintf(out, FROM_SIZE, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, port);
 }
 
 static struct pipe *pipe_find(struct network *n, int id)
@@ -255,6 +263,24 @@ static bool pipe_is_new(struct network *n, nng_pipe pipe)
     return is_new;
 }
 
+static void answer_guest(void *arg, const uint8_t *bytes, size_t len)
+{
+    const struct network *n = arg;
+
+    sockets_answer(n->receiving, bytes, len);
+}
+
+/* A guest's connection proves nothing, and so it ends after NETWORK_PROVE_MS. */
+static bool take_guest(struct network *n, nng_msg *msg)
+{
+    char host[INET6_ADDRSTRLEN];
+    const struct network_guest guest = {nng_msg_body(msg), nng_msg_len(msg), host,
+                                        answer_guest, n};
+
+    remote_host(n->receiving, host);
+    return n->config.guest != NULL && n->config.guest(n->config.cluster, &guest);
+}
+
 static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
 {
     nng_pipe pipe = nng_msg_get_pipe(msg);
@@ -266,6 +292,8 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     err = peers_receive(n->peers, nng_msg_body(msg), nng_msg_len(msg), now_ms, &sender);
     if (peers_heard(n->peers, &peer))
         way_heard(n->way[peer], pipe, now_ms);
+    if (sender == PEERS_STRANGER && take_guest(n, msg))
+        return err;
     if (sender == PEERS_STRANGER)
         log_stranger(n, pipe, now_ms);
     n->figures.strangers += sender != PEERS_PEER;
@@ -356,6 +384,12 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
 
     if (peer < n->count)
         way_send(n->way[peer], bytes, len);
+}
+
+void network_tell_nodes(struct network *n, const struct public_key *to,
+                        const uint8_t *bytes, size_t len)
+{
+    peers_tell_nodes(n->peers, to, bytes, len);
 }
 
 /* Something has happened to the connection that this node makes to a peer. */
@@ -592,6 +626,15 @@ static void on_whence(void *arg, char *out)
         remote_text(n->receiving, out);
 }
 
+static void on_nodes(void *arg, const struct public_key *from,
+                     const struct link_message *message, uint64_t now_ms)
+{
+    const struct network *n = arg;
+
+    if (n->config.nodes != NULL)
+        n->config.nodes(n->config.cluster, from, message, now_ms);
+}
+
 static struct peers *open_peers(struct network *n)
 {
     struct peers_config config = {.crypto = &crypto_real,
@@ -601,7 +644,8 @@ static struct peers *open_peers(struct network *n)
                                   .send = on_send,
                                   .arg = n,
                                   .random = randombytes_buf,
-                                  .whence = on_whence};
+                                  .whence = on_whence,
+                                  .nodes = on_nodes};
     struct peers *peers = peers_new(&config);
 
     sodium_memzero(&config.key, sizeof config.key);
@@ -659,6 +703,7 @@ size_t network_count(const struct network *n)
 void network_peer(const struct network *n, size_t index, struct network_peer *peer)
 {
     peers_figures(n->peers, index, &peer->figures);
+    memcpy(peer->key.byte, n->way[index]->peer.key, sizeof peer->key.byte);
     peer->address = n->way[index]->peer.address;
     peer->reached = way_is_open(n->way[index]);
     peer->direct = peer->reached && !way_is_back(n->way[index]);

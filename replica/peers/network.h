@@ -35,6 +35,16 @@ enum {
         5, /* of messages taken in one turn, so that callers are not kept waiting */
 };
 
+/* A message that bears no peer's name. */
+struct network_guest {
+    uint8_t *bytes;
+    size_t len;
+    const char *host; /* the address from which it came */
+    /* Send a short message back over its connection. It may be lost. */
+    void (*answer)(void *arg, const uint8_t *bytes, size_t len);
+    void *arg;
+};
+
 struct network_config {
     uv_loop_t *loop;
     struct node *node;
@@ -44,6 +54,11 @@ struct network_config {
     uint64_t join_wait_ms;
     void (*readable)(void *arg); /* in the loop: call network_take(), and so on */
     void *arg;
+    /* Neither may call network_set(). `nodes` is as in peers_config. `guest` returns false for a stranger. */
+    void (*nodes)(void *cluster, const struct public_key *from,
+                  const struct link_message *message, uint64_t now_ms);
+    bool (*guest)(void *cluster, const struct network_guest *guest);
+    void *cluster;
 };
 
 struct network;
@@ -64,6 +79,9 @@ enum err network_set(struct network *n, const struct conf_peer *list, size_t cou
 enum err network_take(struct network *n);
 /* After each commit, and at *next_ms: send what is due, and cut off whom is to be cut off. */
 void network_turn(struct network *n, uint64_t now_ms, uint64_t *next_ms);
+/* As peers_tell_nodes(). */
+void network_tell_nodes(struct network *n, const struct public_key *to,
+                        const uint8_t *bytes, size_t len);
 /* True if a peer may yet say what it holds, and which version it is: it has not since the start, and it is not away. */
 bool network_awaits_peers(const struct network *n);
 /* Whether messages stay where they are meanwhile. */
@@ -72,9 +90,10 @@ void network_pause(struct network *n, bool paused);
 /* For people. */
 struct network_peer {
     struct peer_figures figures; /* connected: in both directions */
-    const char *address;         /* good until the next network_set() */
-    bool reached;                /* messages get to it */
-    bool direct;                 /* false: at most over the connection that it made */
+    struct public_key key;
+    const char *address; /* good until the next network_set() */
+    bool reached;        /* messages get to it */
+    bool direct;         /* false: at most over the connection that it made */
 };
 struct network_figures {
     uint64_t strangers; /* messages that no peer has sealed for this node */

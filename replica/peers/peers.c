@@ -241,6 +241,10 @@ static enum err act(struct peers *p, struct peer *peer,
     case LINK_RIVALS:
         p->copied_ms = now_ms;
         return ERR_OK;
+    case LINK_NODES:
+        if (p->config.nodes != NULL)
+            p->config.nodes(p->config.arg, &peer->config.key, message, now_ms);
+        return ERR_OK;
     default:
         peer_log_dropped(peer, "sent a message of an unknown type", now_ms);
         return ERR_OK;
@@ -497,6 +501,18 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
     due_ms = sooner(due_ms, feeds_turn(p, i, now_ms));
     due_ms = sooner(due_ms, catchup_send(p, i, now_ms));
     return sooner(due_ms, catchup_fetch(p, i, now_ms));
+}
+
+void peers_tell_nodes(struct peers *p, const struct public_key *to, const uint8_t *bytes,
+                      size_t len)
+{
+    assert(len <= sizeof p->payload);
+    for (size_t i = 0; i < p->count; i++) {
+        if (!same_key(&p->peer[i]->config.key, to) || !link_up(p->peer[i]->link))
+            continue;
+        memcpy(p->payload, bytes, len);
+        peer_send(p, i, LINK_NODES, len);
+    }
 }
 
 /* Also where the link seems up: what broke the connection may have been the end of the peer's run. */

@@ -92,6 +92,9 @@ struct peers_config {
     void (*random)(void *to, size_t len);
     /* Where the message that is being received comes from, for people, within PEERS_WHENCE bytes. NULL: not known. */
     void (*whence)(void *arg, char *out);
+    /* Take a peer's LINK_NODES. It must not change the list of peers. NULL: they are dropped. */
+    void (*nodes)(void *arg, const struct public_key *from,
+                  const struct link_message *message, uint64_t now_ms);
 };
 
 struct peers;
@@ -127,6 +130,10 @@ enum err peers_receive(struct peers *p, uint8_t *bytes, size_t len, uint64_t now
 /* True if the last message given to peers_receive() was a peer's own, and said now, as far as that can be known: *peer is its
  * index. */
 bool peers_heard(const struct peers *p, size_t *peer);
+
+/* Send LINK_NODES to the peer with this key, if it is connected. */
+void peers_tell_nodes(struct peers *p, const struct public_key *to, const uint8_t *bytes,
+                      size_t len);
 
 /* There is a way to this peer again: greet it in the next turn, rather than some time later. */
 void peers_reached(struct peers *p, size_t peer);

@@ -2,10 +2,12 @@
 
 #include <arpa/inet.h>
 #include <dirent.h>
+#include <endian.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include "common/err.h"
 #include "common/packets.h"
@@ -123,6 +125,24 @@ int sockets_copy(nng_pipe pipe)
     if (sockets_remote(pipe, &remote.addr, &remote.port))
         each_descriptor(copy_if_it_is, &(struct copied){.remote = &remote, .fd = &fd});
     return fd;
+}
+
+void sockets_answer(nng_pipe pipe, const uint8_t *bytes, size_t len)
+{
+    const int room =
+        128 * 1024; /* bytes; the kernel begins with less than a long list of nodes */
+    uint64_t head = htobe64(len);
+    struct iovec parts[] = {{&head, sizeof head}, {(void *)bytes, len}};
+    const struct msghdr message = {.msg_iov = parts, .msg_iovlen = 2};
+    const int fd = sockets_copy(pipe);
+
+    if (fd < 0)
+        return;
+    (void)setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &room, sizeof room);
+    if (sendmsg(fd, &message, MSG_DONTWAIT | MSG_NOSIGNAL) !=
+        (ssize_t)(sizeof head + len))
+        shutdown(fd, SHUT_RDWR);
+    close(fd);
 }
 
 /* ---- sockets that listen ---- */

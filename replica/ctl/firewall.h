@@ -1,0 +1,11 @@
+/* replica/ctl/firewall.h: what to type so that a node's ports are open. Pure. */
+#ifndef REPLICA_CTL_FIREWALL_H
+#define REPLICA_CTL_FIREWALL_H
+
+enum { FIREWALL_TEXT_SIZE = 640 };
+
+/* A sentence, and then a command on each line. machine: where to type them. address: that node's, "host:port". */
+void firewall_advice(const char *machine, const char *address,
+                     char text[FIREWALL_TEXT_SIZE]);
+
+#endif

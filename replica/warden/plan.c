@@ -1,0 +1,126 @@
+#include "replica/warden/plan.h"
+
+static const struct step rest = {.kind = STEP_REST};
+
+/* ---- at the leader ---- */
+
+/* A live node, else a removed one. NULL: this node's list is late. */
+static const struct roster_node *node_of(const struct roster *roster,
+                                         const struct member *member)
+{
+    const struct roster_node *found = NULL;
+
+    for (size_t i = 0; i < roster->count; i++)
+        if (sight_is_of(member, &roster->node[i]) && (found == NULL || found->removed))
+            found = &roster->node[i];
+    return found;
+}
+
+static bool has_all_three(const struct plan_view *v)
+{
+    const struct roster_node *wanted[ROSTER_MEMBERS];
+    size_t count = roster_members(v->roster, wanted), voting = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct member *member = sight_find(v->leader, wanted[i]);
+
+        voting += member != NULL && !member->learner;
+    }
+    return voting == ROSTER_MEMBERS;
+}
+
+/* Returns why the member is to be removed, or NULL. */
+static const char *why_remove(const struct plan_view *v, const struct member *member)
+{
+    const struct roster_node *node = node_of(v->roster, member);
+
+    if (node != NULL && node->removed)
+        return "its node was removed";
+    if (member->learner &&
+        (v->learner_away_ms >= PLAN_LEARNER_AWAY_MS || v->learner_ms >= PLAN_LEARNER_MS))
+        return "it does not catch up, and keeps others out";
+    if (node != NULL && !roster_is_member(v->roster, &node->key) && v->all_work &&
+        has_all_three(v))
+        return "three others are enough";
+    return NULL;
+}
+
+static struct step lead(const struct plan_view *v)
+{
+    const struct member *members = v->leader->members, *end = members + v->leader->count;
+
+    for (const struct member *m = members; m < end; m++) {
+        const char *why = why_remove(v, m);
+
+        if (why != NULL)
+            return (struct step){.kind = STEP_REMOVE, .member = m->id, .why = why};
+    }
+    /* A restart is cheapest while this member is the only one with a vote. */
+    for (const struct member *m = members; m < end && !v->stale; m++)
+        if (m->learner && m->name[0] != '\0')
+            return (struct step){
+                .kind = STEP_PROMOTE, .member = m->id, .why = "it has caught up"};
+    return rest;
+}
+
+/* ---- this node's member ---- */
+
+static struct step refresh(const struct plan_view *v, const struct member *own)
+{
+    struct step step = {.kind = STEP_RESTART,
+                        .why = "the nodes or the program have changed"};
+
+    if (own == NULL)
+        return v->stale_ms >= PLAN_LEADERLESS_MS ? step : rest;
+    step.in_turn = !own->learner && sight_voters(v->leader) > 1;
+    return !step.in_turn || v->all_work || v->stale_ms >= PLAN_PATIENCE_MS ? step : rest;
+}
+
+static struct step while_it_runs(const struct plan_view *v, const struct member *own)
+{
+    const struct step step = v->leads ? lead(v) : rest;
+
+    if (step.kind != STEP_REST)
+        return step;
+    if (v->stale)
+        return refresh(v, own);
+    if (v->lower && own != NULL && v->all_work &&
+        sight_voters(v->leader) >= ROSTER_MEMBERS)
+        return (struct step){.kind = STEP_LEAVE,
+                             .member = own->id,
+                             .in_turn = true,
+                             .why = "it has lower revisions than the others"};
+    return rest;
+}
+
+static struct step without_data(const struct plan_view *v, const struct member *own)
+{
+    if (v->founds)
+        return (struct step){.kind = STEP_FOUND, .why = "as the first member"};
+    if (own != NULL && own->learner && own->name[0] == '\0')
+        return (struct step){.kind = STEP_JOIN, .why = "to join the others"};
+    if (own != NULL)
+        return (struct step){
+            .kind = STEP_LEAVE, .member = own->id, .why = "it has lost its data"};
+    if (v->leader == NULL || !roster_is_member(v->roster, &v->self->key) ||
+        !v->ways_open || sight_voters(v->leader) < v->leader->count)
+        return rest;
+    return (struct step){.kind = STEP_ADD};
+}
+
+struct step plan_next(const struct plan_view *v)
+{
+    const struct member *own = v->leader != NULL ? sight_find(v->leader, v->self) : NULL;
+
+    if ((v->runs || v->has_data) && v->leader != NULL && !v->leads && own == NULL)
+        return (struct step){.kind = STEP_WIPE, .why = "it is no longer a member"};
+    if (v->runs)
+        return while_it_runs(v, own);
+    if (!v->has_data)
+        return without_data(v, own);
+    if (v->failures >= PLAN_FAILURES && own != NULL)
+        return (struct step){.kind = STEP_LEAVE,
+                             .member = own->id,
+                             .why = "it does not start with its data"};
+    return (struct step){.kind = STEP_RESUME, .why = "with its data"};
+}
