@@ -74,9 +74,10 @@ static const char *find_cause(const struct council *c, const struct survey *s,
         return "the cluster has none yet";
     if (s->full)
         return "its database is full";
-    if (founder->report.version < s->needs)
+    if (founder->report.version < s->needs ||
+        (founder->report.version == s->needs && MUTANT(begin_in_vain)))
         return "this node's etcd is older than the others, and could not join them";
-    if (s->works && !MUTANT(begin_in_vain))
+    if (s->works)
         return NULL;
     if (2 * s->with_vote <= s->voters && !MUTANT(wait_for_lost))
         return "most of its members are removed, or have lost their data";

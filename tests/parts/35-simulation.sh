@@ -15,6 +15,7 @@ same_twice() {
 for seed in 1 10 17; do
     step "seed $seed gives the same history twice" same_twice --seed "$seed" || :
     step "cluster seed $seed gives the same history twice" same_twice --cluster --seed "$seed" || :
+    step "joins seed $seed gives the same history twice" same_twice --joins --seed "$seed" || :
 done
 
 # seeds OPTION WHAT COUNT FROM: FROM 1 are the same each time, `date` others: a seed says it all, so what breaks can
@@ -30,6 +31,7 @@ rm -f "$TALLY_LOGS/$PART"-*_seeds_from_*.log
         seeds --cluster cluster 200 1
         seeds --notes notes 100 1
         seeds --limits limits 100 1
+        seeds --joins joins 200 1
         seeds "" node 60 1
         seeds "" node 30 "$new"
         echo 'one node is dead while the disks of the others fill up: "$sim" --month'
@@ -38,6 +40,7 @@ rm -f "$TALLY_LOGS/$PART"-*_seeds_from_*.log
         seeds --cluster cluster 10000 "$new"
         seeds --notes notes 10000 1
         seeds --limits limits 10000 1
+        seeds --joins joins 10000 1
         seeds "" node 10000 1
         seeds "" node 10000 "$new"
         echo 'one node is dead for 30 days at 100 calls a second: "$sim" --month --hours 720'
@@ -47,6 +50,7 @@ each mutant of a node is noticed: "$sim" --mutants
 each mutant of a cluster is noticed: "$sim" --cluster --mutants
 each mutant of notes is noticed: "$sim" --notes --mutants
 each mutant of limits is noticed: "$sim" --limits --mutants
+each mutant of joins is noticed: "$sim" --joins --mutants
 seeds that failed once: "$sim" --kept tests/simulation/seeds.txt
 END
 } | beside
@@ -60,8 +64,10 @@ if build asan sim; then
 20 cluster seeds with AddressSanitizer and UBSan: "$sim" --cluster --seeds 1..20
 10 notes seeds with AddressSanitizer and UBSan: "$sim" --notes --seeds 1..10
 10 limits seeds with AddressSanitizer and UBSan: "$sim" --limits --seeds 1..10
+10 joins seeds with AddressSanitizer and UBSan: "$sim" --joins --seeds 1..10
 one seed leaves no memory behind: "$sim" --seed 3
 one cluster seed leaves no memory behind: "$sim" --cluster --seed 3
+one joins seed leaves no memory behind: "$sim" --joins --seed 3
 END
     reports_none asan || :
 fi

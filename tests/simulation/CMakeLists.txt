@@ -3,6 +3,15 @@
 set(tested
     questions
     ticket
+    cluster/admit
+    cluster/application
+    cluster/council
+    cluster/guests
+    cluster/invitation
+    cluster/report
+    cluster/roster
+    cluster/row
+    cluster/steward
     log/disk_keeper
     log/holes
     log/wal
@@ -49,6 +58,7 @@ target_link_libraries(store_ask PRIVATE sim_store tests_lib)
 add_executable(sim main.c pool.c
     sim.c process.c clients.c damage.c check.c
     absent.c alone.c cluster.c cluster_plan.c etcd_members.c forgotten.c heir.c month.c numbers.c patience.c sim_etcd.c sim_further.c sim_limits.c sim_notes.c
+    joins.c joins_check.c joins_etcd.c joins_people.c
     member.c load.c net.c spy.c faults.c archive.c ballots.c ledger.c cluster_check.c log_check.c
     history.c idmap.c format.c simdisk.c fastcrypto.c mutants.c trace.c ${CMAKE_SOURCE_DIR}/server/asks.c
     ${CMAKE_SOURCE_DIR}/tests/lib/snapshot.c ${CMAKE_SOURCE_DIR}/tests/lib/spoken.c)

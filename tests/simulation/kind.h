@@ -40,6 +40,7 @@ struct kind {
     void (*print)(const struct sim_result *sum);
 };
 
-extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_month;
+extern const struct kind kind_node, kind_cluster, kind_notes, kind_limits, kind_joins,
+    kind_month;
 
 #endif

@@ -9,6 +9,7 @@ static const char *const of_node[] = {"sync_nothing", "no_folder_sync",
 static const char *const of_cluster[] = {CLUSTER_MUTANTS(MUTANT_TEXT)};
 static const char *const of_notes[] = {NOTES_MUTANTS(MUTANT_TEXT)};
 static const char *const of_limits[] = {LIMITS_MUTANTS(MUTANT_TEXT)};
+static const char *const of_joins[] = {JOINS_MUTANTS(MUTANT_TEXT)};
 
 /* Few seeds notice these mutants. The search begins with one that did; if the code has changed since, it goes on from
  * there. `sim --mutants` prints the seeds to write here. */
@@ -28,7 +29,7 @@ static const uint64_t noticed_by[MUTANT_COUNT] = {
     [MUTANT_note_later] = 9979,      [MUTANT_keep_told] = 14458,
     [MUTANT_keep_old] = 57,          [MUTANT_end_first] = 147,
     [MUTANT_expire_asleep] = 82,     [MUTANT_wait_for_the_dead] = 15,
-    [MUTANT_trust_rank] = 756,
+    [MUTANT_trust_rank] = 756,       [MUTANT_invite_for_ever] = 122,
 };
 
 enum mutant mutant_active;
@@ -40,6 +41,8 @@ const struct mutant_names mutants_of_notes = {of_notes,
                                               sizeof of_notes / sizeof *of_notes};
 const struct mutant_names mutants_of_limits = {of_limits,
                                                sizeof of_limits / sizeof *of_limits};
+const struct mutant_names mutants_of_joins = {of_joins,
+                                              sizeof of_joins / sizeof *of_joins};
 
 /* MUTANT_none for NULL, and for what the disk breaks. */
 static enum mutant find(const char *name)

@@ -84,7 +84,16 @@
     X(NAMES_NONE, "tally.conf of node %1 names no other node")                        \
     X(ETCD_FORCED, "an old member of etcd is a new one: revision %1 instead of %2")   \
     X(ETCD_LEFT, "member %1 of etcd is removed")                                      \
-    X(ETCD_JOINS, "a new member of etcd takes the place of member %1, in %2 ms")
+    X(ETCD_JOINS, "a new member of etcd takes the place of member %1, in %2 ms")      \
+    X(BOOTS, "starts")                                                                \
+    X(HALTS, "stops for %1 ms; for good: %2")                                         \
+    X(INVITES, "makes invitation %1: error %2")                                       \
+    X(APPLIES, "applies with invitation %1; cheat %2")                                \
+    X(JUDGES, "answers with verdict %1")                                              \
+    X(REMOVES, "removes the machines with the bits %1")                               \
+    X(LIST_SAVED, "saves a list of %1 nodes, in era %2")                              \
+    X(VOTERS, "the machines with the bits %1 vote in the etcd of era %2")             \
+    X(MEMBER_WIPED, "its member of etcd loses its data")
 
 #define TRACE_KIND(name, text) TRACE_##name,
 enum trace_kind { TRACE_EVENTS(TRACE_KIND) TRACE_KINDS };
