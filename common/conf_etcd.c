@@ -184,7 +184,8 @@ enum err conf_check_etcd(struct conf_parse *p)
 
     etcd->password_line = conf_line_of(p->conf, "etcd", "password-file");
     etcd->named = conf_line_of(p->conf, "etcd", "endpoint") != 0;
-    if (etcd->line != 0 && !etcd->named && !conf_may_be_listed(p->conf))
+    if (etcd->line != 0 && !etcd->named && p->conf->peer_count > 0 &&
+        !conf_may_be_listed(p->conf))
         return conf_refuse(
             p, etcd->line, ERR_MALFORMED,
             "[etcd] has no endpoint: add endpoint = http://HOST:2379 for each "

@@ -2,19 +2,19 @@
 # Installs what is missing, builds, starts one node on loopback, places one call to it and shows the
 # dialogue, then serves until Ctrl-C (or SIGTERM). Whatever ends it ends the node, too. Run again it goes on
 # counting where it stopped.
-# With --nodes it starts a cluster on this machine, to try, with etcd: each node takes a call, and each caller
+# With --nodes it makes a cluster on this machine with tallyctl cluster, to try: each node takes a call, and each caller
 # hears a number that nobody else hears.
 #
 #   sh deploy/run.sh [--nodes N] [--port N] [--dir DIR] [--once] [--no-install] [--no-build]
 #
 #   --nodes N      so many nodes, 1 to 5 (1)
 #   --port N       serve FastAGI on 127.0.0.1:N (4573). Each further node has the next port. The nodes reach
-#                  each other, and etcd, on the ports from N + 5 to N + 15. The page for browsers is on N + 16,
-#                  if there is such a port
+#                  each other and etcd at 127.0.0.1, 127.0.0.2 and so on, on the ports from N + 5 to N + 8. The
+#                  page for browsers is on N + 16, if there is such a port
 #   --dir DIR      where tally.conf and the state directory are (build/run), with --nodes in DIR/node-1 and so
 #                  on, each with its log. tally.conf is made from deploy/tally.conf if there is none, and then
 #                  kept: change it as you like. Only listen in [fastagi] and [web] is written anew each time, and
-#                  in a cluster name, peer-listen, endpoint in [etcd], and the sections [peer node-N]
+#                  in a cluster name, peer-listen and endpoint in [etcd]
 #   --once         end after the first calls instead of serving
 #   --no-install   install no packages, and fetch no etcd
 #   --no-build     run the programs in build/bin as they are, without the packages that building needs
@@ -65,11 +65,10 @@ bound() {
 
 every=$(seq "$nodes")
 agi_port() { echo $((port + $1 - 1)); }
-peer_port() { echo $((port + 4 + $1)); }
+peer_port() { echo $((port + 5)); }
 web_port() { echo $((port + 16)); }
 home() { if [ "$nodes" -eq 1 ]; then echo "$dir"; else echo "$dir/node-$1"; fi; }
 [ "$nodes" -eq 1 ] || [ "$port" -le 65520 ] || bad_usage "--port needs a number up to 65520"
-. "$root/deploy/run-etcd.sh"
 
 # listening PORT: whether anything listens on it, on any of this machine's addresses.
 listening() {
@@ -81,15 +80,10 @@ listening() {
 # taken: the first port that is needed and taken; none: false.
 taken() {
     for i in $every; do
-        for need in $(agi_port "$i") $([ "$nodes" -eq 1 ] || peer_port "$i"); do
-            listening "$need" && echo "$need" && return
-        done
+        listening "$(agi_port "$i")" && agi_port "$i" && return
     done
-    listening "$(web_port)" && web_port && return
-    for i in $members; do
-        for need in $(etcd_port "$i") $(($(etcd_port "$i") + 1)); do
-            listening "$need" && echo "$need" && return
-        done
+    for need in $(web_port) $([ "$nodes" -eq 1 ] || seq "$(peer_port)" $(($(peer_port) + 3))); do
+        listening "$need" && echo "$need" && return
     done
     return 1
 }
@@ -127,17 +121,24 @@ for program in tallyd tallyctl agicall; do
     [ -x "$build/bin/$program" ] || die "$build/bin/$program is missing: run without --no-build"
 done
 
-etcd=
+# find_etcd: true if tallyd will find the program.
+find_etcd() {
+    PATH=$PATH:$build/etcd-server/usr/bin
+    command -v etcd >/dev/null || [ "$install" = no ] || TALLY_BUILD=$build sh "$root/deploy/setup.sh" --etcd || :
+    command -v etcd >/dev/null
+}
+
+etcd=yes
 if [ "$nodes" -gt 1 ]; then
     mkdir -p "$dir" || die "cannot make the folder $dir"
     # Everything that is started has the lock, too. What a killed script has started may still be ending.
     exec 9>"$dir/in-use"
     flock -w 5 9 || die "a cluster runs in $dir already: end it, or choose another folder with --dir"
-    find_etcd || say "there is no etcd (Debian's package etcd-server)"
+    find_etcd || { etcd=no && say "there is no etcd (Debian's package etcd-server)"; }
 fi
 
-# make_conf I PEERS: tally.conf of node I as it is, or as it ships, except for the lines that this script writes.
-# PEERS is a file with the end of the new one.
+# make_conf I: tally.conf of node I as it is, or as it ships, except for the lines that this script writes. The sections
+# [peer node-N], which earlier versions wrote, go.
 make_conf() {
     folder=$(home "$1") conf=$(home "$1")/tally.conf
     mkdir -p "$folder" || die "cannot make the folder $folder"
@@ -147,8 +148,8 @@ make_conf() {
     node='' endpoint='' web=''
     [ "$1" -ne 1 ] || [ "$(web_port)" -gt 65535 ] || web="listen = 127.0.0.1:$(web_port)"
     if [ "$nodes" -gt 1 ]; then
-        node=$(printf 'name = node-%s\npeer-listen = 127.0.0.1:%s' "$1" "$(peer_port "$1")")
-        endpoint="endpoint = $(etcd_endpoints)"
+        node=$(printf 'name = node-%s\npeer-listen = 127.0.0.%s:%s' "$1" "$1" "$(peer_port)")
+        [ "$etcd" = yes ] || endpoint='endpoint ='
     fi
     awk -v listen="listen = 127.0.0.1:$(agi_port "$1")" -v node="$node" -v endpoint="$endpoint" -v web="$web" '
         BEGIN { ours["fastagi"] = listen; ours["node"] = node; ours["etcd"] = endpoint; ours["web"] = web }
@@ -166,44 +167,28 @@ make_conf() {
         END {
             if (ours["fastagi"] != "") print "[fastagi]\n" ours["fastagi"]
             if (ours["node"] != "") print "[node]\n" ours["node"]
-            if (ours["etcd"] ~ /http/) print "[etcd]\n" ours["etcd"]
+            if (ours["etcd"] != "") print "[etcd]\n" ours["etcd"]
         }' "$conf" >"$conf.new" || die "cannot write $conf.new"
-    cat "$2" >>"$conf.new" || die "cannot write $conf.new"
     mv "$conf.new" "$conf" || die "cannot write $conf"
 }
 
-for i in $every; do make_conf "$i" /dev/null; done
-if [ "$nodes" -gt 1 ]; then
-    # Every node's key goes into every file. A node whose key cannot be made says why.
-    peers=$dir/peers
-    : >"$peers" || die "cannot write $peers"
-    for i in $every; do
-        key=$("$build/bin/tallyd" -c "$(home "$i")/tally.conf" -k) || die "node-$i has no key"
-        printf '%s\n' "$key" | sed -n '/^\[peer/,$p' >>"$peers"
-    done
-    for i in $every; do make_conf "$i" "$peers"; done
-    [ -z "$etcd" ] || prepare_etcd || die "etcd's settings cannot be made"
-fi
+for i in $every; do
+    make_conf "$i"
+    # The cluster is made anew each time, since its ports and its number of nodes may be others. The counts stay.
+    [ "$nodes" -eq 1 ] || rm -rf "$(home "$i")/state/nodes" "$(home "$i")/state/invitations" "$(home "$i")/state/etcd"
+done
 
-# Each is NAME:PID. NAME is node-1 and so on for a tallyd, and etcd-1 and so on for a member of etcd.
+# Each is NAME:PID of a tallyd. NAME is node-1 and so on.
 started='' nap=''
-# end_all KIND SIGNAL: end all of a kind, node or etcd, and wait for them. $code becomes that of one that failed.
-end_all() {
-    for one in $started; do [ "${one%-*}" != "$1" ] || kill "-$2" "${one#*:}" 2>/dev/null || :; done
-    for one in $started; do
-        [ "${one%-*}" = "$1" ] || continue
-        wait "${one#*:}" 2>/dev/null || { code=$?; [ "$2" = KILL ] || say "${one%:*} ended with exit code $code"; }
-    done
-}
-# stop: end every tallyd, which lets calls finish, and take over their exit codes. They need etcd until then. A member of
-# etcd that is killed loses nothing.
+# stop: end every tallyd, which lets calls finish, and take over their exit codes.
 stop() {
     trap '' INT TERM
     [ -z "$nap" ] || { kill "$nap"; wait "$nap"; } 2>/dev/null || :
-    code=0
-    end_all node TERM
-    failed=$code
-    end_all etcd KILL
+    failed=0
+    for one in $started; do kill "${one#*:}" 2>/dev/null || :; done
+    for one in $started; do
+        wait "${one#*:}" 2>/dev/null || { failed=$?; say "${one%:*} ended with exit code $failed"; }
+    done
     [ "$failed" -eq 0 ] || exit 1
     say "stopped; the counters are in $dir, run again to go on counting"
     exit "$1"
@@ -233,29 +218,23 @@ ended() {
 }
 
 # log_of NAME: one node's log is shown; those of several would only mix.
-log_of() {
-    case $1 in
-    node-*) echo "$(home "${1#*-}")/tallyd.log" ;;
-    etcd-*) echo "$(home "${1#*-}")/etcd.log" ;;
-    esac
-}
+log_of() { echo "$(home "${1#*-}")/tallyd.log"; }
 run_node() { bound KILL setsid "$build/bin/tallyd" -c "$(home "$1")/tally.conf"; }
 # start NAME: in a session of its own. So a Ctrl-C reaches this script alone, which then lets the calls of all nodes finish.
 start() {
     if [ "$nodes" -eq 1 ]; then
         run_node 1 </dev/null &
     else
-        "run_${1%-*}" "${1#*-}" </dev/null >>"$(log_of "$1")" 2>&1 &
+        run_node "${1#*-}" </dev/null >>"$(log_of "$1")" 2>&1 &
     fi
     started="$started $1:$!"
 }
-# see_ended: a node that ends while all begin ends the others. A member of etcd does not: one of three may be away.
+# see_ended: a node that ends while all begin ends the others.
 see_ended() {
-    ended && [ "${gone%-*}" = node ] || return 0
+    ended || return 0
     [ -z "$started" ] || stop 1
     exit 1
 }
-[ -z "$etcd" ] || for i in $members; do start "etcd-$i"; done
 for i in $every; do start "node-$i"; done
 tries=0
 for i in $every; do
@@ -274,17 +253,18 @@ ctl() { node_of_ctl=$1; shift; "$build/bin/tallyctl" -d "$(home "$node_of_ctl")/
 # status_has I TEXT: true if the status of node I has it.
 status_has() { ctl "$1" --json status 2>/dev/null | grep -q "$2"; }
 
-# wait_final: true once all nodes give FINAL numbers. If etcd began anew, or lost what it knew, they have to be told so.
-wait_final() {
-    told=no tries=0
-    for i in $every; do
-        until status_has "$i" '"numbers":"FINAL"'; do
-            see_ended
-            tries=$((tries + 1))
-            case $started in *etcd*) [ "$tries" -le 300 ] ;; *) false ;; esac || return
-            [ "$told" = yes ] || ! status_has "$i" '"doubt":"' || ! ctl "$i" epoch >/dev/null || told=yes
-            sleep 0.1
-        done
+# make_cluster: node-1 invites, and all others join at once. A join that ends with 1 has said what is amiss.
+make_cluster() {
+    lines=$(ctl 1 cluster invite $((nodes - 1)) --no-install) || stop 1
+    joins=
+    for i in $(seq 2 "$nodes"); do
+        bound TERM "$build/bin/tallyctl" -d "$(home "$i")/state" cluster join --no-install \
+            "$(echo "$lines" | sed -n "${i}p")" </dev/null >"$(home "$i")/join.log" 2>&1 &
+        joins="$joins $!"
+    done
+    for join in $joins; do wait "$join" || :; done
+    for i in $(seq 2 "$nodes"); do
+        grep -q ' has joined ' "$(home "$i")/join.log" || { cat "$(home "$i")/join.log" >&2; stop 1; }
     done
 }
 
@@ -307,18 +287,11 @@ if [ "$nodes" -eq 1 ]; then
     printf '\nA call to %s; > is what Asterisk would say, < what Tally says:\n\n' "$url"
     "$build/bin/agicall" "$url" </dev/null || { say "the call failed"; stop 1; }
 else
-    # A node of a new cluster says no number before it has met another.
-    for i in $every; do
-        until status_has "$i" '"joining":false'; do
-            tries=$((tries + 1))
-            [ "$tries" -le 600 ] || { say "node-$i has met no other node"; stop 1; }
-            sleep 0.1
-        done
-    done
+    make_cluster
     final=yes
-    if [ -z "$etcd" ] || ! wait_final; then
-        final=no
-        [ -z "$etcd" ] || ctl 1 status | sed '/^$/,$d' >&2
+    for i in $every; do status_has "$i" '"numbers":"FINAL","giver"' || final=no; done
+    if [ "$final" = no ]; then
+        [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
         say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may say the same one." \
             "All else works, and the totals are exact"
     fi
@@ -331,8 +304,8 @@ else
     done
     printf '\nThe counter hits at each node:\n\n'
     for i in $every; do printf '    node-%s  %s\n' "$i" "$(ctl "$i" get hits)"; done
-    printf '\nWhat node-1 says of the others:\n\n'
-    ctl 1 peers | sed 's/^/    /'
+    printf '\nThe nodes, as node-1 sees them:\n\n'
+    ctl 1 cluster | sed 's/^/    /'
 fi
 [ "$once" = no ] || stop 0
 
@@ -341,14 +314,14 @@ case $bin in "$PWD"/*) bin=${bin#"$PWD"/} ;; esac
 
 if [ "$nodes" -gt 1 ]; then
     [ "$final" = no ] || printf '\nEach number is FINAL: nobody else hears it. They come from etcd, which runs here, too.\n'
-    for one in $started; do case $one in node-*) last=${one#*:} ;; esac; done
+    last=${started##*:}
     cat <<TEXT
 
 $nodes nodes serve on 127.0.0.1, ports $port to $(agi_port "$nodes"), until Ctrl-C. deploy/CLUSTER.md tells how to
 run a cluster on machines of its own. Each node has a folder $dir/node-N with its
 tally.conf, its logs and its state. How the first one sees the others:
 
-    $bin/tallyctl -d $(home 1)/state peers
+    $bin/tallyctl -d $(home 1)/state cluster
 
 Kill one of them, and the others go on. After $pause s it is back and has what they counted:
 

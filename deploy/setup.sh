@@ -23,13 +23,13 @@ package_packages="debhelper dpkg-dev fakeroot"
 # Criterion, and the nanomsg that has to be linked before libnng; what looks at the format of the files that git names.
 quick_packages="libcriterion-dev libnanomsg-dev python3 clang-format git"
 # clang with its linker (lld), its sanitizers' and libFuzzer's libraries (libclang-rt-dev) and the symbolizer (llvm); what looks at new
-# code (clang-tidy, shellcheck, flake8); mmdebstrap for Asterisk; iproute2 and
+# code (clang-tidy, shellcheck, flake8); mmdebstrap for Asterisk; iproute2, nftables and
 # procps for hosts in network namespaces; tmux, a terminal, for what tallyctl top shows on one; nngcat (nng-utils), which
 # asks a node as other programs do; redis-tools, from which counters are imported; etcd with etcdctl, and openssl for its
 # certificates; PHP, which reads totals; a browser, and what leads it (chromium-driver); btrfs-progs for a file system that needs room to overwrite; lintian and systemd-container, which boots a
 # Debian, for the package.
 test_packages="$quick_packages clang clang-tidy libclang-rt-dev lld llvm shellcheck python3-flake8 tmux redis-tools nng-utils
-    etcd-server etcd-client openssl mmdebstrap debian-archive-keyring iproute2 procps
+    etcd-server etcd-client openssl mmdebstrap debian-archive-keyring iproute2 nftables procps
     php-cli chromium chromium-driver btrfs-progs $package_packages lintian systemd-container"
 
 # Containers, and a machine of another architecture.

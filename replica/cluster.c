@@ -4,6 +4,7 @@
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/clock.h"
 #include "common/log.h"
@@ -32,10 +33,21 @@ static enum err told_if_full(enum err err)
     return err;
 }
 
+/* No link can be made with a key that is no point of the curve. */
+bool cluster_has_good_keys(const struct roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (crypto_core_ed25519_is_valid_point(roster->node[i].key.byte) == 0)
+            return false;
+    return true;
+}
+
 static enum err save_roster(void *arg, const struct roster *roster)
 {
     struct cluster *c = arg;
 
+    if (!cluster_has_good_keys(roster))
+        return ERR_MALFORMED;
     c->certified = false;
     return told_if_full(files_put_roster(ROSTER_FILE, roster, &c->key.public));
 }
@@ -70,7 +82,7 @@ static enum err read_list(struct cluster *c)
 
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
-    if (err == ERR_OK) {
+    if (err == ERR_OK && cluster_has_good_keys(&c->council.roster)) {
         /* It was copied from another node. Only the name that workers say depends on this. */
         if (!roster_same_key(&self, &c->key.public))
             (void)save_roster(c, &c->council.roster);
@@ -182,11 +194,11 @@ static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
     *etcd = (struct conf_etcd){.ca = ETCD_ROOTS,
                                .cert = ETCD_OWN,
                                .key = ETCD_OWN_KEY,
+                               .prefix = "/tally", /* the same on all nodes */
                                .wait_ms = c->written.etcd.wait_ms,
                                .late = c->written.etcd.late,
                                .is_ours = true,
                                .era = c->council.roster.era};
-    memcpy(etcd->prefix, c->written.etcd.prefix, sizeof etcd->prefix);
     for (size_t i = 0; i < count; i++)
         if (members[i] != find_self(c))
             add_endpoint(etcd, members[i]);
@@ -197,6 +209,8 @@ static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
 /* If that fails, it was logged, and the next turn tries again. */
 static void certify(struct cluster *c)
 {
+    /* Somebody may have deleted the folder. */
+    c->certified = c->certified && access(ETCD_ROOTS, F_OK) == 0;
     if (!c->certified && cluster_runs_etcd(c) && !council_is_out(&c->council))
         c->certified =
             told_if_full(files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
@@ -316,7 +330,7 @@ static bool renew_numbers(struct cluster *c, uint64_t now_ms)
     if (now_ms - c->doubt_ms < live_before(c) * EPOCH_TURN_MS ||
         (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_PAUSE_MS))
         return false;
-    log_info("%s: FINAL numbers begin anew, above all that were said",
+    log_info("%s: FINAL numbers begin anew, above all that the nodes know",
              giver_row(core_giver(c->core))->why);
     c->epoch_ms = now_ms;
     core_new_epoch(c->core);

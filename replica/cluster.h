@@ -44,6 +44,9 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
 /* This node's name: the list's, or else tally.conf's. */
 void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE]);
 
+/* False if a list cannot be used, though it can be read. */
+bool cluster_has_good_keys(const struct roster *roster);
+
 bool cluster_has_list(const struct cluster *c);
 /* True if the node has no list, and tally.conf names other nodes. */
 bool cluster_is_by_hand(const struct cluster *c);

@@ -15,9 +15,13 @@
 static const char *const notes[ENTRY_WAYS] = {
     [ENTRY_KEEP] = "entry.keep", [ENTRY_DROP] = "entry.drop", [ENTRY_ADD] = "entry.add"};
 
-enum { PATH_SIZE = ENTRY_ASIDE_SIZE + 32 };
+enum { PATH_SIZE = ENTRY_MARK_SIZE, ENTRY_ASIDES_MAX = 100 };
 
-void entry_aside_name(unsigned number, char name[ENTRY_ASIDE_SIZE])
+/* An empty log has this name while it is deleted. */
+#define LOG_GOING "log.going"
+
+/* number: from 1. */
+static void aside_name(unsigned number, char name[ENTRY_ASIDE_SIZE])
 {
     snprintf(name, ENTRY_ASIDE_SIZE, "old%.0u", number > 1 ? number : 0);
 }
@@ -51,13 +55,39 @@ static const char *inside(const char *folder, const char *name, char path[PATH_S
     return path;
 }
 
+bool entry_find_to_add(char folder[ENTRY_ASIDE_SIZE], char mark[ENTRY_MARK_SIZE])
+{
+    for (unsigned i = 1; i < ENTRY_ASIDES_MAX; i++) {
+        aside_name(i, folder);
+        if (access(inside(folder, ENTRY_TO_ADD, mark), F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* If that fails, the log does not open, and says why. */
+void entry_mend(void)
+{
+    if (entry_is_noted())
+        (void)mkdir("log", 0700);
+}
+
+static enum err delete_log(void)
+{
+    enum err err = files_remove_tree(LOG_GOING);
+
+    if (err == ERR_OK && rename("log", LOG_GOING) != 0)
+        err = err_errno("rename", "log");
+    return err == ERR_OK ? files_remove_tree(LOG_GOING) : err;
+}
+
 /* The first one that has no log: a crash may have left one half made. */
 static enum err make_aside(char folder[ENTRY_ASIDE_SIZE])
 {
     char path[PATH_SIZE];
 
     for (unsigned i = 1; i < ENTRY_ASIDES_MAX; i++) {
-        entry_aside_name(i, folder);
+        aside_name(i, folder);
         if (access(inside(folder, "log", path), F_OK) != 0)
             break;
     }
@@ -103,7 +133,7 @@ static enum err set_log_aside(bool to_add)
 /* A log without a block may be another cluster's all the same, by its checkpoint. */
 static enum err empty_log(bool holds, bool to_add)
 {
-    enum err err = holds ? set_log_aside(to_add) : files_remove_tree("log");
+    enum err err = holds ? set_log_aside(to_add) : delete_log();
 
     if (err == ERR_OK && mkdir("log", 0700) != 0)
         err = err_errno("make", "log");

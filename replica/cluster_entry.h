@@ -12,9 +12,9 @@
 /* The folder of what was set aside is "old", or "old2" and so on: tallyctl reads it with -d. While it has this file, its totals
  * are still to be added to the cluster's. */
 #define ENTRY_TO_ADD   "to-add"
-enum { ENTRY_ASIDES_MAX = 1000, ENTRY_ASIDE_SIZE = 16 };
-/* number: from 1. */
-void entry_aside_name(unsigned number, char name[ENTRY_ASIDE_SIZE]);
+enum { ENTRY_ASIDE_SIZE = 16, ENTRY_MARK_SIZE = ENTRY_ASIDE_SIZE + 32 };
+/* Returns true if there is such a folder, with its name and the file's path. */
+bool entry_find_to_add(char folder[ENTRY_ASIDE_SIZE], char mark[ENTRY_MARK_SIZE]);
 
 /* What becomes of the node's log. */
 enum entry_way {
@@ -29,6 +29,8 @@ enum entry_way {
 enum err entry_note(const struct roster *roster, const struct public_key *self,
                     enum entry_way way);
 bool entry_is_noted(void);
+/* Before the log is opened: a crash may have left the node without that folder. */
+void entry_mend(void);
 /* Do what was noted. The log must be closed. holds: it has any block.
  * Errors: ERR_IO, ERR_FULL, ERR_MALFORMED: logged */
 enum err entry_finish(bool holds);

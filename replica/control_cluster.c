@@ -254,6 +254,16 @@ static json_t *do_apply(const struct control_view *view, const json_t *request)
                      json_hex(application.key.byte, sizeof application.key.byte));
 }
 
+static bool share_other_node(const struct roster *a, const struct roster *b,
+                             const struct public_key *self)
+{
+    for (size_t i = 0; i < a->count; i++)
+        if (!roster_same_key(&a->node[i].key, self) &&
+            roster_find(b, &a->node[i].key) != NULL)
+            return true;
+    return false;
+}
+
 static json_t *do_enter(const struct control_view *view, const json_t *request)
 {
     static const char *const ways[ENTRY_WAYS] = {
@@ -272,13 +282,16 @@ static json_t *do_enter(const struct control_view *view, const json_t *request)
         way++;
     if (way == ENTRY_WAYS || !row_key(text_of(request, "key"), &self) ||
         roster_read(nodes, strlen(nodes), &roster, NULL) != ERR_OK ||
-        !roster_is_live(&roster, &self))
+        !roster_is_live(&roster, &self) || !cluster_has_good_keys(&roster))
         return control_error(
             "expected a list of nodes, this node's key in it, and what becomes "
             "of its log: keep, drop or add");
     /* It has entered already: the request may be made twice. */
     if (roster_same_key(&self, &c->key.public) &&
         roster_is_live(&c->council.roster, &self)) {
+        if (!share_other_node(&roster, &c->council.roster, &self))
+            return control_error(
+                "this node has become part of another cluster meanwhile: see tallyctl cluster");
         err = council_merge(&c->council, &roster, clock_mono_ms());
     } else {
         err = entry_note(&roster, &self, way);

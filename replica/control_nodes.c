@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "replica/cluster/steward.h"
+#include "replica/cluster_entry.h"
 #include "replica/key.h"
 
 enum { CLOSED_MAX = 24 }; /* ports that are told */
@@ -84,6 +85,7 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
     json_t *list, *closed;
+    char folder[ENTRY_ASIDE_SIZE], mark[ENTRY_MARK_SIZE];
 
     if (c == NULL || !cluster_has_list(c))
         return json_null();
@@ -99,8 +101,8 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
             if (!roster->node[i].removed)
                 add_closed(c, &roster->node[i], to, now_ms, closed);
     }
-    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o}", "list", list, "closed", closed,
-                     "removed", council_is_out(&c->council), "runs_etcd",
+    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b}", "list", list, "closed",
+                     closed, "removed", council_is_out(&c->council), "runs_etcd",
                      cluster_runs_etcd(c), "says", c->news.says, "unlisted",
-                     json_unlisted(c));
+                     json_unlisted(c), "to_add", entry_find_to_add(folder, mark));
 }

@@ -409,6 +409,7 @@ static enum err set_peers(struct state *s)
 
     memcpy(listen, s->in_force.listen, sizeof listen);
     cluster_settings(&s->cluster, &s->in_force);
+    cluster_name(&s->cluster, s->name);
     core_set_copies(node_core(s->node), s->in_force.copies, s->copies_wait_ms);
     if (s->network != NULL)
         memcpy(s->in_force.listen, listen, sizeof listen);
@@ -443,8 +444,8 @@ static enum err follow_cluster(struct state *s, bool reloaded)
         err = node_commit(s->node, node_time_now());
     if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
         finals_set(s->finals, &s->in_force.etcd);
-    if (bits_for_master(s) != s->told_bits)
-        tell_alive(s);
+    if (!reloaded || bits_for_master(s) != s->told_bits)
+        tell_alive(s); /* The master reads the list, too. */
     s->board_ms = 0;
     return err;
 }
@@ -823,8 +824,10 @@ static enum err open_node(struct state *s)
     struct node_time start = node_time_now();
     struct node_figures figures;
     struct node_config config;
-    enum err err = open_disk(s);
+    enum err err;
 
+    entry_mend();
+    err = open_disk(s);
     if (err != ERR_OK)
         return err;
     configure(s, &config);

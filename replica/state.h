@@ -34,7 +34,7 @@ enum {
 
 /* What a new configuration changes in the state process that runs, as one message of a SOCK_SEQPACKET socket from the
  * master: both ends are one program. There also comes one byte, which asks whether the process still runs; it
- * answers with one, and says one unasked when it has recovered and serves, and when its bits change. */
+ * answers with one, and says one unasked when it has recovered and serves, and when its bits or the list of nodes change. */
 struct state_settings {
     unsigned copies, copies_wait_ms, format;
     unsigned counters, checkpoint_ms, keep_days;

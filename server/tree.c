@@ -240,7 +240,7 @@ void tree_hear_state(struct master *m)
 
     while (recv(m->settings_fd, &said, sizeof said, MSG_DONTWAIT) == sizeof said) {
         m->unheard = 0;
-        m->list_asked = m->list_asked || said != m->state_bits || !m->state.now.ready;
+        m->list_asked = m->list_asked || (said & STATE_HAS_LIST) != 0;
         m->state_bits = said;
         m->state.now.ready = true;
         m->renewing = m->renewing && m->state.now.generation != m->generation;
@@ -402,6 +402,9 @@ void tree_renew_state(struct master *m)
 {
     m->renewing = true;
     signal_process(&m->state.now, SIGTERM);
+    /* etcd listens at the address of peer-listen, too. */
+    m->warden_ends = m->warden.now.pid > 0;
+    signal_process(&m->warden.now, SIGTERM);
 }
 
 static bool asks_for_successor(int status)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "replica/ctl/backup_nodes.h"
 #include "replica/ctl/copy.h"
 #include "replica/ctl/history.h"
 #include "replica/ctl/interrupt.h"
@@ -153,6 +154,8 @@ static enum err fill(struct backup *b)
         err = verify_copy(b);
     if (err == ERR_OK && b->with_key)
         err = copy_key(b);
+    if (err == ERR_OK)
+        err = backup_copy_nodes(".", NULL, &b->place);
     if (err == ERR_OK)
         err = make_manifest(b);
     if (err == ERR_OK && interrupt_seen())

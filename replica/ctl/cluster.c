@@ -78,8 +78,7 @@ static void print_removed(const struct ctl *ctl, const json_t *before)
 
         if (is_named(ctl, name) && !member_true(node, "connected"))
             printf(
-                "%s has not heard of it. Keep it off: until it meets another node, it takes "
-                "calls that the cluster never gets.\n",
+                "%s has not heard of it. Keep it off: until it meets another node, its counts are lost, and it may say numbers that others say, too.\n",
                 name);
         if (!is_named(ctl, name) && is_named(ctl, inviter))
             printf("%s had invited %s, which stays.\n", inviter, name);

@@ -38,6 +38,6 @@ struct cluster_totals {
 };
 enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals);
 /* Add the totals of each folder that was set aside for that (cluster_entry.h). It may be repeated after a break. */
-enum ctl_exit cluster_add_totals(struct cluster_totals *added);
+enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added);
 
 #endif

@@ -264,7 +264,8 @@ static void warn_of_nat(const struct join *j)
     if (strcmp(host, j->own_host) != 0)
         ctl_complain(
             "there is NAT in between: this machine has %s, and the cluster sees it as %s. "
-            "Forward the ports %u, %u and %u from there to here",
+            "Forward the ports %u, %u and %u from there to here, and write this machine's "
+            "address into peer-listen of its tally.conf",
             j->own_host, host, roster_port(self->address, PORT_PEERS),
             roster_port(self->address, PORT_ETCD_CLIENTS),
             roster_port(self->address, PORT_ETCD_MEMBERS));
@@ -441,9 +442,10 @@ static enum ctl_exit settle(struct join *j, json_t **status)
     json_t *problems;
 
     if (code == CTL_FINE)
-        code = cluster_add_totals(&added);
+        code = cluster_add_totals(*status, &added);
     if (code != CTL_FINE)
         return code;
+    look_again(j, status);
     if (!j->ctl->json)
         print_joined(j, *status, &added);
     problems = wait_until_well(j, status);

@@ -2,24 +2,25 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "replica/cluster_entry.h"
+#include "replica/cluster_files.h"
 #include "replica/ctl/ask_many.h"
 #include "replica/ctl/cluster.h"
 #include "replica/ctl/correct.h"
+#include "replica/dir.h"
 
 enum { TOGETHER = CONTROL_NAMES_MAX }; /* corrections that are asked for at once */
 
-typedef enum ctl_exit page_fn(void *arg, const json_t *counters);
+/* last: the name of the last one. */
+typedef enum ctl_exit page_fn(void *arg, const json_t *counters, const char *last);
 
-/* Give all counters of a node to fn, TOGETHER at a time, and sum them up. */
-static enum ctl_exit each_page(struct ctl_node *node, struct cluster_totals *totals,
-                               page_fn *fn, void *arg)
+/* Give the counters of a node to fn, TOGETHER at a time, and sum them up. after: it begins behind this name, and moves it on. */
+static enum ctl_exit each_page(struct ctl_node *node, char after[NAME_MAX_BYTES + 1],
+                               struct cluster_totals *totals, page_fn *fn, void *arg)
 {
-    char after[NAME_MAX_BYTES + 1] = "";
     enum ctl_exit code = CTL_FINE;
 
     for (bool more = true; more && code == CTL_FINE;) {
@@ -35,7 +36,7 @@ static enum ctl_exit each_page(struct ctl_node *node, struct cluster_totals *tot
         counters = json_object_get(page, "counters");
         json_array_foreach(counters, i, counter)
         {
-            snprintf(after, sizeof after, "%s", member_text(counter, "name", ""));
+            snprintf(after, NAME_MAX_BYTES + 1, "%s", member_text(counter, "name", ""));
             totals->counters++;
             if (__builtin_add_overflow(totals->sum, member_number(counter, "total"),
                                        &totals->sum))
@@ -43,7 +44,7 @@ static enum ctl_exit each_page(struct ctl_node *node, struct cluster_totals *tot
         }
         more = member_true(page, "more");
         if (fn != NULL)
-            code = fn(arg, counters);
+            code = fn(arg, counters, after);
         json_decref(page);
     }
     return code;
@@ -51,13 +52,18 @@ static enum ctl_exit each_page(struct ctl_node *node, struct cluster_totals *tot
 
 enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals)
 {
-    return each_page(&ctl->node, totals, NULL, NULL);
+    char after[NAME_MAX_BYTES + 1] = "";
+
+    return each_page(&ctl->node, after, totals, NULL, NULL);
 }
 
 /* ---- adding ---- */
 
 struct adding {
     char cluster[ID_HEX + 1]; /* of what was set aside */
+    const char *joined;       /* the id of the cluster that the node is in now */
+    char mark
+        [ENTRY_MARK_SIZE]; /* the file ENTRY_TO_ADD, with the last name that was added */
     struct asked asked[TOGETHER];
     size_t count;
 };
@@ -105,8 +111,10 @@ static enum ctl_exit add_total(struct adding *a, const char *name, int64_t total
     return code;
 }
 
-static enum ctl_exit add_page(void *arg, const json_t *counters)
+/* The node remembers ids only for a while. So a repeat goes on behind the last page that was done. */
+static enum ctl_exit add_page(void *arg, const json_t *counters, const char *last)
 {
+    struct adding *a = arg;
     enum ctl_exit code = CTL_FINE;
 
     for (size_t i = 0; i < json_array_size(counters) && code == CTL_FINE; i++) {
@@ -115,7 +123,15 @@ static enum ctl_exit add_page(void *arg, const json_t *counters)
         code = add_total(arg, member_text(counter, "name", ""),
                          member_number(counter, "total"));
     }
-    return code == CTL_FINE ? ask_gathered(arg) : code;
+    if (code == CTL_FINE)
+        code = ask_gathered(a);
+    if (code == CTL_FINE && state_dir_put(a->mark, last, strlen(last)) != ERR_OK) {
+        ctl_complain(
+            "%s cannot be written: is the disk full? Run this command again to go on",
+            a->mark);
+        code = CTL_NOT_FINE;
+    }
+    return code;
 }
 
 /* The first request reads the folder's files into memory. After it, the working directory is the running node's again. */
@@ -124,38 +140,40 @@ static enum ctl_exit add_folder(const char *folder, struct adding *a,
 {
     const int here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum ctl_exit code = CTL_NOT_FINE;
-    struct ctl_node old;
+    struct ctl_node old = {.running = false};
     json_t *status = NULL;
-    const bool read = ctl_node_open(&old, folder, "") == ERR_OK &&
+    char after[NAME_MAX_BYTES + 1] = "";
+    size_t len;
+    const bool read = files_read(a->mark, after, NAME_MAX_BYTES, &len) == ERR_OK &&
+                      ctl_node_open(&old, folder, "") == ERR_OK &&
                       ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
     snprintf(a->cluster, sizeof a->cluster, "%s", member_text(status, "cluster", ""));
+    /* A node that was removed from this very cluster brings nothing that the cluster has not counted. */
     if (fchdir(here) == 0 && read)
-        code = each_page(&old, added, add_page, a);
+        code = strcmp(a->cluster, a->joined) == 0
+                   ? CTL_FINE
+                   : each_page(&old, after, added, add_page, a);
     json_decref(status);
     ctl_node_close(&old);
     close(here);
     return code;
 }
 
-enum ctl_exit cluster_add_totals(struct cluster_totals *added)
+enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added)
 {
-    char folder[ENTRY_ASIDE_SIZE], mark[ENTRY_ASIDE_SIZE + sizeof ENTRY_TO_ADD];
-    struct adding *a = calloc(1, sizeof *a);
-    enum ctl_exit code = a != NULL ? CTL_FINE : CTL_NOT_FINE;
+    static struct adding a;
+    char folder[ENTRY_ASIDE_SIZE];
+    enum ctl_exit code = CTL_FINE;
 
-    for (unsigned i = 1; i < ENTRY_ASIDES_MAX && code == CTL_FINE; i++) {
-        entry_aside_name(i, folder);
-        snprintf(mark, sizeof mark, "%s/" ENTRY_TO_ADD, folder);
-        if (access(mark, F_OK) != 0)
-            continue;
-        code = add_folder(folder, a, added);
-        if (code == CTL_FINE && unlink(mark) != 0) {
-            err_errno("remove", mark);
+    a.joined = member_text(status, "cluster", "none");
+    while (code == CTL_FINE && entry_find_to_add(folder, a.mark)) {
+        code = add_folder(folder, &a, added);
+        if (code == CTL_FINE && unlink(a.mark) != 0) {
+            err_errno("remove", a.mark);
             code = CTL_NOT_FINE;
         }
-        sync(); /* The mark must not come back once the node has forgotten the ids. */
+        sync(); /* The mark must not come back after a power cut. */
     }
-    free(a);
     return code;
 }

@@ -1,6 +1,7 @@
 /* replica/ctl/manifest.h: what a backup says of itself. A backup is a folder that holds
  *     FORMAT     "tally backup 1", one line of JSON, and its hash in hexadecimal: the manifest
  *     log/       segments and checkpoints, as in a state directory (replica/FORMAT.md)
+ *     nodes      the list of nodes, if the node has one (replica/cluster/roster.h)
  *     node.key   only where it was asked for
  * so every command that reads a node's files reads it, too, and tallyd refuses to run
  * in it. */

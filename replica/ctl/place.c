@@ -99,6 +99,8 @@ static void clear(struct place *p)
     unlinkat(p->folder, "log", AT_REMOVEDIR);
     unlinkat(p->folder, KEY_FILE, 0);
     unlinkat(p->folder, KEY_FILE ".new", 0);
+    unlinkat(p->folder, CONF_NODES_FILE, 0);
+    unlinkat(p->folder, CONF_NODES_FILE ".new", 0);
     unlinkat(p->folder, STATE_RESTORED, 0);
     unlinkat(p->folder, STATE_RESTORED ".new", 0);
     unlinkat(p->folder, "FORMAT.new", 0);

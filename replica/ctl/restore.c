@@ -14,6 +14,7 @@
 
 #include "replica/core/streams.h"
 #include "replica/ctl/aside.h"
+#include "replica/ctl/backup_nodes.h"
 #include "replica/ctl/copy.h"
 #include "replica/ctl/ctl.h"
 #include "replica/ctl/former.h"
@@ -330,6 +331,8 @@ static enum err fill(struct restore *r)
         err = err_errno("enter", r->where.state_dir);
     if (err == ERR_OK)
         err = see_key(r);
+    if (err == ERR_OK)
+        err = backup_copy_nodes(r->backup, &r->key.public, &r->place);
     snprintf(path, sizeof path, "%s/log", r->backup);
     if (err == ERR_OK)
         err = copy_open(&r->copy, path);
@@ -405,7 +408,10 @@ static void print_key(const struct restore *r)
     if (r->key_path[0] != '\0')
         return;
     puts("key          new: it is another node than the one that was backed up");
-    if (r->shared)
+    if (access(CONF_NODES_FILE, F_OK) == 0)
+        puts(
+            "             if other nodes are left: remove the old one there, and let this one join");
+    else if (r->shared)
         puts("             the others' tally.conf has to name it: tallyctl key tells");
     if (r->has_former)
         puts("             who has voted stays known: the key before was found, too");

@@ -190,6 +190,11 @@ void verdict_nodes(const json_t *status, verdict_found *found, void *arg)
     each_node(&j, see_closed);
     if (runs_etcd)
         see_etcd(&j);
+    if (member_true(nodes, "to_add"))
+        found(
+            arg, VERDICT_ATTENTION,
+            "what this node counted before it joined is not added yet",
+            "type its line tallyctl cluster join --add again, or one of a new invitation");
     if (is(nodes, "unlisted", ""))
         return;
     snprintf(what, sizeof what,

@@ -29,8 +29,9 @@ struct warden {
     uint8_t voters;    /* as in report.h */
     bool blocked;      /* it cannot start, and `says` tells why */
     char says[PROGRAM_SAYS_SIZE];
-    uint64_t
-        turn; /* the lease by which it is this node's turn to restart; 0: it is not */
+    uint64_t compacted_ms; /* when it last compacted etcd's history; 0: never */
+    /* The lease by which it is this node's turn to restart; 0: it is not. */
+    uint64_t turn;
 };
 
 void steps_do(struct warden *w, const struct step *step);

@@ -60,6 +60,9 @@ static struct step lead(const struct plan_view *v)
         if (m->learner && m->name[0] != '\0')
             return (struct step){
                 .kind = STEP_PROMOTE, .member = m->id, .why = "it has caught up"};
+    if (v->leader->bytes >= PLAN_LARGE_BYTES && v->leader->revision > PLAN_HISTORY &&
+        v->compacted_ms >= PLAN_COMPACT_MS)
+        return (struct step){.kind = STEP_COMPACT};
     return rest;
 }
 
@@ -112,6 +115,8 @@ struct step plan_next(const struct plan_view *v)
 {
     const struct member *own = v->leader != NULL ? sight_find(v->leader, v->self) : NULL;
 
+    if (v->blocked)
+        return rest;
     if ((v->runs || v->has_data) && v->leader != NULL && !v->leads && own == NULL)
         return (struct step){.kind = STEP_WIPE, .why = "it is no longer a member"};
     if (v->runs)

@@ -19,19 +19,27 @@ enum {
     /* A learner keeps all others out. It is removed if it cannot be reached for so long, or has not caught up in so long. */
     PLAN_LEARNER_AWAY_MS = 20000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
+    /* etcd keeps a day of history, in which a repeated id finds its first number. Once it has PLAN_LARGE_BYTES, it keeps only so many
+     * changes: an hour's at 100 calls a second. The ids themselves stay for a day. */
+    PLAN_HISTORY = 360000,
+    PLAN_COMPACT_MS = 10 * 60 * 1000, /* between two times */
 };
+#define PLAN_LARGE_BYTES (UINT64_C(1) << 30)
 
 struct plan_view {
     const struct roster *roster;
     const struct roster_node *self; /* a live node of it */
     bool runs, has_data;
-    bool founds;    /* it may begin this era */
-    bool stale;     /* since stale_ms */
-    bool lower;     /* it has lower revisions than another member (etcd/members.h) */
+    bool founds; /* it may begin this era */
+    bool
+        blocked; /* it cannot start: the machine may be a copy, and the member another's */
+    bool stale;  /* since stale_ms */
+    bool lower;  /* it has lower revisions than another member (etcd/members.h) */
     bool all_work;  /* all other members with a vote answer, and know a leader */
     bool ways_open; /* this node reaches the leader's port for members */
     unsigned failures;
     uint64_t stale_ms, learner_ms, learner_away_ms; /* how long each has lasted */
+    uint64_t compacted_ms; /* since STEP_COMPACT was done here last */
     /* What the leader says, with its list of members; NULL: none answers. */
     const struct member_sight *leader;
     bool leads; /* that is this node's member */
@@ -49,6 +57,7 @@ struct step {
         STEP_LEAVE,   /* remove `member`, which is this node's, and then wipe */
         STEP_REMOVE,  /* `member` */
         STEP_PROMOTE, /* `member` */
+        STEP_COMPACT, /* forget all but the last PLAN_HISTORY changes */
     } kind;
     uint64_t member;
     bool in_turn;    /* only while no other node does such a step */

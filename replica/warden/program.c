@@ -219,8 +219,15 @@ bool program_may_start(const struct program_start *start, char says[PROGRAM_SAYS
 
         if (error == 0)
             continue;
-        snprintf(says, PROGRAM_SAYS_SIZE, "it cannot listen on port %u: %s", number,
-                 strerror(error));
+        if (error == EADDRNOTAVAIL)
+            snprintf(
+                says, PROGRAM_SAYS_SIZE,
+                "this machine does not have the node's address, %.46s. It may be a copy. "
+                "Behind NAT, write its own address into peer-listen of tally.conf",
+                start->bound);
+        else
+            snprintf(says, PROGRAM_SAYS_SIZE, "it cannot listen on port %u: %s", number,
+                     strerror(error));
         return false;
     }
     if (statvfs(".", &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize >= ROOM_MIN)

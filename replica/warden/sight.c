@@ -45,6 +45,8 @@ void sight_read(const json_t *status, const json_t *members, struct member_sight
 
     memset(sight, 0, sizeof *sight);
     sight->id = sight_number(json_object_get(status, "header"), "member_id");
+    sight->revision = sight_number(json_object_get(status, "header"), "revision");
+    sight->bytes = sight_number(status, "dbSizeInUse");
     sight->leader = sight_number(status, "leader");
     sight->learner = json_is_true(json_object_get(status, "isLearner"));
     for (size_t i = 0; i < json_array_size(errors); i++)

@@ -19,7 +19,8 @@ struct member {
 /* All zero: it does not answer. */
 struct member_sight {
     uint64_t id;
-    uint64_t leader; /* 0: it knows none */
+    uint64_t leader;          /* 0: it knows none */
+    uint64_t revision, bytes; /* of its database, without free pages */
     bool learner;
     bool full;    /* a member's database has reached its quota */
     size_t count; /* 0: not told, as by a learner */

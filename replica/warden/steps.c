@@ -1,4 +1,5 @@
 /* replica/warden/steps.c: does what plan.h has decided. A step that fails is decided again in a later turn. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,7 +27,7 @@ static const struct member_sight *sight_of(const struct warden *w,
     return &w->look.of[node - w->roster.node];
 }
 
-/* Ask the leader something about the member or lease with this id. Returns true if it was done. */
+/* Ask the leader something about a member, a lease or a revision. Returns true if it was done. */
 static bool tell_leader(struct warden *w, const char *path, const char *name, uint64_t id)
 {
     char body[BODY_SIZE];
@@ -103,15 +104,27 @@ void steps_read_voters(struct warden *w)
         w->voters = (uint8_t)voters;
 }
 
-/* bound: where the start keeps its address. */
+/* False for a name, and for 0.0.0.0 and ::. */
+static bool is_one_address(const char *host)
+{
+    struct in6_addr address = IN6ADDR_ANY_INIT;
+
+    return (inet_pton(AF_INET, host, &address) == 1 ||
+            inet_pton(AF_INET6, host, &address) == 1) &&
+           !IN6_IS_ADDR_UNSPECIFIED(&address);
+}
+
+/* The member listens at its node's address, so it cannot start on a copy of the machine: two processes with one member's vote would
+ * break etcd. Behind NAT, peer-listen names the machine's own address. bound: where the start keeps that. */
 static struct program_start describe(const struct warden *w,
                                      char bound[ROSTER_ADDRESS_SIZE])
 {
-    if (w->conf->peer_listen[0] != '\0')
-        roster_host(w->conf->peer_listen, bound);
-    else
-        snprintf(bound, ROSTER_ADDRESS_SIZE,
-                 w->self->address[0] == '[' ? "::" : "0.0.0.0");
+    roster_host(w->conf->peer_listen[0] != '\0' ? w->conf->peer_listen : w->self->address,
+                bound);
+    if (!is_one_address(bound))
+        roster_host(w->self->address, bound);
+    if (!is_one_address(bound))
+        snprintf(bound, ROSTER_ADDRESS_SIZE, "0.0.0.0");
     return (struct program_start){
         .state_dir = w->conf->state_dir, .bound = bound, .self = w->self, .era = w->era};
 }
@@ -222,7 +235,7 @@ static void change_member(struct warden *w, const struct step *step, const char 
 
 static bool may_start(const struct warden *w)
 {
-    return w->program.version > 0 && !w->blocked && clock_mono_ms() >= w->start_ms;
+    return w->program.version > 0 && clock_mono_ms() >= w->start_ms;
 }
 
 void steps_do(struct warden *w, const struct step *step)
@@ -258,6 +271,12 @@ void steps_do(struct warden *w, const struct step *step)
         break;
     case STEP_REMOVE:
         change_member(w, step, "/v3/cluster/member/remove", "is removed");
+        break;
+    case STEP_COMPACT:
+        w->compacted_ms = clock_mono_ms();
+        /* It fails if etcd has compacted further by itself. */
+        (void)tell_leader(w, "/v3/kv/compaction", "revision",
+                          sight_of(w, w->look.leader)->revision - PLAN_HISTORY);
         break;
     case STEP_PROMOTE:
         change_member(w, step, "/v3/cluster/member/promote", "has a vote now");

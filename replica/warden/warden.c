@@ -295,16 +295,18 @@ static struct step decide(struct watch *t, uint64_t now_ms)
 {
     const struct warden *w = &t->w;
     const struct roster_node *leader = w->look.leader;
-    struct plan_view view = {.roster = &w->roster,
-                             .self = w->self,
-                             .runs = w->pid != 0,
-                             .has_data = t->has_data,
-                             .founds = t->founds,
-                             .stale = w->pid != 0 &&
-                                      (!hash_equal(&w->loaded.roots, &w->there.roots) ||
-                                       w->loaded.program != w->there.program),
-                             .lower = t->lower,
-                             .failures = w->failures};
+    struct plan_view view = {
+        .roster = &w->roster,
+        .self = w->self,
+        .runs = w->pid != 0,
+        .has_data = t->has_data,
+        .founds = t->founds,
+        .stale = w->pid != 0 && (!hash_equal(&w->loaded.roots, &w->there.roots) ||
+                                 w->loaded.program != w->there.program),
+        .lower = t->lower,
+        .blocked = w->blocked,
+        .compacted_ms = t->w.compacted_ms == 0 ? UINT64_MAX : now_ms - t->w.compacted_ms,
+        .failures = w->failures};
     struct step step;
 
     if (leader != NULL) {
@@ -367,6 +369,7 @@ static void turn(struct watch *t, struct warden_board *board)
     reap(&t->w, clock_mono_ms());
     if (!read_files(t)) {
         t->well = t->w.era == UINT64_MAX;
+        warden_board_tell(board, &(struct warden_news){.report.state = ETCD_UNKNOWN});
         return;
     }
     see_all(t, clock_mono_ms());

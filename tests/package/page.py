@@ -1,5 +1,6 @@
-"""Does what deploy/CLUSTER.md and deploy/RECOVERY.md say. Their blocks of `sh` are run in one shell, that of the desk, from
-which ssh and scp reach the machines. A block of `text` behind one shows what it has to print."""
+"""Does what deploy/BY_HAND.md and deploy/RECOVERY.md say. Their blocks of `sh` are run in one shell, that of the desk, from
+which ssh and scp reach the machines. A block of `text` behind one shows what it has to print. The blocks of `console` in
+deploy/CLUSTER.md are typed on the machines."""
 
 import os
 import re
@@ -150,3 +151,32 @@ class Walk:
 
     def next(self):
         return self.blocks[self.at] if self.at < len(self.blocks) else None
+
+
+class Sessions(Walk):
+    """Through a page whose commands stand behind a prompt, each with what it has to print."""
+
+    def __init__(self, page, machines):
+        """machines: by their names, as they are when a command is typed."""
+        super().__init__(page, None)
+        self.machines, self.invitations = machines, []
+
+    def type(self, heading, bold=""):
+        """Do the next block, which is of this place."""
+        for name, command, shown in re.findall(r"(?m)^([\w-]+)# (.*)\n((?:(?![\w-]+# ).*\n)*)",
+                                               self.take("console", heading, bold)):
+            if " cluster join " in command:
+                command = re.sub(r"\S+/\S*\.\.\.", self.invitations.pop(0), command)
+            said = "".join(self._run(machine, command, shown)
+                           for machine in (self.machines.values() if name == "each" else [self.machines[name]]))
+            self.invitations += re.findall(r"cluster join (\S+)", said)
+            if not re.fullmatch(pattern(shown), said):
+                raise AssertionError(f"{name}# {command}\nshall say\n{shown}\nand said\n{said}")
+
+    @staticmethod
+    def _run(machine, command, shown):
+        done = machine.run("sh", "-c", f"cd /srv && {command}", check=False, limit=120)
+        if done.returncode != (1 if shown.startswith("NOT OK") else 0):
+            raise AssertionError(f"{machine.name}# {command}\nexit code {done.returncode}\n{done.stdout}{done.stderr}"
+                                 + machine.sh("journalctl -u tally -n 40 --no-pager", check=False))
+        return done.stdout

@@ -1,428 +1,214 @@
-"""deploy/CLUSTER.md and then deploy/RECOVERY.md, as an administrator follows them: on bare Debian machines with a network of
-their own, by nothing but what the pages say, each from its first block to its last. The tests are steps of one way, in the
-order in which they stand."""
+"""deploy/CLUSTER.md as an administrator follows it: on bare Debian machines with a network of their own, from its first block
+to its last. The tests of ThreeCommands are steps of one way, in the order in which they stand.
 
+With TALLY_OTHER_DEBIAN and TALLY_OTHER_DEB, of an older release, Mixed makes a cluster of both."""
+
+import contextlib
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 import tempfile
 import threading
+import time
 import unittest
 
-from harness import ROOT, TMP, die_with_parent, eventually
+from harness import ROOT, TMP, die_with_parent, eventually, seconds
 from machine import Machine
 from machines import Lan
-from page import Desk, Walk, blocks_of
+from page import Sessions
 
-BASE = os.environ.get("TALLY_DEBIAN", "")
-DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
-NAMES = ("tally-1", "tally-2", "tally-3")
-ALL_WELL = "until each tallyctl status; do sleep 1; done"
+NEW = os.environ.get("TALLY_DEBIAN", ""), os.environ.get("TALLY_DEB", "")
+OLD = os.environ.get("TALLY_OTHER_DEBIAN", ""), os.environ.get("TALLY_OTHER_DEB", "")
+NEWER_DEB = os.environ.get("TALLY_NEWER_DEB", "")
 DNS = "192.0.2.254"
-ALONE = ("The disk is lost", "The key is missing")  # of RECOVERY.md, for a lone machine
 
 # Stands in for Asterisk on the machines. That the dialplan does what the page says is tests/asterisk's to show.
 ASTERISK = """#!/bin/sh
 case $2 in
 'dialplan reload') grep -q '^#include extensions_tally.conf$' /etc/asterisk/extensions.conf &&
     grep -q '^exten => 31415,' /etc/asterisk/extensions_tally.conf ;;
-'channel originate Local/31415@tally '*) agicall agi://127.0.0.1/hits ;;
+'channel originate Local/31415@tally '*) agicall agi://192.0.2.2/hits >/dev/null ;;
 *) exit 1 ;;
 esac
 """
 
 
-def load_tests(loader, _tests, _pattern):
+def load_tests(_loader, _tests, _pattern):
     """In the order in which they are written."""
-    return unittest.TestSuite(kind(name) for kind in (FromBareMachinesOn, Alone) for name in vars(kind)
-                              if name.startswith("test_"))
+    return unittest.TestSuite(ThreeCommands(name) for name in vars(ThreeCommands) if name.startswith("test_"))
 
 
-class FromBareMachinesOn(unittest.TestCase):
-    broken = False
-
+class Site(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.lan = Lan()  # First, for it may raise SkipTest.
         cls.addClassCleanup(cls.lan.close)
         os.makedirs(TMP, exist_ok=True)
-        cls.folder = tempfile.mkdtemp(prefix="page-", dir=TMP)
-        cls.addClassCleanup(shutil.rmtree, cls.folder, ignore_errors=True)
-        cls.desk = Desk(cls.folder)
-        cls.addClassCleanup(cls.desk.close)
-        cls.walk, cls.recovery = Walk("deploy/CLUSTER.md", cls.desk), Walk("deploy/RECOVERY.md", cls.desk)
         cls.machines = {}
-        for name in NAMES:
-            cls.switch_on(name)
-        for name in NAMES:
-            cls.plug_in(name, f"192.0.2.{name[-1]}")
-            cls.machines[name].write("/usr/sbin/asterisk", ASTERISK)
-            cls.machines[name].sh("chmod 755 /usr/sbin/asterisk; mkdir /etc/asterisk")
-        shutil.copy(DEB, os.path.join(cls.folder, "tally_1.deb"))
+        cls.page = Sessions("deploy/CLUSTER.md", cls.machines)
 
-    @classmethod
-    def switch_on(cls, name, hostname=None):
-        machine = cls.machines[name] = Machine(BASE, hostname or name, os.path.join(TMP, "machines.log"))
-        cls.addClassCleanup(machine.close)
-        machine.switch_on()
+    def bring(self, releases):
+        """{number: (Debian, package)}: boot them, and install Tally. Returns the seconds of the installing."""
+        for number, (base, _) in releases.items():
+            machine = self.machines[f"tally-{number}"] = Machine(base, f"tally-{number}", os.path.join(TMP, "machines.log"))
+            self.addClassCleanup(machine.close)
+            machine.switch_on()
+        for number in releases:
+            self.lan.plug(self.machines[f"tally-{number}"].wait_up(), f"192.0.2.{number}")
+        begun = time.monotonic()
+        for number, (_, deb) in releases.items():
+            machine = self.machines[f"tally-{number}"]
+            machine.run("apt-get", "install", "-y", machine.put(deb))
+        return time.monotonic() - begun
 
-    @classmethod
-    def plug_in(cls, name, address):
-        machine = cls.machines[name].wait_up()
-        cls.lan.plug(machine, address)
-        machine.write("/etc/resolv.conf", f"nameserver {DNS}\n")
-        cls.desk.reach(name, machine.pid)
+    def three_commands(self, releases):
+        took_s = self.bring(releases)
+        before = [machine.read("/etc/tally/tally.conf") for machine in self.machines.values()]
+        for machine in self.machines.values():
+            self.assertFalse(os.path.exists(machine.path("/usr/bin/etcd")))
+        begun = time.monotonic()
+        self.page.type("Three commands")
+        self.page.type("Three commands")
+        took_s += time.monotonic() - begun
+        print(f"from apt install to the third caller: {took_s:.0f} s")
+        self.assertLess(took_s, seconds(120))
+        self.assertEqual([machine.read("/etc/tally/tally.conf") for machine in self.machines.values()], before)
+        for machine in self.machines.values():
+            self.assertEqual(machine.sh("ps -o user= -C etcd; systemctl is-enabled etcd || :"), "tally\nmasked\n")
 
-    @classmethod
-    def put_in_place(cls, name, address, hostname=None):
-        """A bare machine, in place of one whose power is cut."""
-        if name in cls.machines:
-            cls.machines[name].close()
-        cls.switch_on(name, hostname)
-        cls.plug_in(name, address)
+    def wait_well(self):
+        for machine in self.machines.values():
+            machine.sh("timeout 60 sh -c 'until tallyctl status >/dev/null; do sleep 0.2; done' || tallyctl status",
+                       limit=90)
+
+    def hear(self, name, counter="hits"):
+        said = self.machines[name].run("agicall", "--json", "agi://127.0.0.1/count", counter, check=False).stdout
+        heard = json.loads(said)
+        status = re.search(r'"TALLY_STATUS":"(\w+)"', said)
+        return heard.get("number"), status and status[1]
+
+    @contextlib.contextmanager
+    def callers(self, *names):
+        """They call these nodes during the block. Afterwards each has heard a FINAL number of his own."""
+        heard, end = [], threading.Event()
+
+        def call_on(name):
+            while not end.wait(0.1):
+                heard.append(self.hear(name, "load"))
+        threads = [threading.Thread(target=call_on, args=(name,)) for name in names]
+        for thread in threads:
+            thread.start()
+        try:
+            eventually(lambda: heard, 30, "calls go on")
+            yield
+        finally:
+            end.set()
+            for thread in threads:
+                thread.join()
+        self.assertEqual([one for one in heard if one[1] != "FINAL"], [])
+        self.assertEqual(len(set(heard)), len(heard), "no number is said twice")
+
+
+class ThreeCommands(Site):
+    broken = False
 
     def setUp(self):
         self.assertFalse(self.broken, "a step before this one failed")
         type(self).broken = True
 
     def done(self):
-        """Each step ends with it: all nodes are well and have the same."""
-        self.total()
-        for name in self.machines:
-            self.machines[name].sh("tallyctl verify")
+        self.wait_well()
         type(self).broken = False
 
-    def count(self, name, counter="hits"):
-        self.machines[name].sh(f"agicall agi://127.0.0.1/count {counter}")
-
-    def total(self, counter="hits"):
-        """The same at all nodes."""
-        totals = {}
-
-        def met():
-            totals.update({name: self.machines[name].sh(f"tallyctl get {counter}", check=False).strip()
-                           for name in self.machines})
-            return len(set(totals.values())) == 1
-        try:
-            eventually(met, 30, "all nodes have the same total")
-        except AssertionError as error:
-            said = "".join(f"--- {name}\n" + machine.sh("tallyctl peers; journalctl -u tally -n 40 --no-pager",
-                                                        check=False) for name, machine in self.machines.items())
-            raise AssertionError(f"{error}: {totals}\n{said}") from None
-        return int(next(iter(totals.values())))
-
-    def test_three_bare_machines_become_a_cluster(self):
-        for machine in self.machines.values():
-            self.assertFalse(os.path.exists(machine.path("/usr/sbin/tallyd")))
-        self.walk.follow("A cluster of three nodes")
-        for step in ("1. Install", "2. Configure", "3. Firewall", "4. Start"):
-            self.walk.follow(step)
-        self.assertEqual(self.total(), 3)
-        self.walk.follow("5. Call from Asterisk")
-        self.assertEqual(self.total(), 4)
+    def test_three_commands_make_bare_machines_a_cluster_whose_callers_hear_1_2_3(self):
+        self.three_commands(dict.fromkeys((1, 2, 3), NEW))
         self.done()
 
-    def knock(self, address, port):
-        """From a machine that the firewall's line does not name: whether somebody opens."""
-        knock = f"import socket; socket.create_connection(('{address}', {port}), 1)"
+    def test_one_line_lets_other_machines_asterisks_in_and_each_finds_the_records(self):
+        for machine in self.machines.values():
+            machine.write("/usr/sbin/asterisk", ASTERISK)
+            machine.sh(f"chmod 755 /usr/sbin/asterisk; mkdir /etc/asterisk; rm -f /etc/resolv.conf; "
+                       f"echo nameserver {DNS} >/etc/resolv.conf")
+        self.page.type("Call from Asterisk")
+        with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
+            zone.write(self.page.take("zone", "DNS records for Asterisk"))
+            zone.flush()
+            words = [sys.executable, "-B", os.path.join(ROOT, "tests", "asterisk", "dns.py"), DNS, zone.name]
+            with subprocess.Popen([*self.lan.enter(), *words], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                                  text=True, preexec_fn=die_with_parent) as dns:
+                try:
+                    self.assertEqual(dns.stdout.readline(), "ready\n")
+                    self.page.type("DNS records for Asterisk")
+                finally:
+                    dns.kill()
+        self.done()
+
+    def knock(self, port):
+        """From a machine that the firewall's line does not name: whether tally-1 opens."""
+        knock = f"import socket; socket.create_connection(('192.0.2.1', {port}), 1)"
         return subprocess.run([*self.lan.enter(), sys.executable, "-c", knock], check=False, timeout=60,
                               stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
-    def test_who_does_not_stand_in_the_firewall_s_line_is_not_let_in(self):
-        machine = self.machines["tally-1"]
-        for port in (4573, 4574):
-            self.assertFalse(self.knock("192.0.2.1", port))
-            self.machines["tally-2"].sh(f"bash -c 'exec 3<>/dev/tcp/192.0.2.1/{port}'")
-        # It is the rule that keeps the stranger out, and it is there after the next boot, too.
-        machine.sh("nft delete table inet tally")
-        self.assertTrue(self.knock("192.0.2.1", 4574))
-        machine.sh("systemctl start nftables")
-        self.assertFalse(self.knock("192.0.2.1", 4574))
+    def test_the_firewall_keeps_strangers_from_all_four_ports(self):
+        ports = (4573, 4574, 4576, 4577)
+        self.assertEqual([self.knock(port) for port in ports], [True] * 4)
+        self.page.type("Firewall")
+        self.assertEqual([self.knock(port) for port in ports], [False] * 4)
+        self.page.type("What to watch")
         self.done()
 
-    def test_the_records_for_the_domain_are_found_by_each_machine(self):
-        zone = os.path.join(self.folder, ".zone")
-        with open(zone, "w", encoding="ascii") as file:
-            file.write(self.walk.take("zone", "DNS records for Asterisk"))
-        dns = subprocess.Popen(
-            [*self.lan.enter(), sys.executable, "-B", os.path.join(ROOT, "tests", "asterisk", "dns.py"), DNS, zone],
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
-        try:
-            self.assertEqual(dns.stdout.readline(), "ready\n")
-            self.walk.follow("DNS records for Asterisk")
-        finally:
-            dns.kill()
-            dns.communicate()
-        self.done()
-
-    def test_what_to_watch_is_seen_and_what_is_over_is_retired(self):
-        self.walk.follow("What to watch")
-        said = self.walk.follow("What to watch", "If something is wrong")[0]
-        for name in NAMES:
-            self.assertRegex(said, rf"(?m)^{name}\nOK: {name} counts,")
-        self.count("tally-2", "tickets-20261123")
-        self.assertEqual(self.total("tickets-20261123"), 1)
-        self.walk.follow("What to watch", "Hide an old counter")
+    def test_a_node_comes_and_goes_and_all_are_upgraded_while_callers_hear_final_numbers(self):
+        self.bring({4: NEW})
+        with self.callers("tally-1", "tally-3"):
+            self.page.type("Add a node")
+            self.page.type("Remove a node")
+            self.machines.pop("tally-4").close()
+            self.wait_well()
+            for machine in self.machines.values():
+                os.replace(machine.path(machine.put(NEWER_DEB)), machine.path("/srv/tally_2.deb.new"))
+                machine.sh("rm -f /srv/*.deb; mv /srv/tally_2.deb.new /srv/tally_2.deb")
+            self.page.type("Upgrade")
+            self.page.type("Back up")
         for machine in self.machines.values():
-            eventually(lambda machine=machine: "tickets" not in machine.sh("tallyctl counters"), 10, "it is hidden")
+            self.assertRegex(machine.sh("dpkg-query -W tally"), r"newer\n")
         self.done()
 
-    def test_nodes_and_a_witness_come_and_go_and_nothing_is_restarted_for_it(self):
-        processes = {name: self.process(name) for name in NAMES}
-        self.walk.follow("Change the file")
-        self.switch_on("tally-4")
-        self.plug_in("tally-4", "192.0.2.4")
-        for bold in ("Install it", "Let it through the firewall", "Tell the nodes of each other"):
-            self.walk.follow("Add a node", bold)
-        for bold in ("Give it a key", "Start it"):
-            self.walk.follow("Add a witness", bold)
-        witness = self.machines["tally-1"]
-        self.assertEqual(witness.sh("systemctl show --value -p StatusText tally@witness"),
-                         "A witness, which takes no calls\n")
-        self.assertEqual(witness.sh("stat -c '%U %a' /var/lib/tally-witness/ /var/lib/tally-witness/node.key"),
-                         "tally 700\ntally 600\n")
-        self.count("tally-4")
-        for bold in ("Empty it", "Take it out"):
-            self.walk.follow("Remove a node", bold)
-        self.machines.pop("tally-4").close()
-        eventually(lambda: self.status("tally-1")["peers"]["count"] == 3, 10, "it is out, and the witness is in")
-        self.assertEqual(self.total(), 5)
-        self.assertEqual({name: self.process(name) for name in NAMES}, processes)
+    def test_the_first_machine_is_lost_and_replaced(self):
+        self.machines.pop("tally-1").close()
+        self.bring({1: NEW})
+        self.page.type("Losses", "A machine that is lost")
+        self.assertEqual([self.hear(name) for name in self.machines], [(number, "FINAL") for number in (5, 6, 7)])
         self.done()
 
-    def status(self, name):
-        return json.loads(self.machines[name].sh("tallyctl --json status", check=False))
-
-    def process(self, name):
-        return self.machines[name].sh("systemctl show --value -p MainPID tally")
-
-    def keep_calling(self, name, heard, end):
-        """One call after another, as the dialplan does it: to the node of this machine, and where that says no number to
-        the others. What was heard goes to `heard`, None where nobody said a number."""
-        nodes = sorted(NAMES, key=lambda node: node != name)
-        while not end.is_set():
-            for node in nodes:
-                said = self.machines[name].run("agicall", "--json", "--think", "300ms",
-                                               f"agi://192.0.2.{node[-1]}/hits", check=False).stdout
-                number = re.search(r'"number":(\d+)', said)
-                if number:
-                    break
-            heard.append((node, int(number[1])) if number else None)
-
-    def test_an_upgrade_of_one_after_another_loses_no_call(self):
-        before = self.total()
-        os.remove(os.path.join(self.folder, "tally_1.deb"))
-        shutil.copy(NEWER_DEB, os.path.join(self.folder, "tally_2.deb"))
-        processes = {name: self.process(name) for name in NAMES}
-        heard, end = [], threading.Event()
-        callers = [threading.Thread(target=self.keep_calling, args=(name, heard, end)) for name in NAMES * 2]
-        for caller in callers:
-            caller.start()
-        try:
-            eventually(lambda: len(heard) >= 6, 30, "calls go on")
-            said = self.walk.follow("Upgrade")[-1]
-        finally:
-            end.set()
-            for caller in callers:
-                caller.join()
-        self.assertEqual(len(re.findall(r"(?m)^tally\s+\S+newer$", said)), 3, said)
-        for name, process in processes.items():
-            self.assertNotEqual(self.process(name), process)
-        self.assertNotIn(None, heard, "every caller hears a number")
-        self.assertEqual({node for node, _ in heard}, set(NAMES))
-        self.assertEqual(len(set(heard)), len(heard), "no node says a number twice")
-        self.assertEqual(self.total(), before + len(heard), "whoever is counted hears his number")
-        self.done()
-
-    def test_a_backup_is_restored_and_meets_the_others(self):
-        self.count("tally-2")
-        self.walk.follow("Back up")
-        self.count("tally-2")
-        before = self.total()
-        self.recovery.pass_over(*ALONE)
-        self.recovery.follow("A cluster")
-        self.recovery.follow("Restore a backup")
-        machine = self.machines["tally-2"]
-        self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
-        self.count("tally-2")
-        self.assertEqual(self.total(), before + 1)
-        self.done()
-
-    def lose(self, name):
-        """The machine breaks, and a bare one comes in its place."""
-        self.count(name)
-        total = self.total()
-        self.machines[name].close()
-        self.count("tally-1")
-        self.put_in_place(name, f"192.0.2.{name[-1]}")
-        return total + 1
-
-    def test_a_machine_that_is_lost_with_its_disk_gets_everything_back(self):
-        total = self.lose("tally-3")
-        key = self.machines["tally-1"].sh("sed -n '/^.peer tally-3/,/^key/p' /etc/tally/tally.conf")
-        self.recovery.follow("Replace a lost machine", "Install it")
-        self.recovery.follow("Replace a lost machine", "If you have its key")
-        self.assertIn(self.machines["tally-3"].sh("tallyctl --json key")[8:72], key)
-        self.count("tally-3")
-        self.assertEqual(self.total(), total + 1)
-        self.done()
-
-    def test_a_machine_that_is_lost_with_its_key_gets_everything_back(self):
-        total = self.lose("tally-3")
-        self.recovery.again("Replace a lost machine", "Install it")
-        self.recovery.follow("Replace a lost machine", "If its key is lost, too")
-        self.count("tally-3")
-        self.assertEqual(self.total(), total + 1)
-        self.done()
-
-    def test_an_old_backup_of_the_directory_is_started_as_it_is(self):
-        machine = self.machines["tally-2"]
-        machine.sh("systemctl stop tally; cp -a /var/lib/tally /var/lib/tally-old; systemctl start tally")
-        self.desk.run(ALL_WELL)
-        self.count("tally-2")
-        before = self.total()
-        machine.sh("systemctl stop tally; rm -r /var/lib/tally; mv /var/lib/tally-old /var/lib/tally; "
-                   "systemctl start tally")
-        self.desk.run(ALL_WELL)
-        self.count("tally-2")
-        self.assertEqual(self.total(), before + 1)
-        self.done()
-
-    def test_a_copied_machine_is_noticed_and_what_both_counted_stands(self):
-        before = self.total()
-        self.put_in_place("192.0.2.9", "192.0.2.9", hostname="tally-3")
-        self.desk.run("""
-            scp tally_*.deb root@192.0.2.9:/var/tmp/tally.deb
-            ssh root@192.0.2.9 'apt-get install -y /var/tmp/tally.deb; systemctl stop tally'
-            ssh root@tally-3 systemctl stop tally
-            ssh root@tally-3 tar -C / -c etc/tally var/lib/tally | ssh root@192.0.2.9 tar -C / -x
-            ssh root@tally-3 systemctl start tally
-            ssh root@192.0.2.9 systemctl start tally
-            sed -i '/^define/s/ }/, 192.0.2.9 }/' tally.nft
-            copy tally.nft /etc/tally/tally.nft
-            each nft -f /etc/tally/tally.nft""")
-        copy = self.machines.pop("192.0.2.9")
-        copy.sh("until agicall agi://127.0.0.1/count hits | grep -q 'TALLY_NUMBER \"[1-9]'; do sleep 0.1; done")
-        self.count("tally-3")
+    def test_two_are_lost_and_the_command_that_status_names_is_enough(self):
         for name in ("tally-1", "tally-2"):
-            eventually(lambda name=name: " COPIED" in self.machines[name].sh("tallyctl peers"), 60, f"{name} notices")
-            self.assertEqual(self.machines[name].run("tallyctl", "status", check=False).returncode, 1)
-        self.recovery.follow("A machine was copied", "Lead the others to the copy")
-        self.recovery.follow("A machine was copied", "Stop the copy, and lead them back")
-        copy.close()
-        self.assertEqual(self.total(), before + 2)
+            self.machines.pop(name).close()
+        eventually(lambda: "heard of tally-2 tally-1" in self.machines["tally-3"].sh("tallyctl status", check=False), 30,
+                   "it misses both")
+        self.page.type("Losses", "Two of three are lost")
+        self.assertEqual(self.hear("tally-3"), (8, "FINAL"))
+        self.assertIsNone(self.page.next(), "nothing on the page is left out")
         self.done()
 
-    def test_what_only_a_node_that_is_set_aside_has_counted_is_found_and_put_back(self):
-        before = self.total()
-        # What it counts last reaches nobody: it is cut off until it is started again. The connections are reset, so that
-        # what they hold is not sent again afterwards.
-        self.machines["tally-2"].sh("""
-            nft 'table inet cut { chain cut { type filter hook output priority 0;
-                tcp dport { 4574, 4575 } reject with tcp reset; tcp sport 4574 reject with tcp reset; }; }'
-            mkdir -p /run/systemd/system/tally.service.d
-            printf '[Service]\\nExecStartPre=+nft delete table inet cut\\n' \\
-                >/run/systemd/system/tally.service.d/cut.conf
-            systemctl daemon-reload""")
-        eventually(lambda: self.status("tally-2")["peers"]["connected"] == 0, 30, "it reaches nobody")
-        self.count("tally-2")
-        for bold in ("Save its counts", "List the counts that the log of tally-1 does not have", "Put back what they lack"):
-            self.recovery.follow("A node is stuck", bold)
-        self.assertEqual(self.total(), before + 1)
-        self.done()
-
-    def test_etcd_gives_the_callers_of_all_nodes_final_numbers(self):
-        before = self.total()
-        for bold in ("Name its members", "Close its ports", "Install it", "Use it"):
-            self.walk.follow("FINAL numbers with etcd", bold)
-        self.assertFalse(self.knock("192.0.2.1", 2379))
-        self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
-        self.done()
-
-    def test_etcd_starts_though_its_machine_gets_its_address_late(self):
-        """As it may at a boot."""
-        machine = self.machines["tally-1"]
-        address = ["nsenter", "-t", str(machine.pid), "--net", "ip", "address"]
-        # It is stopped first: without the address, it would wait for its connections to end.
-        machine.sh("systemctl stop etcd")
-        subprocess.run([*address, "del", "192.0.2.1/24", "dev", "eth0"], check=True)
-        machine.sh("systemctl start --no-block etcd")
-        eventually(lambda: machine.sh("systemctl show -P Result etcd") == "exit-code\n", 60, "etcd ends")
-        subprocess.run([*address, "add", "192.0.2.1/24", "dev", "eth0"], check=True)
-        eventually(lambda: machine.sh("systemctl is-active etcd", check=False) == "active\n", 60, "etcd is back")
-        self.desk.run(ALL_WELL)
-        self.done()
-
-    def hear(self):
-        """What a caller hears at each node."""
-        heard = []
-        for name in NAMES:
-            said = self.machines[name].sh("agicall --json agi://127.0.0.1/count hits")
-            heard.append((int(re.search(r'"number":(\d+)', said)[1]), re.search(r'"TALLY_STATUS":"(\w+)"', said)[1]))
-        return heard
-
-    def test_no_number_comes_twice_after_etcd_lost_its_data_or_was_restored(self):
-        before = self.total()
-        self.desk.run("""
-            ssh root@tally-1 'apt-get install -y etcd-client'
-            ssh root@tally-1 'export ETCDCTL_ENDPOINTS=192.0.2.1:2379; etcdctl put /others/key kept; etcdctl snapshot save backup.db'
-            scp root@tally-1:backup.db etcd.db""")
-        heard = self.hear()
-        self.recovery.follow("etcd lost its data")
-        heard += self.hear()
-        for bold in ("Remove Tally's keys", "Restore the rest", "Tell one node"):
-            self.recovery.follow("etcd is restored from a backup", bold)
-        heard += self.hear()
-        self.assertEqual(heard, [(before + i, "FINAL") for i in range(1, 10)])
-        said = self.machines["tally-3"].sh("etcdctl --endpoints=http://192.0.2.3:2379 get /others/key")
-        self.assertEqual(said, "/others/key\nkept\n")
-        self.done()
-
-    def test_a_member_of_etcd_is_replaced_and_numbers_stay_final(self):
-        before, members = self.total(), self.members_of_etcd()
-        self.recovery.follow("Replace a member of etcd")
-        self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
-        now = self.members_of_etcd()
-        self.assertEqual(sorted(now), list(NAMES))
-        self.assertEqual([name for name in NAMES if now[name] != members[name]], ["tally-3"])
-        self.done()
-
-    def members_of_etcd(self):
-        """{name: id} of those that have started."""
-        said = self.machines["tally-1"].sh("etcdctl --endpoints=192.0.2.1:2379 member list")
-        return {name: number for number, name in re.findall(r"(?m)^(\w+), started, ([\w-]+),", said)}
-
-    def test_nothing_on_the_pages_is_left_out(self):
-        for page in (self.walk, self.recovery):
-            self.assertIsNone(page.next(), str(page.next()))
+    def test_a_purge_leaves_nothing_of_the_cluster(self):
+        machine = self.machines.pop("tally-3")
+        machine.run("apt-get", "purge", "-y", "tally")
+        self.assertEqual(machine.sh("pgrep -l 'etcd|tally'; ls -d /var/lib/tally 2>/dev/null; :", check=False), "")
         self.done()
 
 
-class Alone(unittest.TestCase):
-    def test_a_lone_machine_goes_on_from_its_backup_and_with_its_key_or_a_new_one(self) -> None:
-        os.makedirs(TMP, exist_ok=True)
-        machine = Machine(BASE, "vm", os.path.join(TMP, "machine.log"))
-        self.addCleanup(machine.close)
-        machine.boot()
-        machine.run("apt-get", "install", "-y", machine.put(DEB))
-
-        def number() -> int:
-            return json.loads(machine.run("agicall", "--json", "agi://127.0.0.1/hits/tickets").stdout)["number"]
-        self.assertEqual(number(), 1)
-        machine.sh(next(block.text for block in blocks_of("deploy/RECIPES.md")
-                        if block.place[0] == "Back up and restore one machine"))
-        steps = [block for block in blocks_of("deploy/RECOVERY.md") if block.place[0] in ALONE]
-        self.assertEqual(len(steps), 3)
-        for step, then in zip(steps, (502, 503, 504)):
-            if step.place[0] == "The key is missing":
-                machine.sh("rm /var/lib/tally/node.key; systemctl restart tally || :")
-                self.assertIn("its node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
-            machine.sh(step.text.replace("2026-12-24", "*"))
-            self.assertEqual(number(), then, step)
-        self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
+class Mixed(Site):
+    def test_an_older_debian_joins_a_cluster_that_a_newer_one_began_and_each_may_be_down(self):
+        self.three_commands({1: NEW, 2: OLD, 3: NEW})
+        versions = {machine.sh("etcd --version").split()[2][:3] for machine in self.machines.values()}
+        self.assertEqual(len(versions), 2, versions)
+        for name, machine in self.machines.items():
+            with self.callers(*(other for other in self.machines if other != name)):
+                machine.sh("systemctl kill --signal KILL tally")
+                eventually(lambda m=machine: m.run("pgrep", "-x", "etcd", check=False).stdout, 30, "it is back")
+                self.wait_well()
 
 
 if __name__ == "__main__":

@@ -73,7 +73,10 @@ test_release() {
     for_release=$(echo "$TALLY_BUILD/$1"/tally_*.deb)
     step "a newer package is made for $1" make_newer "$for_release" "$packages/$1-newer.deb" || return 0
     TALLY_LABEL="$1: " test_machines "machines-$1" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" \
-        '' test_package test_restarts
+        etcd-server test_cluster_page test_package test_restarts
+    # Each of its machines runs the package of its own release.
+    TALLY_OTHER_DEBIAN=$TALLY_BUILD/debian TALLY_OTHER_DEB=$deb TALLY_LABEL="$1 and bookworm: " test_machines \
+        "machines-mixed" "$1" "$TALLY_BUILD/debian-$1" "$for_release" "$packages/$1-newer.deb" etcd-server test_cluster_page.Mixed
 }
 
 # test_arm64: the package for ARM, and a call on an emulated machine.
@@ -145,7 +148,7 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 # What takes longest comes first.
 test_machines machines bookworm "$TALLY_BUILD/debian" "$deb" "$newer" "etcd-server etcd-client" \
-    test_cluster_page test_package test_restarts test_restarts_cluster test_spread test_screens test_install
+    test_by_hand_page test_cluster_page test_package test_restarts test_restarts_cluster test_spread test_screens test_install
 [ "$TALLY_LONG" = 1 ] || exit 0
 test_release trixie
 test_container

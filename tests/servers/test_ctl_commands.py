@@ -22,7 +22,7 @@ WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["vote
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
          "forget": ["other"], "when": ["votes", "1", "--", "true"]}
 # Those that only a running node can do: 3 where it does not run. status ends with 3 as well, and tells.
-ONLINE = {"peers", "checkpoint", "count", "add", "set", "retire", "close", "remember", "forget"}
+ONLINE = {"cluster", "peers", "checkpoint", "count", "add", "set", "retire", "close", "remember", "forget"}
 # doctor's verdict is the machine's, too.
 ANY = {"doctor"}
 # Those that go on until somebody ends them, or something happens: test_watch.py, test_top.py, test_when.py.
@@ -51,7 +51,7 @@ class Commands(Cluster):
                         self.assertIn(done.returncode, (0, 1), done.stderr)
                     else:
                         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
-                    if (code == 0 or name == "status") and name not in ("peers", "limits"):
+                    if (code == 0 or name == "status") and name not in ("cluster", "peers", "limits"):
                         self.assertTrue(done.stdout)
                     for line in done.stdout.splitlines() if json_too else ():
                         json.loads(line)

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from cluster import Cluster
 from harness import AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run, setting_tables
 from holders import Holder
+from joined import Joiner
 from kept import KeptNode, Talker
 from test_ctl_fsck import flip
 from test_tallyctl import doubled
@@ -316,6 +317,20 @@ class Json(Cluster):
             node.restart().old_workers(1)
             self.ask(title, node, "status")
 
+    def ask_for_cluster(self, title):
+        """Of nodes that tallyctl cluster has joined."""
+        port = free_port(4)
+        first, second = (Joiner(os.path.join(self.folder, f"joins-{i}"), f"j{i}", f"127.0.0.{i}", port,
+                                more="[etcd]\nendpoint =") for i in (1, 2))
+        self.nodes += [first.start(), second.start()]
+        said = first.ctl("--json", "cluster", "invite", "--no-install").stdout
+        self.take("cluster invite", said)
+        self.ask("cluster join", second, "cluster", "join", "--no-install", json.loads(said)["invitations"][0])
+        self.ask("cluster", first, "cluster")
+        self.ask(title, first, "status")
+        self.ask("cluster adopt", first, "cluster", "adopt", "--no-install")
+        self.ask("cluster remove", first, "cluster", "remove", "j2")
+
     def damage(self, node, peer):
         """What the peer has yet to get is damaged in the node's log, and the node notices it."""
         peer.kill()
@@ -345,6 +360,7 @@ class Json(Cluster):
         self.told[running] |= self.told[stopped]
         self.ask(running, node, "status")
         self.ask_for_old_workers(running)
+        self.ask_for_cluster(running)
         self.printed[stopped] |= self.printed[running] & set(self.told[stopped])
         node.stop()
         self.ask(stopped, node, "status")

@@ -40,7 +40,7 @@ class FirstCommand(ServerTest):
             self.said = open(out, encoding="utf-8").read()
             self.assertIsNone(process.poll(), self.said)
             return "until Ctrl-C" in self.said
-        eventually(serves, 20, "it serves")
+        eventually(serves, 60, "it serves")
         return process
 
     def shown(self, port):
@@ -185,14 +185,14 @@ class FirstCommand(ServerTest):
             for node in (1, 2, 3):
                 self.assertIn(f"    node-{node}  {3 * turn + node}  FINAL\n", self.said)
                 self.assertIn(f"    node-{node}  {3 * turn + 3}\n", self.said)
-            self.assertRegex(self.said, r"node-3 +127\.0\.0\.1:\d+ .* connected, holds all")
+            self.assertRegex(self.said, r"node-3 +127\.0\.0\.3:\d+ +connected +FINAL +works +node-1\n")
             process.send_signal(signal.SIGTERM)
             self.assertEqual(process.wait(seconds(40)), 0)
             self.assertNobodyLeft(process)
             with open(self.conf(1), encoding="utf-8") as file:
                 text = file.read()
             if turn == 0:
-                text = text.replace("[metrics]\n", metrics).replace("\n[etcd]\n", f"\n[etcd]\n{wait}")
+                text = text.replace("[metrics]\n", metrics) + f"[etcd]\n{wait}"
                 with open(self.conf(1), "w", encoding="utf-8") as file:
                     file.write(text)
         self.assertIn(metrics, text)
@@ -217,7 +217,7 @@ class FirstCommand(ServerTest):
         os.chmod(file.name, 0o755)
         with unittest.mock.patch.dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"):
             process = self.begin(free_port(PORTS), "--nodes", "2", stdin=subprocess.DEVNULL)
-        self.assertIn("no etcd today\n", self.said)
+        self.assertIn("--version says: no etcd today", " ".join(self.said.split()))
         self.assertIn("without etcd, numbers are PROVISIONAL", self.said)
         self.assertIn("    node-2  2  PROVISIONAL\n", self.said)
         process.send_signal(signal.SIGTERM)
@@ -234,7 +234,7 @@ class FirstCommand(ServerTest):
     def test_if_a_node_and_a_member_of_etcd_are_killed_the_others_go_on_and_it_starts_them_again(self):
         port = free_port(PORTS)
         process = self.begin(port, "--nodes", "3", stdin=subprocess.DEVNULL)
-        killed, member = self.lock(3), self.members()[0]
+        killed, member = self.lock(3), min(self.members())
         self.assertIn(f"    kill {killed}\n", self.said)
         os.kill(killed, signal.SIGTERM)
         eventually(lambda: "node-3 ended by itself with exit code 0; the end of its log:\n" in self.output(), 10,

@@ -1,0 +1,176 @@
+"""Nodes that become a cluster by tallyctl cluster. Each has an address of its own on loopback, or a host (netns.py)."""
+
+import contextlib
+import itertools
+import json
+import os
+import re
+import shutil
+import subprocess
+import threading
+import time
+import unittest
+
+from harness import TALLYCTL, Node, ServerTest, die_with_parent, eventually, free_port, seconds
+from people import ask
+
+
+class Joiner(Node):
+    """What a fresh machine has: no peers in its tally.conf."""
+
+    def __init__(self, folder, name, address, port, more="", host=None):
+        self.name, self.address, self.peer_port, self.more, self.host = name, address, port, more, host
+        super().__init__(folder, port=4573 if host else None)
+
+    def write_conf(self, *_, **__):
+        listen = "" if self.host else f"peer-listen = {self.address}:{self.peer_port}"
+        with open(self.conf, "w", encoding="utf-8") as file:
+            file.write(f"[node]\nname = {self.name}\nstate = {self.state}\n{listen}\n"
+                       f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 1\n{self.more}\n")
+
+    def begin(self, *words):
+        """tallyctl cluster, on the node's machine."""
+        return subprocess.Popen([TALLYCTL, "-c", self.conf, "cluster", *words], stdin=subprocess.DEVNULL, text=True,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=self.enter)
+
+    def cluster(self, *words, code=0):
+        """The same to its end. Returns what it says, with single blanks."""
+        return finish(self.begin(*words), code)
+
+    def invite(self, count=1):
+        return re.findall(r"cluster join '?([^\s']+)", self.cluster("invite", str(count), "--no-install"))
+
+    def join(self, word, *words, code=0):
+        return self.cluster("join", word, "--no-install", *words, code=code)
+
+    def status(self):
+        def said():
+            out = json.loads(self.ctl("--json", "status", check=False).stdout or "{}")
+            return out if "peers" in out else None
+        return eventually(said, 20, f"{self.name} says how it is")
+
+    def problems(self):
+        time.sleep(0.1)  # It is called in loops, and starts a process.
+        return " ".join(self.ctl("status", check=False).stdout.partition("\n\n")[0].split())
+
+    def wait_problem(self, pattern, limit=30):
+        with self.explained():
+            return eventually(lambda: re.search(pattern, self.problems()), limit, f"status says /{pattern}/")
+
+    @contextlib.contextmanager
+    def explained(self):
+        try:
+            yield
+        except AssertionError as error:
+            raise AssertionError(f"{error}\n{self.name}: {self.problems()}") from None
+
+    def listed(self):
+        return {node["name"]: node for node in (self.status()["nodes"] or {"list": []})["list"]}
+
+    def hear(self, counter="hits", *words):
+        answer = ask(self, counter, *words)
+        return answer.number, answer.status
+
+    def etcd_pid(self, other_than=None):
+        return eventually(lambda: next((pid for pid, title in self.tree().items()
+                                        if title.endswith("etcd") and pid != other_than), None), 30, "etcd runs")
+
+    def file(self, *path):
+        return os.path.join(self.state, *path)
+
+
+def finish(process, code=0):
+    try:
+        said = process.communicate(timeout=seconds(90))[0]
+    finally:
+        process.kill()
+    assert code is None or process.returncode == code, f"{process.args}: exit code {process.returncode}\n{said}"
+    return " ".join(said.split())
+
+
+class Load:
+    """One caller after another at each of the nodes, each with an id, until the block ends."""
+
+    def __init__(self, nodes, pause_s=0.02):
+        self.answers, self._over, self._ids = [], threading.Event(), itertools.count()
+        self._threads = [threading.Thread(target=self._call, args=(node, pause_s)) for node in nodes]
+
+    def _call(self, node, pause_s):
+        while not self._over.wait(pause_s):
+            self.answers.append(ask(node, "load", f"id={id(self)}-{time.monotonic()}-{next(self._ids)}"))
+
+    def __enter__(self):
+        for thread in self._threads:
+            thread.start()
+        self.wait_more()
+        return self
+
+    def __exit__(self, *_):
+        self._over.set()
+        for thread in self._threads:
+            thread.join()
+
+    def wait_more(self):
+        """Until each caller has heard a number in a call that began after now."""
+        now = time.monotonic()
+        eventually(lambda: len({a.node for a in self.answers[-500:] if a.begun > now and a.number})
+                   == len(self._threads), 30, "calls go on")
+
+    def longest_s(self):
+        return max(answer.ended - answer.begun for answer in self.answers)
+
+
+class Joined(ServerTest):
+    def setUp(self):
+        if not shutil.which("etcd"):
+            raise unittest.SkipTest("etcd is not installed: sh deploy/setup.sh --tests")
+        super().setUp()
+        self.peer_port, self.finals = free_port(4), []
+
+    def machine(self, number, name=None, start=True, **settings):
+        """A fresh one. The same number is the same address."""
+        folder = os.path.join(self.folder, str(len(self.nodes) + 1))
+        address = settings["host"].address if "host" in settings else f"127.0.0.{number}"
+        node = Joiner(folder, name or f"n{number}", address, self.peer_port, **settings)
+        self.nodes.append(node)
+        return node.start() if start else node
+
+    def made(self, count=3, **settings):
+        return self.join_all([self.machine(number, **settings) for number in range(1, count + 1)])
+
+    def join_all(self, nodes):
+        """All others join the first one at the same moment."""
+        words = nodes[0].invite(len(nodes) - 1)
+        for process in [node.begin("join", word, "--no-install") for node, word in zip(nodes[1:], words)]:
+            self.assertIn("Numbers are FINAL.", finish(process))
+        self.wait_well(nodes)
+        return nodes
+
+    def wait_well(self, nodes, limit=60):
+        def well(node):
+            time.sleep(0.1)  # Each look starts a process.
+            status = node.status()
+            return (status["verdict"], status["numbers"], len(status["nodes"]["list"])) == ("ok", "FINAL", len(nodes))
+        for node in nodes:
+            with node.explained():
+                eventually(lambda n=node: well(n), limit, "all is well")
+
+    def assertCountOn(self, nodes, first):
+        """A caller at each node hears the next number, and it is FINAL."""
+        self.assertEqual([node.hear() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
+
+    def assertNoneTwice(self, load):
+        """With those of all loads before."""
+        self.finals += [answer.number for answer in load.answers if answer.is_final]
+        self.assertEqual(len(set(self.finals)), len(self.finals), "no FINAL number is said twice")
+
+    def assertAllFinal(self, load, what):
+        self.assertNoneTwice(load)
+        self.assertEqual([answer for answer in load.answers if not answer.is_final], [], what)
+        self.assertLess(load.longest_s(), seconds(3), what)
+
+
+def run_on(node, *command):
+    """A program on the node's machine."""
+    return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
+                          timeout=seconds(30), preexec_fn=node.enter if node else die_with_parent)

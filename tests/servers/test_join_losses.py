@@ -1,0 +1,217 @@
+"""A cluster that tallyctl cluster has made loses members of etcd, machines and data; and one of tally.conf changes over."""
+
+import glob
+import os
+import re
+import shutil
+import signal
+import unittest
+
+from cluster import Member
+from etcd import Etcd
+from harness import BIN, TALLYCTL, alone, eventually, run
+from joined import Joined, Joiner, Load
+from test_upgrade import WITH_VOTES, programs_of
+
+
+def era_of(node):
+    with open(node.file("nodes"), encoding="ascii") as file:
+        return re.search(r"(?m)^era (\d+)$", file.read())[1]
+
+
+class OneOfThree(Joined):
+    @alone("it measures how long callers wait, and etcd elects by the clock")
+    def test_each_member_and_each_machine_is_killed_and_numbers_stay_final(self):
+        nodes = self.made()
+        era = era_of(nodes[0])
+        for node in nodes:
+            with Load(nodes) as load:
+                killed = node.etcd_pid()
+                os.kill(killed, signal.SIGKILL)
+                load.wait_more()
+                node.etcd_pid(other_than=killed)
+                self.wait_well(nodes)
+            self.assertAllFinal(load, f"the member on {node.name} is killed")
+            with Load([other for other in nodes if other is not node]) as load:
+                # Stopped, it is as silent as a machine without power.
+                os.killpg(node.master.pid, signal.SIGSTOP)
+                load.wait_more()
+                node.kill()
+                load.wait_more()
+                node.start()
+                self.wait_well(nodes)
+            self.assertAllFinal(load, f"{node.name} is killed")
+        self.assertEqual(era_of(nodes[0]), era)
+
+    def test_a_dead_machine_is_replaced_by_one_of_its_name_and_address_whichever_it_was(self):
+        nodes = self.made()
+        for place in (0, 2):
+            others = nodes[:place] + nodes[place + 1:]
+            with Load(others) as load:
+                nodes[place].kill()
+                others[0].wait_problem(f"If it is lost for good, run: tallyctl cluster remove n{place + 1}")
+                eventually(lambda o=others, p=place: o[0].listed()[f"n{p + 1}"]["etcd"] is None, 20, "it is silent")
+                nodes[place] = self.machine(place + 1)
+                word, = others[1].invite()
+                self.assertIn(f"tallyctl cluster remove n{place + 1}", nodes[place].join(word, code=1))
+                self.assertIn("Keep it off", others[0].cluster("remove", f"n{place + 1}"))
+                eventually(lambda o=others: len(o[1].listed()) == 2, 10, "the other one hears of it")
+                self.assertIn(f"n{place + 1} has joined", nodes[place].join(word))
+                self.wait_well(nodes)
+                load.wait_more()
+            self.assertNoneTwice(load)
+            self.assertNotIn(None, [answer.number for answer in load.answers])
+        self.assertCountOn(nodes, 1)
+        self.assertEqual(nodes[0].hear("load")[0], nodes[1].total("load"))
+        self.assertNotIn("begins anew", "".join(node.log() for node in self.nodes))
+
+    def test_a_member_whose_data_is_gone_or_damaged_gets_it_from_the_others(self):
+        nodes = self.made()
+        era = era_of(nodes[0])
+        shutil.rmtree(nodes[0].file("etcd"))
+        os.kill(nodes[0].etcd_pid(), signal.SIGKILL)
+        nodes[0].wait_log("gives up its data: it has lost its data", 30)
+        self.wait_well(nodes)
+        nodes[1].stop()
+        with open(glob.glob(nodes[1].file("etcd", "*", "data", "member", "snap", "db"))[0], "r+b") as file:
+            file.write(b"rot" * 4096)
+        nodes[1].start()
+        self.wait_well(nodes)
+        self.assertIn("it does not start with its data", nodes[1].log())
+        self.assertCountOn(nodes, 1)
+        self.assertEqual(era_of(nodes[0]), era)
+
+    def test_a_node_that_is_removed_while_it_runs_hands_over_its_counts_and_a_fourth_gets_its_member(self):
+        nodes = self.made(4)
+        member = next(node for node in nodes[1:] if nodes[0].listed()[node.name]["member"])
+        stay = [node for node in nodes if node is not member]
+        self.assertIn("is this node", member.cluster("remove", member.name, code=1))
+        with Load([member], pause_s=0) as load:
+            self.assertNotIn("Keep it off", nodes[0].cluster("remove", member.name))
+            member.wait_problem("this node was removed from its cluster")
+        self.assertEqual(member.hear(), (None, "UNAVAILABLE"))
+        self.wait_well(stay)
+        self.assertEqual([node["etcd"] for node in stay[0].listed().values()], ["works"] * 3)
+        self.assertEqual(stay[0].total("load"), member.total("load"))
+        self.assertGreaterEqual(stay[0].total("load"), sum(answer.number is not None for answer in load.answers))
+        self.assertIn("which was removed", member.join(stay[1].invite()[0], code=1))
+        # A node that it has never heard of cannot tell it so. The counts that it brings are the cluster's own.
+        fifth, total = self.machine(5), stay[0].total("load")
+        fifth.join(stay[1].invite()[0])
+        self.assertNotIn("added", member.join(fifth.invite()[0], "--add"))
+        self.assertCountOn(nodes, 1)
+        self.assertEqual(member.total("load"), total)
+
+
+class Most(Joined):
+    def test_after_a_power_cut_of_all_numbers_are_final_without_a_command_even_if_etcd_has_lost_its_data(self):
+        nodes = self.made()
+        self.assertCountOn(nodes, 1)
+        era = era_of(nodes[0])
+        for first, lost in ((4, []), (7, nodes[:2])):
+            for node in nodes:
+                os.killpg(node.master.pid, signal.SIGSTOP)
+            for node in nodes:
+                node.kill()
+            for node in lost:
+                shutil.rmtree(node.file("etcd"))
+            for node in reversed(nodes):
+                node.start()
+            self.wait_well(nodes)
+            self.assertCountOn(nodes, first)
+            self.assertEqual(era_of(nodes[0]) == era, not lost)
+
+    def test_after_the_loss_of_two_the_command_that_status_names_is_enough(self):
+        nodes = self.made()
+        self.assertCountOn(nodes, 1)
+        last = nodes[2]
+        eventually(lambda: last.total("hits") == 3, 10, "it has all counts")
+        for node in nodes[:2]:
+            node.kill()
+        named = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? tallyctl cluster (remove n. n.)")
+        self.assertEqual(last.hear("hits", "wait=0s"), (4, "PROVISIONAL"))
+        last.cluster(*named[1].split())
+        self.wait_well([last])
+        self.assertCountOn([last], 5)
+        # It was not lost after all.
+        nodes[0].start().wait_problem("this node was removed from its cluster")
+        self.assertEqual(nodes[0].hear(), (None, "UNAVAILABLE"))
+        self.assertCountOn([last], 6)
+
+    def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
+        first, second = self.made(2)
+        self.assertCountOn([first, second], 1)
+        eventually(lambda: second.total("hits") == 2, 10, "it has all counts")
+        backup = os.path.join(self.folder, "backup")
+        second.ctl("backup", backup)
+        first.kill()
+        second.kill()
+        restored = self.machine(2, start=False)
+        run(TALLYCTL, "-c", restored.conf, "restore", backup, "--new-key", "--skip", "100")
+        restored.start().wait_problem("tallyctl cluster remove n1")
+        restored.cluster("remove", "n1")
+        self.wait_well([restored])
+        self.assertCountOn(self.join_all([restored, self.machine(3)]), 103)
+
+
+class ByHand(Member):
+    """A node whose tally.conf names its peers."""
+
+    begin, cluster, invite, problems, wait_problem = (Joiner.begin, Joiner.cluster, Joiner.invite, Joiner.problems,
+                                                      Joiner.wait_problem)
+    explained, listed, hear = Joiner.explained, Joiner.listed, Joiner.hear
+
+
+class ChangeOver(Joined):
+    def by_hand(self, etcd):
+        nodes = [ByHand(os.path.join(self.folder, name), name, more=f"[etcd]\nendpoint = {etcd.url}") for name in "abc"]
+        self.nodes += nodes
+        for number, node in enumerate(nodes, 1):
+            node.peer_host = node.listen_host = f"127.0.0.{number}"
+            node.peer_port, node.programs = self.peer_port, programs_of(WITH_VOTES)
+        for node in nodes:
+            node.knows(*nodes).launch()
+        self.wait_final(nodes)
+        return nodes
+
+    def wait_final(self, nodes):
+        for node in nodes:
+            eventually(lambda n=node: n.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
+
+    def test_a_cluster_of_the_last_release_is_upgraded_goes_on_and_changes_over_without_a_stop(self):
+        etcd = Etcd(os.path.join(self.folder, "etcd")).start()
+        self.addCleanup(etcd.kill)
+        nodes = self.by_hand(etcd)
+        for turn, node in enumerate(nodes):
+            self.assertCountOn(nodes, 3 * turn + 1)
+            node.stop()
+            node.programs = BIN
+            self.wait_final([node.start()])
+        self.assertIn("tallyctl cluster adopt", nodes[0].cluster("invite", code=1))
+        masters = [node.master.pid for node in nodes]
+        with Load(nodes) as load:
+            nodes[0].cluster("adopt")
+            self.assertRegex(nodes[0].cluster("invite", code=1), "[bc] has not changed over")
+            self.assertEqual(nodes[1].listed(), {}, "a node takes no list that it was not asked to")
+            for node in nodes[1:]:
+                node.cluster("adopt")
+            self.wait_well(nodes)
+            self.assertTrue(all(answer.is_final for answer in list(load.answers)))
+            for node in nodes:
+                node.more = ""
+                node.knows().reload()
+            eventually(lambda: all(node.status()["nodes"]["runs_etcd"] for node in nodes), 20, "they have reloaded")
+            self.wait_well(nodes)
+            etcd.kill()
+            load.wait_more()
+        self.assertNoneTwice(load)
+        self.assertNotIn(None, [answer.number for answer in load.answers])
+        self.assertEqual([node.master.pid for node in nodes if node.master.poll() is None], masters)
+        fourth = self.machine(4)
+        fourth.join(nodes[1].invite()[0])
+        self.assertCountOn([*nodes, fourth], 10)
+        self.assertEqual(fourth.total("load"), len(load.answers))
+
+
+if __name__ == "__main__":
+    unittest.main()
