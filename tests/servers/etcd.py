@@ -1,5 +1,6 @@
 """A real etcd on loopback, and kv_ask, which asks it as a node does: tests/lib/kv_lines.h has the lines."""
 
+import http.client
 import json
 import os
 import shutil
@@ -60,6 +61,10 @@ class Etcd:
     def ctl(self, *words):
         """What etcdctl prints."""
         return run("etcdctl", *self._tls, f"--endpoints={self.url}", *words).stdout
+
+    def connect(self):
+        """To its JSON gateway, if it has no TLS."""
+        return http.client.HTTPConnection(self.url.rpartition("/")[2], timeout=10)
 
     def is_leader(self):
         """True if it answers and leads the cluster."""

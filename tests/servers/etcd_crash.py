@@ -2,7 +2,6 @@
 
 import base64
 import glob
-import http.client
 import json
 import os
 import re
@@ -18,7 +17,7 @@ class Program:
     """Another program that uses etcd, over a member's JSON gateway."""
 
     def __init__(self, member):
-        self._line = http.client.HTTPConnection(member.url.rpartition("/")[2], timeout=10)
+        self._line = member.connect()
 
     def ask(self, path, **words):
         self._line.request("POST", f"/v3/kv/{path}", json.dumps(words))

@@ -1,11 +1,14 @@
 """Nodes that become a cluster by tallyctl cluster. Each has an address of its own on loopback, or a host (netns.py)."""
 
 import contextlib
+import http.client
 import itertools
 import json
 import os
 import re
 import shutil
+import signal
+import ssl
 import subprocess
 import threading
 import time
@@ -79,6 +82,26 @@ class Joiner(Node):
         return os.path.join(self.state, *path)
 
 
+class MemberOf:
+    """A node's member of etcd, as etcd_crash.py wants one."""
+
+    def __init__(self, node):
+        self.node, self.pid, self.log_path = node, node.etcd_pid(), node.file("etcd", "log")
+
+    def connect(self):
+        context = ssl.create_default_context(cafile=self.node.file("etcd", "roots.pem"))
+        context.load_cert_chain(self.node.file("etcd", "own.pem"), self.node.file("etcd", "own.key"))
+        return http.client.HTTPSConnection(self.node.address, self.node.peer_port + 2, timeout=60, context=context)
+
+    def ask(self, path, **words):
+        with contextlib.closing(self.connect()) as line:
+            line.request("POST", f"/v3/{path}", json.dumps(words))
+            return json.load(line.getresponse())
+
+    def kill(self):
+        os.kill(self.pid, signal.SIGKILL)
+
+
 def finish(process, code=0):
     try:
         said = process.communicate(timeout=seconds(90))[0]
@@ -134,6 +157,20 @@ class Joined(ServerTest):
         node = Joiner(folder, name or f"n{number}", address, self.peer_port, **settings)
         self.nodes.append(node)
         return node.start() if start else node
+
+    def stand_in(self, script):
+        """What nodes of with_own_path() find as etcd."""
+        folder = os.path.join(self.folder, "bin")
+        os.makedirs(folder, exist_ok=True)
+        with open(os.path.join(folder, "new"), "w", encoding="ascii") as file:
+            file.write(f"#!/bin/sh\n{script}\n")
+        os.chmod(file.name, 0o755)
+        os.replace(file.name, os.path.join(folder, "etcd"))
+
+    def with_own_path(self, number):
+        node = self.machine(number, start=False)
+        node.env = {**os.environ, "PATH": os.path.join(self.folder, "bin")}
+        return node.start()
 
     def made(self, count=3, **settings):
         return self.join_all([self.machine(number, **settings) for number in range(1, count + 1)])

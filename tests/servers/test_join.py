@@ -214,19 +214,6 @@ class Refusals(Joined):
 
 
 class Programs(Joined):
-    def stand_in(self, script):
-        folder = os.path.join(self.folder, "bin")
-        os.makedirs(folder, exist_ok=True)
-        with open(os.path.join(folder, "new"), "w", encoding="ascii") as file:
-            file.write(f"#!/bin/sh\n{script}\n")
-        os.chmod(file.name, 0o755)
-        os.replace(file.name, os.path.join(folder, "etcd"))
-
-    def with_own_path(self, number):
-        node = self.machine(number, start=False)
-        node.env = {**os.environ, "PATH": os.path.join(self.folder, "bin")}
-        return node.start()
-
     def test_without_etcd_status_names_the_command_and_once_it_is_there_it_runs_and_follows_upgrades(self):
         first, second = self.with_own_path(1), self.machine(2)
         said = second.join(first.invite()[0], code=1)

@@ -1,5 +1,6 @@
 """A cluster that tallyctl cluster has made loses members of etcd, machines and data; and one of tally.conf changes over."""
 
+import contextlib
 import glob
 import os
 import re
@@ -9,8 +10,9 @@ import unittest
 
 from cluster import Member
 from etcd import Etcd
-from harness import BIN, TALLYCTL, alone, eventually, run
-from joined import Joined, Joiner, Load
+from etcd_crash import Program, crash_in_compaction, key
+from harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
+from joined import Joined, Joiner, Load, MemberOf
 from test_upgrade import WITH_VOTES, programs_of
 
 
@@ -152,6 +154,63 @@ class Most(Joined):
         restored.cluster("remove", "n1")
         self.wait_well([restored])
         self.assertCountOn(self.join_all([restored, self.machine(3)]), 103)
+
+
+class Database(Joined):
+    def test_a_day_of_100_calls_a_second_with_ids_fits_with_room_to_spare(self):
+        """Each call has a request to etcd of its own, which is the worst case."""
+        nodes, calls = self.made(2), 100000 if LONG else 1000
+        member = MemberOf(nodes[0])
+
+        def count(first):
+            for number in range(first, first + calls):
+                self.assertEqual(nodes[0].hear("hits", f"id=1798237412.{number}"), (number, "FINAL"))
+            return int(member.ask("maintenance/status")["dbSizeInUse"]), 1024 * memory_kib(member.pid, "RssAnon")
+        disk, memory = ((after - before) / calls for before, after in zip(count(1), count(calls + 1)))
+        print(f"a call with an id takes {disk:.0f} bytes of etcd's database and {memory:.0f} of its memory")
+        with open(f"/proc/{member.pid}/environ", encoding="utf-8") as file:
+            quota = int(re.search(r"ETCD_QUOTA_BACKEND_BYTES=(\d+)", file.read())[1])
+        # An id stays for 25 hours, and in the history for one more.
+        self.assertLess(disk * 100 * 26 * 3600, 0.6 * quota)
+
+    def test_a_full_one_begins_anew_and_numbers_go_on(self):
+        nodes = self.made(2)
+        self.assertCountOn(nodes, 1)
+        member = MemberOf(nodes[0])
+        member.ask("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE",
+                   memberID=member.ask("maintenance/status")["header"]["member_id"])
+        nodes[0].wait_log("etcd begins anew on this node: its database is full", 30)
+        nodes[0].etcd_pid(other_than=member.pid)
+        self.wait_well(nodes)
+        self.assertCountOn(nodes, 3)
+
+    if LONG:
+        def test_a_large_one_keeps_only_the_last_changes(self):
+            nodes = self.made(2)
+            member = MemberOf(nodes[0])
+            program = Program(member)
+            while program.put("small") < 361000:
+                pass
+            self.assertIn("header", member.ask("kv/range", key="AA==", revision=2))
+            for _ in range(1100):
+                program.ask("put", key=key("large"), value="AAAA" * 350000)
+            eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is compacted")
+            self.assertIn("header", member.ask("kv/range", key="AA==", revision=10000))
+            self.assertCountOn(nodes, 1)
+
+        def test_a_member_with_lower_revisions_gets_its_data_from_the_others(self):
+            # The test has to see when a compaction ends.
+            self.stand_in(f'ETCD_LOG_LEVEL=info exec {shutil.which("etcd")} "$@"')
+            nodes = self.join_all([self.machine(1), self.machine(2), self.with_own_path(3)])
+            for first in range(1, 16, 3):
+                crash_in_compaction(MemberOf(nodes[2]), MemberOf(nodes[0]))
+                with contextlib.suppress(AssertionError):
+                    nodes[2].wait_log("gives up its data: it has lower revisions", 25)
+                self.wait_well(nodes)
+                self.assertCountOn(nodes, first)
+                if "lower revisions than the others" in nodes[2].log():
+                    return
+            self.skipTest("this version of etcd does not have the fault")
 
 
 class ByHand(Member):
