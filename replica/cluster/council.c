@@ -9,7 +9,8 @@
 
 bool council_is_out(const struct council *c)
 {
-    return c->roster.count > 0 && !roster_is_live(&c->roster, &c->config.own);
+    return c->dismissed ||
+           (c->roster.count > 0 && !roster_is_live(&c->roster, &c->config.own));
 }
 
 static const struct heard *find_heard(const struct council *c,
@@ -61,6 +62,11 @@ size_t council_peers(const struct council *c, struct conf_peer peers[CONF_MEMBER
 
 /* ---- changes ---- */
 
+static bool is_removed(const struct roster *roster, const struct public_key *key)
+{
+    return roster_find(roster, key) != NULL && !roster_is_live(roster, key);
+}
+
 static void note_change(struct council *c, const struct roster *next,
                         const struct roster_node *node, uint64_t now_ms)
 {
@@ -86,6 +92,12 @@ enum err council_merge(struct council *c, const struct roster *other, uint64_t n
     if (!roster_merge(&next, other))
         return ERR_OK;
     err = c->config.save_roster(c->config.arg, &next);
+    /* The others go on without it, whether or not its disk takes the news. They tell it again. */
+    if (err != ERR_OK && !council_is_out(c) && is_removed(&next, &c->config.own) &&
+        !MUTANT(stay_unsaved)) {
+        c->dismissed = true;
+        c->changes++;
+    }
     if (err != ERR_OK && !MUTANT(use_unsaved))
         return err;
     for (size_t i = 0; i < next.count; i++)
@@ -197,6 +209,17 @@ static void hear(struct council *c, const struct public_key *key,
     heard->last_ms = now_ms;
 }
 
+/* Two nodes have removed each other at the same moment. If neither listened, there would be two clusters. So the one with the
+ * greater key takes its own removal, and nothing else. */
+static enum err settle_quarrel(struct council *c, const struct public_key *from,
+                               const struct roster *theirs, uint64_t now_ms)
+{
+    if (!is_removed(theirs, &c->config.own) ||
+        memcmp(&c->config.own, from, sizeof *from) < 0 || MUTANT(quarrel))
+        return ERR_OK;
+    return council_remove(c, &c->config.own, 1, now_ms);
+}
+
 /* A node of a cluster that was set up by hand has no list, and takes none: nobody can add a node there from outside. */
 enum err council_take(struct council *c, const struct public_key *from,
                       const uint8_t *bytes, size_t len, uint64_t now_ms)
@@ -205,11 +228,13 @@ enum err council_take(struct council *c, const struct public_key *from,
     struct report report;
     enum err err;
 
-    if (!roster_is_live(&c->roster, from) && !MUTANT(hear_removed))
+    if (!takes_part(c, from) && !MUTANT(hear_removed))
         return ERR_OK;
     err = report_read(bytes, len, &report, &theirs);
     if (err != ERR_OK)
         return err;
+    if (!roster_is_live(&c->roster, from) && !MUTANT(hear_removed))
+        return settle_quarrel(c, from, &theirs, now_ms);
     hear(c, from, &report, now_ms);
     return council_merge(c, &theirs, now_ms);
 }

@@ -46,6 +46,7 @@ struct council {
     struct council_config config;
     struct roster roster;
     struct invitations invitations;
+    bool dismissed;                 /* this node was removed, and could not save that */
     struct heard heard[ROSTER_MAX]; /* this node's own report, too */
     size_t heard_count;
     uint64_t changes; /* grows when council_peers() or the list may be another */

@@ -141,6 +141,8 @@
     X(revive, "a late list brings a removed node back")                              \
     X(hear_removed, "a removed node still changes the list")                         \
     X(use_unsaved, "a list is used though it could not be saved")                    \
+    X(stay_unsaved, "a node that cannot save its own removal goes on")               \
+    X(quarrel, "two nodes that remove each other both go on")                        \
     X(tell_once, "a list that was lost is not sent again")                           \
     X(no_farewell, "a node that was away when it was removed never hears of it")     \
     X(take_last_era, "the era of the list that came last wins")                      \

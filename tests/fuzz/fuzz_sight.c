@@ -61,6 +61,7 @@ static bool fits(const struct plan_view *v, const struct step *step)
         return own != NULL && own->id == step->member;
     case STEP_REMOVE:
     case STEP_PROMOTE:
+    case STEP_COMPACT:
         return v->runs && v->leads;
     case STEP_REST:
         break;

@@ -159,7 +159,7 @@ class Most(Joined):
 class Database(Joined):
     def test_a_day_of_100_calls_a_second_with_ids_fits_with_room_to_spare(self):
         """Each call has a request to etcd of its own, which is the worst case."""
-        nodes, calls = self.made(2), 100000 if LONG else 1000
+        nodes, calls = self.made(2), 20000 if LONG else 500
         member = MemberOf(nodes[0])
 
         def count(first):

@@ -245,17 +245,43 @@ static void take_turn(struct machine *m)
 
 /* ---- the network ---- */
 
+static bool lingers(const struct machine *m, const struct machine *other)
+{
+    for (size_t i = 0; i < m->council.heard_count; i++)
+        if (roster_same_key(&m->council.heard[i].key, &other->key.public))
+            return m->council.heard[i].linger_ms != 0;
+    return false;
+}
+
+/* True if this LINK_NODES has the machine as removed. */
+static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
+{
+    struct report report;
+    struct roster roster;
+
+    return report_read(bytes, len, &report, &roster) == ERR_OK &&
+           roster_find(&roster, &m->key.public) != NULL &&
+           !roster_is_live(&roster, &m->key.public);
+}
+
 static void take_list(struct machine *m, const struct machine *from, const uint8_t *bytes,
                       size_t len)
 {
     const uint64_t changes = m->council.changes;
+    /* Of two nodes that remove each other at once, the one with the greater key listens. */
+    const bool listens = (m->live & from->bit) != 0 ||
+                         (lingers(m, from) && memcmp(&m->key.public, &from->key.public,
+                                                     PUBLIC_KEY_BYTES) > 0);
+    const bool goes = listens && removes(bytes, len, m);
     enum err err;
 
     trace_actor(m->actor);
     err = council_take(&m->council, &from->key.public, bytes, len, joins_time(m).mono_ms);
     if (err != ERR_OK && !disk_fails(m))
         broken("machine %u cannot take the list of machine %u", m->number, from->number);
-    if ((m->live & from->bit) == 0 && m->council.changes != changes)
+    if (goes && !council_is_out(&m->council))
+        broken("machine %u hears that it is removed, and goes on", m->number);
+    if ((m->live & from->bit) == 0 && !goes && m->council.changes != changes)
         broken("machine %u is removed, and has changed the list of machine %u",
                from->number, m->number);
     m->heard_ms[from->number] = m->world->now_ms;

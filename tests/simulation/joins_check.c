@@ -180,7 +180,7 @@ static const char *find_amiss(const struct machine *m, const struct machine *oth
     return NULL;
 }
 
-/* Nodes that remove each other can part for good. Each part has to be well then. */
+/* Nodes that remove each other while they are cut apart can part for good. Each part has to be well then. */
 const char *joins_unsettled(const struct joins *w, unsigned *number)
 {
     for (*number = 0; *number < JOINS_MACHINES; ++*number) {

@@ -222,3 +222,25 @@ Test(plan, a_member_with_lower_revisions_leaves_only_if_two_others_work)
     view.all_work = false;
     EXPECT(STEP_REST, 0);
 }
+
+Test(plan, a_node_whose_member_cannot_start_changes_nothing_for_it_may_be_a_copy)
+{
+    begin(2, "vvv-");
+    view.runs = view.has_data = false;
+    EXPECT(STEP_LEAVE, 2);
+    view.blocked = true;
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, the_leader_cuts_the_history_of_a_large_database_and_not_too_often)
+{
+    begin(1, "vvv-");
+    leader.revision = PLAN_HISTORY + 1;
+    leader.bytes = PLAN_LARGE_BYTES - 1;
+    view.compacted_ms = PLAN_COMPACT_MS;
+    EXPECT(STEP_REST, 0);
+    leader.bytes++;
+    EXPECT(STEP_COMPACT, 0);
+    view.compacted_ms--;
+    EXPECT(STEP_REST, 0);
+}
