@@ -104,7 +104,7 @@ struct conf_etcd {
     unsigned line; /* of the section; 0: there is none */
     struct conf_endpoint endpoints[CONF_ENDPOINTS_MAX];
     size_t endpoint_count; /* 0: etcd is not used, and the rest has no effect */
-    /* The file has the setting endpoint, even if it is empty. If not, a node with a list of nodes runs etcd itself. */
+    /* The file names an endpoint, or says none. If not, a node with a list of nodes runs etcd itself. */
     bool named;
     /* For the state process alone: this is that etcd, in this era (replica/cluster.h). */
     bool is_ours;

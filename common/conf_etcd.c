@@ -32,6 +32,10 @@ static enum err parse_endpoints(struct conf_parse *p, void *field, const char *t
     const char *from;
     size_t len;
 
+    if (strcasecmp(text, "none") == 0) {
+        etcd->named = true;
+        return ERR_OK;
+    }
     while ((from = conf_next_word(&text, &len)) != NULL) {
         struct conf_endpoint *endpoint = &etcd->endpoints[etcd->endpoint_count];
         char word[CONF_LINE_MAX + 1] = "";
@@ -49,8 +53,14 @@ static enum err parse_endpoints(struct conf_parse *p, void *field, const char *t
             return p->err;
         endpoint->line = p->line;
         etcd->endpoint_count++;
+        etcd->named = true;
     }
     return ERR_OK;
+}
+
+static const char *print_no_endpoint(const void *field)
+{
+    return ((const struct conf_etcd *)field)->named ? "none" : "";
 }
 
 static const struct conf_kind kind_endpoint = {
@@ -58,6 +68,7 @@ static const struct conf_kind kind_endpoint = {
                 "https://[2001:db8::1]:2379, at most 127 bytes",
     .list = CONF_LIST(struct conf_etcd, endpoints, endpoint_count),
     .may_be_empty = true,
+    .print_empty = print_no_endpoint,
     .parse = parse_endpoints,
 };
 
@@ -183,13 +194,17 @@ enum err conf_check_etcd(struct conf_parse *p)
     enum err err;
 
     etcd->password_line = conf_line_of(p->conf, "etcd", "password-file");
-    etcd->named = conf_line_of(p->conf, "etcd", "endpoint") != 0;
-    if (etcd->line != 0 && !etcd->named && p->conf->peer_count > 0 &&
-        !conf_may_be_listed(p->conf))
-        return conf_refuse(
-            p, etcd->line, ERR_MALFORMED,
-            "[etcd] has no endpoint: add endpoint = http://HOST:2379 for each "
-            "machine that runs etcd");
+    if (etcd->line != 0 && conf_line_of(p->conf, "etcd", "endpoint") == 0 &&
+        !conf_may_be_listed(p->conf)) {
+        if (p->conf->peer_count > 0)
+            return conf_refuse(
+                p, etcd->line, ERR_MALFORMED,
+                "[etcd] has no endpoint: add endpoint = http://HOST:2379 for each "
+                "machine that runs etcd");
+        conf_warn(
+            p, etcd->line,
+            "[etcd] has no endpoint: it has no effect until tallyctl cluster has made a cluster");
+    }
     if (!etcd->named)
         return check_wait(p); /* The node may join a cluster at any time. */
     if (etcd->endpoint_count == 0)

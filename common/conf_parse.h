@@ -65,6 +65,8 @@ struct conf_kind {
     bool is_address;                /* IPv6 addresses need brackets */
     const struct conf_list *list;   /* NULL: a setting has one value */
     bool may_be_empty; /* of a list: an empty value in the file stands for none */
+    /* What the file would have for an empty list. NULL: "" */
+    const char *(*print_empty)(const void *field);
     /* Take a value into the setting's field. If it returns an error without conf_refuse(), a message says what is expected. */
     enum err (*parse)(struct conf_parse *p, void *field, const char *text);
     /* Write the field, or one value of a list, as the file would have it. NULL: it is a number with a unit, or begins with a

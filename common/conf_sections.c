@@ -241,7 +241,10 @@ static void each_value(const struct conf *conf, const struct conf_setting *s,
     char text[CONF_TEXT_SIZE];
 
     if (count == 0 && s->kind->may_be_empty)
-        found(user, &(struct conf_value){s->section, s->name, "", line});
+        found(user,
+              &(struct conf_value){
+                  s->section, s->name,
+                  s->kind->print_empty != NULL ? s->kind->print_empty(field) : "", line});
     for (size_t i = 0; i < count; i++) {
         const char *at = list != NULL ? field + list->first + i * list->size : field;
 

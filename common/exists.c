@@ -1,7 +1,9 @@
 #include "common/exists.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/within.h"
@@ -26,5 +28,22 @@ bool exists_soon(const char *path)
         return found != NULL;
     if (!begun)
         free(copy);
+    return false;
+}
+
+bool exists_in_path(const char *program, char path[PATH_MAX])
+{
+    const char *folders = getenv("PATH");
+    struct stat file;
+
+    if (folders == NULL)
+        folders = "/usr/bin";
+    for (size_t len; *folders != '\0'; folders += len + (folders[len] == ':')) {
+        len = strcspn(folders, ":");
+        snprintf(path, PATH_MAX, "%.*s/%s", (int)len, folders, program);
+        if (folders[0] == '/' && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
+            access(path, X_OK) == 0)
+            return true;
+    }
     return false;
 }

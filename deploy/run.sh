@@ -149,7 +149,7 @@ make_conf() {
     [ "$1" -ne 1 ] || [ "$(web_port)" -gt 65535 ] || web="listen = 127.0.0.1:$(web_port)"
     if [ "$nodes" -gt 1 ]; then
         node=$(printf 'name = node-%s\npeer-listen = 127.0.0.%s:%s' "$1" "$1" "$(peer_port)")
-        [ "$etcd" = yes ] || endpoint='endpoint ='
+        [ "$etcd" = yes ] || endpoint='endpoint = none'
     fi
     awk -v listen="listen = 127.0.0.1:$(agi_port "$1")" -v node="$node" -v endpoint="$endpoint" -v web="$web" '
         BEGIN { ours["fastagi"] = listen; ours["node"] = node; ours["etcd"] = endpoint; ours["web"] = web }

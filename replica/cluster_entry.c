@@ -163,8 +163,11 @@ enum err entry_finish(bool holds)
     const enum entry_way way = noted_way();
     struct public_key self;
     struct roster roster;
-    enum err err = files_read_roster(notes[way], &roster, &self);
+    enum err err;
 
+    if (way == ENTRY_WAYS)
+        return ERR_OK;
+    err = files_read_roster(notes[way], &roster, &self);
     if (err != ERR_OK) {
         log_error("%s in the state directory cannot be read: remove it, and join again",
                   notes[way]);

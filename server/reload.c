@@ -273,6 +273,12 @@ static enum err open_new(const struct master *m, struct conf **conf,
     return err;
 }
 
+/* True if too many replaced workers still have calls to replace all once more. */
+static bool lacks_room(const struct master *m)
+{
+    return m->old_count + (size_t)2 * m->workers > OLD_MAX;
+}
+
 /* Returns true if it is in force now; else nothing has changed. */
 static bool reload(struct master *m)
 {
@@ -282,7 +288,7 @@ static bool reload(struct master *m)
     char names[128];
     bool renews;
 
-    if (m->old_count + 2 * m->workers > OLD_MAX) {
+    if (lacks_room(m)) {
         log_error(
             "%zu replaced workers still have calls: the configuration in force stays",
             m->old_count);
@@ -319,8 +325,7 @@ static bool is_in_force(const struct master *m)
 /* Workers say the node's name, and whether it has peers. So they get successors, with tally.conf as it was read last. */
 static void follow_list(struct master *m)
 {
-    if (m->phase != PHASE_RUN || !m->list_asked || m->replacing ||
-        m->old_count + 2 * m->workers > OLD_MAX)
+    if (m->phase != PHASE_RUN || !m->list_asked || m->replacing || lacks_room(m))
         return;
     m->list_asked = false;
     if (!reload_take_list(m->conf))

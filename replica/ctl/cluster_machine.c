@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/exists.h"
 #include "replica/ctl/cluster.h"
 #include "replica/ctl/verdict_nodes.h"
 
@@ -120,16 +121,9 @@ bool cluster_own_address(const struct ctl *ctl, const json_t *status,
 
 static bool is_in_path(const char *program)
 {
-    const char *folders = getenv("PATH") != NULL ? getenv("PATH") : "";
     char path[PATH_MAX];
 
-    for (size_t len; *folders != '\0'; folders += len + (folders[len] == ':')) {
-        len = strcspn(folders, ":");
-        snprintf(path, sizeof path, "%.*s/%s", (int)len, folders, program);
-        if (access(path, X_OK) == 0)
-            return true;
-    }
-    return false;
+    return exists_in_path(program, path);
 }
 
 /* What it says goes to standard error, so that standard output has only what tallyctl says. */

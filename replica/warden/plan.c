@@ -81,7 +81,7 @@ static struct step refresh(const struct plan_view *v, const struct member *own)
 
 static struct step while_it_runs(const struct plan_view *v, const struct member *own)
 {
-    const struct step step = v->leads ? lead(v) : rest;
+    const struct step step = v->leader != NULL && v->leads ? lead(v) : rest;
 
     if (step.kind != STEP_REST)
         return step;

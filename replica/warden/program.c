@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "common/exists.h"
 #include "replica/cluster_files.h"
 #include "replica/warden/fence.h"
 #include "replica/warden/sight.h"
@@ -154,25 +155,12 @@ static void ask_version(struct program *program)
     take_line(text, program->says);
 }
 
-static bool search(char path[PATH_MAX], struct stat *file)
-{
-    const char *folders = getenv("PATH") != NULL ? getenv("PATH") : "/usr/bin";
-
-    for (size_t len; *folders != '\0'; folders += len + (folders[len] == ':')) {
-        len = strcspn(folders, ":");
-        snprintf(path, PATH_MAX, "%.*s/etcd", (int)len, folders);
-        if (len > 0 && path[0] == '/' && stat(path, file) == 0 &&
-            S_ISREG(file->st_mode) && access(path, X_OK) == 0)
-            return true;
-    }
-    return false;
-}
-
 void program_find(struct program *program)
 {
     const struct stat before = program->file;
 
-    if (!search(program->path, &program->file)) {
+    if (!exists_in_path("etcd", program->path) ||
+        stat(program->path, &program->file) != 0) {
         *program = (struct program){.found = program->found};
         return;
     }

@@ -1,6 +1,6 @@
-"""Does what deploy/BY_HAND.md and deploy/RECOVERY.md say. Their blocks of `sh` are run in one shell, that of the desk, from
-which ssh and scp reach the machines. A block of `text` behind one shows what it has to print. The blocks of `console` in
-deploy/CLUSTER.md are typed on the machines."""
+"""Does what deploy/BY_HAND.md and deploy/RECOVERY.md say. Their blocks of `sh` are run in one shell, that of the desk,
+from which ssh and scp reach the machines. A block of `text` behind one shows what it has to print. The blocks of
+`console` in deploy/CLUSTER.md are typed on the machines."""
 
 import os
 import re

@@ -1,6 +1,6 @@
-"""deploy/BY_HAND.md and deploy/RECOVERY.md, as an administrator follows them: on bare Debian machines with a network of
-their own, by nothing but what the pages say, each from its first block to its last. The tests are steps of one way, in the
-order in which they stand."""
+"""deploy/BY_HAND.md and deploy/RECOVERY.md, as an administrator follows them: on bare Debian machines with a network
+of their own, by nothing but what the pages say, each from its first block to its last. The tests are steps of one way,
+in the order in which they stand."""
 
 import json
 import os
@@ -285,7 +285,8 @@ class FromBareMachinesOn(unittest.TestCase):
         eventually(lambda: self.status("tally-2")["peers"]["connected"] == 0, 30, "it reaches nobody")
         self.count("tally-2")
         self.recovery.pass_over(*ALONE)
-        for bold in ("Save its counts", "List the counts that the log of tally-1 does not have", "Put back what they lack"):
+        for bold in ("Save its counts", "List the counts that the log of tally-1 does not have",
+                     "Put back what they lack"):
             self.recovery.follow("A node is stuck", bold)
         self.assertEqual(self.total(), before + 1)
         self.done()
@@ -324,7 +325,8 @@ class FromBareMachinesOn(unittest.TestCase):
         before = self.total()
         self.desk.run("""
             ssh root@tally-1 'apt-get install -y etcd-client'
-            ssh root@tally-1 'export ETCDCTL_ENDPOINTS=192.0.2.1:2379; etcdctl put /others/key kept; etcdctl snapshot save backup.db'
+            ssh root@tally-1 'export ETCDCTL_ENDPOINTS=192.0.2.1:2379; etcdctl put /others/key kept
+                etcdctl snapshot save backup.db'
             scp root@tally-1:backup.db etcd.db""")
         heard = self.hear()
         self.walk.follow("etcd lost its data")

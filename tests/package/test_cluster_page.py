@@ -1,5 +1,5 @@
-"""deploy/CLUSTER.md as an administrator follows it: on bare Debian machines with a network of their own, from its first block
-to its last. The tests of ThreeCommands are steps of one way, in the order in which they stand.
+"""deploy/CLUSTER.md as an administrator follows it: on bare Debian machines with a network of their own, from its first
+block to its last. The tests of ThreeCommands are steps of one way, in the order in which they stand.
 
 With TALLY_OTHER_DEBIAN and TALLY_OTHER_DEB, of an older release, Mixed makes a cluster of both."""
 
@@ -52,7 +52,8 @@ class Site(unittest.TestCase):
     def bring(self, releases):
         """{number: (Debian, package)}: boot them, and install Tally. Returns the seconds of the installing."""
         for number, (base, _) in releases.items():
-            machine = self.machines[f"tally-{number}"] = Machine(base, f"tally-{number}", os.path.join(TMP, "machines.log"))
+            name = f"tally-{number}"
+            machine = self.machines[name] = Machine(base, name, os.path.join(TMP, "machines.log"))
             self.addClassCleanup(machine.close)
             machine.switch_on()
         for number in releases:
@@ -185,8 +186,8 @@ class ThreeCommands(Site):
     def test_two_are_lost_and_the_command_that_status_names_is_enough(self):
         for name in ("tally-1", "tally-2"):
             self.machines.pop(name).close()
-        eventually(lambda: "heard of tally-2 tally-1" in self.machines["tally-3"].sh("tallyctl status", check=False), 30,
-                   "it misses both")
+        eventually(lambda: "heard of tally-2 tally-1" in self.machines["tally-3"].sh("tallyctl status", check=False),
+                   30, "it misses both")
         self.page.type("Losses", "Two of three are lost")
         self.assertEqual(self.hear("tally-3"), (8, "FINAL"))
         self.assertIsNone(self.page.next(), "nothing on the page is left out")

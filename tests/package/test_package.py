@@ -71,8 +71,9 @@ class Package(unittest.TestCase):
         for page in ("tallyd.8", "tallyctl.8", "tallyctl-json.5", "tally.conf.5", "agicall.1", "tally-agi.1"):
             self.assertTrue(os.path.exists(machine.path(f"/usr/share/man/man{page[-1]}/{page}.gz")), page)
         # What tallyctl's messages and the pages lead to, readable without zcat.
-        for name in ("BY_HAND.md", "CAPACITY.md", "CLUSTER.md", "LIMITS.md", "MOVING.md", "NOTES.md", "PAGES.md", "PROGRAMS.md", "RECIPES.md",
-                     "RECOVERY.md", "SCRIPTS.md", "README.Debian", "examples/cluster.conf", "examples/tally.nft", "examples/extensions.conf",
+        for name in ("BY_HAND.md", "CAPACITY.md", "CLUSTER.md", "LIMITS.md", "MOVING.md", "NOTES.md", "PAGES.md",
+                     "PROGRAMS.md", "RECIPES.md", "RECOVERY.md", "SCRIPTS.md", "README.Debian", "examples/cluster.conf",
+                     "examples/tally.nft", "examples/extensions.conf",
                      "examples/extensions-one-node.conf", "examples/tally.rules.yml"):
             self.assertTrue(os.path.exists(machine.path(f"/usr/share/doc/tally/{name}")), name)
 

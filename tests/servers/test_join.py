@@ -200,7 +200,7 @@ class Refusals(Joined):
         first, second = self.made(2)
         own = [shutil.copy(second.file("etcd", name), self.folder) for name in ("own.pem", "own.key")]
         self_made = [os.path.join(self.folder, name) for name in ("made.pem", "made.key")]
-        subject = re.search(r"subject=O ?= ?(.*)", run("openssl", "x509", "-in", own[0], "-noout", "-subject").stdout)[1]
+        subject = run("openssl", "x509", "-in", own[0], "-noout", "-subject").stdout.rpartition("=")[2].strip()
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", f"/O={subject}", "-out", self_made[0],
             "-keyout", self_made[1])
         for port in (self.peer_port + 2, self.peer_port + 3):
@@ -217,7 +217,7 @@ class Programs(Joined):
     def test_without_etcd_status_names_the_command_and_once_it_is_there_it_runs_and_follows_upgrades(self):
         first, second = self.with_own_path(1), self.machine(2)
         said = second.join(first.invite()[0], code=1)
-        self.assertRegex(said, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get install")
+        self.assertRegex(said, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
         self.assertEqual(second.hear(), (1, "PROVISIONAL"))
         with socket.create_server((first.address, self.peer_port + 3)):
             self.stand_in(f'exec {shutil.which("etcd")} "$@"')

@@ -1,5 +1,6 @@
-"""A cluster that tallyctl cluster has made loses members of etcd, machines and data; and one of tally.conf changes over."""
+"""A cluster of tallyctl cluster loses members of etcd, machines and data; and one of tally.conf changes over."""
 
+import concurrent.futures
 import contextlib
 import glob
 import os
@@ -130,7 +131,7 @@ class Most(Joined):
         eventually(lambda: last.total("hits") == 3, 10, "it has all counts")
         for node in nodes[:2]:
             node.kill()
-        named = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? tallyctl cluster (remove n. n.)")
+        named = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? cluster (remove n. n.)")
         self.assertEqual(last.hear("hits", "wait=0s"), (4, "PROVISIONAL"))
         last.cluster(*named[1].split())
         self.wait_well([last])
@@ -188,13 +189,17 @@ class Database(Joined):
         def test_a_large_one_keeps_only_the_last_changes(self):
             nodes = self.made(2)
             member = MemberOf(nodes[0])
+
+            def fill(program):
+                while program.put("small") < 361000:
+                    pass
+            with concurrent.futures.ThreadPoolExecutor(16) as pool:
+                list(pool.map(fill, [Program(member) for _ in range(16)]))
             program = Program(member)
-            while program.put("small") < 361000:
-                pass
             self.assertIn("header", member.ask("kv/range", key="AA==", revision=2))
             for _ in range(1100):
                 program.ask("put", key=key("large"), value="AAAA" * 350000)
-            eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is compacted")
+            eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is cut")
             self.assertIn("header", member.ask("kv/range", key="AA==", revision=10000))
             self.assertCountOn(nodes, 1)
 

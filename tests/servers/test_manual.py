@@ -321,7 +321,7 @@ class Json(Cluster):
         """Of nodes that tallyctl cluster has joined."""
         port = free_port(4)
         first, second = (Joiner(os.path.join(self.folder, f"joins-{i}"), f"j{i}", f"127.0.0.{i}", port,
-                                more="[etcd]\nendpoint =") for i in (1, 2))
+                                more="[etcd]\nendpoint = none") for i in (1, 2))
         self.nodes += [first.start(), second.start()]
         said = first.ctl("--json", "cluster", "invite", "--no-install").stdout
         self.take("cluster invite", said)

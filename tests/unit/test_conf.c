@@ -954,12 +954,43 @@ Test(conf, etcd_is_not_used_unless_the_file_names_an_endpoint)
     cr_expect_eq(conf->etcd.endpoint_count, 0);
     conf_free(conf);
     cr_expect_str_eq(endpoints_of("endpoint ="), "", "what config show prints is taken");
-    refused(ETCD, ERR_MALFORMED,
+    refused(CLUSTER "[etcd]\nwait = 1s\n" PEER_A, ERR_MALFORMED,
             "tally.conf:4: [etcd] has no endpoint: add endpoint = http://HOST:2379 for "
             "each machine that runs etcd");
-    refused(ETCD "wait = 1s\n", ERR_MALFORMED,
-            "tally.conf:4: [etcd] has no endpoint: add endpoint = http://HOST:2379 for "
-            "each machine that runs etcd");
+}
+
+Test(conf, a_node_that_has_yet_to_join_may_have_settings_for_the_etcd_that_tally_will_run)
+{
+    struct conf *conf = parsed(ETCD "late = fail\n");
+
+    cr_expect_not(conf->etcd.named);
+    cr_expect(
+        strstr(conf->warning.text, ":4: [etcd] has no endpoint: it has no effect until"));
+    conf_free(conf);
+    conf = parsed(ETCD "endpoint = None\n");
+    cr_expect(conf->etcd.named && conf->etcd.endpoint_count == 0);
+    conf_free(conf);
+}
+
+Test(conf, an_asterisk_is_let_in_and_loopback_gives_way_to_all_addresses_of_its_family)
+{
+    struct conf *conf = parsed(
+        STATE
+        "[fastagi]\nlisten = 127.0.0.1:5000\nlisten = /run/agi\nasterisk = 192.0.2.11\n");
+
+    cr_expect(allows(conf, "192.0.2.11") && allows(conf, "127.0.0.1") &&
+              !allows(conf, "192.0.2.12"));
+    cr_assert_eq(conf->listen_count, 2);
+    cr_expect_str_eq(conf->listen[1].text, "0.0.0.0:5000");
+    cr_expect_str_eq(conf->warning.text, "");
+    conf_free(conf);
+    conf = parsed(
+        STATE
+        "[fastagi]\nlisten = 192.0.2.1:4573\nasterisk = 192.0.2.0/24\nasterisk = 2001:db8::7\n");
+    cr_assert_eq(conf->listen_count, 2);
+    cr_expect_str_eq(conf->listen[0].text, "192.0.2.1:4573");
+    cr_expect_str_eq(conf->listen[1].text, "[::]:4573");
+    conf_free(conf);
 }
 
 Test(conf, every_setting_of_etcd_can_be_said)

@@ -89,6 +89,7 @@ Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
         [SERVED_STOPPING] = {.stopping = true},
         [SERVED_AWAY] = {.away = true},
         [SERVED_HANGS] = {.hangs = true},
+        [SERVED_REMOVED] = {.removed = true},
         [SERVED_FULL] = {.full = true},
         [SERVED_JOINING] = {.joining = true, .alone = true},
         [SERVED_COPIES] = {.copies_missing = true, .copies = 100, .nodes = 99},
