@@ -86,6 +86,9 @@ void finals_set(struct finals *f, const struct conf_etcd *settings)
         f->etcd = NULL;
         core_told(core, &unknown);
     }
+    /* Another era is another etcd, which has yet to say what it knows. */
+    if (settings->era != f->settings.era)
+        core_set_store(core, NULL);
     f->settings = *settings;
     if (settings->endpoint_count > 0 && open_etcd(f) != ERR_OK)
         f->etcd = NULL;

@@ -157,8 +157,8 @@ class FromBareMachinesOn(unittest.TestCase):
         return self.machines[name].sh("systemctl show --value -p MainPID tally")
 
     def keep_calling(self, name, heard, end):
-        """One call after another, as the dialplan does it: to the node of this machine, and where that says no number to
-        the others. What was heard goes to `heard`, None where nobody said a number."""
+        """One call after another, as the dialplan does it: to the node of this machine, and where that says no number
+        to the others. What was heard goes to `heard`, None where nobody said a number."""
         nodes = sorted(NAMES, key=lambda node: node != name)
         while not end.is_set():
             for node in nodes:
@@ -273,8 +273,8 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_what_only_a_node_that_is_set_aside_has_counted_is_found_and_put_back(self):
         before = self.total()
-        # What it counts last reaches nobody: it is cut off until it is started again. The connections are reset, so that
-        # what they hold is not sent again afterwards.
+        # What it counts last reaches nobody: it is cut off until it is started again. The connections are reset, so
+        # that what they hold is not sent again afterwards.
         self.machines["tally-2"].sh("""
             nft 'table inet cut { chain cut { type filter hook output priority 0;
                 tcp dport { 4574, 4575 } reject with tcp reset; tcp sport 4574 reject with tcp reset; }; }'

@@ -184,6 +184,9 @@ class Database(Joined):
         nodes[0].etcd_pid(other_than=member.pid)
         self.wait_well(nodes)
         self.assertCountOn(nodes, 3)
+        # Else status and join say that all is well, and the next caller hears a PROVISIONAL number.
+        since = nodes[0].log().partition("etcd begins anew")[2]
+        self.assertIn("numbers are PROVISIONAL", since.partition("etcd answers at")[0])
 
     if LONG:
         def test_a_large_one_keeps_only_the_last_changes(self):
