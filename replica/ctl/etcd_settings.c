@@ -138,10 +138,11 @@ static const struct conf_endpoint *find_endpoint(const struct conf *conf,
     while (i < nodes->count && strcmp(nodes->at[i].name, name) != 0)
         i++;
     if (conf->etcd.endpoint_count == 0)
-        conf_error_set(error, conf->path, 0,
-                       "there is no section [etcd]: add it, with endpoint = "
-                       "http://ADDRESS:2379 for each of three nodes, beside which etcd "
-                       "is to run");
+        conf_error_set(
+            error, conf->path, 0,
+            "there is no section [etcd]: add it, with endpoint = "
+            "http://ADDRESS:2379 for each of three nodes, beside which etcd "
+            "is to run. A cluster that tallyctl cluster has made needs none of this");
     else if (i == nodes->count)
         refuse_name(conf, nodes, name, error);
     else if ((endpoint = endpoint_of(conf, nodes, i)) == NULL)

@@ -131,10 +131,11 @@ Test(ctl_etcd, an_encrypted_member_has_files_of_its_own, .init = make_three_mach
 
 Test(ctl_etcd, what_tally_conf_lacks_is_named, .init = make_three_machines)
 {
-    expect_refused("tally-1",
-                   "/etc/tally/tally.conf: there is no section [etcd]: add it, with "
-                   "endpoint = http://ADDRESS:2379 for each of three nodes, beside "
-                   "which etcd is to run");
+    expect_refused(
+        "tally-1",
+        "/etc/tally/tally.conf: there is no section [etcd]: add it, with "
+        "endpoint = http://ADDRESS:2379 for each of three nodes, beside "
+        "which etcd is to run. A cluster that tallyctl cluster has made needs none of this");
     add_endpoint("http://192.0.2.1:2379");
     add_endpoint("http://192.0.2.7:2379");
     expect_refused("tally-2",
