@@ -65,6 +65,8 @@ static enum err parse_asterisk(struct conf_parse *p, void *field, const char *te
 {
     struct conf *conf = field;
 
+    if (text[0] == '\0')
+        return ERR_OK;
     return add_network(p, conf->asterisks, &conf->asterisk_count, text);
 }
 
@@ -87,6 +89,7 @@ static const struct conf_kind kind_asterisk = {
         "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
         "beyond its prefix",
     .list = CONF_LIST(struct conf, asterisks, asterisk_count),
+    .may_be_empty = true,
     .parse = parse_asterisk,
     .print = print_allow,
 };

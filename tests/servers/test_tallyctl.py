@@ -341,12 +341,12 @@ class Usage(ServerTest):
         self.assertLessEqual(max(map(len, run(TALLYCTL, "--help").stdout.splitlines())), 80)
 
     def test_the_options_that_help_names_are_taken_and_no_others(self):
-        general = set(re.findall(r"--[a-z]+", run(TALLYCTL, "--help").stdout.partition("Options")[2]))
+        general = set(re.findall(r"--[a-z-]+", run(TALLYCTL, "--help").stdout.partition("Options")[2]))
         every = general | {option for name in commands()
-                           for option in re.findall(r"--[a-z]+", run(TALLYCTL, name, "--help").stdout)}
+                           for option in re.findall(r"--[a-z-]+", run(TALLYCTL, name, "--help").stdout)}
         for name in commands():
             text = run(TALLYCTL, name, "--help").stdout.partition("and those of every")[0]
-            own = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z]+)", text))
+            own = set(re.findall(r"(?m)^  (?:-\w, |    )(--[a-z-]+)", text))
             others = sorted(every - general - own)
             for option in others if LONG else random.sample(others, min(5, len(others))):
                 done = run(TALLYCTL, name, f"{option}=1", check=False)
