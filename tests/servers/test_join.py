@@ -83,10 +83,11 @@ class Joining(Joined):
         word, = first.invite()
         signs = [lambda: "has used an invitation" in first.log(), lambda: "stopped, with all" in second.log(),
                  lambda: "is set aside" in second.log(), lambda: "has joined" in first.log()]
-        for sign in signs:
+        for step in range(len(signs)):
             process = second.begin("join", word, "--add", "--no-install")
             end = time.monotonic() + 30
-            while not sign():
+            # A node that was killed in the middle of a step may do the next one as it starts.
+            while not any(sign() for sign in signs[step:]):
                 self.assertLess(time.monotonic(), end)
             process.kill()
             second.kill()
