@@ -236,7 +236,8 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
         set_own_etcd(c, &settings->etcd);
     if (!council_is_out(&c->council))
         return;
-    /* No other node would ever hold a count of a removed node. It asks for more copies than can be had, and so it refuses them. */
+    /* A removed node must refuse counts, since no other node would get them. To do so, it asks for more copies than any cluster
+     * has. */
     settings->copies = CONF_PEERS_MAX + 2;
     settings->etcd.endpoint_count = 0;
 }

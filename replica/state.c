@@ -375,7 +375,7 @@ static void tell_alive(struct state *s)
 {
     const uint8_t bits = bits_for_master(s);
 
-    /* A master that is no more, or has many such answers to read, needs none. */
+    /* It is no error if the master has ended (EPIPE), or has not read the earlier answers yet (EAGAIN). */
     if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
         s->told_bits = bits;
     else if (errno != EPIPE && errno != EAGAIN)
