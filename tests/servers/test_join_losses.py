@@ -99,6 +99,7 @@ class OneOfThree(Joined):
         self.assertGreaterEqual(stay[0].total("load"), sum(answer.number is not None for answer in load.answers))
         self.assertIn("which was removed", member.join(stay[1].invite()[0], code=1))
         # A node that it has never heard of cannot tell it so. The counts that it brings are the cluster's own.
+        eventually(lambda: member.status()["peers"]["connected"] == 0, 20, "it gets the list of nodes no longer")
         fifth, total = self.machine(5), stay[0].total("load")
         fifth.join(stay[1].invite()[0])
         self.assertNotIn("added", member.join(fifth.invite()[0], "--add"))
