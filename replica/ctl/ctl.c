@@ -14,11 +14,13 @@ enum ctl_exit ctl_usage(const char *format, ...)
 {
     char text[512];
     va_list args;
+    bool suggests;
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    ctl_complain("%s; tallyctl --help tells the usage", text);
+    suggests = *text != '\0' && text[strlen(text) - 1] == '?';
+    ctl_complain("%s%s", text, suggests ? "" : "; tallyctl --help tells the usage");
     return CTL_USAGE;
 }
 

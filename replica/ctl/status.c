@@ -60,7 +60,8 @@ static void print_cluster(const json_t *status)
     printf("peers        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " connected",
            member_number(peers, "connected"), member_number(peers, "count"));
     if (strangers > 0)
-        printf("; %" JSON_INTEGER_FORMAT " messages of strangers dropped", strangers);
+        printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped", strangers,
+               strangers == 1 ? "" : "s");
     putchar('\n');
     if (member_number(peers, "rivals") > 0)
         puts(

@@ -264,7 +264,7 @@ class Tallyctl(ServerTest):
         for words, said in ((["stauts"], "did you mean status?"), (["frobnicate"], "no command"),
                             ([], "missing"), (["get"], "needs more"), (["key", "x"], "too many"),
                             (["-c", "a", "-d", "b", "key"], "give one"),
-                            (["--jsno", "key"], "did you mean --json?"),
+                            (["--jsno", "key"], "did you mean --json?\n"),
                             (["--json=1", "key"], "takes no value"), (["-x", "key"], "-x is no option"),
                             (["key", "--dir"], "--dir needs a value"),
                             (["-d", "a", "-d", "b", "key"], "given twice"),
