@@ -1,11 +1,13 @@
 """Limits: how long a place takes beside a count, on one node and on three, and the memory of calls that hold one."""
 
+import contextlib
+import os
 import time
 
 from calls import sockets_of
-from counts import floor_round
 from figures import Series
-from harness import AGICALL, eventually
+from harness import AGICALL, BIN, eventually
+from line import Line
 from processes import begin, end, output, resident_kib
 from replication import Cluster
 from rivals import Measured, Tally, milliseconds
@@ -18,35 +20,58 @@ step = count bench
 [script one-place]
 step = limit bench=1000000
 """
+SLOW_MS = 40
 GENERATORS = 2  # a process may have too few descriptors for all calls
 
 
-def p50_us(node: Measured, script: str, seconds: float) -> float:
-    """Of calls that come a few milliseconds after each other."""
-    load = begin(AGICALL, "--load", "--json", "--rate", 100, "--expect", "close", "--duration", milliseconds(seconds),
-                 node.url(script))
+def p50_us(node: Measured, script: str, seconds: float, rate: int) -> float:
+    load = begin(AGICALL, "--load", "--json", "--rate", rate, "--expect", "close", "--duration",
+                 milliseconds(max(seconds, 2 / rate)), node.url(script))
     return output([load], (0, 1, 4))[0]["latency_us"]["whole_call"]["p50"]
 
 
+def place_and_count(report, settings, cluster: Cluster, what: str, rate: int) -> tuple[Series, Series]:
+    """How long calls take that come one after the other, in µs."""
+    place, count, first = Series(), Series(), cluster.members[0]
+    with cluster:
+        eventually(lambda: first.ctl("count", "q", "--of", "x", check=False).returncode == 0, 20, "all know limits")
+        for number in range(settings.rounds):
+            report.say(f"a place and a count on {what}, round {number + 1} of {settings.rounds}")
+            count.add(p50_us(first, "one-count", settings.seconds, rate))
+            place.add(p50_us(first, "one-place", settings.seconds, rate))
+    return place, count
+
+
 def times(report, settings) -> None:
-    took = {(nodes, script): Series() for nodes in (1, 3) for script in ("one-count", "one-place")}
-    sync = Series()
-    for nodes in (1, 3):
-        with Cluster(nodes, SCRIPTS) as cluster:
-            first = cluster.members[0]
-            eventually(lambda node=first: node.ctl("count", "q", "--of", "x", check=False).returncode == 0, 20,
-                       "all know limits")
-            for number in range(settings.rounds):
-                report.say(f"a place and a count on {nodes} nodes, round {number + 1} of {settings.rounds}")
-                for script in ("one-count", "one-place"):
-                    took[nodes, script].add(p50_us(first, script, settings.seconds))
-    for _ in range(settings.rounds):
-        sync.add(floor_round(1, settings.seconds / 3)["p50_us"])
-    report.row("limits", "a call that takes a place, one node: p50", took[1, "one-place"], took[1, "one-count"],
-               "a count", "1.10 or less", "µs")
-    report.row("limits", "the same on three nodes", took[3, "one-place"], took[3, "one-count"], "a count", "", "µs")
-    more = Series(a - b for a, b in zip(took[3, "one-place"].values, took[3, "one-count"].values))
-    report.row("limits", "what it takes longer there", more, sync, "a sync", "", "µs")
+    report.row("limits", "a call that takes a place, one node: p50",
+               *place_and_count(report, settings, Cluster(1, SCRIPTS), "one node", 100), "a count", "1.10 or less", "µs")
+    report.row("limits", "the same on three nodes",
+               *place_and_count(report, settings, Cluster(3, SCRIPTS), "three nodes", 100), "a count", "", "µs")
+
+
+def waits_more(report, settings, cluster: Cluster, what: str) -> None:
+    """One kind of wait takes SLOW_MS in this cluster, and all else next to nothing. So the time tells how many there are."""
+    place, count = place_and_count(report, settings, cluster, f"three nodes with slow {what}", 1000 // (5 * SLOW_MS))
+    more = Series((a - b) / 1000 / SLOW_MS for a, b in zip(place.values, count.values))
+    report.row("limits", f"three nodes: {what} more than for a count, if one takes {SLOW_MS} ms", more, goal="1")
+
+
+def round_trips(report, settings) -> None:
+    cluster = Cluster(3, SCRIPTS)
+    with contextlib.ExitStack() as stack:
+        for member in cluster.members:
+            member.reached_at = stack.enter_context(Line(member.peer_port, SLOW_MS / 2000)).port
+        for member in cluster.members:
+            member.write_conf()
+        waits_more(report, settings, cluster, "round trips")
+
+
+def syncs(report, settings) -> None:
+    cluster = Cluster(3, SCRIPTS)
+    for member in cluster.members:
+        member.env = dict(os.environ, LD_PRELOAD=os.path.abspath(os.path.join(BIN, "faulty.so")),
+                          FAULTY_SYNC_MS=str(SLOW_MS))
+    waits_more(report, settings, cluster, "syncs")
 
 
 def memory(report, settings) -> None:
@@ -73,5 +98,5 @@ def memory(report, settings) -> None:
 
 
 def limits(report, settings) -> None:
-    for part in (times, memory):
+    for part in (times, round_trips, syncs, memory):
         part(report, settings)

@@ -26,6 +26,7 @@ class Member(Measured):
 
     def __init__(self, name, more=""):
         self.name, self.peer_port, self.peers, self.more = name, free_port(), [], more
+        self.reached_at = self.peer_port  # by its peers
         super().__init__(new_folder(name))
         self.key = re.search(r"^key +(\w{64})$", run(TALLYD, "-c", self.conf, "-k").stdout,
                              re.M).group(1)
@@ -35,7 +36,7 @@ class Member(Measured):
             file.write(f"[node]\nname = {self.name}\nstate = state\npeer-listen = 127.0.0.1:{self.peer_port}\n"
                        f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 2\n")
             for peer in self.peers:
-                file.write(f"[peer {peer.name}]\naddress = 127.0.0.1:{peer.peer_port}\nkey = {peer.key}\n")
+                file.write(f"[peer {peer.name}]\naddress = 127.0.0.1:{peer.reached_at}\nkey = {peer.key}\n")
             file.write(self.more)
 
     def knows(self, members):

@@ -22,7 +22,8 @@
 #                      cluster    three nodes beside one: throughput, delay, catch-up, CPU at rest
 #                      finals     three nodes that get FINAL numbers from etcd, beside a client that only asks etcd
 #                      notes      a read beside one of a counter, a million of them, and how late another node has them
-#                      limits     a place beside a count, at one node and at three; the memory of calls that hold one
+#                      limits     a place beside a count, at one node and at three; how many round trips and syncs it takes
+#                                 more; the memory of calls that hold one
 #                      pages      1,000 screens with a page of results while calls are counted: how late both are
 #                      sizes      network, checkpoint and kernel memory per count, counter and call; in no run unless it
 #                                 is named
@@ -75,7 +76,7 @@ if [ "$install" = yes ]; then
 fi
 if [ "$do_build" = yes ]; then
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
-        ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_past; } \
+        ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_past faulty; } \
         >"$out/build.log" 2>&1 || {
         tail -n 20 "$out/build.log" >&2
         say "the build failed, see $out/build.log"

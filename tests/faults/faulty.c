@@ -5,7 +5,9 @@
  * process, fail, as int32 of this machine; behind them one int32 more, the errno. Then there is a sector that cannot be
  * read: an int32, the offset in its file, and the file's name or the end of its path, "" for none. The sector's whole page
  * cannot be read, until the whole page is written. The file is mapped when the library is loaded, before any sandbox is
- * entered. */
+ * entered.
+ *
+ * FAULTY_SYNC_MS makes a disk slow: each fdatasync takes so many milliseconds longer. */
 #include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -16,6 +18,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/types.h>
+#include <time.h>
 #include <unistd.h>
 
 enum function { FDATASYNC, FSYNC, PWRITE, PREAD, FUNCTIONS };
@@ -29,6 +32,15 @@ struct orders {
 };
 
 static struct orders *orders;
+static struct timespec sync_time;
+
+__attribute__((constructor)) static void faulty_slow_down(void)
+{
+    const char *text = getenv("FAULTY_SYNC_MS");
+    const long ms = text == NULL ? 0 : strtol(text, NULL, 10);
+
+    sync_time = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000};
+}
 
 __attribute__((constructor)) static void faulty_load(void)
 {
@@ -103,6 +115,8 @@ typedef ssize_t pread_fn(int fd, void *to, size_t len, off_t offset);
 
 int fdatasync(int fd)
 {
+    if (sync_time.tv_sec > 0 || sync_time.tv_nsec > 0)
+        nanosleep(&sync_time, NULL);
     return fails(FDATASYNC) ? -1 : LIBC(sync_fn *, "fdatasync")(fd);
 }
 
