@@ -248,7 +248,7 @@ class Programs(Joined):
     def test_copies_and_late_need_no_peer_and_no_endpoint_in_tally_conf(self):
         nodes = self.made(2)
         for node in nodes:
-            node.more = "[node]\ncopies = 2\n[etcd]\nlate = fail\nwait = 300ms"
+            node.more = "[node]\ncopies = 2\n[etcd]\nlate = fail\nwait = 2s"
             node.write_conf()
             node.master.send_signal(signal.SIGHUP)
             eventually(lambda n=node: n.status()["copies"]["wanted"] == 2, 10, "it is in force")
