@@ -125,6 +125,7 @@ static void tidy(struct cluster *c)
 static void rest(struct cluster *c)
 {
     c->rest_from_ms = c->now_ms;
+    c->rest_from_blocks = archive_blocks(c->archive);
     for (unsigned i = 0; i < NODES_MAX; i++)
         for (unsigned j = 0; j < NODES_MAX; j++)
             c->way[i][j].sent = c->way[i][j].blocks = c->way[i][j].checkpoints = 0;

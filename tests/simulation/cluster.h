@@ -277,7 +277,8 @@ struct cluster {
     bool resumed[NODES_MAX]; /* and this one the latter */
     struct held reference;   /* what the disks held when faults ceased */
     uint64_t rest_from_ms;
-    bool settled; /* that was looked at */
+    size_t rest_from_blocks; /* that had been written by then */
+    bool settled;            /* that was looked at */
     unsigned tidy;
     struct msg_ask shared[64]; /* asked at some node, and perhaps at others */
     size_t shared_count;

@@ -779,6 +779,10 @@ void check_settled(struct cluster *c)
 /* A message of each kind that a link at rest may carry: one HAVE a second by a clock that is a tenth too fast. */
 void check_rest(struct cluster *c, uint64_t ms)
 {
+    /* A node drops notes that have ended, also while nobody calls. */
+    const size_t written =
+        c->notes != NULL ? archive_blocks(c->archive) - c->rest_from_blocks : 0;
+
     check_copies_again(c);
     /* Who is stuck is offered what it cannot take. And seed 88: behind a clone that stayed a node may go on to be offered
      * a checkpoint that it does not need. */
@@ -788,7 +792,7 @@ void check_rest(struct cluster *c, uint64_t ms)
         for (unsigned j = 0; j < c->plan.nodes; j++) {
             struct way *way = &c->way[i][j];
 
-            if (way->blocks > LATE_MAX)
+            if (way->blocks > LATE_MAX + written)
                 broken("node %u sends blocks to node %u, and all are equal: %" PRIu64
                        " messages in %" PRIu64 " ms",
                        i, j, way->blocks, ms);

@@ -20,6 +20,7 @@ enum {
     VOUCHER_MS = 20 * 1000, /* a new one comes about as often */
     VALUE_MAX = 24,
     AGREE_MS = 500,
+    SETTLED_MS = 10 * 1000, /* after so long, a write that has lost is dropped */
 };
 
 /* A block that drops an entry. */
@@ -338,6 +339,13 @@ static void check_compared(const struct member *m, const struct key *key,
     }
 }
 
+/* A loser is dropped before he is answered if the clock jumps, or if his node stands still for long. */
+static bool may_be_dropped(const struct member *m, const struct put *mine)
+{
+    return m->cluster->plan.has[CLUSTER_clock] ||
+           (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
+}
+
 void sim_notes_answered(struct member *m, const struct msg_ask *ask,
                         const struct msg_answer *answer)
 {
@@ -356,8 +364,7 @@ void sim_notes_answered(struct member *m, const struct msg_ask *ask,
         holder(c->archive, &m->ledger.seen, key) == mine)
         broken("a voucher is refused to the caller who has it");
     if (answer->status == STATUS_UNKNOWN && number >= PLAIN && c->plan.copies <= 1 &&
-        !c->plan
-             .has[CLUSTER_clock]) /* By a clock that jumps, a loser is dropped at once. */
+        !may_be_dropped(m, mine))
         broken("a node does not know who has a voucher");
     if (answer->status != STATUS_FINAL || mine == NULL)
         return;
