@@ -43,14 +43,14 @@ def place_and_count(report, settings, cluster: Cluster, what: str, rate: int) ->
 
 
 def times(report, settings) -> None:
-    report.row("limits", "a call that takes a place, one node: p50",
-               *place_and_count(report, settings, Cluster(1, SCRIPTS), "one node", 100), "a count", "1.10 or less", "µs")
-    report.row("limits", "the same on three nodes",
-               *place_and_count(report, settings, Cluster(3, SCRIPTS), "three nodes", 100), "a count", "", "µs")
+    place, count = place_and_count(report, settings, Cluster(1, SCRIPTS), "one node", 100)
+    report.row("limits", "a call that takes a place, one node: p50", place, count, "a count", "1.10 or less", "µs")
+    place, count = place_and_count(report, settings, Cluster(3, SCRIPTS), "three nodes", 100)
+    report.row("limits", "the same on three nodes", place, count, "a count", "", "µs")
 
 
 def waits_more(report, settings, cluster: Cluster, what: str) -> None:
-    """One kind of wait takes SLOW_MS in this cluster, and all else next to nothing. So the time tells how many there are."""
+    """One kind of wait takes SLOW_MS here, and all else next to nothing. So the time tells how many there are."""
     place, count = place_and_count(report, settings, cluster, f"three nodes with slow {what}", 1000 // (5 * SLOW_MS))
     more = Series((a - b) / 1000 / SLOW_MS for a, b in zip(place.values, count.values))
     report.row("limits", f"three nodes: {what} more than for a count, if one takes {SLOW_MS} ms", more, goal="1")
