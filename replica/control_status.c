@@ -127,20 +127,21 @@ static json_t *status_etcd(const struct control_view *view)
 {
     const struct core_figures *f = &view->figures.core;
     struct etcd_health health;
-    bool troubled;
+    bool troubled, numbers;
 
     if (view->about.finals == NULL || !finals_health(view->about.finals, &health))
         return json_null();
     troubled = health.trouble != TROUBLE_NONE;
-    return json_pack("{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}",
-                     "troubled", troubled, "reached", health.reached, "endpoint",
-                     health.endpoint, "version", health.version, "answer_us",
-                     control_json_u64(health.answer_us), "answers",
-                     control_json_times(finals_answers(view->about.finals)), "failed",
-                     control_json_u64(finals_failed(view->about.finals)), "says",
-                     health.text, "numbers", f->giver == GIVER_ETCD && !troubled, "epoch",
-                     control_json_u64(f->epoch), "doubt", json_doubt(f->giver), "waiting",
-                     control_json_u64(f->unnumbered));
+    /* A member without a majority answers some questions, and then seems to have no trouble. */
+    numbers = f->giver == GIVER_ETCD && !troubled && !f->etcd_fails;
+    return json_pack(
+        "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
+        troubled, "reached", health.reached, "endpoint", health.endpoint, "version",
+        health.version, "answer_us", control_json_u64(health.answer_us), "answers",
+        control_json_times(finals_answers(view->about.finals)), "failed",
+        control_json_u64(finals_failed(view->about.finals)), "says", health.text,
+        "numbers", numbers, "epoch", control_json_u64(f->epoch), "doubt",
+        json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }
 
 /* Null if old files of the log are deleted. A path that is not UTF-8 is null, too. */

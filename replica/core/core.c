@@ -175,7 +175,8 @@ void core_figures(const struct core *core, struct core_figures *figures)
                                      .late = core->late,
                                      .giver = core_giver(core),
                                      .epoch = core_epoch(core),
-                                     .unnumbered = final_unnumbered(core->final)};
+                                     .unnumbered = final_unnumbered(core->final),
+                                     .etcd_fails = final_fails(core->final)};
     if (own != NULL)
         figures->end = own->end;
     for (const struct stream *s = core->streams.open; s != NULL; s = s->open_after) {

@@ -213,6 +213,7 @@ struct core_figures {
     enum giver giver;
     uint64_t epoch;    /* 0: none was ever begun */
     size_t unnumbered; /* counters with durable counts that wait for numbers from etcd */
+    bool etcd_fails;   /* its majority has not answered since a request failed */
 };
 void core_figures(const struct core *core, struct core_figures *figures);
 

@@ -7,6 +7,7 @@ import os
 import re
 import shutil
 import signal
+import time
 import unittest
 
 from cluster import Member
@@ -141,6 +142,16 @@ class Most(Joined):
         nodes[0].start().wait_problem("this node was removed from its cluster")
         self.assertEqual(nodes[0].hear(), (None, "UNAVAILABLE"))
         self.assertCountOn([last], 6)
+
+    def test_status_promises_no_final_numbers_when_the_last_member_answers_without_a_majority(self):
+        nodes = self.made()
+        for node in nodes[:2]:
+            node.kill()
+        last = nodes[2]
+        eventually(lambda: last.status()["etcd"]["troubled"], 30, "etcd fails")
+        last.cluster("remove", "n1", "n2")
+        eventually(lambda: last.status()["etcd"]["numbers"] or time.sleep(0.1), 60, "status promises FINAL numbers")
+        self.assertCountOn([last], 1)
 
     def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
         first, second = self.made(2)

@@ -34,6 +34,11 @@ size_t final_unnumbered(const struct final *f)
     return claims_count(&f->claims);
 }
 
+bool final_fails(const struct final *f)
+{
+    return f->failures > 0;
+}
+
 /* ---- who gives the numbers ---- */
 
 /* True if no member is in the way of a first epoch. In a later one, all have read blocks of the one before. */

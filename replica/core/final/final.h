@@ -18,6 +18,8 @@ void final_free(struct final *f);
 void final_clear(struct final *f);
 /* How many counters have durable counts that wait for theirs. */
 size_t final_unnumbered(const struct final *f);
+/* True from a request that has failed until one that needs etcd's majority is answered. */
+bool final_fails(const struct final *f);
 
 /* ---- what it hears ---- */
 
