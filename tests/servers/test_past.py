@@ -7,6 +7,7 @@ import unittest
 
 from cluster import Cluster
 from harness import AGICALL, TALLYCTL, run
+from test_ctl_fsck import flip
 
 
 def files(folder):
@@ -56,9 +57,7 @@ class Past(Cluster):
                                    r"the log no longer has all older counts\n$")
         lines, said = self.listed(folder, "export", "--since", "T".join(said.split()[5:7]))
         self.assertEqual((len(lines) > 0, said), (True, ""), "what it says is so")
-        with open(os.path.join(archive, "0000000000000001.log"), "r+b") as file:
-            file.seek(5000)
-            file.write(b"x")
+        flip(os.path.join(archive, "0000000000000001.log"), 5000)
         report = self.listed(conf, "verify", code=1)[0][0]
         self.assertEqual((report["good"], report["folder"], report["file"]), (False, archive, "0000000000000001.log"))
 
