@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 import signal
-import time
 import unittest
 
 from cluster import Member
@@ -100,7 +99,7 @@ class OneOfThree(Joined):
         self.assertGreaterEqual(stay[0].total("load"), sum(answer.number is not None for answer in load.answers))
         self.assertIn("which was removed", member.join(stay[1].invite()[0], code=1))
         # A node that it has never heard of cannot tell it so. The counts that it brings are the cluster's own.
-        eventually(lambda: member.status()["peers"]["connected"] == 0, 20, "it gets the list of nodes no longer")
+        eventually(lambda: member.status()["peers"]["connected"] == 0, 20, "it has lost its peers")
         fifth, total = self.machine(5), stay[0].total("load")
         fifth.join(stay[1].invite()[0])
         self.assertNotIn("added", member.join(fifth.invite()[0], "--add"))
@@ -150,7 +149,7 @@ class Most(Joined):
         last = nodes[2]
         eventually(lambda: last.status()["etcd"]["troubled"], 30, "etcd fails")
         last.cluster("remove", "n1", "n2")
-        eventually(lambda: last.status()["etcd"]["numbers"] or time.sleep(0.1), 60, "status promises FINAL numbers")
+        eventually(lambda: last.status()["etcd"]["numbers"], 60, "status promises FINAL numbers")
         self.assertCountOn([last], 1)
 
     def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
