@@ -1,4 +1,4 @@
-# One program per file: tests/unit/test_NAME.c links everything that is pure or may run in one
+# One program per file: each test_NAME.c under tests/unit/ links everything that is pure or may run in one
 # process; a new test needs no line here.
 # libnng exports nanomsg's nn_* names, which Criterion would bind to; libnanomsg goes first.
 find_package(PkgConfig REQUIRED)
@@ -8,8 +8,8 @@ target_link_libraries(tally_criterion INTERFACE PkgConfig::CRITERION
     -Wl,--no-as-needed -lnanomsg -Wl,--as-needed)
 
 # What tests of replica/ share.
-add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_lines.c lib/memory_disk.c lib/pair.c lib/snapshot.c lib/temp_dir.c
-    lib/spoken.c lib/http_server.c)
+add_library(tests_lib STATIC lib/cluster.c lib/golden.c lib/history.c lib/kv_lines.c lib/memory_disk.c lib/node_pair.c lib/snapshot.c lib/temp_dir.c
+    lib/frozen_workers.c lib/http_server.c)
 target_link_libraries(tests_lib PUBLIC tally_replica PkgConfig::UV)
 
 # Each runs for a second: to optimise it takes longer than it saves. gcc warns of more where it optimises a little.
@@ -17,11 +17,11 @@ set(unit_speed -O1)
 if(TALLY_SANITIZE)
     set(unit_speed -O0)
 endif()
-file(GLOB unit_tests CONFIGURE_DEPENDS unit/test_*.c)
+file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS unit/test_*.c)
 foreach(source ${unit_tests})
     get_filename_component(name ${source} NAME_WE)
     add_executable(${name} ${source})
-    target_link_libraries(${name} PRIVATE tally_criterion tests_lib tally_fake tally_web tally_server tally_agi tally_greeting
+    target_link_libraries(${name} PRIVATE tally_criterion tests_lib tally_fake tally_server tally_agi tally_greeting
         tally_ctl tally_warden tally_etcd tally_replica tally_common)
     target_compile_definitions(${name} PRIVATE TESTS_DIR="${CMAKE_CURRENT_SOURCE_DIR}")
     target_compile_options(${name} PRIVATE ${unit_speed})
@@ -39,7 +39,7 @@ if(TALLY_FUZZ)
         target_link_libraries(${name} PRIVATE tests_lib tally_fake tally_agi tally_greeting tally_ctl tally_warden tally_etcd tally_replica
             tally_common)
     endforeach()
-    target_sources(fuzz_tether PRIVATE ${CMAKE_SOURCE_DIR}/server/tether.c)
+    target_sources(fuzz_handover_msg PRIVATE ${CMAKE_SOURCE_DIR}/server/worker/handover_msg.c)
 endif()
 
 # Baselines and instruments of the benchmark.
@@ -60,15 +60,15 @@ target_link_libraries(faulty PRIVATE ${CMAKE_DL_LIBS})
 set_target_properties(faulty PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # Somebody else's program, for tests/servers/test_ipc.py.
-add_executable(nng_ask servers/nng_ask.c)
-target_link_libraries(nng_ask PRIVATE nng::nng)
+add_executable(nng_client servers/nng_client.c)
+target_link_libraries(nng_client PRIVATE nng::nng)
 
 # A real etcd, asked as a node asks it, for tests/servers/test_etcd.py.
-add_executable(kv_ask servers/kv_ask.c)
-target_link_libraries(kv_ask PRIVATE tests_lib tally_etcd)
+add_executable(kv_client servers/kv_client.c)
+target_link_libraries(kv_client PRIVATE tests_lib tally_etcd)
 
 # A log with a number that was given twice, for tests/servers/test_tallyctl.py.
-add_executable(doubled_log servers/doubled_log.c)
-target_link_libraries(doubled_log PRIVATE tests_lib)
+add_executable(duplicate_number_log servers/duplicate_number_log.c)
+target_link_libraries(duplicate_number_log PRIVATE tests_lib)
 
 add_subdirectory(simulation)

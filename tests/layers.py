@@ -13,29 +13,54 @@ import os
 import re
 import subprocess
 import sys
+from collections import Counter
 from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+FILES_MAX = 30  # in one folder
+
+
+def under(top: str, names: str) -> tuple[str, ...]:
+    """The folders of these names in `top`."""
+    return tuple(f"{top}/{name}" for name in names.split())
+
+
+def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
+    """Each of the folders may include all that is below, and those before it."""
+    return {folder: below + folders[:place] for place, folder in enumerate(folders)}
+
+
+COMMON = under("common", "base text conf request ipc")
+SCRIPT = under("common", "agi script")
+CORE = under("replica", "block tables core")
+ROOMS = under("replica/core", "final votes entries")
+NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
+STATE = under("replica", "shm state")
+CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
+COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes restore top verify watch")
+SERVER = under("server", "process metrics web listen worker master")
+REPLICA = COMMON + CORE + NODE
 # Each folder, and those whose headers it may include beside its own.
-STATE = ("common", "replica/core", "replica/log", "replica/node", "replica/peers", "replica/cluster", "replica")
-ROOMS = ("replica/core/final", "replica/core/votes", "replica/core/entries")
-CALLS = ("common", "server/call")
-LAYERS = {folder: STATE[:place] for place, folder in enumerate(STATE)} | dict.fromkeys(ROOMS, STATE[:2]) | {
-    "replica/etcd": ("common", "replica/core"),
-    "replica": (*STATE[:-1], "replica/etcd"),
-    "replica/ctl": (*STATE, "replica/etcd", *CALLS),
-    "replica/warden": (*STATE, "replica/etcd"),
-    "server/call": ("common",),
-    "server/relay": ("common",),
-    "server/agicall": ("common",),
-    "server": (*STATE, "replica/ctl", "replica/warden", *CALLS),
+LAYERS = {
+    **stack((), REPLICA + STATE),
+    **stack(COMMON, SCRIPT + ("server/call",)),
+    **dict.fromkeys(ROOMS + ("replica/etcd",), COMMON + CORE),
+    "replica/disk": COMMON,
+    "replica/output": COMMON,
+    "replica/warden": REPLICA,
+    **stack(REPLICA + SCRIPT, CTL + ("replica/ctl",)),
+    **dict.fromkeys(COMMANDS, REPLICA + SCRIPT + CTL),
+    "replica/ctl/cmd/doctor": (*REPLICA, *SCRIPT, *CTL, "replica/ctl/cmd/top"),
+    **stack((*REPLICA, *STATE, "replica/warden", *SCRIPT, "server/call"), SERVER),
+    **stack(COMMON, ("server/agicall/fake", "server/agicall")),
+    "server/relay": COMMON,
 }
 # Headers with a wall around them, and the folders that may include them all the same.
 WALLS = {
-    "replica/core/core_parts.h": ("replica/core",),
-    "replica/core/inside.h": ("replica/core", *ROOMS),
-    "replica/core/final/final.h": ("replica/core", *ROOMS[:2]),
-    "replica/core/votes/votes.h": ("replica/core", *ROOMS[:2]),
+    "replica/core/parts.h": ("replica/core",),
+    "replica/core/internal.h": ("replica/core", *ROOMS),
+    "replica/core/final_hooks.h": ("replica/core", *ROOMS[:2]),
+    "replica/core/vote_hooks.h": ("replica/core", *ROOMS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
@@ -128,6 +153,8 @@ def main() -> int:
     findings = [finding for name in names for finding in against_the_order(name)]
     included = {header for name in names for header in headers(name)}
     findings += [f"no file includes {name}" for name in names if name.endswith(".h") and name not in included]
+    folders = Counter(os.path.dirname(name) for name in names)
+    findings += [f"{folder} has {count} files: split it" for folder, count in folders.items() if count > FILES_MAX]
     for group in circles(graph):
         needs = [f"{name} needs {', '.join(sorted(graph[name] & set(group)))}" for name in group]
         findings.append("a circle: " + "; ".join(needs))

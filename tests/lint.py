@@ -16,6 +16,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 OLD = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
+# The last commit before the folders were laid out anew. An old file that has grown much is not known after a move.
+MOVED = "5e975539801c93ce1cd49b098689788d1d3cb53c"
 # The analyzer follows 225,000 steps in a function by default: with the macros of uthash 20 s. 10,000 find as much.
 LESS = [f"--extra-arg={word}" for word in ("-Xclang", "-analyzer-config", "-Xclang", "max-nodes=10000")]
 # tests/component/add.sh gives this one its line in the table.
@@ -31,7 +33,10 @@ def git(*words: str) -> str:
 
 def new_files() -> list[str]:
     """Source files that came since, renamed ones left out."""
-    names = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", "-z", OLD, "--").split("\0")
+    added = git("diff", "--name-only", "--diff-filter=A", "--find-renames=40%", "-l0", OLD, MOVED).splitlines()
+    since = git("diff", "--name-status", "--find-renames=40%", "-l0", MOVED, "--").splitlines()
+    rows = [line.split("\t") for line in since]
+    names = sorted({*added, *(row[-1] for row in rows if row[0] == "A" or row[1] in added)})
     return [name for name in names if name and os.path.isfile(os.path.join(ROOT, name)) and kind_of(name) in KINDS]
 
 

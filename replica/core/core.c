@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "replica/core/core_parts.h"
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
+#include "replica/core/parts.h"
 
 struct core *core_new(const struct core_config *config)
 {

@@ -14,20 +14,20 @@
  *   4. core_answer() answers later if the count has to wait for other nodes or for etcd.
  * So nothing is answered, and nothing can be read, before it is durable.
  *
- * This header has what a lone node needs for that. Three more have the rest: core_peers.h for other nodes, core_final.h for
- * numbers from etcd, and core_checkpoint.h. component.h tells what the state consists of. */
+ * This header has what a lone node needs for that. Three more have the rest: peers.h for other nodes, final.h for
+ * numbers from etcd, and checkpoint.h. block/component.h tells what the state consists of. */
 #ifndef REPLICA_CORE_CORE_H
 #define REPLICA_CORE_CORE_H
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/msg.h"
-#include "replica/core/block.h"
-#include "replica/core/component.h"
-#include "replica/core/counters.h"
-#include "replica/core/crypto.h"
+#include "common/request/msg.h"
+#include "replica/block/block.h"
+#include "replica/block/component.h"
+#include "replica/block/crypto.h"
 #include "replica/core/giver.h"
+#include "replica/tables/counters.h"
 
 enum {
     /* The core remembers the answers of so many requests, for those that are repeated. */
@@ -71,7 +71,7 @@ bool core_clear(struct core *core, size_t items);
 void core_set_items_max(struct core *core, size_t items_max);
 void core_set_format(struct core *core, uint8_t format);
 
-/* ---- recovery: a checkpoint (core_checkpoint.h), then each record of the log ---- */
+/* ---- recovery: a checkpoint (checkpoint.h), then each record of the log ---- */
 
 /* Apply a record of the log. Most records are blocks. The others keep the proof of a fork, or say that a stream is in doubt, that a
  * peer's checkpoint was adopted, or that the node joins a cluster.
@@ -97,7 +97,7 @@ void core_set_wall(struct core *core, uint64_t wall_ms);
 bool core_looks(uint8_t verb);
 void core_look(const struct core *core, const struct msg_ask *ask,
                struct msg_answer *answer);
-/* Ask a verb that writes. component.h explains the verdicts.
+/* Ask a verb that writes. block/component.h explains the verdicts.
  * ticket: any number of the caller's; it comes back with a later answer.
  * room:   the bytes that the log can take now. With 0, a repeat gets its answer, and a new question STATUS_UNAVAILABLE. */
 enum core_verdict core_question(struct core *core, const struct msg_ask *ask,
@@ -124,7 +124,7 @@ struct core_retirement {
 enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
                               size_t room, enum status *status);
 
-/* Close a vote (votes/polls.h). */
+/* Close a vote (votes/closed_votes.h). */
 struct core_closing {
     struct id id; /* random */
     bool forget;  /* also delete the list of its voters */
@@ -202,7 +202,7 @@ int64_t core_places(const struct core *core, const char *name, size_t len);
 struct core_figures {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
-    uint64_t forks;        /* streams that are frozen (core_peers.h) */
+    uint64_t forks;        /* streams that are frozen (peers.h) */
     uint64_t doubted;      /* streams in doubt (core_heard_lost()) */
     uint64_t streams, items;
     uint64_t blocks, ops;   /* applied since the start, recovery included */

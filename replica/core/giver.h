@@ -4,14 +4,14 @@
 #define REPLICA_CORE_GIVER_H
 #include <stdbool.h>
 
-#include "common/msg.h"
+#include "common/request/msg.h"
 
 enum giver {
     GIVER_SELF,    /* this node: it has never had a peer, so its order is the only one */
     GIVER_EACH,    /* each node for itself: there is no etcd */
     GIVER_UPGRADE, /* the same, until all members run a version that knows epochs */
 
-    /* There is an etcd. What it said of the present epoch (final/parts.h) makes the difference. */
+    /* There is an etcd. What it said of the present epoch (final/internal.h) makes the difference. */
     GIVER_BEGINS, /* nobody yet: the epoch was never open, as far as this node knows */
     GIVER_LOOKS,  /* nobody yet: it was open, and etcd has to say that it still is */
     GIVER_ETCD,   /* etcd */

@@ -1,5 +1,5 @@
 /* replica/core/kv.h: requests to a store of keys and values that puts all requests into one order, and its answers. The
- * core decides what to ask. replica/etcd/etcd.h asks a real etcd; tests/simulation/store.h is a simulated one that gives
+ * core decides what to ask. replica/etcd/etcd.h asks a real etcd; tests/simulation/etcd/store.h is a simulated one that gives
  * the same answers. No I/O.
  * Source: etcd's rpc.proto and kv.proto, v3.4. */
 #ifndef REPLICA_CORE_KV_H

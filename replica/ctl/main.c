@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "common/log.h"
-#include "common/standard.h"
-#include "replica/ctl/commands.h"
+#include "common/base/log.h"
+#include "common/base/std_fds.h"
+#include "replica/ctl/cmd/commands.h"
 
 /* Enter the node's state directory. A program of the group that may count cannot: if the command is for the group, it asks at the
  * group's socket. */

@@ -1,6 +1,6 @@
 #include "replica/etcd/endpoints.h"
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 enum {
     LOOK_MS = 5000,       /* between two looks at the members */

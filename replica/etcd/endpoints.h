@@ -1,6 +1,6 @@
 /* replica/etcd/endpoints.h: which endpoint of etcd is asked, and how etcd does.
  *
- * One endpoint is used until it fails. A member with lower revisions than the others (members.h) is used only if requests to the
+ * One endpoint is used until it fails. A member with lower revisions than the others (revision_skew.h) is used only if requests to the
  * others have failed for longer than electing a leader takes. */
 #ifndef REPLICA_ETCD_ENDPOINTS_H
 #define REPLICA_ETCD_ENDPOINTS_H
@@ -8,11 +8,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/etcd/advice.h"
+#include "replica/etcd/diagnostics.h"
 #include "replica/etcd/etcd.h"
 #include "replica/etcd/health.h"
-#include "replica/etcd/members.h"
-#include "replica/etcd/web.h"
+#include "replica/etcd/http.h"
+#include "replica/etcd/revision_skew.h"
 
 struct endpoints {
     struct members *members;

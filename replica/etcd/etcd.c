@@ -6,11 +6,11 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "common/clock.h"
-#include "common/log.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
 #include "replica/etcd/endpoints.h"
-#include "replica/etcd/etcd_text.h"
-#include "replica/etcd/web.h"
+#include "replica/etcd/http.h"
+#include "replica/etcd/json.h"
 
 enum {
     /* etcd forgets a token after 300 s by default (--auth-token-ttl). */

@@ -1,7 +1,7 @@
 /* replica/etcd/etcd.h: asks an etcd cluster what replica/core/kv.h describes, through etcd's JSON gateway, in a libuv loop.
  *
  * One endpoint is used until it fails or is late, then the next one. A member that has lower revisions than the others is not
- * asked while another one can be (members.h). If it has answered all the same, the outcome is KV_UNKNOWN. No request is ever sent
+ * asked while another one can be (revision_skew.h). If it has answered all the same, the outcome is KV_UNKNOWN. No request is ever sent
  * twice: only the caller knows whether a repeat does harm. KV_REFUSED is also the outcome if a request was surely not sent, as
  * when no connection can be made, or if etcd no longer knows the user's token. It may then succeed later, and etcd_health() says
  * what is wrong.
@@ -14,9 +14,9 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
 #include "replica/core/kv.h"
-#include "replica/etcd/trouble.h"
+#include "replica/etcd/errors.h"
 
 enum { ETCD_ENDPOINTS_MAX = 16 };
 

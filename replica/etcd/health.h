@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/etcd/trouble.h"
+#include "replica/etcd/errors.h"
 
 /* Zero-initialised: nothing is known. */
 struct health {

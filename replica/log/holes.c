@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "replica/core/mutant.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
 
 enum { STEP_MIN = 4096, STEP_MAX = 1024 * 1024 };
 

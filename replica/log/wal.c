@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/byte.h"
-#include "common/log.h"
-#include "replica/core/mutant.h"
+#include "common/base/byte.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
 
 static const uint8_t segment_magic[8] = {'T', 'A', 'L', 'L', 'Y', 'L', 'O', 'G'};
 static const uint32_t frame_magic = 0x46594c54; /* "TLYF" */

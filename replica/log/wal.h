@@ -11,9 +11,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
-#include "replica/core/block.h"
-#include "replica/log/disk.h"
+#include "common/base/err.h"
+#include "replica/block/block.h"
+#include "replica/disk/disk.h"
 
 enum {
     WAL_FORMAT = 1,

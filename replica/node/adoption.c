@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
+#include "replica/core/checkpoint.h"
 
 /* Bytes of the log that cost as much as an item: most of a block is ids and hashes. */
 enum { ITEM_BYTES = 32 };

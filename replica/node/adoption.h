@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/byte.h"
-#include "common/err.h"
+#include "common/base/byte.h"
+#include "common/base/err.h"
 #include "replica/core/core.h"
 #include "replica/log/holes.h"
 #include "replica/log/wal.h"

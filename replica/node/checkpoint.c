@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/byte.h"
-#include "common/log.h"
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/mutant.h"
+#include "common/base/byte.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/core/checkpoint.h"
 
 static const uint8_t checkpoint_magic[8] = {'T', 'A', 'L', 'L', 'Y', 'C', 'K', 'P'};
 

@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
 #include "replica/core/core.h"
-#include "replica/log/disk.h"
+#include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 
 enum {

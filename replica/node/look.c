@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "common/log.h"
-#include "replica/log/disk_view.h"
+#include "common/base/log.h"
+#include "replica/disk/snapshot.h"
 #include "replica/node/checkpoint.h"
 
 enum err look_disk_open(const char *path, struct disk **disk)

@@ -2,9 +2,9 @@
  * knows of a node that does not run. */
 #ifndef REPLICA_NODE_LOOK_H
 #define REPLICA_NODE_LOOK_H
-#include "common/err.h"
+#include "common/base/err.h"
 #include "replica/core/core.h"
-#include "replica/log/disk.h"
+#include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 #include "replica/node/node.h"
 

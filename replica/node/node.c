@@ -5,19 +5,19 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/core_final.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/forks.h"
-#include "replica/core/mutant.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/forks.h"
+#include "replica/block/mutant.h"
+#include "replica/block/streams.h"
+#include "replica/core/checkpoint.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
 #include "replica/log/holes.h"
 #include "replica/node/adoption.h"
-#include "replica/node/kept.h"
-#include "replica/node/making.h"
+#include "replica/node/compaction.h"
+#include "replica/node/preallocation.h"
 #include "replica/node/recovery.h"
-#include "replica/node/refusals.h"
+#include "replica/node/rejected_checkpoints.h"
 #include "replica/node/search.h"
 
 struct node {

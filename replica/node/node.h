@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
-#include "common/msg.h"
-#include "replica/core/core_peers.h"
+#include "common/base/err.h"
+#include "common/request/msg.h"
 #include "replica/core/kv.h"
-#include "replica/log/disk.h"
-#include "replica/log/disk_keeper.h"
+#include "replica/core/peers.h"
+#include "replica/disk/disk.h"
+#include "replica/log/retention.h"
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
 

@@ -1,7 +1,7 @@
 /* replica/node/node_time.h: the time that node.h wants to be told, for whoever drives a real node. */
 #ifndef REPLICA_NODE_NODE_TIME_H
 #define REPLICA_NODE_NODE_TIME_H
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "replica/node/node.h"
 
 static inline struct node_time node_time_now(void)

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "replica/core/mutant.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
 
 static enum err replay(void *arg, const struct wal_frame *frame)
 {

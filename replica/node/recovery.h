@@ -6,10 +6,10 @@
 #define REPLICA_NODE_RECOVERY_H
 #include <stdint.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
 #include "replica/core/core.h"
 #include "replica/log/wal.h"
-#include "replica/node/kept.h"
+#include "replica/node/compaction.h"
 #include "replica/node/node.h"
 
 struct recovery {

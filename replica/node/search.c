@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "replica/core/core_peers.h"
+#include "replica/core/peers.h"
 
 void search_clear(struct search *s)
 {

@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
+#include "replica/block/forks.h"
 #include "replica/core/core.h"
-#include "replica/core/forks.h"
 #include "replica/log/holes.h"
 #include "replica/log/wal.h"
 

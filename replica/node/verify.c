@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/forks.h"
-#include "replica/core/streams.h"
+#include "replica/block/forks.h"
+#include "replica/block/streams.h"
+#include "replica/core/checkpoint.h"
 #include "replica/node/checkpoint.h"
 
 enum {

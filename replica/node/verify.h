@@ -7,9 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/err.h"
-#include "replica/core/crypto.h"
-#include "replica/log/disk.h"
+#include "common/base/err.h"
+#include "replica/block/crypto.h"
+#include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 
 struct verify_report {

@@ -1,7 +1,7 @@
 #include "replica/peers/agreement.h"
 
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
+#include "replica/core/peers.h"
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/id.h"
-#include "replica/core/place.h"
+#include "common/base/id.h"
+#include "replica/tables/own_position.h"
 
 struct core;
 struct peer;

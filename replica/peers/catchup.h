@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
+#include "replica/link/link.h"
+#include "replica/link/pace.h"
 #include "replica/node/checkpoint.h"
-#include "replica/peers/link.h"
-#include "replica/peers/pace.h"
 #include "replica/peers/transfer.h"
 
 struct peer;

@@ -1,8 +1,8 @@
 #include "replica/peers/copies.h"
 
-#include "common/log.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/streams.h"
+#include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
 /* Its last HAVE is of its present run. */

@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "common/log.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
 enum {

@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "replica/link/pace.h"
 #include "replica/log/wal.h"
-#include "replica/peers/pace.h"
 
 struct peer;
 struct peers;

@@ -2,11 +2,11 @@
 
 #include <string.h>
 
-#include "common/log.h"
-#include "replica/core/core_final.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/block/streams.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
 #include "replica/peers/agreement.h"
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"

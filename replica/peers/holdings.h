@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
-#include "replica/peers/link.h"
+#include "common/base/err.h"
+#include "replica/link/link.h"
 
 struct peer;
 struct peers;

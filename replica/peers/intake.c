@@ -3,9 +3,9 @@
 #include <sodium.h>
 #include <stdio.h>
 
-#include "common/log.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/streams.h"
+#include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
 enum { REFUSAL_SIZE = 256 };

@@ -3,8 +3,8 @@
 #define REPLICA_PEERS_INTAKE_H
 #include <stdint.h>
 
-#include "common/err.h"
-#include "replica/peers/link.h"
+#include "common/base/err.h"
+#include "replica/link/link.h"
 
 struct peer;
 struct peers;

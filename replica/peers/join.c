@@ -1,8 +1,8 @@
 #include "replica/peers/join.h"
 
-#include "common/log.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
 /* Counting may begin. */

@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "replica/core/core_final.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/streams.h"
+#include "replica/block/streams.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
 /* True if the peer's last HAVE names the stream in which it entered the epoch. Then that HAVE also tells of all that the peer wrote

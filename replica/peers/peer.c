@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <utlist.h>
 
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
+#include "replica/core/peers.h"
 
 static struct progress *find(struct peer *peer, const struct id *stream)
 {

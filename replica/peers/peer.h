@@ -6,12 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/log.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/streams.h"
+#include "replica/link/link.h"
 #include "replica/peers/agreement.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/feeds.h"
-#include "replica/peers/link.h"
 #include "replica/peers/peers.h"
 
 /* How far a peer is with one stream. */
@@ -70,7 +70,7 @@ struct peer {
     bool alike;          /* its last HAVE said that it holds the same as was held here */
     bool
         here; /* a conversation began, and it has not been silent for long since: another may be about to begin */
-    bool without; /* it is away, and its share of the log has gone (share.h) */
+    bool without; /* it is away, and its share of the log has gone (backlog.h) */
     uint64_t heard_ms, hello_ms, have_ms;
     uint64_t met_ms; /* the present conversation began */
     uint64_t

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
-#include "replica/core/core_peers.h"
-#include "replica/core/mutant.h"
-#include "replica/core/streams.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/block/streams.h"
+#include "replica/core/peers.h"
+#include "replica/link/rivals.h"
 #include "replica/peers/agreement.h"
+#include "replica/peers/backlog.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/copies.h"
 #include "replica/peers/feeds.h"
@@ -18,8 +20,6 @@
 #include "replica/peers/join.h"
 #include "replica/peers/members.h"
 #include "replica/peers/peer.h"
-#include "replica/peers/rivals.h"
-#include "replica/peers/share.h"
 
 static_assert((int)FORK_PROOF_MAX <= (int)LINK_PAYLOAD_MAX, "a proof fits a message");
 

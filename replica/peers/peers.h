@@ -30,10 +30,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/err.h"
-#include "replica/core/core_peers.h"
+#include "common/base/err.h"
+#include "replica/core/peers.h"
+#include "replica/link/link.h"
 #include "replica/node/node.h"
-#include "replica/peers/link.h"
 #include "replica/peers/transfer.h"
 
 enum {

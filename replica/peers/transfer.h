@@ -16,8 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/byte.h"
-#include "common/err.h"
+#include "common/base/byte.h"
+#include "common/base/err.h"
 #include "replica/node/checkpoint.h"
 
 enum {

@@ -8,7 +8,7 @@
  * changed. Stale members restart one at a time. */
 #ifndef REPLICA_WARDEN_PLAN_H
 #define REPLICA_WARDEN_PLAN_H
-#include "replica/warden/sight.h"
+#include "replica/warden/member_status.h"
 
 enum {
     PLAN_FAILURES =
@@ -34,7 +34,7 @@ struct plan_view {
     bool
         blocked; /* it cannot start: the machine may be a copy, and the member another's */
     bool stale;  /* since stale_ms */
-    bool lower;  /* it has lower revisions than another member (etcd/members.h) */
+    bool lower;  /* it has lower revisions than another member (etcd/revision_skew.h) */
     bool all_work;  /* all other members with a vote answer, and know a leader */
     bool ways_open; /* this node reaches the leader's port for members */
     unsigned failures;

@@ -10,11 +10,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "common/clock.h"
-#include "common/log.h"
-#include "replica/cluster/certificate.h"
-#include "replica/cluster_files.h"
-#include "replica/warden/parts.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "replica/cluster/files.h"
+#include "replica/membership/certificate.h"
+#include "replica/warden/internal.h"
 
 enum {
     /* Between two turns: just after something has changed, while something is amiss, and while all is well. */

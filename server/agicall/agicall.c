@@ -10,8 +10,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/log.h"
-#include "common/standard.h"
+#include "common/base/log.h"
+#include "common/base/std_fds.h"
 #include "server/agicall/dialogue.h"
 #include "server/agicall/load.h"
 #include "server/agicall/options.h"

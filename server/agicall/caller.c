@@ -9,8 +9,8 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "common/log.h"
-#include "server/agicall/fake_text.h"
+#include "common/base/log.h"
+#include "server/agicall/fake/text.h"
 
 enum {
     READ_BYTES = 64 * 1024,

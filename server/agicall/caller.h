@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-#include "common/err.h"
-#include "server/agicall/fake.h"
+#include "common/base/err.h"
+#include "server/agicall/fake/fake.h"
 
 enum {
     CALLER_ADDRESSES_MAX = 8, /* of one name, tried in order, as Asterisk does */

@@ -3,7 +3,7 @@
 #define SERVER_AGICALL_DIALOGUE_H
 #include <stdbool.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
 #include "server/agicall/caller.h"
 #include "server/agicall/stats.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/log.h"
+#include "common/base/log.h"
 
 enum {
     TICK_MS = 1, /* of the open loop, and of a start in small bursts */

@@ -5,7 +5,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "common/err.h"
+#include "common/base/err.h"
 #include "server/agicall/caller.h"
 #include "server/agicall/stats.h"
 

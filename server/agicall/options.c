@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/conf.h"
-#include "server/agicall/fake_arguments.h"
+#include "common/conf/conf.h"
+#include "server/agicall/fake/arguments.h"
 #include "server/agicall/stats.h"
 
 enum {

@@ -4,15 +4,15 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "server/call/call_answer.h"
-#include "server/call/call_command.h"
-#include "server/call/call_dialplan.h"
-#include "server/call/call_input.h"
-#include "server/call/call_note.h"
-#include "server/call/call_question.h"
-#include "server/call/call_start.h"
-#include "server/call/call_state.h"
-#include "server/call/call_why.h"
+#include "server/call/agi_result.h"
+#include "server/call/command.h"
+#include "server/call/count.h"
+#include "server/call/dialplan.h"
+#include "server/call/error.h"
+#include "server/call/input.h"
+#include "server/call/note.h"
+#include "server/call/select_script.h"
+#include "server/call/state.h"
 
 struct call *call_new(const struct script_table *scripts,
                       const struct call_limits *limits)

@@ -12,9 +12,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/msg.h"
-#include "server/call/agi.h"
-#include "server/call/script.h"
+#include "common/agi/agi.h"
+#include "common/request/msg.h"
+#include "common/script/script.h"
 
 enum call_do {
     CALL_READ, /* nothing: wait for bytes, within the limit already running */

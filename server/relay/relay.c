@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "common/standard.h"
+#include "common/base/std_fds.h"
+#include "server/relay/connect.h"
 #include "server/relay/greeting.h"
-#include "server/relay/reach.h"
 
 enum {
     GREETING_MAX = 1 << 20, /* bytes; that of a node's greeting-size at most */

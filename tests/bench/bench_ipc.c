@@ -23,11 +23,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/clock.h"
-#include "common/dial.h"
-#include "common/ipc.h"
-#include "common/log.h"
-#include "common/msg.h"
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/ipc/dial.h"
+#include "common/ipc/ipc.h"
+#include "common/request/msg.h"
 #include "lib/samples.h"
 
 enum {

@@ -21,7 +21,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/log.h"
+#include "common/base/log.h"
 #include "replica/node/node.h"
 
 enum { SEGMENT_BYTES = 16 * 1024 * 1024, BLOCKS_MAX = 8, RUNS = 3 };

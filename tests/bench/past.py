@@ -14,7 +14,7 @@ def past(report: Report, settings) -> None:
     first, last = Series(), Series()
     for number in range(settings.few_rounds):
         report.say(f"export of a day, round {number + 1} of {settings.few_rounds}")
-        took = json.loads(text(begin(os.path.join(BIN, "bench_past"), TALLYCTL, apart, cwd=new_folder("past"))))
+        took = json.loads(text(begin(os.path.join(BIN, "bench_export"), TALLYCTL, apart, cwd=new_folder("past"))))
         first.add(took["first"]["seconds"])
         last.add(took["last"]["seconds"])
     report.row("past", f"export of the last of 31 days, {took['last']['lines']:,} calls", last, first,

@@ -76,7 +76,7 @@ if [ "$install" = yes ]; then
 fi
 if [ "$do_build" = yes ]; then
     { cmake --preset release -B "$build" -DTALLY_TESTS=ON &&
-        ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_past faulty; } \
+        ninja -C "$build" tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_export faulty; } \
         >"$out/build.log" 2>&1 || {
         tail -n 20 "$out/build.log" >&2
         say "the build failed, see $out/build.log"

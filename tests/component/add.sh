@@ -22,9 +22,9 @@ git -C "$copy" init -q
 commit 'without names'
 
 cp -p "$here/core_names.c" "$copy/replica/core/entries/names.c"
-cp -p "$here/ctl_names.c" "$copy/replica/ctl/names.c"
+cp -p "$here/ctl_names.c" "$copy/replica/ctl/cmd/names.c"
 cp -p "$here/NAMES.md" "$copy/deploy/NAMES.md"
-table=replica/core/component.h
+table=replica/block/component.h
 sed -i 's|^\( *\)/\* the next one goes here \*/|\1X(NAMES, 5, names)      \\\n&|' "$copy/$table"
 touch -r "$here/../../$table" "$copy/$table"
 commit 'names: sets that all nodes share'

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "replica/core/entries/entries.h"
-#include "replica/core/inside.h"
+#include "replica/core/internal.h"
 
 enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };
 enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* each node may have enrolled the name */

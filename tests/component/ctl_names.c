@@ -1,11 +1,11 @@
-/* replica/ctl/names.c: tallyctl enrol, strike, enrolled and names: sets of names. */
+/* replica/ctl/cmd/names.c: tallyctl enrol, strike, enrolled and names: sets of names. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "replica/ctl/commands.h"
-#include "replica/ctl/listing.h"
-#include "replica/ctl/question.h"
+#include "replica/ctl/cmd/commands.h"
+#include "replica/ctl/lib/client/component.h"
+#include "replica/ctl/lib/client/listing.h"
 
 /* The command has the name of its verb. */
 static enum ctl_exit ask_run(struct ctl *ctl)

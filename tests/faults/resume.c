@@ -12,8 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "replica/core/mutant.h"
-#include "replica/key.h"
+#include "replica/block/mutant.h"
+#include "replica/dir/key.h"
 #include "replica/node/node.h"
 
 enum { SEGMENT_BYTES = 1024 * 1024 };

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/block.h"
+#include "replica/block/block.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

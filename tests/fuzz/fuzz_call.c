@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/name.h"
-#include "server/agicall/fake_words.h"
-#include "server/call/agi.h"
+#include "common/agi/agi.h"
+#include "common/text/name.h"
+#include "server/agicall/fake/words.h"
 #include "server/call/call.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

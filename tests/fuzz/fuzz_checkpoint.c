@@ -37,7 +37,7 @@ static bool verify(const uint8_t signature[SIGNATURE_BYTES], const struct hash *
     return memcmp(signature, expected, sizeof expected) == 0;
 }
 
-/* As FORMAT.md has it, not as checkpoint.c does it. */
+/* As FORMAT.md has it, not as node/checkpoint.c does it. */
 static size_t wrap(uint8_t *file, size_t max, const uint8_t *state, size_t state_len,
                    const uint8_t *own, size_t own_len, const struct crypto *crypto)
 {

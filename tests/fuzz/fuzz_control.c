@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/name.h"
-#include "replica/control.h"
-#include "replica/control_count.h"
+#include "common/text/name.h"
+#include "replica/control/control.h"
+#include "replica/control/count.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

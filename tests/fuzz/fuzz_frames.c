@@ -1,10 +1,10 @@
 /* tests/fuzz/fuzz_frames.c: any bytes as what comes over a connection, cut anywhere. The first byte says which end reads them, and
  * the second how: so many bytes at a time, each time one more. What comes out is what went in, up to the first bytes
- * that are no greeting or message. What is expected is read here in another way than in common/sp.c. */
+ * that are no greeting or message. What is expected is read here in another way than in common/ipc/sp_framing.c. */
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/frames.h"
+#include "common/ipc/frames.h"
 
 enum { MAX = 64 };
 

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/byte.h"
-#include "replica/peers/link.h"
+#include "common/base/byte.h"
+#include "replica/link/link.h"
 #include "tests/lib/history.h"
 
 enum { ONE = 0, OTHER = 1, KEPT_MAX = 32, EVENTS_MAX = 64, SAID_MAX = 255 };

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/msg.h"
+#include "common/request/msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,10 +12,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/core_peers.h"
+#include "replica/core/checkpoint.h"
+#include "replica/core/peers.h"
+#include "replica/link/pace.h"
 #include "replica/node/verify.h"
-#include "replica/peers/pace.h"
 #include "replica/peers/peers.h"
 #include "tests/fuzz/quiet.h"
 #include "tests/fuzz/weak_crypto.h"

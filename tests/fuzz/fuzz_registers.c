@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/final/kv_members.h"
+#include "replica/core/final/etcd_members.h"
 #include "replica/core/final/registers.h"
 
 enum { PAIRS_MAX = 8 };

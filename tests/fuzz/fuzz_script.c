@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/name.h"
-#include "server/call/agi.h"
-#include "server/call/script.h"
+#include "common/agi/agi.h"
+#include "common/script/script.h"
+#include "common/text/name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/core_peers.h"
+#include "replica/core/checkpoint.h"
+#include "replica/core/peers.h"
 #include "replica/peers/transfer.h"
 #include "tests/fuzz/weak_crypto.h"
 #include "tests/lib/history.h"

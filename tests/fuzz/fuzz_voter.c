@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/phone.h"
-#include "common/voter.h"
+#include "common/request/voter.h"
+#include "common/text/phone.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,9 +1,9 @@
 /* tests/fuzz/quiet.h: for targets whose inputs are mostly damaged: saying so would be
- * most of the time and all of the output. Stands in for common/log.c's functions, so
+ * most of the time and all of the output. Stands in for common/base/log.c's functions, so
  * one file of a program includes it. */
 #ifndef TESTS_FUZZ_QUIET_H
 #define TESTS_FUZZ_QUIET_H
-#include "common/log.h"
+#include "common/base/log.h"
 
 void log_write(enum log_level level, const char *format, ...)
 {

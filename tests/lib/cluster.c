@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/core_checkpoint.h"
-#include "replica/core/core_peers.h"
+#include "replica/core/checkpoint.h"
+#include "replica/core/peers.h"
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
 

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/msg.h"
+#include "common/request/msg.h"
 #include "replica/core/core.h"
 
 /* Different for different numbers; never zero. */

@@ -137,7 +137,7 @@ static uint64_t used(const struct memory_disk *d)
     return bytes;
 }
 
-/* ---- what replica/log/disk.h asks for ---- */
+/* ---- what replica/disk/disk.h asks for ---- */
 
 static enum err memory_open(struct disk *disk, const char *name, struct disk_file **file)
 {

@@ -2,7 +2,7 @@
 # whole servers on loopback: calls, operation, refusals, hostile connections, a full disk
 . tests/parts/lib.sh
 
-build release tallyd tallyctl agicall nng_ask kv_ask store_ask doubled_log bench_ipc || exit 0
+build release tallyd tallyctl agicall nng_client kv_client store_client duplicate_number_log bench_ipc || exit 0
 # What takes longest comes first.
 TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(jobs_that_wait) python_tests servers \
     test_limits \

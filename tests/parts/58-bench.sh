@@ -2,7 +2,7 @@
 # the benchmark's own code: a run that is too short to say anything has all its rows
 . tests/parts/lib.sh
 
-build release tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_past faulty || exit 0
+build release tallyd tallyctl agicall bare bare_etcd floor bench_ipc bench_recovery bench_export faulty || exit 0
 short_run() {
     TALLY_BUILD=$(build_folder release) TALLY_BENCH=$TALLY_LOGS/bench sh tests/bench/run.sh --no-install --no-build \
         --quick --rounds 1 --seconds 0.1 --only calls,memory,counts,recovery,growth,past,finals,notes,limits,sizes || return 1

@@ -1,4 +1,4 @@
-"""A real etcd on loopback, and kv_ask, which asks it as a node does: tests/lib/kv_lines.h has the lines."""
+"""A real etcd on loopback, and kv_client, which asks it as a node does: tests/lib/kv_lines.h has the lines."""
 
 import http.client
 import json
@@ -142,12 +142,12 @@ def three_members(folder):
 
 
 class Asker:
-    """kv_ask with these words; one line at a time. With a `folder`, what it logs is in kv_ask.log there."""
+    """kv_client with these words; one line at a time. With a `folder`, what it logs is in kv_client.log there."""
 
     def __init__(self, *words, folder=None):
-        self.log_path = os.path.join(folder, "kv_ask.log") if folder else os.devnull
+        self.log_path = os.path.join(folder, "kv_client.log") if folder else os.devnull
         with open(self.log_path, "ab") as log:
-            self._process = subprocess.Popen([os.path.join(BIN, "kv_ask"), *words], stdin=subprocess.PIPE,
+            self._process = subprocess.Popen([os.path.join(BIN, "kv_client"), *words], stdin=subprocess.PIPE,
                                              stdout=subprocess.PIPE, stderr=log, text=True, preexec_fn=die_with_parent)
 
     def __enter__(self):
@@ -162,7 +162,7 @@ class Asker:
         self._process.stdin.flush()
         answer = self._process.stdout.readline()
         if not answer.endswith("\n"):
-            raise AssertionError(f"kv_ask ended with {self._process.wait()} at: {line}")
+            raise AssertionError(f"kv_client ended with {self._process.wait()} at: {line}")
         return answer[:-1]
 
     def health(self):
@@ -174,7 +174,7 @@ class Asker:
         self._process.stdin.close()
         self._process.stdout.close()
         if self._process.wait(seconds(20)) != 0:
-            raise AssertionError(f"kv_ask ended with {self._process.returncode}")
+            raise AssertionError(f"kv_client ended with {self._process.returncode}")
 
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as file:

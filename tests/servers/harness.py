@@ -146,7 +146,7 @@ def memory_kib(pid, field="VmRSS"):
 def setting_tables():
     """The source of the files that have a table of settings of tally.conf."""
     text = ""
-    for path in sorted(glob.glob(os.path.join(ROOT, "common", "conf_*.c"))):
+    for path in sorted(glob.glob(os.path.join(ROOT, "common", "conf", "*.c"))):
         with open(path, encoding="utf-8") as file:
             text += file.read()
     return text

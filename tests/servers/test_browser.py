@@ -117,7 +117,7 @@ class Page(ServerTest):
         self.window.run(NEWER_STYLE)
         self.look_from_afar()
         self.assertEqual(self.window.complaints(), [])
-        with open(os.path.join(ROOT, "server", "page", "page.js"), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "server", "web", "assets", "page.js"), encoding="utf-8") as file:
             code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
         self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
 

@@ -33,8 +33,9 @@ class Names(Cluster):
     def test_it_takes_one_file_in_the_core_one_line_in_a_table_one_file_in_tallyctl_and_a_page(self):
         lines = run("git", "-C", COPY, "diff", "--numstat", "HEAD~").stdout.splitlines()
         changes = {name: (int(more), int(less)) for more, less, name in map(str.split, lines)}
-        self.assertEqual(changes.pop("replica/core/component.h"), (1, 0))
-        self.assertEqual(sorted(changes), ["deploy/NAMES.md", "replica/core/entries/names.c", "replica/ctl/names.c"])
+        self.assertEqual(changes.pop("replica/block/component.h"), (1, 0))
+        self.assertEqual(sorted(changes),
+                         ["deploy/NAMES.md", "replica/core/entries/names.c", "replica/ctl/cmd/names.c"])
 
     def test_it_counts_and_survives_a_kill_and_is_in_checkpoints(self):
         node, = self.with_names([self.member("alone")])

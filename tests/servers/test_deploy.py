@@ -116,7 +116,7 @@ class ClusterConf(unittest.TestCase):
 class ClusterPage(unittest.TestCase):
     def test_the_states_of_the_page_are_those_that_tallyctl_tells(self):
         rows = re.findall(r"(?m)^\| (`.*`) \|", read("deploy", "CLUSTER.md"))
-        program = read("replica", "ctl", "peers.c")
+        program = read("replica", "ctl", "cmd", "peers.c")
         self.assertEqual(len(rows), 8)
         for row in rows:
             for state in re.findall(r"`(.*?)`", row):

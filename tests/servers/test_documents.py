@@ -1,5 +1,6 @@
 """The pages say what is so: what they link to and name exists, and numbers are the program's."""
 
+import glob
 import os
 import re
 import tempfile
@@ -33,7 +34,7 @@ class Pages(unittest.TestCase):
         for name in tests:
             with self.subTest(test=name):
                 folder = "servers" if name.endswith(".py") else "unit"
-                self.assertTrue(os.path.exists(os.path.join(ROOT, "tests", folder, name)))
+                self.assertTrue(glob.glob(os.path.join(ROOT, "tests", folder, "**", name), recursive=True))
         parts = {name[3:-3] for name in os.listdir(os.path.join(ROOT, "tests", "parts"))}
         for part in re.findall(r"parts? ((?:`\w+`(?:, | and )?)+)", text):
             for name in re.findall(r"`(\w+)`", part):
@@ -77,7 +78,7 @@ class Capacity(unittest.TestCase):
             calls = int(re.search(r"(?m)^calls = (\d+)$", block).group(1))
             workers = int(re.search(r"(?m)^workers = (\d+)$", block).group(1))
             self.assertGreaterEqual(calls * workers, 100000)
-            self.assertLessEqual(calls + self.number_in(r"DESCRIPTORS = (\d+)", "server", "reload.c"),
+            self.assertLessEqual(calls + self.number_in(r"DESCRIPTORS = (\d+)", "server", "master", "reload.c"),
                                  self.number_in(r"LimitNOFILE=(\d+)", "deploy", "systemd", "tally.service.in"))
             # The kernel cuts the one to the other.
             backlog = re.search(r"(?m)^backlog = (\d+)$", block).group(1)
@@ -113,11 +114,11 @@ class Capacity(unittest.TestCase):
             self.assertIn(text.format(f"{number:,}"), self.text)
 
         there(1 << self.number_in(r"CORE_REQUESTS = 1 << (\d+)", "replica", "core", "core.h"), "{} / counts/s")
-        there(self.number_in(r"DESCRIPTORS = (\d+)", "server", "reload.c"), "`calls` + {} files")
+        there(self.number_in(r"DESCRIPTORS = (\d+)", "server", "master", "reload.c"), "`calls` + {} files")
         descriptors = self.number_in(r"LimitNOFILE=(\d+)", "deploy", "systemd", "tally.service.in")
         self.assertIn(f"| `LimitNOFILE=` (`systemctl edit tally`) | {descriptors} |", self.text)
-        there(self.number_in(r"CONF_PEERS_MAX = (\d+)", "common", "conf.h"), "({} peers)")
-        said = self.number_in(r"AGI_SAY_MAX = (\d+)", "server", "call", "agi.h")
+        there(self.number_in(r"CONF_PEERS_MAX = (\d+)", "common", "conf", "conf.h"), "({} peers)")
+        said = self.number_in(r"AGI_SAY_MAX = (\d+)", "common", "agi", "agi.h")
         self.assertIn(f"digit by digit above {said},", text_of("deploy", "SCRIPTS.md"))
 
 

@@ -113,7 +113,7 @@ class Requests(RealEtcd):
         self.assertEqual((etcd.url, "-"), (url, text))
         self.assertGreater(took_us, 0)
         self.assertRegex(version, r"^3\.\d+\.\d+$")
-        self.assertEqual(["info", "warn", "info"], re.findall(r"kv_ask: (\w+): ", asker.log()))
+        self.assertEqual(["info", "warn", "info"], re.findall(r"kv_client: (\w+): ", asker.log()))
 
 
 class Settings(RealEtcd):

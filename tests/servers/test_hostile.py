@@ -210,7 +210,7 @@ class Hostile(ServerTest):
 
     def test_the_state_process_has_room_for_all_workers_that_there_may_be(self):
         node = self.node().start()
-        others = self.connect(node, "workers", 6 * 64 - 2)  # PLACES of server/master.h
+        others = self.connect(node, "workers", 6 * 64 - 2)  # PLACES of server/master/master.h
         self.assertServed(node)
         for sock in others:
             with self.assertRaises(BlockingIOError, msg="it is still connected"):

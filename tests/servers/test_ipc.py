@@ -14,7 +14,7 @@ import unittest
 from harness import BIN, ServerTest, call, die_with_parent, eventually, run, seconds
 
 STATUS = '{"do":"status"}'
-PLACES = 64  # CONTROLS_MAX of replica/state.c
+PLACES = 64  # CONTROLS_MAX of replica/state/state.c
 GREETING = b"\0SP\0\0\x30\0\0"
 
 
@@ -95,7 +95,7 @@ class Programs(ServerTest):
     def test_a_program_with_libnng_gets_each_answer_for_its_own_request(self):
         node = self.counted()
         names = [f"c{number % 3}" for number in range(50)]
-        done = run(os.path.join(BIN, "nng_ask"), self.url(node),
+        done = run(os.path.join(BIN, "nng_client"), self.url(node),
                    *(json.dumps({"do": "get", "name": name}) for name in names))
         answers = [json.loads(line) for line in done.stdout.splitlines()]
         self.assertEqual([answer["name"] for answer in answers], names)
@@ -105,7 +105,7 @@ class Programs(ServerTest):
         node = self.counted()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
-        with subprocess.Popen([os.path.join(BIN, "nng_ask"), self.url(node), STATUS], stdout=subprocess.PIPE,
+        with subprocess.Popen([os.path.join(BIN, "nng_client"), self.url(node), STATUS], stdout=subprocess.PIPE,
                               preexec_fn=die_with_parent) as asking:
             # It has asked, or will; both come to the same.
             os.kill(state, signal.SIGKILL)

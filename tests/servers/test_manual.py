@@ -92,7 +92,7 @@ class Manual(ServerTest):
         self.assertEqual(told, wanted)
 
     def test_the_settings_of_a_page_are_those_of_the_manual_with_their_defaults(self):
-        rows = re.findall(r'\[CONF_PAGE_\w+\] = \{"([\w-]+)", "([^"]*)"', read("common", "conf_pages.c"))
+        rows = re.findall(r'\[CONF_PAGE_\w+\] = \{"([\w-]+)", "([^"]*)"', read("common", "conf", "section_page.c"))
         text = section(page("tally.conf.5"), "[page NAME]").partition("\n.SS ")[0]
         told = re.findall(r'(?m)^\.BR ([\w-]+) " = .*?(?: \((.*)\))?"$', text)
         self.assertGreater(len(rows), 10)

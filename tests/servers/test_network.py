@@ -305,7 +305,7 @@ class Addresses(Networked):
         self.wait_connected([a, b], 8)
 
     def constant(self, name):
-        with open(os.path.join(ROOT, "replica", "peers", "wire.h"), encoding="utf-8") as header:
+        with open(os.path.join(ROOT, "replica", "net", "dialer.h"), encoding="utf-8") as header:
             return int(re.search(rf"\b{name} = (\d+)", header.read()).group(1))
 
     def named(self, net, names):

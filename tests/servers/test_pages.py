@@ -176,7 +176,7 @@ class Shown(PageTest):
     def open_alone(self, look=""):
         """The page without a node, for show()."""
         self.window.resize(*DESKTOP)
-        self.window.open("file://" + os.path.join(ROOT, "server", "page", "screen.html") + look)
+        self.window.open("file://" + os.path.join(ROOT, "server", "web", "assets", "screen.html") + look)
         self.window.complaints()  # No node answers.
 
     def text(self, element):
@@ -236,7 +236,7 @@ class Shown(PageTest):
             (DESKTOP, 40, {"counters": counters(*range(0, 80000, 10000))}),
             (DESKTOP, 100, {"kind": "number", "counters": counters(41, 117, 8, 23, name="Room {}")}))
         self.assertEqual(self.window.complaints(), [])
-        with open(os.path.join(ROOT, "server", "page", "screen.js"), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "server", "web", "assets", "screen.js"), encoding="utf-8") as file:
             code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
         self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
 

@@ -126,7 +126,7 @@ def has_a_broken_disk(test: "Served") -> Watched:
     return node
 
 
-# The reason in /healthz and the figures, and how a node gets there. tests/unit/test_served.c has all states; those that
+# The reason in /healthz and the figures, and how a node gets there. test_readiness.c has all states; those that
 # take long to bring about are there alone.
 STATES: list[tuple[str, Callable[["Served"], Watched]]] = [
     ("hanging", hangs),

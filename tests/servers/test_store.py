@@ -1,4 +1,4 @@
-"""The simulated store (tests/simulation/store.h) answers as a real etcd does: both get the same random requests.
+"""The simulated store (tests/simulation/etcd/store.h) answers as a real etcd does: both get the same random requests.
 
 A run says its seed when it fails. TALLY_SEED repeats it."""
 
@@ -62,7 +62,7 @@ class Etcd:
         return harness.run("etcdctl", f"--endpoints={self.url}", *words).stdout
 
     def compact(self, revision):
-        """As store_ask answers it."""
+        """As store_client answers it."""
         body = json.dumps({"revision": str(revision)}).encode()
         try:
             with urllib.request.urlopen(f"{self.url}/v3/kv/compaction", body, timeout=seconds(10)):
@@ -179,8 +179,8 @@ class Requests:
 class Store(unittest.TestCase):
     def setUp(self):
         self.etcd = Etcd(self)
-        self.real = Asked(self, "kv_ask", self.etcd.url)
-        self.simulated = Asked(self, "store_ask")
+        self.real = Asked(self, "kv_client", self.etcd.url)
+        self.simulated = Asked(self, "store_client")
 
     def both(self, line, why=""):
         """The answer, which has to be the same."""

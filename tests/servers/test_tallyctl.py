@@ -33,7 +33,7 @@ def doubled(state):
     with open(os.path.join(state, "FORMAT"), "w", encoding="ascii") as file:
         file.write("tally state 1\n")
     with open(os.path.join(state, "log", "0000000000000001.log"), "wb") as file:
-        subprocess.run([os.path.join(BIN, "doubled_log")], stdin=subprocess.DEVNULL, stdout=file, check=True)
+        subprocess.run([os.path.join(BIN, "duplicate_number_log")], stdin=subprocess.DEVNULL, stdout=file, check=True)
     return state
 
 

@@ -15,7 +15,7 @@ from sums import Sums, Syncs
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first one that knows votes and etcd
-# The first version whose workers outlive an upgrade, and each release after it for as long as common/msg.h keeps it.
+# The first version whose workers outlive an upgrade, and each release after it for as long as msg.h keeps it.
 KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee",)
 
 
@@ -47,7 +47,7 @@ def build_release(release, folder):
 
 
 class OldWorkers(ServerTest):
-    """Only with TALLY_LONG=1, since each version has to be built. test_spoken.c has their messages."""
+    """Only with TALLY_LONG=1, since each version has to be built. test_worker_versions.c has their messages."""
 
     if LONG:
         def test_the_workers_of_each_released_version_count_through_this_state_process_and_end_at_a_stop(self):

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/block.h"
+#include "replica/block/block.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/idmap.h"
 

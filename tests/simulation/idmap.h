@@ -5,7 +5,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/id.h"
+#include "common/base/id.h"
 
 struct idmap_slot {
     struct id id;

@@ -1,4 +1,4 @@
-/* tests/simulation/kind.h: a kind of history: of one node (sim.c), or of a cluster (cluster.c). What main.c and pool.c
+/* tests/simulation/kind.h: a kind of history: of one node (sim.c), or of a cluster (cluster/cluster.c). What main.c and pool.c
  * need to know to run, replay, shrink and count histories of it. */
 #ifndef SIMULATION_KIND_H
 #define SIMULATION_KIND_H

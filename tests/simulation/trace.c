@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/log.h"
+#include "common/base/log.h"
 
 enum { KEPT = 32, LINE_MAX_BYTES = 600, LOG_MAX_BYTES = 480 };
 
@@ -124,7 +124,7 @@ void trace_on_alarm(trace_alarm_fn *alarm, void *arg)
     t.alarm_arg = arg;
 }
 
-/* In the place of common/log.c. */
+/* In the place of common/base/log.c. */
 void log_write(enum log_level level, const char *format, ...)
 {
     static const char *const names[] = {"alarm", "error", "warning", "info", "debug"};

@@ -103,7 +103,7 @@ void trace(enum trace_kind kind, uint64_t first, uint64_t second);
 void trace_name(enum trace_kind kind, const char *name, uint64_t first, uint64_t second);
 /* Who does what follows: said before each event, and not copied. "": nobody in particular. */
 void trace_actor(const char *name);
-/* What log_write() of common/log.h is here: a line of a node's own log is told with --verbose, and not hashed. Alarms are
+/* What log_write() of common/base/log.h is here: a line of a node's own log is told with --verbose, and not hashed. Alarms are
  * promises: alarm() gets each one; NULL: nobody. */
 typedef void trace_alarm_fn(void *arg, const char *line);
 void trace_on_alarm(trace_alarm_fn *alarm, void *arg);

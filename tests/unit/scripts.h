@@ -4,7 +4,7 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-#include "server/call/script.h"
+#include "common/script/script.h"
 
 /* text begins in the line of its "[script". */
 static inline enum err compile_text(const char *text, struct script_table **table,

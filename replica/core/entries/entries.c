@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts.h"
-#include "replica/core/inside.h"
-#include "replica/core/mutant.h"
+#include "replica/core/internal.h"
 
 /* Bytes of an encoded one, at most. */
 enum { ENTRY_MAX = 1 + ID_BYTES + 10 + ID_BYTES + 10 + 10 + 10 + 1 + UINT8_MAX };

@@ -3,13 +3,13 @@
  * the order in which blocks arrive. A drop names the block that put the entry: if that block is not here yet, the drop waits for
  * it; else nothing is left of either. Only where a stream forks, the order matters: a drop of what stands in the one half waits for
  * ever at a node that came to hold the other half later. No I/O, no clock. */
-#ifndef REPLICA_CORE_ENTRIES_H
-#define REPLICA_CORE_ENTRIES_H
-#include "common/msg.h"
-#include "replica/core/component.h"
-#include "replica/core/entries/keyed.h"
+#ifndef REPLICA_CORE_ENTRIES_ENTRIES_H
+#define REPLICA_CORE_ENTRIES_ENTRIES_H
+#include "common/request/msg.h"
+#include "replica/block/component.h"
+#include "replica/core/entries/ordered_map.h"
 
-/* NAME, a byte 0, OF: as people write NAME of=OF. Limits have more behind that (shares.h). */
+/* NAME, a byte 0, OF: as people write NAME of=OF. Limits have more behind that (limit_index.h). */
 enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 
 struct entry {

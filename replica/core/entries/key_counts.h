@@ -1,7 +1,7 @@
 /* replica/core/entries/key_counts.h: how many keys have the same name: the part before a byte 0. Those without that byte are counted
  * together. No I/O. */
-#ifndef REPLICA_CORE_KEY_COUNTS_H
-#define REPLICA_CORE_KEY_COUNTS_H
+#ifndef REPLICA_CORE_ENTRIES_KEY_COUNTS_H
+#define REPLICA_CORE_ENTRIES_KEY_COUNTS_H
 #include <stddef.h>
 #include <stdint.h>
 

@@ -7,9 +7,9 @@
  * A count of a quota lasts until a time, or for ever. */
 #include <string.h>
 
-#include "replica/core/entries/shares.h"
-#include "replica/core/inside.h"
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
+#include "replica/core/entries/limit_index.h"
+#include "replica/core/internal.h"
 
 enum {
     FOLD_MAX = 16,   /* counts that become one at a time */

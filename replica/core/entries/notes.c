@@ -3,9 +3,9 @@
  * one, but of those that were to write over the same value the first. To forget is to write an empty value, for a day. */
 #include <string.h>
 
+#include "replica/block/mutant.h"
 #include "replica/core/entries/entries.h"
-#include "replica/core/inside.h"
-#include "replica/core/mutant.h"
+#include "replica/core/internal.h"
 
 enum {
     FORGOTTEN_MS = 24 * 3600 * 1000,

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "replica/core/counters.h"
+#include "replica/tables/counters.h"
 
 /* One request less is OPEN. */
 static void close_request(struct claims *c, struct claim *claim,

@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "replica/core/component.h"
-#include "replica/core/numbering.h"
-#include "replica/core/requests.h"
+#include "replica/block/component.h"
+#include "replica/tables/numbering.h"
+#include "replica/tables/requests.h"
 
 /* Claims of nothing are kept, so that a counter's register need not be read before each claim; at most so many. */
 enum { CLAIMS_IDLE_MAX = 1 << 16 };

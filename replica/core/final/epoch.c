@@ -1,8 +1,8 @@
-#include "replica/core/final/parts.h"
+#include "replica/core/final/internal.h"
 
 #include <string.h>
 
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
 
 /* The block that gathers is one of the new epoch, which gives its counts their numbers. Without memory they keep the provisional
  * ones. */

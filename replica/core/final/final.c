@@ -1,10 +1,10 @@
-#include "replica/core/final/parts.h"
+#include "replica/core/final/internal.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
 
 enum { DISAGREE_MS = 60 * 1000 };
 

@@ -6,7 +6,7 @@
  * to T has the numbers above T - amount, up to T.
  *
  *   PREFIX/NAME/epoch             the open epoch
- *   PREFIX/NAME/members           which members etcd consists of (kv_members.h)
+ *   PREFIX/NAME/members           which members etcd consists of (etcd_members.h)
  *   PREFIX/NAME/here/KEY          the node was here: it writes this with each claim, and every few seconds
  *   PREFIX/NAME/n/COUNTER NUL     the counter's start
  *   PREFIX/NAME/n/COUNTER NUL KEY a node's register; KEY: the first REGISTER_NODE_BYTES of its public key
@@ -20,11 +20,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/byte.h"
-#include "common/err.h"
-#include "common/id.h"
-#include "common/name.h"
-#include "replica/core/crypto.h"
+#include "common/base/byte.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/text/name.h"
+#include "replica/block/crypto.h"
 #include "replica/core/kv.h"
 
 enum {

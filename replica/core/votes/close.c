@@ -1,4 +1,4 @@
-#include "replica/core/votes/parts.h"
+#include "replica/core/votes/internal.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -7,11 +7,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/byte.h"
-#include "common/err.h"
-#include "common/id.h"
-#include "replica/core/crypto.h"
-#include "replica/core/digest.h"
+#include "common/base/byte.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "replica/block/crypto.h"
+#include "replica/tables/digest.h"
 
 enum {
     SECRET_BYTES = 16,

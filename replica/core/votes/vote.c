@@ -1,10 +1,10 @@
-#include "replica/core/votes/parts.h"
+#include "replica/core/votes/internal.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "replica/core/mutant.h"
+#include "replica/block/mutant.h"
 
 struct voting *core_voting(const struct core *core)
 {

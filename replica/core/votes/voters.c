@@ -8,8 +8,8 @@
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
-#include "common/name.h"
-#include "replica/core/digest.h"
+#include "common/text/name.h"
+#include "replica/tables/digest.h"
 
 /* Votes stand in pages, in the order of voter and origin. All voters of a page begin with the same `bits` bits, and the
  * table has a place for each beginning. A page that is full becomes two; so nothing ever moves but one page, and nobody

@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/byte.h"
-#include "common/err.h"
-#include "common/id.h"
-#include "replica/core/component.h"
-#include "replica/core/crypto.h"
-#include "replica/core/op_text.h"
+#include "common/base/byte.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "replica/block/component.h"
+#include "replica/block/crypto.h"
+#include "replica/block/op_text.h"
 
 /* One count of a voter. */
 struct vote {

@@ -1,0 +1,92 @@
+/* common/conf/check_ports.c: which addresses of a tally.conf exclude each other. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/conf/parse.h"
+
+/* 0: it is none, or a UNIX socket. */
+static in_port_t port_of(const struct conf_listen *at)
+{
+    if (at->len == 0 || at->addr.ss_family == AF_UNIX)
+        return 0;
+    return at->addr.ss_family == AF_INET6
+               ? ((const struct sockaddr_in6 *)&at->addr)->sin6_port
+               : ((const struct sockaddr_in *)&at->addr)->sin_port;
+}
+
+/* True for 0.0.0.0 and [::]. */
+static bool is_every_address(const struct conf_listen *at)
+{
+    if (at->addr.ss_family == AF_INET6)
+        return IN6_IS_ADDR_UNSPECIFIED(
+            &((const struct sockaddr_in6 *)&at->addr)->sin6_addr);
+    return ((const struct sockaddr_in *)&at->addr)->sin_addr.s_addr == htonl(INADDR_ANY);
+}
+
+bool conf_clash(const struct conf_listen *a, const struct conf_listen *b)
+{
+    return port_of(a) != 0 && port_of(a) == port_of(b) &&
+           a->addr.ss_family == b->addr.ss_family &&
+           (is_every_address(a) || is_every_address(b) ||
+            (a->len == b->len && memcmp(&a->addr, &b->addr, a->len) == 0));
+}
+
+bool conf_clashes_with_peers(const char *peer_listen, const struct conf_listen *at)
+{
+    struct conf_listen peers;
+
+    if (peer_listen[0] == '\0' || value_listen_parse(peer_listen, &peers) != ERR_OK)
+        return false;
+    return conf_clash(&peers, at) ||
+           (peers.addr.ss_family == AF_INET6 && is_every_address(&peers) &&
+            port_of(&peers) == port_of(at));
+}
+
+static enum err refuse_port(struct conf_parse *p, const struct conf_listen *at,
+                            const char *section, const struct conf_listen *other)
+{
+    char where[32] = "by default";
+
+    if (other->line != 0)
+        snprintf(where, sizeof where, "on line %u", other->line);
+    return conf_refuse(
+        p, at->line, ERR_EXISTS,
+        "listen = %s: [%s] has this port already, %s: expected another one", at->text,
+        section, where);
+}
+
+/* No mistake: such a node counts, and it reaches those peers that it finds by itself. */
+static void warn_of_peers(struct conf_parse *p, const char *section,
+                          const struct conf_listen *at)
+{
+    const struct conf *conf = p->conf;
+
+    if (conf_clashes_with_peers(conf->peer_listen, at))
+        conf_warn(
+            p, conf_line_of(conf, "node", "peer-listen"),
+            "peer-listen = %s: [%s] has this port already, so no other node reaches "
+            "this one: expected another one",
+            conf->peer_listen, section);
+}
+
+/* One process serves calls, another one the page, and a third one figures. */
+enum err conf_check_ports(struct conf_parse *p)
+{
+    const struct conf *conf = p->conf;
+    const struct conf_listen *web = &conf->web.listen, *metrics = &conf->metrics.listen;
+    size_t count = conf->workers > 0 ? conf->listen_count : 0; /* A witness has none. */
+
+    for (size_t i = 0; i < count; i++) {
+        if (conf_clash(web, &conf->listen[i]))
+            return refuse_port(p, web, "fastagi", &conf->listen[i]);
+        if (conf_clash(metrics, &conf->listen[i]))
+            return refuse_port(p, metrics, "fastagi", &conf->listen[i]);
+    }
+    if (conf_clash(web, metrics))
+        return refuse_port(p, web, "metrics", metrics);
+    for (size_t i = 0; i < count; i++)
+        warn_of_peers(p, "fastagi", &conf->listen[i]);
+    warn_of_peers(p, "metrics", metrics);
+    warn_of_peers(p, "web", web);
+    return ERR_OK;
+}

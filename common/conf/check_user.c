@@ -1,0 +1,68 @@
+/* common/conf/check_user.c: whether the user of [node] can run a node with this tally.conf. */
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <pwd.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/conf/conf.h"
+
+/* A child becomes the user and tries, because groups and the folders above the file matter, too. */
+bool conf_is_closed_to(const char *user, const char *path, int flags)
+{
+    const struct passwd *to = geteuid() == 0 && *user != '\0' ? getpwnam(user) : NULL;
+    int status;
+    pid_t child;
+
+    if (to == NULL)
+        return false;
+    child = fork();
+    if (child == 0) {
+        if (initgroups(to->pw_name, to->pw_gid) != 0 || setgid(to->pw_gid) != 0 ||
+            setuid(to->pw_uid) != 0)
+            _exit(0);
+        /* O_NONBLOCK: opening a pipe would wait for its writer. */
+        _exit(open(path, flags | O_CLOEXEC | O_NONBLOCK) < 0 && errno == EACCES);
+    }
+    return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status) &&
+           WEXITSTATUS(status) != 0;
+}
+
+enum err conf_find_user(const struct conf *conf, struct conf_error *error)
+{
+    if (conf->user[0] == '\0' || geteuid() != 0 || getpwnam(conf->user) != NULL)
+        return ERR_OK;
+    conf_error_set(error, conf->path, conf_line_of(conf, "node", "user"),
+                   "user = %s: there is no such user here, so tallyd cannot start with "
+                   "this file. Create it (adduser --system %s), or name another one",
+                   conf->user, conf->user);
+    return ERR_NOT_FOUND;
+}
+
+enum err conf_check_user(const struct conf *conf, struct conf_error *error)
+{
+    const char *const files[] = {conf->path, conf->etcd.ca, conf->etcd.cert,
+                                 conf->etcd.key};
+    unsigned line = conf_line_of(conf, "node", "user");
+    enum err err = conf_find_user(conf, error);
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0] && err == ERR_OK; i++) {
+        if (files[i][0] == '\0' || !conf_is_closed_to(conf->user, files[i], O_RDONLY))
+            continue;
+        conf_error_set(error, conf->path, line,
+                       "user = %s: this user may not read %s: change the rights of the "
+                       "file or of the folders above it",
+                       conf->user, files[i]);
+        err = ERR_IO;
+    }
+    /* The folder itself is made, or given to the user, when tallyd starts. */
+    if (err != ERR_OK || !conf_is_closed_to(conf->user, conf->state_dir, O_PATH))
+        return err;
+    conf_error_set(
+        error, conf->path, line,
+        "user = %s: this user may not enter the folders above %s: change their "
+        "rights",
+        conf->user, conf->state_dir);
+    return ERR_IO;
+}

@@ -1,0 +1,125 @@
+/* common/conf/lines.c: reads a tally.conf line by line, and hands each one to the section that it belongs to. */
+#include <string.h>
+
+#include "common/conf/parse.h"
+#include "common/text/lenient.h"
+
+/* A line that begins with '['. */
+static enum err begin_section(struct conf_parse *p, const char *line)
+{
+    char section[CONF_LINE_MAX + 1];
+    const char *close = strchr(line, ']'), *rest;
+
+    if (close == NULL)
+        return conf_refuse(p, p->line, ERR_MALFORMED, "a section without its ']'");
+    rest = typed_skip_blanks(close + 1);
+    if (*rest != '\0' && *rest != ';' && *rest != '#')
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "something stands behind the section's ']'");
+    typed_name(line + 1, (size_t)(close - line - 1), section);
+    return conf_begin_section(p, section);
+}
+
+/* A line is left out. Some of them have no default that is safe to take: it would lead to another node's counters. */
+static void note_lost(struct conf_parse *p, const char *name)
+{
+    p->stateless |= strcmp(name, "state") == 0;
+    p->placeless |= strcmp(p->section, "tally-agi") == 0 || strcmp(name, "node") == 0 ||
+                    (strcmp(p->section, "fastagi") == 0 && strcmp(name, "listen") == 0);
+}
+
+/* "name = value", "name: value" and, as in Asterisk's files, "name => value" */
+static enum err read_value(struct conf_parse *p, const char *line)
+{
+    char seen[CONF_LINE_MAX + 1], name[CONF_LINE_MAX + 1];
+    size_t len = strcspn(line, "=:;#");
+    const char *value = line + len + 1;
+
+    if (line[len] != '=' && line[len] != ':')
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "expected [section], name = value, or # and a comment");
+    typed_name(line, len, seen);
+    typed_lower(seen, name);
+    if (p->section == NULL)
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "%s stands before the first [section]", name);
+    if (*p->section == '\0') {
+        p->placeless |= strcmp(name, "node") == 0;
+        return ERR_OK;
+    }
+    if (conf_take_line(p, name, value) != ERR_OK && p->named == NULL)
+        note_lost(p, name);
+    return p->err;
+}
+
+/* Cut blanks at both ends, and the '\r' of a file from elsewhere. */
+static void trim(const char **line, size_t *len)
+{
+    while (*len > 0 && (**line == ' ' || **line == '\t')) {
+        ++*line;
+        --*len;
+    }
+    while (*len > 0 && strchr(" \t\r", (*line)[*len - 1]) != NULL &&
+           (*line)[*len - 1] != '\0')
+        --*len;
+}
+
+static enum err check_bytes(struct conf_parse *p, const char *line, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        unsigned char byte = (unsigned char)line[i];
+
+        if (byte == '\r')
+            return conf_refuse(
+                p, p->line, ERR_MALFORMED,
+                "a carriage return inside the line: save the file with the line "
+                "ends of Unix");
+        if ((byte < 0x20 && byte != '\t') || byte == 0x7f)
+            return conf_refuse(p, p->line, ERR_MALFORMED, "a control byte, 0x%02x", byte);
+    }
+    if (len > CONF_LINE_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG,
+                           "a line of %zu bytes: expected at most %d", len,
+                           CONF_LINE_MAX);
+    return ERR_OK;
+}
+
+static enum err read_line(struct conf_parse *p, const char *from, size_t len)
+{
+    char text[CONF_LINE_MAX + 1];
+    const char *line;
+
+    trim(&from, &len);
+    if (check_bytes(p, from, len) != ERR_OK) {
+        if (*from == '[')
+            p->section = "";
+        return p->err;
+    }
+    memcpy(text, from, len);
+    text[len] = '\0';
+    line = typed_skip_blanks(text);
+    if (*line == '\0' || *line == '#' || *line == ';')
+        return ERR_OK;
+    if (*line != '[')
+        return read_value(p, line);
+    if (begin_section(p, line) != ERR_OK)
+        p->section = "";
+    return p->err;
+}
+
+enum err conf_read_lines(struct conf_parse *p, const char *text, size_t len)
+{
+    const char *end = text + len;
+
+    if (typed_is_utf16(text, len))
+        return conf_refuse(p, 1, ERR_MALFORMED,
+                           "the file is UTF-16: save it as UTF-8, with the same name");
+    while (conf_may_go_on(p) && text < end) {
+        const char *line = text, *newline = memchr(line, '\n', (size_t)(end - line));
+
+        p->line++;
+        text = newline != NULL ? newline + 1 : end;
+        read_line(p, line, (size_t)((newline != NULL ? newline : end) - line));
+    }
+    return p->err;
+}

@@ -1,0 +1,133 @@
+/* common/conf/password.c: reads the password for etcd from its file. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/conf/conf.h"
+#include "common/text/lenient.h"
+
+struct reading {
+    const char *path; /* of tally.conf */
+    const struct conf_etcd *etcd;
+    struct conf_error *error;
+    char *password;
+};
+
+/* `cause` and `cure` are the two halves of the sentence. */
+static enum err refuse(const struct reading *r, enum err err, const char *cause,
+                       const char *cure)
+{
+    r->password[0] = '\0';
+    conf_error_set(r->error, r->path, r->etcd->password_line,
+                   "password-file = %s: %s: %s", r->etcd->password_file, cause, cure);
+    return err;
+}
+
+static enum err refuse_errno(const struct reading *r, int number)
+{
+    if (number == ENOENT)
+        return refuse(r, ERR_NOT_FOUND, "there is no such file",
+                      "write the password of etcd's user into it");
+    if (number == EACCES)
+        return refuse(r, ERR_IO, "this process may not read it",
+                      "run chown, so that it belongs to the user of [node]; only that "
+                      "user and root can check it");
+    return refuse(r, ERR_IO, strerror(number), "it has to be readable");
+}
+
+static int open_file(const char *path)
+{
+    /* O_NONBLOCK: opening a pipe would wait for its writer. */
+    return open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+}
+
+/* Root may read every file, but the node runs as another user. If there is no such user, tallyd says so when it starts. */
+static enum err check_reader(const struct reading *r)
+{
+    char cause[96];
+
+    if (!conf_is_closed_to(r->etcd->reader, r->etcd->password_file, O_RDONLY))
+        return ERR_OK;
+    snprintf(cause, sizeof cause, "user %s may not read it", r->etcd->reader);
+    return refuse(r, ERR_IO, cause,
+                  "run chown, so that it belongs to that user, and keep it in a folder "
+                  "that the user may enter");
+}
+
+static enum err check(const struct reading *r, int fd)
+{
+    struct stat st;
+
+    if (fstat(fd, &st) != 0)
+        return refuse_errno(r, errno);
+    if (!S_ISREG(st.st_mode))
+        return refuse(r, ERR_MALFORMED, "this is no file",
+                      "expected one whose first line is the password");
+    if ((st.st_mode & (S_IROTH | S_IWOTH)) != 0)
+        return refuse(r, ERR_REFUSED, "everybody on this machine may read or change it",
+                      "run chmod o= on it");
+    return check_reader(r);
+}
+
+/* A password's last byte may be a blank, so only the line's end is cut. */
+static enum err read_line(const struct reading *r, int fd)
+{
+    static const char mark[] = "\xef\xbb\xbf"; /* UTF-8's byte order mark */
+    /* Room for the mark, "\r\n", a byte of a second line, and a NUL. */
+    char text[CONF_PASSWORD_MAX + 7];
+    ssize_t got = read(fd, text, sizeof text - 1);
+    size_t len, next;
+    enum err err = ERR_OK;
+
+    if (got < 0)
+        return refuse_errno(r, errno);
+    if (typed_is_utf16(text, (size_t)got))
+        return refuse(r, ERR_MALFORMED, "it is UTF-16", "save it as UTF-8");
+    if (got >= 3 && memcmp(text, mark, 3) == 0) {
+        got -= 3;
+        memmove(text, text + 3, (size_t)got);
+    }
+    text[got] = '\0';
+    len = strcspn(text, "\n");
+    next = len + 1;
+    if (len > 0 && text[len] == '\n' && text[len - 1] == '\r')
+        len--;
+    if (len == 0)
+        err = refuse(r, ERR_MALFORMED, "its first line is empty",
+                     "write the password of etcd's user there");
+    else if (len > CONF_PASSWORD_MAX)
+        err = refuse(r, ERR_TOO_LONG, "its first line is too long",
+                     "expected a password of at most 255 bytes");
+    else if (next < (size_t)got)
+        err = refuse(r, ERR_MALFORMED, "it has several lines",
+                     "leave only the password of etcd's user in it");
+    else
+        memcpy(r->password, text, len);
+    r->password[err == ERR_OK ? len : 0] = '\0';
+    explicit_bzero(text, sizeof text);
+    return err;
+}
+
+enum err conf_etcd_password(const char *path, const struct conf_etcd *etcd,
+                            char password[CONF_PASSWORD_MAX + 1],
+                            struct conf_error *error)
+{
+    const struct reading r = {path, etcd, error, password};
+    enum err err;
+    int fd;
+
+    password[0] = '\0';
+    if (etcd->endpoint_count == 0 || etcd->password_file[0] == '\0')
+        return ERR_OK;
+    fd = open_file(etcd->password_file);
+    if (fd < 0)
+        return refuse_errno(&r, errno);
+    err = check(&r, fd);
+    if (err == ERR_OK)
+        err = read_line(&r, fd);
+    close(fd);
+    return err;
+}

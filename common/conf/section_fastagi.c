@@ -1,0 +1,291 @@
+/* common/conf/section_fastagi.c: [fastagi] and [tally-agi] of tally.conf: where a node takes calls, from whom, and where tally-agi
+ * finds nodes. */
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "common/conf/parse.h"
+
+static enum err parse_listen(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf *conf = field;
+    struct conf_listen *listen = &conf->listen[conf->listen_count];
+    enum err err;
+
+    if (conf->listen_count == CONF_LISTEN_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d listen lines",
+                           CONF_LISTEN_MAX);
+    err = *text == '/' ? value_socket_parse(text, listen)
+                       : value_listen_parse(text, listen);
+    if (err != ERR_OK)
+        return err;
+    for (const struct conf_listen *other = conf->listen; other < listen; other++)
+        if (listen->len == other->len &&
+            memcmp(&listen->addr, &other->addr, listen->len) == 0)
+            return conf_refuse(p, p->line, ERR_EXISTS,
+                               "listen = %s: line %u has it already", text, other->line);
+    listen->line = p->line;
+    conf->listen_count++;
+    return ERR_OK;
+}
+
+static const struct conf_kind kind_listen = {
+    .expected =
+        "an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or "
+        "a socket's path, such as /run/tally/agi",
+    .is_address = true,
+    .list = CONF_LIST(struct conf, listen, listen_count),
+    .parse = parse_listen,
+    .print = conf_print_address,
+};
+
+static enum err add_network(struct conf_parse *p, struct conf_network *list,
+                            size_t *count, const char *text)
+{
+    enum err err;
+
+    if (*count == CONF_ALLOW_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d %s lines",
+                           CONF_ALLOW_MAX, p->setting->name);
+    err = value_network_parse(text, &list[*count]);
+    if (err == ERR_OK)
+        list[(*count)++].line = p->line;
+    return err;
+}
+
+static enum err parse_allow(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf *conf = field;
+
+    return add_network(p, conf->allow, &conf->allow_count, text);
+}
+
+static enum err parse_asterisk(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf *conf = field;
+
+    if (text[0] == '\0')
+        return ERR_OK;
+    return add_network(p, conf->asterisks, &conf->asterisk_count, text);
+}
+
+static void print_allow(const void *field, char out[CONF_TEXT_SIZE])
+{
+    value_network_format(field, out);
+}
+
+static const struct conf_kind kind_allow = {
+    .expected =
+        "a network such as 10.0.0.0/8 or 2001:db8::/32 with no bits beyond its prefix, "
+        "an address, or any",
+    .list = CONF_LIST(struct conf, allow, allow_count),
+    .parse = parse_allow,
+    .print = print_allow,
+};
+
+static const struct conf_kind kind_asterisk = {
+    .expected =
+        "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
+        "beyond its prefix",
+    .list = CONF_LIST(struct conf, asterisks, asterisk_count),
+    .may_be_empty = true,
+    .parse = parse_asterisk,
+    .print = print_allow,
+};
+
+static enum err parse_workers(struct conf_parse *p, void *field, const char *text)
+{
+    long cpus;
+
+    if (strcasecmp(text, "auto") != 0)
+        return conf_parse_number(p, field, text);
+    cpus = sysconf(_SC_NPROCESSORS_ONLN);
+    *(unsigned *)field = cpus < 1                  ? 1
+                         : cpus > CONF_WORKERS_MAX ? CONF_WORKERS_MAX
+                                                   : (unsigned)cpus;
+    return ERR_OK;
+}
+
+static const struct conf_kind kind_workers = {
+    .expected = "auto (one per CPU) or a number",
+    .units = value_plain,
+    .width = sizeof(unsigned),
+    .parse = parse_workers,
+};
+
+static const struct conf_setting settings[] = {
+    {"fastagi", "listen", &kind_listen, 0, 0, 0, "127.0.0.1:4573 [::1]:4573"},
+    {"fastagi", "allow", &kind_allow, 0, 0, 0, "127.0.0.0/8 ::1/128"},
+    {"fastagi", "asterisk", &kind_asterisk, 0, 0, 0, NULL},
+    {"fastagi", "workers", &kind_workers, FIELD(workers), 0, CONF_WORKERS_MAX, "auto"},
+    {"fastagi", "calls", &kind_number, FIELD(calls), 1, 100000, "10000"},
+    {"fastagi", "backlog", &kind_number, FIELD(backlog), 1, 65535, "4096"},
+    {"fastagi", "greeting-time", &kind_duration, FIELD(greeting_ms), 100, HOUR, "5s"},
+    {"fastagi", "command-time", &kind_duration, FIELD(command_ms), 100, 24 * HOUR, "10m"},
+    {"fastagi", "call-time", &kind_duration, FIELD(call_ms), SECOND, 168 * HOUR, "4h"},
+    {"fastagi", "answer-time", &kind_duration, FIELD(answer_ms), 100, HOUR, "10s"},
+    {"fastagi", "drain-time", &kind_duration, FIELD(drain_ms), 0, 24 * HOUR, "30s"},
+    {"fastagi", "greeting-size", &kind_size, FIELD(greeting_bytes), 4096, MIB, "64k"},
+    {"fastagi", "default-script", &kind_name, FIELD(default_script), 1,
+     CONF_SCRIPT_NAME_MAX, "hits"},
+};
+const struct conf_table conf_fastagi_table = {CONF_TABLE(settings)};
+
+/* ---- Who may call ---- */
+
+static bool prefix_equal(const struct in6_addr *a, const struct in6_addr *b,
+                         unsigned bits)
+{
+    unsigned whole = bits / 8, rest = bits % 8;
+
+    if (memcmp(a->s6_addr, b->s6_addr, whole) != 0)
+        return false;
+    return rest == 0 || ((a->s6_addr[whole] ^ b->s6_addr[whole]) >> (8 - rest)) == 0;
+}
+
+static bool has_client(const struct conf_network *list, size_t count, sa_family_t family,
+                       const struct in6_addr *client)
+{
+    for (const struct conf_network *network = list; network < list + count; network++)
+        if (network->family == AF_UNSPEC ||
+            (network->family == family &&
+             prefix_equal(client, &network->addr, network->bits)))
+            return true;
+    return false;
+}
+
+bool conf_allows(const struct conf *conf, const struct sockaddr_storage *addr)
+{
+    struct in6_addr client = {.s6_addr = {[10] = 0xff, [11] = 0xff}};
+    sa_family_t family = AF_INET;
+
+    if (addr->ss_family == AF_INET) {
+        memcpy(client.s6_addr + 12, &((const struct sockaddr_in *)addr)->sin_addr, 4);
+    } else if (addr->ss_family == AF_INET6) {
+        client = ((const struct sockaddr_in6 *)addr)->sin6_addr;
+        if (!IN6_IS_ADDR_V4MAPPED(&client))
+            family = AF_INET6;
+    } else {
+        return addr->ss_family == AF_UNIX;
+    }
+    return has_client(conf->allow, conf->allow_count, family, &client) ||
+           has_client(conf->asterisks, conf->asterisk_count, family, &client);
+}
+
+static bool is_loopback(const struct in6_addr *addr)
+{
+    return IN6_IS_ADDR_LOOPBACK(addr) ||
+           (IN6_IS_ADDR_V4MAPPED(addr) && addr->s6_addr[12] == 127);
+}
+
+static bool is_for_others(const struct conf_listen *listen)
+{
+    const struct sockaddr_in *in = (const struct sockaddr_in *)&listen->addr;
+    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&listen->addr;
+
+    if (listen->addr.ss_family == AF_INET)
+        return ntohl(in->sin_addr.s_addr) >> 24 != 127;
+    return listen->addr.ss_family == AF_INET6 && !is_loopback(&in6->sin6_addr);
+}
+
+static bool allows_others(const struct conf *conf)
+{
+    for (size_t i = 0; i < conf->allow_count; i++)
+        if (conf->allow[i].family == AF_UNSPEC || !is_loopback(&conf->allow[i].addr))
+            return true;
+    return conf->asterisk_count > 0;
+}
+
+const struct conf_listen *conf_vain_listen(const struct conf *conf)
+{
+    for (size_t i = 0; i < conf->listen_count && !allows_others(conf); i++)
+        if (is_for_others(&conf->listen[i]))
+            return &conf->listen[i];
+    return NULL;
+}
+
+/* Let other machines of this family in, unless a line of the file does already. 0.0.0.0 or [::] takes the place of loopback,
+ * with the same port. */
+static enum err open_to_others(struct conf_parse *p, sa_family_t family, unsigned line)
+{
+    struct conf *conf = p->conf;
+    struct conf_listen all = {.line = line};
+    const char *port = ":4573";
+    char text[sizeof all.text];
+    size_t kept = 0;
+
+    for (size_t i = conf->listen_count; i > 0; i--) {
+        const struct conf_listen *at = &conf->listen[i - 1];
+
+        if (at->addr.ss_family == family && is_for_others(at))
+            return ERR_OK;
+        if (at->addr.ss_family != AF_UNIX)
+            port = strrchr(at->text, ':');
+    }
+    snprintf(text, sizeof text, "%s%s", family == AF_INET ? "0.0.0.0" : "[::]", port);
+    (void)value_listen_parse(text, &all); /* The port was read before. */
+    for (size_t i = 0; i < conf->listen_count; i++)
+        if (!conf_clash(&all, &conf->listen[i]))
+            conf->listen[kept++] = conf->listen[i];
+    conf->listen_count = kept;
+    if (kept == CONF_LISTEN_MAX)
+        return conf_refuse(p, line, ERR_TOO_LONG,
+                           "asterisk needs a listen line more than %d", CONF_LISTEN_MAX);
+    conf->listen[conf->listen_count++] = all;
+    return ERR_OK;
+}
+
+enum err conf_check_asterisks(struct conf_parse *p)
+{
+    enum err err = ERR_OK;
+
+    for (size_t i = 0; i < p->conf->asterisk_count && err == ERR_OK; i++) {
+        const struct conf_network *network = &p->conf->asterisks[i];
+
+        err = open_to_others(p, network->family == AF_INET6 ? AF_INET6 : AF_INET,
+                             network->line);
+    }
+    return err;
+}
+
+/* ---- [tally-agi] ---- */
+
+static enum err parse_node(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf *conf = field;
+    struct conf_node *node = &conf->nodes[conf->node_count];
+    enum err err;
+
+    if (conf->node_count == CONF_NODES_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d node lines",
+                           CONF_NODES_MAX);
+    err = value_node_parse(text, node->address);
+    if (err != ERR_OK)
+        return err;
+    node->line = p->line;
+    conf->node_count++;
+    return ERR_OK;
+}
+
+static const struct conf_kind kind_node = {
+    .expected = "where a node takes calls, such as 192.0.2.7, node-b.example.net:4573 or "
+                "/run/tally/agi",
+    .is_address = true,
+    .list = CONF_LIST(struct conf, nodes, node_count),
+    .parse = parse_node,
+};
+
+static const struct conf_setting agi_settings[] = {
+    {"tally-agi", "node", &kind_node, 0, 0, 0, NULL},
+};
+const struct conf_table conf_tally_agi_table = {CONF_TABLE(agi_settings)};
+
+bool conf_is_for_tally_agi(const struct conf *conf)
+{
+    for (size_t i = 0; i < conf->set_count; i++)
+        if (strcmp(conf->set[i].section, "tally-agi") != 0)
+            return false;
+    return conf->node_count > 0 && conf->peer_count == 0 && conf->script_count == 0 &&
+           conf->pages.count == 0;
+}

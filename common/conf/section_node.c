@@ -1,0 +1,129 @@
+/* common/conf/section_node.c: [node] of tally.conf, and what its settings need of others. */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/conf/parse.h"
+#include "common/text/name.h"
+#include "common/text/phone.h"
+
+/* One address as text, for the process that binds it. No host name: a look-up would keep everything else waiting until a name
+ * server answers. */
+static enum err parse_bound(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf_listen address;
+    enum err err = *text != '\0' ? value_listen_parse(text, &address) : ERR_OK;
+
+    static_assert(sizeof address.text <= sizeof p->conf->peer_listen, "every text fits");
+    if (err == ERR_OK)
+        memcpy(field, text, strlen(text) + 1);
+    return err;
+}
+
+static const struct conf_kind kind_bound = {
+    .expected = "an address of this machine and a port from 1 to 65535, such as "
+                "0.0.0.0:4574, [::]:4574 or 192.0.2.1:4574",
+    .is_address = true,
+    .parse = parse_bound,
+};
+
+/* "49", or as people write it before a number: "+49", "0049". */
+static enum err parse_country(struct conf_parse *p, void *field, const char *text)
+{
+    uint64_t code = 0;
+
+    (void)p;
+    if (*text == '+')
+        text++;
+    else if (strncmp(text, "00", 2) == 0)
+        text += 2;
+    if (*text != '\0' && (value_number_parse(text, value_plain, &code) != ERR_OK ||
+                          code > UINT16_MAX || !phone_country_exists((unsigned)code)))
+        return ERR_MALFORMED;
+    *(unsigned *)field = (unsigned)code;
+    return ERR_OK;
+}
+
+static void print_country(const void *field, char out[CONF_TEXT_SIZE])
+{
+    const unsigned code = *(const unsigned *)field;
+
+    snprintf(out, CONF_TEXT_SIZE, "%.0u", code); /* "" for 0 */
+}
+
+static const struct conf_kind kind_country = {
+    .expected =
+        "the digits with which telephone numbers of the country begin abroad, such "
+        "as 49 for Germany or 1 for the USA and Canada",
+    .parse = parse_country,
+    .print = print_country,
+};
+
+static const struct conf_setting settings[] = {
+    {"node", "name", &kind_name, FIELD(node_name), 1, 32, NULL},
+    {"node", "state", &kind_path, FIELD(state_dir), 1, CONF_TEXT_SIZE - 1, NULL},
+    {"node", "user", &kind_name, FIELD(user), 0, 32, ""},
+    {"node", "peer-listen", &kind_bound, FIELD(peer_listen), 0, CONF_ADDRESS_MAX, ""},
+    {"node", "join-wait", &kind_duration, FIELD(join_ms), 0, HOUR, "30s"},
+    {"node", "copies", &kind_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
+    {"node", "copies-wait", &kind_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
+    {"node", "country", &kind_country, FIELD(country), 0, 0, ""},
+    {"node", "format", &kind_number, FIELD(format), 4, 5, "5"},
+};
+const struct conf_table conf_node_table = {CONF_TABLE(settings)};
+
+/* The default is the host's name up to its first dot. */
+enum err conf_check_node_name(struct conf_parse *p)
+{
+    struct conf *conf = p->conf;
+    char host[65] = ""; /* HOST_NAME_MAX and a NUL */
+    size_t len;
+
+    memcpy(conf->own_name, conf->node_name, sizeof conf->own_name);
+    if (conf->node_name[0] != '\0')
+        return ERR_OK;
+    if (gethostname(host, sizeof host - 1) != 0)
+        host[0] = '\0';
+    len = strcspn(host, ".");
+    host[len] = '\0';
+    if (len >= sizeof conf->node_name || !name_valid(host, len))
+        return conf_refuse(
+            p, 0, ERR_RANGE,
+            "the host's name, '%s', cannot be the node's: write name = NAME into "
+            "[node], 1 to 32 letters, digits and ._-",
+            host);
+    memcpy(conf->node_name, host, len + 1);
+    memcpy(conf->own_name, host, len + 1);
+    return ERR_OK;
+}
+
+/* Refuse copies that so few nodes cannot hold, and a wait for them that is longer than callers stay. */
+enum err conf_check_copies(struct conf_parse *p)
+{
+    const struct conf *conf = p->conf;
+    unsigned line = conf_line_of(conf, "node", "copies"), nodes = 1;
+    unsigned wait_line = conf_line_of(conf, "node", "copies-wait");
+    char wait[VALUE_NUMBER_SIZE], answer[VALUE_NUMBER_SIZE];
+
+    if (conf->copies == 1)
+        return ERR_OK;
+    for (size_t i = 0; i < conf->peer_count; i++)
+        nodes +=
+            !conf->peers[i].gone && strcmp(conf->peers[i].name, conf->node_name) != 0;
+    if (conf->copies > nodes && !conf_may_be_listed(conf))
+        return conf_refuse(
+            p, line, ERR_RANGE,
+            "copies = %u: expected at most %u, this node and every [peer NAME] "
+            "that is another and has an address",
+            conf->copies, nodes);
+    if (conf->copies_wait_ms < conf->answer_ms)
+        return ERR_OK;
+    value_number_format(conf->copies_wait_ms, value_duration, wait);
+    value_number_format(conf->answer_ms, value_duration, answer);
+    return conf_refuse(
+        p, wait_line != 0 ? wait_line : line, ERR_RANGE,
+        "copies-wait = %s: expected less than answer-time, which is %s: callers "
+        "wait no longer",
+        wait, answer);
+}

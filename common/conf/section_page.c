@@ -1,0 +1,413 @@
+/* common/conf/section_page.c: the sections [page NAME] of tally.conf. */
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/conf/parse.h"
+#include "common/text/lenient.h"
+#include "common/text/name.h"
+#include "common/text/nearest.h"
+
+static_assert((int)CONF_PAGE_TEXT_MAX == (int)CONF_LINE_MAX, "every value fits");
+static_assert((int)CONF_PAGE_PATTERN_MAX == (int)CONF_COUNTER_MAX + 1, "and a '*'");
+
+/* ---- Values ---- */
+
+/* JavaScript holds larger numbers only roughly. */
+#define GOAL_MAX (UINT64_C(1) << 53)
+
+typedef char value_text[CONF_PAGE_TEXT_MAX + 1];
+
+static void put(value_text out, const char *text)
+{
+    memccpy(out, text, '\0', sizeof(value_text));
+}
+
+/* Each takes a value into its one spelling, and returns false if it is none. */
+
+static bool take_text(const char *text, value_text out)
+{
+    put(out, text);
+    return true;
+}
+
+static bool take_goal(const char *text, value_text out)
+{
+    uint64_t goal;
+
+    if (value_number_parse(text, value_plain, &goal) != ERR_OK || goal == 0 ||
+        goal > GOAL_MAX)
+        return false;
+    snprintf(out, sizeof(value_text), "%" PRIu64, goal);
+    return true;
+}
+
+static bool take_switch(const char *text, value_text out)
+{
+    bool on;
+
+    if (!value_switch_parse(text, &on))
+        return false;
+    put(out, on ? "yes" : "no");
+    return true;
+}
+
+static bool take_sites(const char *text, value_text out)
+{
+    return value_words(text, value_site_valid, out);
+}
+
+/* "c8102e" and "#fff", too. */
+static bool take_color(const char *text, value_text out)
+{
+    size_t len;
+
+    text += *text == '#' ? 1 : 0;
+    len = strlen(text);
+    if (len != strspn(text, "0123456789abcdefABCDEF") ||
+        (len != 0 && len != 3 && len != 6))
+        return false;
+    snprintf(out, sizeof(value_text), "%s%s", len > 0 ? "#" : "", text);
+    typed_lower(out, out);
+    return true;
+}
+
+static const char small[] = "abcdefghijklmnopqrstuvwxyz";
+static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+
+/* "de", "de-AT" or "es-419". Programs also write "de_AT". A browser refuses any other form. */
+static bool take_language(const char *text, value_text out)
+{
+    size_t len, region;
+
+    typed_lower(text, out);
+    len = strspn(out, small);
+    if (len < 2 || len > 3 || (out[len] != '\0' && out[len] != '-' && out[len] != '_'))
+        return false;
+    if (out[len] == '\0')
+        return true;
+    out[len++] = '-';
+    region = strlen(out + len);
+    if (region == 3)
+        return strspn(out + len, "0123456789") == 3;
+    if (region != 2 || strspn(out + len, small) != 2)
+        return false;
+    for (char *c = out + len; *c != '\0'; c++)
+        *c = capitals[*c - 'a'];
+    return true;
+}
+
+static const struct setting {
+    const char *name, *standard;
+    const char *words; /* one of them is expected; NULL: `take` decides */
+    bool several;      /* or any number of them */
+    bool (*take)(const char *text, value_text out);
+    const char *expected; /* by `take` */
+} settings[CONF_PAGE_SETTINGS] = {
+    /* The name of the page is its title, and its kind depends on the rest: conf_pages_end(). */
+    [CONF_PAGE_TITLE] = {"title", "", .take = take_text},
+    [CONF_PAGE_NOTE] = {"note", "", .take = take_text},
+    [CONF_PAGE_KIND] = {"kind", "", .words = "results number goal contest"},
+    [CONF_PAGE_GOAL] = {"goal", "", .take = take_goal,
+                        .expected = "a whole number above 0, such as 15000"},
+    [CONF_PAGE_REACHED] = {"reached", "", .take = take_text},
+    [CONF_PAGE_UNIT] = {"unit", "", .take = take_text},
+    [CONF_PAGE_HIDE] = {"hide", "", .words = "votes percent total leader title state",
+                        .several = true},
+    [CONF_PAGE_ORDER] = {"order", "votes", .words = "votes listed"},
+    [CONF_PAGE_DECIMALS] = {"decimals", "0", .words = "0 1"},
+    [CONF_PAGE_LANGUAGE] = {"language", "en", .take = take_language,
+                            .expected = "a language such as de, fr or pt-BR"},
+    [CONF_PAGE_COLOR] = {"color", "", .take = take_color,
+                         .expected = "a color such as #c8102e"},
+    [CONF_PAGE_LOOK] = {"look", "", .words = "dark light clear green"},
+    [CONF_PAGE_SOUND] = {"sound", "no", .take = take_switch, .expected = "yes or no"},
+    [CONF_PAGE_EMBED] = {"embed", "", .take = take_sites,
+                         .expected = "any, or sites without a path, such as "
+                                     "https://www.example.org"},
+};
+
+static bool take_words(const struct setting *s, const char *text, value_text out)
+{
+    const char *word;
+    size_t len, used = 0;
+
+    out[0] = '\0';
+    while ((word = conf_next_word(&text, &len)) != NULL) {
+        word = conf_find_word(s->words, word, len);
+        if (word == NULL || (used > 0 && !s->several))
+            return false;
+        if (conf_find_word(out, word, len) == NULL)
+            used += (size_t)snprintf(out + used, sizeof(value_text) - used, "%s%.*s",
+                                     used > 0 ? " " : "", (int)len, word);
+    }
+    return true;
+}
+
+static bool take(const struct setting *s, const char *text, value_text out)
+{
+    return s->words != NULL ? take_words(s, text, out) : s->take(text, out);
+}
+
+static enum err refuse_value(struct conf_parse *p, const struct setting *s,
+                             const char *text)
+{
+    const char *hint =
+        strstr(text, " #") != NULL ? ". Here a comment begins with ; and not with #" : "";
+    char words[64] = "";
+    const char *word, *list = s->words;
+    size_t len, used = 0;
+
+    while (list != NULL && (word = conf_next_word(&list, &len)) != NULL)
+        used += (size_t)snprintf(words + used, sizeof words - used, "%s%.*s",
+                                 used == 0       ? ""
+                                 : *list == '\0' ? " or "
+                                                 : ", ",
+                                 (int)len, word);
+    return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: expected %s%s%s", s->name,
+                       text, s->several ? "one or more of " : "",
+                       s->words != NULL ? words : s->expected, hint);
+}
+
+/* ---- Counters ---- */
+
+static bool is_pattern(const char *pattern)
+{
+    return pattern[0] != '\0' && pattern[strlen(pattern) - 1] == '*';
+}
+
+/* Any time has as many digits as any other. */
+static bool pattern_valid(const char *pattern)
+{
+    const struct tm local = {.tm_year = 100, .tm_mday = 1};
+    char name[CONF_PAGE_PATTERN_MAX + 1];
+
+    return conf_page_pattern_at(pattern, &local, name);
+}
+
+/* People also quote a text that has quotes around it. */
+static void unquote(const char *from, value_text out)
+{
+    value_text outer;
+
+    typed_unquote(from, out);
+    do {
+        put(outer, out);
+        typed_unquote(outer, out);
+    } while (strcmp(outer, out) != 0);
+}
+
+/* "song-1 A text" */
+static enum err add_counter(struct conf_parse *p, struct conf_page *page,
+                            const char *value)
+{
+    struct conf_pages *pages = &p->conf->pages;
+    size_t len = strcspn(value, " \t");
+    struct conf_page_counter *counter;
+
+    if (pages->counter_count == CONF_PAGE_COUNTERS_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG,
+                           "more than %d counters on all pages together",
+                           CONF_PAGE_COUNTERS_MAX);
+    counter = conf_grow(p, pages->counter, pages->counter_count, sizeof *counter);
+    if (counter == NULL)
+        return p->err;
+    pages->counter = counter;
+    counter += pages->counter_count;
+    if (len <= CONF_PAGE_PATTERN_MAX)
+        memcpy(counter->pattern, value, len);
+    if (!pattern_valid(counter->pattern))
+        return conf_refuse(
+            p, p->line, ERR_MALFORMED,
+            "counter = %.*s: expected a counter's name of at most %d letters, digits "
+            "and ._-, in which %%Y %%m %%d %%H %%M stand for the time, or its "
+            "beginning and a *, and then perhaps a text",
+            (int)len, value, NAME_MAX_BYTES);
+    for (size_t i = page->first; i < pages->counter_count; i++)
+        if (strcmp(pages->counter[i].pattern, counter->pattern) == 0)
+            return conf_refuse(p, p->line, ERR_EXISTS,
+                               "counter = %s: line %u has it already", counter->pattern,
+                               pages->counter[i].line);
+    unquote(value + len, counter->text);
+    counter->line = p->line;
+    pages->counter_count++;
+    page->count++;
+    return ERR_OK;
+}
+
+/* ---- Lines ---- */
+
+static enum err begin_page(struct conf_parse *p, const char *name)
+{
+    struct conf_pages *pages = &p->conf->pages;
+    const struct conf_page *other = conf_pages_find(pages, name, strlen(name));
+    struct conf_page *page;
+
+    if (strcasecmp(name, "api") == 0)
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "[page %s]: /api/ is for programs: expected another name",
+                           name);
+    if (other != NULL)
+        return conf_refuse_second(p, other->name, other->line);
+    if (pages->count == CONF_PAGES_MAX)
+        return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d pages",
+                           CONF_PAGES_MAX);
+    page = conf_grow(p, pages->page, pages->count, sizeof *page);
+    if (page == NULL)
+        return p->err;
+    pages->page = page;
+    page += pages->count++;
+    page->line = p->line;
+    page->first = pages->counter_count;
+    memcpy(page->name, name, strlen(name));
+    return ERR_OK;
+}
+
+static enum err set_value(struct conf_parse *p, const struct setting *s,
+                          struct conf_page_value *value, const char *text)
+{
+    if (value->line != 0)
+        return conf_refuse_again(p, s->name, value->line);
+    if (text[0] != '\0' && !take(s, text, value->text)) {
+        value->text[0] = '\0';
+        return refuse_value(p, s, text);
+    }
+    value->line = p->line;
+    return ERR_OK;
+}
+
+static enum err take_line(struct conf_parse *p, const char *name, const char *text)
+{
+    struct conf_page *page = &p->conf->pages.page[p->conf->pages.count - 1];
+    struct nearest near = nearest_to(name);
+    char value[CONF_LINE_MAX + 1];
+
+    typed_text(text, value);
+    if (!typed_is_utf8(value))
+        return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, value,
+                           typed_not_utf8);
+    if (strcmp(name, "counter") == 0)
+        return add_counter(p, page, value);
+    nearest_try(&near, "counter");
+    for (size_t i = 0; i < CONF_PAGE_SETTINGS; i++) {
+        if (strcmp(settings[i].name, name) == 0)
+            return set_value(p, &settings[i], &page->value[i], value);
+        nearest_try(&near, settings[i].name);
+    }
+    return conf_refuse_unknown(p, name, near.best);
+}
+
+/* Its counters, then its settings in the table's order. */
+static void each_page(const struct conf *conf, conf_found *found, void *user)
+{
+    char section[sizeof "page " + CONF_PAGE_NAME_MAX],
+        text[CONF_PAGE_PATTERN_MAX + CONF_PAGE_TEXT_MAX + 2];
+
+    for (size_t i = 0; i < conf->pages.count; i++) {
+        const struct conf_page *page = &conf->pages.page[i];
+
+        snprintf(section, sizeof section, "page %s", page->name);
+        for (size_t j = page->first; j < page->first + page->count; j++) {
+            const struct conf_page_counter *counter = &conf->pages.counter[j];
+
+            snprintf(text, sizeof text, "%s%s%s", counter->pattern,
+                     counter->text[0] != '\0' ? " " : "", counter->text);
+            found(user, &(struct conf_value){section, "counter", text, counter->line});
+        }
+        for (size_t j = 0; j < CONF_PAGE_SETTINGS; j++)
+            found(user, &(struct conf_value){section, settings[j].name,
+                                             page->value[j].text, page->value[j].line});
+    }
+}
+
+const struct conf_named conf_named_page = {"page", ", - and _", begin_page, take_line,
+                                           each_page};
+
+/* ---- A page as a whole ---- */
+
+static const char *default_kind(const struct conf_pages *pages,
+                                const struct conf_page *page)
+{
+    if (page->value[CONF_PAGE_GOAL].text[0] != '\0')
+        return "goal";
+    return page->count == 1 && !is_pattern(pages->counter[page->first].pattern)
+               ? "number"
+               : "results";
+}
+
+/* An empty value stands for the default, too. But a page may have no title. */
+static void set_defaults(const struct conf_pages *pages, struct conf_page *page)
+{
+    const char *kind = default_kind(pages, page);
+
+    if (page->value[CONF_PAGE_TITLE].line == 0)
+        put(page->value[CONF_PAGE_TITLE].text, page->name);
+    if (page->value[CONF_PAGE_KIND].text[0] == '\0')
+        put(page->value[CONF_PAGE_KIND].text, kind);
+    for (size_t i = 0; i < CONF_PAGE_SETTINGS; i++)
+        if (page->value[i].text[0] == '\0')
+            put(page->value[i].text, settings[i].standard);
+}
+
+static enum err check_page(struct conf_parse *p, const struct conf_page *page)
+{
+    const struct conf_page_value *value = page->value;
+    const char *kind = value[CONF_PAGE_KIND].text, *goal = value[CONF_PAGE_GOAL].text;
+    const char *reached = value[CONF_PAGE_REACHED].text;
+    bool needs_goal = conf_page_has(page, CONF_PAGE_KIND, "goal contest");
+
+    if (page->count == 0)
+        return conf_refuse(
+            p, page->line, ERR_MALFORMED,
+            "[page %s] shows nothing: add counter = COUNTER for each counter that "
+            "it is to show",
+            page->name);
+    if (needs_goal && goal[0] == '\0')
+        return conf_refuse(p, value[CONF_PAGE_KIND].line, ERR_MALFORMED,
+                           "kind = %s: expected goal = NUMBER, too", kind);
+    if (goal[0] != '\0' && !needs_goal)
+        return conf_refuse(
+            p, value[CONF_PAGE_GOAL].line, ERR_MALFORMED,
+            "goal = %s: kind = %s on line %u shows none: expected kind = goal or contest",
+            goal, kind, value[CONF_PAGE_KIND].line);
+    if (reached[0] != '\0' && goal[0] == '\0')
+        return conf_refuse(p, value[CONF_PAGE_REACHED].line, ERR_MALFORMED,
+                           "reached = %s: expected goal = NUMBER, too", reached);
+    if (conf_page_has(page, CONF_PAGE_HIDE, "votes") && strcmp(kind, "results") != 0)
+        return conf_refuse(
+            p, value[CONF_PAGE_HIDE].line, ERR_MALFORMED,
+            "hide = %s: a page of kind = %s is about the number: votes can be "
+            "hidden with kind = results",
+            value[CONF_PAGE_HIDE].text, kind);
+    return ERR_OK;
+}
+
+enum err conf_check_pages(struct conf_parse *p)
+{
+    const struct conf *conf = p->conf;
+    const struct conf_pages *pages = &conf->pages;
+
+    for (size_t i = 0; i < pages->count; i++) {
+        set_defaults(pages, &pages->page[i]);
+        if (check_page(p, &pages->page[i]) != ERR_OK)
+            return p->err;
+    }
+    if (!conf->web_overview && pages->count == 0)
+        return conf_refuse(
+            p, conf_line_of(conf, "web", "overview"), ERR_MALFORMED,
+            "overview = no: expected a [page NAME], too, which / then leads to");
+    if (pages->count > 0 && conf->web.listen.len == 0)
+        conf_warn(p, pages->page[0].line,
+                  "[page %s] is served nowhere: expected listen = ADDRESS:PORT in [web]",
+                  pages->page[0].name);
+    return ERR_OK;
+}
+
+void conf_pages_free(struct conf_pages *pages)
+{
+    free(pages->page);
+    free(pages->counter);
+}

@@ -1,0 +1,65 @@
+/* common/conf/section_web.c: [metrics] and [web] of tally.conf. */
+#include <string.h>
+
+#include "common/conf/parse.h"
+
+static enum err parse_shown(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf_web *web = field;
+    const char *word;
+    size_t len;
+
+    while ((word = conf_next_word(&text, &len)) != NULL) {
+        if (!value_shown_valid(word, len))
+            return conf_refuse(p, p->line, ERR_MALFORMED, "counters = %.*s: expected %s",
+                               (int)len, word, p->setting->kind->expected);
+        if (web->count == CONF_SHOWN_MAX)
+            return conf_refuse(p, p->line, ERR_TOO_LONG,
+                               "more than %d counters and patterns", CONF_SHOWN_MAX);
+        memcpy(web->counters[web->count].pattern, word, len);
+        web->counters[web->count++].line = p->line;
+    }
+    return ERR_OK;
+}
+
+static const struct conf_kind kind_shown = {
+    .expected =
+        "counters' names, or their beginnings with a * behind them, such as song-*",
+    .list = CONF_LIST(struct conf_web, counters, count),
+    .may_be_empty = true,
+    .parse = parse_shown,
+};
+
+/* The field has room for a whole line. */
+static enum err parse_hosts(struct conf_parse *p, void *field, const char *text)
+{
+    (void)p;
+    return value_words(text, value_host_valid, field) ? ERR_OK : ERR_MALFORMED;
+}
+
+static const struct conf_kind kind_hosts = {
+    .expected = "names without https:// and port, such as votes.example.org",
+    .parse = parse_hosts,
+};
+
+static enum err parse_sites(struct conf_parse *p, void *field, const char *text)
+{
+    (void)p;
+    return value_words(text, value_site_valid, field) ? ERR_OK : ERR_MALFORMED;
+}
+
+static const struct conf_kind kind_sites = {
+    .expected = "any, or sites without a path, such as https://www.example.org",
+    .parse = parse_sites,
+};
+
+static const struct conf_setting settings[] = {
+    {"metrics", "listen", &kind_address, FIELD(metrics.listen), 0, 0, ""},
+    {"metrics", "counters", &kind_shown, FIELD(metrics), 0, 0, NULL},
+    {"web", "listen", &kind_address, FIELD(web.listen), 0, 0, ""},
+    {"web", "counters", &kind_shown, FIELD(web), 0, 0, NULL},
+    {"web", "host", &kind_hosts, FIELD(web_hosts), 0, 0, ""},
+    {"web", "embed", &kind_sites, FIELD(web_embed), 0, 0, ""},
+    {"web", "overview", &kind_switch, FIELD(web_overview), 0, 0, "yes"},
+};
+const struct conf_table conf_web_table = {CONF_TABLE(settings)};

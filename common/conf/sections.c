@@ -1,0 +1,265 @@
+/* common/conf/sections.c: lists all sections of tally.conf, and reads and writes the settings of those that have a table. */
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/conf/parse.h"
+#include "common/text/lenient.h"
+#include "common/text/name.h"
+#include "common/text/nearest.h"
+
+/* In the order in which conf_each() gives them. */
+static const struct conf_table *const tables[] = {
+    &conf_node_table,     &conf_fastagi_table, &conf_log_table,      &conf_web_table,
+    &conf_programs_table, &conf_etcd_table,    &conf_tally_agi_table};
+static const struct conf_named *const named[] = {&conf_named_page, &conf_named_peer,
+                                                 &conf_named_script};
+
+/* Returns setting i of all tables, or NULL behind the last one. */
+static const struct conf_setting *setting_at(size_t i)
+{
+    for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
+        if (i < tables[t]->count)
+            return &tables[t]->settings[i];
+        i -= tables[t]->count;
+    }
+    return NULL;
+}
+
+/* ---- A value that is refused ---- */
+
+static enum err refuse_number(struct conf_parse *p, const char *text)
+{
+    const struct conf_setting *s = p->setting;
+    char limit[VALUE_NUMBER_SIZE];
+    uint64_t v;
+    bool above = value_number_parse(text, s->kind->units, &v) == ERR_RANGE || v > s->max;
+
+    value_number_format(above ? s->max : s->min, s->kind->units, limit);
+    return conf_refuse(p, p->line, ERR_RANGE, "%s = %s: expected at %s %s", s->name, text,
+                       above ? "most" : "least", limit);
+}
+
+static enum err refuse_value(struct conf_parse *p, enum err err, const char *text)
+{
+    const struct conf_setting *s = p->setting;
+    const struct conf_kind *kind = s->kind;
+    char min[VALUE_NUMBER_SIZE], max[VALUE_NUMBER_SIZE];
+
+    if (err == ERR_RANGE && kind->units != NULL)
+        return refuse_number(p, text);
+    if (!typed_is_utf8(text))
+        return conf_refuse(p, p->line, err, "%s = %s: %s", s->name, text, typed_not_utf8);
+    if (kind->is_address)
+        return conf_refuse_address(p, err, s->name, text, kind->expected);
+    if (kind->is_name)
+        return conf_refuse(p, p->line, err, "%s = %s: expected %u to %u %s", s->name,
+                           text, (unsigned)s->min, (unsigned)s->max, kind->expected);
+    if (kind->units == NULL)
+        return conf_refuse(p, p->line, err, "%s = %s: expected %s", s->name, text,
+                           kind->expected);
+    value_number_format(s->min, kind->units, min);
+    value_number_format(s->max, kind->units, max);
+    return conf_refuse(p, p->line, err, "%s = %s: expected %s from %s to %s", s->name,
+                       text, kind->expected, min, max);
+}
+
+/* ---- Lines ---- */
+
+static enum err refuse_section(struct conf_parse *p, const char *section)
+{
+    struct nearest near = nearest_to(section);
+    const struct conf_setting *s;
+
+    for (size_t i = 0; (s = setting_at(i)) != NULL; i++)
+        nearest_try(&near, s->section);
+    if (near.best != NULL)
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "there is no section [%s]: did you mean [%s]?", section,
+                           near.best);
+    return conf_refuse(
+        p, p->line, ERR_MALFORMED,
+        "there is no section [%s]: expected [node], [fastagi], [log], [metrics], [web], "
+        "[programs], [etcd], [tally-agi], [page NAME], [peer NAME] or [script NAME]",
+        section);
+}
+
+static enum err begin_named(struct conf_parse *p, const struct conf_named *kind,
+                            const char *name)
+{
+    size_t len = strlen(name);
+
+    static_assert((int)CONF_SECTION_NAME_MAX == (int)CONF_PAGE_NAME_MAX &&
+                      (int)CONF_SECTION_NAME_MAX == (int)CONF_PEER_NAME_MAX &&
+                      (int)CONF_SECTION_NAME_MAX == (int)CONF_SCRIPT_NAME_MAX,
+                  "every name fits");
+    p->named = kind;
+    p->section = p->title;
+    snprintf(p->title, sizeof p->title, "%s %s", kind->name, name);
+    if (len > CONF_SECTION_NAME_MAX || !name_valid(name, len) ||
+        (strchr(name, '.') != NULL && strchr(kind->marks, '.') == NULL))
+        return conf_refuse(p, p->line, ERR_MALFORMED,
+                           "[%s]: expected a name of 1 to %d letters, digits%s", p->title,
+                           CONF_SECTION_NAME_MAX, kind->marks);
+    return kind->begin(p, name);
+}
+
+enum err conf_begin_section(struct conf_parse *p, const char *section)
+{
+    char low[CONF_LINE_MAX + 1];
+    const struct conf_setting *s;
+
+    typed_lower(section, low);
+    for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
+        size_t len = strlen(named[i]->name);
+
+        if (strncmp(low, named[i]->name, len) == 0 && low[len] == ' ')
+            return begin_named(p, named[i], section + len + 1);
+    }
+    for (size_t i = 0; (s = setting_at(i)) != NULL; i++) {
+        if (strcmp(s->section, low) != 0)
+            continue;
+        p->named = NULL;
+        p->section = s->section;
+        if (strcmp(low, "etcd") == 0 && p->conf->etcd.line == 0)
+            p->conf->etcd.line = p->line;
+        return ERR_OK;
+    }
+    return refuse_section(p, section);
+}
+
+static enum err refuse_name(struct conf_parse *p, const char *name)
+{
+    struct nearest near = nearest_to(name);
+    const struct conf_setting *s;
+    size_t len = strlen(name);
+
+    for (size_t i = 0; (s = setting_at(i)) != NULL; i++) {
+        if (strcmp(s->section, p->section) == 0) {
+            nearest_try(&near, s->name);
+            /* "password" is too far from password-file for nearest_try(). */
+            if (near.best == NULL && len > 2 && strncmp(s->name, name, len) == 0)
+                near.best = s->name;
+        } else if (strcmp(s->name, name) == 0) {
+            return conf_refuse(p, p->line, ERR_MALFORMED,
+                               "%s belongs into [%s], not into [%s]", name, s->section,
+                               p->section);
+        }
+    }
+    return conf_refuse_unknown(p, name, near.best);
+}
+
+static enum err parse_value(struct conf_parse *p, const struct conf_setting *s,
+                            const char *text)
+{
+    enum err err;
+
+    p->setting = s;
+    err = s->kind->parse(p, (char *)p->conf + s->offset, text);
+    return err == ERR_OK || p->err != ERR_OK ? err : refuse_value(p, err, text);
+}
+
+static enum err take_setting(struct conf_parse *p, const char *name, const char *text)
+{
+    char value[CONF_LINE_MAX + 1], literal[CONF_LINE_MAX + 1];
+    struct conf *conf = p->conf;
+    const struct conf_setting *s;
+    unsigned line;
+    size_t i = 0;
+
+    while ((s = setting_at(i)) != NULL &&
+           (strcmp(s->section, p->section) != 0 || strcmp(s->name, name) != 0))
+        i++;
+    if (s == NULL)
+        return refuse_name(p, name);
+    line = conf_line_of(conf, s->section, name);
+    if (line != 0 && s->kind->list == NULL)
+        return conf_refuse_again(p, name, line);
+    typed_value(text + (*text == '>'), value);
+    typed_literal(text, literal);
+    p->literal = literal;
+    /* After a mistake it has its default, if the reading goes on. */
+    if (parse_value(p, s, value) == ERR_OK && line == 0)
+        conf->set[conf->set_count++] = (struct conf_set){s->section, s->name, p->line};
+    p->literal = NULL;
+    return p->err;
+}
+
+enum err conf_take_line(struct conf_parse *p, const char *name, const char *text)
+{
+    return p->named != NULL ? p->named->line(p, name, text + (*text == '>'))
+                            : take_setting(p, name, text);
+}
+
+/* ---- All settings ---- */
+
+/* A default that its own parser does not take would be a bug of the table. */
+void conf_set_defaults(struct conf_parse *p)
+{
+    const struct conf_setting *s;
+    size_t i = 0;
+
+    for (; (s = setting_at(i)) != NULL; i++) {
+        char text[64], *rest = text, *word;
+
+        if (s->standard == NULL || conf_line_of(p->conf, s->section, s->name) != 0)
+            continue;
+        assert(strlen(s->standard) < sizeof text);
+        memcpy(text, s->standard, strlen(s->standard) + 1);
+        while ((word = strsep(&rest, s->kind->list != NULL ? " " : "")) != NULL) {
+            enum err err = parse_value(p, s, word);
+
+            assert(err == ERR_OK);
+        }
+    }
+    assert(i <= CONF_SETTINGS_MAX); /* conf->set has room for all. */
+}
+
+static const char *print(const struct conf_setting *s, const void *field,
+                         char out[CONF_TEXT_SIZE])
+{
+    const struct conf_kind *kind = s->kind;
+
+    if (kind->print != NULL)
+        kind->print(field, out);
+    else if (kind->units != NULL)
+        value_number_format(kind->width == sizeof(size_t) ? *(const size_t *)field
+                                                          : *(const unsigned *)field,
+                            kind->units, out);
+    else
+        return field;
+    return out;
+}
+
+static void each_value(const struct conf *conf, const struct conf_setting *s,
+                       conf_found *found, void *user)
+{
+    const char *field = (const char *)conf + s->offset;
+    const struct conf_list *list = s->kind->list;
+    size_t count = list != NULL ? *(const size_t *)(field + list->count) : 1;
+    unsigned line = conf_line_of(conf, s->section, s->name);
+    char text[CONF_TEXT_SIZE];
+
+    if (count == 0 && s->kind->may_be_empty)
+        found(user,
+              &(struct conf_value){
+                  s->section, s->name,
+                  s->kind->print_empty != NULL ? s->kind->print_empty(field) : "", line});
+    for (size_t i = 0; i < count; i++) {
+        const char *at = list != NULL ? field + list->first + i * list->size : field;
+
+        if (list != NULL)
+            line = *(const unsigned *)(field + list->line + i * list->size);
+        found(user, &(struct conf_value){s->section, s->name, print(s, at, text), line});
+    }
+}
+
+void conf_each(const struct conf *conf, conf_found *found, void *user)
+{
+    const struct conf_setting *s;
+
+    for (size_t i = 0; (s = setting_at(i)) != NULL; i++)
+        each_value(conf, s, found, user);
+    for (size_t i = 0; i < sizeof named / sizeof named[0]; i++)
+        named[i]->each(conf, found, user);
+}

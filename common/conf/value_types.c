@@ -1,0 +1,177 @@
+/* common/conf/value_types.c: the kinds of values that several sections of tally.conf have: names, paths, numbers, switches and
+ * addresses. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/conf/parse.h"
+#include "common/text/lenient.h"
+#include "common/text/name.h"
+
+static enum err parse_name(struct conf_parse *p, void *field, const char *text)
+{
+    size_t len = strlen(text);
+
+    if (len < p->setting->min || len > p->setting->max)
+        return ERR_RANGE;
+    if (len > 0 && !name_valid(text, len))
+        return ERR_MALFORMED;
+    memcpy(field, text, len + 1);
+    return ERR_OK;
+}
+
+const struct conf_kind kind_name = {
+    .expected = "letters, digits and ._-",
+    .is_name = true,
+    .parse = parse_name,
+};
+
+/* ---- Paths ---- */
+
+/* Relative paths begin at the file's folder, so that a tree can be moved as a whole. */
+static enum err put_path(struct conf_parse *p, char *field, const char *text)
+{
+    const char *file = p->conf->path;
+    size_t folder = 0, len = strlen(text);
+
+    if (len < p->setting->min)
+        return ERR_RANGE;
+    if (len > 0 && *text != '/')
+        folder = (size_t)(strrchr(file, '/') + 1 - file);
+    if (folder + len > p->setting->max)
+        return ERR_RANGE;
+    memcpy(field, file, folder);
+    memcpy(field + folder, text, len + 1);
+    return ERR_OK;
+}
+
+/* A path that exists exactly as it is written is the one that is in use, with its counters, however odd it looks. */
+enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
+                          bool (*exists)(const char *path))
+{
+    const char *fault = typed_path_fault(text), *literal = p->literal;
+    const char *name = p->setting->name;
+    bool odd = literal != NULL && (fault != NULL || strcmp(text, literal) != 0);
+
+    if (odd && literal[0] != '\0' && put_path(p, field, literal) == ERR_OK &&
+        exists(field)) {
+        conf_warn(
+            p, p->line,
+            "%s = %s: used as it stands, because a file or folder of this name exists",
+            name, literal);
+        return ERR_OK;
+    }
+    if (fault != NULL)
+        return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, text, fault);
+    return put_path(p, field, text);
+}
+
+static bool exists_now(const char *path)
+{
+    return access(path, F_OK) == 0;
+}
+
+enum err conf_parse_path(struct conf_parse *p, void *field, const char *text)
+{
+    return conf_choose_path(p, field, text, exists_now);
+}
+
+const struct conf_kind kind_path = {.expected = "a path", .parse = conf_parse_path};
+
+/* ---- Numbers and switches ---- */
+
+enum err conf_parse_number(struct conf_parse *p, void *field, const char *text)
+{
+    const struct conf_setting *s = p->setting;
+    uint64_t v;
+    enum err err = value_number_parse(text, s->kind->units, &v);
+
+    if (err != ERR_OK)
+        return err;
+    if (v < s->min || v > s->max)
+        return ERR_RANGE;
+    if (s->kind->width == sizeof(size_t))
+        *(size_t *)field = (size_t)v;
+    else
+        *(unsigned *)field = (unsigned)v;
+    return ERR_OK;
+}
+
+const struct conf_kind kind_number = {
+    .expected = "a number",
+    .units = value_plain,
+    .width = sizeof(unsigned),
+    .parse = conf_parse_number,
+};
+
+const struct conf_kind kind_duration = {
+    .expected = "a duration such as 500ms, 3s, 10m or 2h,",
+    .units = value_duration,
+    .width = sizeof(unsigned),
+    .parse = conf_parse_number,
+};
+
+const struct conf_kind kind_size = {
+    .expected = "a size such as 4096, 64k, 16m or 1g,",
+    .units = value_size,
+    .width = sizeof(size_t),
+    .parse = conf_parse_number,
+};
+
+enum err conf_duration(const char *text, unsigned *ms)
+{
+    uint64_t v;
+    enum err err = value_number_parse(text, value_duration, &v);
+
+    if (err != ERR_OK)
+        return err;
+    if (v > UINT32_MAX)
+        return ERR_RANGE;
+    *ms = (unsigned)v;
+    return ERR_OK;
+}
+
+static enum err parse_switch(struct conf_parse *p, void *field, const char *text)
+{
+    (void)p;
+    return value_switch_parse(text, field) ? ERR_OK : ERR_MALFORMED;
+}
+
+static void print_switch(const void *field, char out[CONF_TEXT_SIZE])
+{
+    snprintf(out, CONF_TEXT_SIZE, "%s", *(const bool *)field ? "yes" : "no");
+}
+
+const struct conf_kind kind_switch = {
+    .expected = "yes or no",
+    .parse = parse_switch,
+    .print = print_switch,
+};
+
+/* ---- Addresses ---- */
+
+static enum err parse_address(struct conf_parse *p, void *field, const char *text)
+{
+    struct conf_listen *address = field;
+    enum err err = ERR_OK;
+
+    *address = (struct conf_listen){.len = 0};
+    if (*text != '\0')
+        err = value_listen_parse(text, address);
+    address->line = p->line;
+    return err;
+}
+
+void conf_print_address(const void *field, char out[CONF_TEXT_SIZE])
+{
+    snprintf(out, CONF_TEXT_SIZE, "%s", ((const struct conf_listen *)field)->text);
+}
+
+/* One address, which this process binds. */
+const struct conf_kind kind_address = {
+    .expected =
+        "an address and a port from 1 to 65535, such as 127.0.0.1:9464 or [::1]:9464",
+    .is_address = true,
+    .parse = parse_address,
+    .print = conf_print_address,
+};

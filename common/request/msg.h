@@ -1,0 +1,186 @@
+/* common/request/msg.h: what crosses the IPC between a worker and the state process.
+ * A message is a u16 type, a u16 count of items, then the items. Integers are little-endian, and
+ * sizes, in bytes, are an item's fixed part. msg.c encodes field by field, so that no compiler's
+ * padding reaches the wire.
+ *   HELLO     worker to state, once per connection: u16 the worker's MSG_VERSION
+ *   WELCOME   state to worker, the answer: u16 version, position {stream [16], u64 number}
+ *   ASK       worker to state: u8 verb, id [16], u64 question, u16 flags (1 shared, 2 wait is given, 4 late_provisional,
+ *             8 late_fails, 16 resent, 32 votes, 64 held, 128 compares), i32 amount, i64 max, u64 for, then name, of, text and
+ *             old, each a u8 length and its bytes, last heard {stream [16], u64 number}, u32 wait, voter [16], u8 spellings
+ *             and these, 16 each
+ *   ANSWER    state to worker, at once or after seconds: id [16], u64 question, u8 status, u8 flags (1 repeat, 2 closed,
+ *             4 joined), i64 number, i64 total, text (a u8 length and its bytes)
+ *   POSITION  state to worker, ahead of the ANSWERs it covers: position {stream [16], u64}
+ * All members are always there. What a verb does not use is 0 or empty.
+ * One message of the IPC (common/ipc/frames.h) is one of these, or several back to back.
+ *
+ * These messages are a contract, because workers outlive an upgrade. A state process speaks the version that the worker's HELLO
+ * names, from MSG_OLDEST to MSG_VERSION, and its WELCOME repeats that number. To any other version it says MSG_VERSION, and
+ * that worker asks nothing.
+ *  - A released version is kept for two years after the release that replaced it. Only then may MSG_OLDEST pass it.
+ *  - A new verb needs no new version, nor does a member or flag that only new workers set or get. A worker refuses flags and
+ *    statuses that it does not know. Any other change bumps MSG_VERSION. HELLO, and WELCOME's first member, never change.
+ *  - tests/lib/frozen_workers.c has a frozen copy of each version, which the state process is tested against.
+ * A number is never given out twice, even when retired. */
+#ifndef COMMON_REQUEST_MSG_H
+#define COMMON_REQUEST_MSG_H
+#include <assert.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/byte.h"
+#include "common/base/err.h"
+#include "common/base/id.h"
+#include "common/request/voter.h"
+#include "common/text/name.h"
+
+#define MSG_TYPES(X)   \
+    X(HELLO, 1, 2)     \
+    X(WELCOME, 2, 26)  \
+    X(POSITION, 3, 24) \
+    X(ASK, 4, 96)      \
+    X(ANSWER, 5, 43)
+#define MSG_NUMBER(name, number, size) MSG_##name = number,
+#define MSG_SIZE(name, number, size)   MSG_##name##_SIZE = size,
+enum msg_type { MSG_TYPES(MSG_NUMBER) };
+/* Workers of versions before 6 ended with their master. */
+enum { MSG_VERSION = 6, MSG_OLDEST = 6, MSG_TYPES(MSG_SIZE) };
+static_assert(MSG_ASK_SIZE == 1 + 16 + 8 + 2 + 4 + 8 + 8 + 4 * 1 + 24 + 4 + 16 + 1,
+              "the sum of its fields");
+static_assert(MSG_ANSWER_SIZE == 16 + 8 + 1 + 1 + 8 + 8 + 1, "the sum of its fields");
+
+enum {
+    OF_MAX_BYTES = 128,   /* of a question's `of` */
+    TEXT_MAX_BYTES = 255, /* of `text` and `old`, and of an answer's text */
+
+    MSG_HEADER_SIZE = 4,
+    MSG_ITEMS_MAX = 1024,
+    MSG_ITEM_MAX = MSG_ASK_SIZE + NAME_MAX_BYTES + OF_MAX_BYTES + 2 * TEXT_MAX_BYTES +
+                   VOTER_SPELLINGS * ID_BYTES,
+    /* The largest message, in bytes; nothing longer is received. */
+    MSG_MAX = MSG_HEADER_SIZE + MSG_ITEMS_MAX * MSG_ITEM_MAX,
+};
+
+/* No total is above it, or below its negative. */
+#define TOTAL_MAX (INT64_C(1) << 62)
+
+/* What is asked. */
+enum verb {
+    VERB_COUNT = 1,
+    VERB_GET,
+    VERB_RECALL,
+    VERB_REMEMBER,
+    VERB_FORGET,
+    /* The id of these three is the call's. */
+    VERB_LIMIT, /* `text` is Asterisk's name of the call */
+    VERB_FREE,  /* without a name: all places of the call */
+    VERB_KEEP,  /* the call still lasts */
+    VERBS
+};
+
+/* A worker asks VERB_KEEP for each call with places every PLACE_KEEP_MS. The node frees a place after PLACE_KEPT_MS without one. */
+enum { PLACE_KEEP_MS = 10 * 1000, PLACE_KEPT_MS = 30 * 1000 };
+
+/* What is known of a number. The words for people and dialplans are status_name()'s. */
+enum status {
+    STATUS_FINAL = 1,   /* one order for the whole cluster */
+    STATUS_PROVISIONAL, /* this node's view */
+    STATUS_UNAVAILABLE, /* not counted, and not now: the disk is full, or the node is not ready */
+    STATUS_UNKNOWN, /* sent, and it cannot be told whether it was counted */
+    STATUS_DENIED,  /* not counted: a limit of this node forbids it */
+    STATUS_ERROR,   /* not counted: the request makes no sense; the log says why */
+};
+
+/* "FINAL" and so on, as TALLY_STATUS has it. Static; "ERROR" for a number that is no status. */
+const char *status_name(enum status status);
+
+/* Whether a number or a total comes with it. */
+#define status_has_number(s) ((s) == STATUS_FINAL || (s) == STATUS_PROVISIONAL)
+
+/* The bytes belong to the caller that made the question or answer. If it was read, they belong to the message's buffer. */
+struct msg_text {
+    const char *bytes;
+    uint8_t len;
+};
+
+struct msg_ask {
+    struct id id;
+    /* The asker's number for this question. The answer repeats it, because several questions may have the same id. Askers begin
+     * to number at random, so no two have the same. */
+    uint64_t question;
+    struct position heard;
+    uint8_t verb; /* enum verb, or what only a later version knows */
+    /* The asker asks again, because there is no answer yet: what it asked before may have been counted. */
+    bool resent;
+
+    /* ---- of a count ---- */
+    bool shared; /* another node may be asked the same */
+    /* How long it waits for a FINAL number from etcd, in ms, and what it gets afterwards; else as the node has it. */
+    bool waits;
+    bool late_provisional, late_fails; /* at most one of them */
+    bool votes; /* it counts once for this voter, whatever its id */
+    uint32_t wait_ms;
+    int32_t amount;
+    struct id voter; /* id_of_voter(); all zero if it does not vote */
+    /* As struct voter_names has them: the voter may be known by these, or the request if it does not vote. */
+    uint8_t spellings;
+    struct id spelling[VOTER_SPELLINGS];
+
+    /* ---- of notes ---- */
+    bool compares; /* `old` is to be there */
+    uint64_t for_ms;
+    struct msg_text of, text, old;
+    /* ---- */
+    int64_t max; /* of a count, that its total may have; 0 or less: any will do */
+    bool
+        held; /* the node sets it for a call or request that has its share of a limit already */
+
+    uint8_t name_len, tag_len;
+    char name[NAME_MAX_BYTES];
+    char tag[TAG_MAX_BYTES]; /* a count's `text` on the wire */
+};
+
+/* Set the ids that voter_read() wrote. For a request that votes, those for VOTER_ONCE come last. */
+void msg_name_ask(struct msg_ask *req, enum voter_use use,
+                  const struct voter_names *names);
+
+/* With all its texts, in one piece for free(). NULL without memory. */
+struct msg_ask *msg_copy_ask(const struct msg_ask *ask);
+
+struct msg_answer {
+    struct id id;
+    uint64_t question; /* as in the struct msg_ask */
+    int64_t number, total;
+    enum status status;
+    bool repeat;          /* it had been counted before this was asked */
+    bool closed;          /* with STATUS_DENIED: the vote is over */
+    bool joined;          /* of a verb that this version does not know yet */
+    struct msg_text text; /* what a note holds */
+};
+
+/* Writing: msg_begin(), the items of that type, msg_end(). The writer's buffer is the caller's;
+ * MSG_MAX bytes always hold MSG_ITEMS_MAX items. */
+void msg_begin(struct writer *w, enum msg_type type);
+void msg_put_hello(struct writer *w);
+void msg_put_welcome(struct writer *w, unsigned version, const struct position *position);
+void msg_put_position(struct writer *w, const struct position *position);
+void msg_put_ask(struct writer *w, const struct msg_ask *ask);
+void msg_put_answer(struct writer *w, const struct msg_answer *answer);
+/* Sets the count of items in the header, which stands at the writer's start. */
+void msg_end(struct writer *w, unsigned items);
+
+/* Reading: the header, then exactly *items items of that type; reader_done() afterwards says
+ * whether nothing stood behind them.
+ * Errors: ERR_MALFORMED  no header, no such type, or more than MSG_ITEMS_MAX items. */
+enum err msg_read_header(struct reader *r, enum msg_type *type, unsigned *items);
+/* Each: ERR_MALFORMED where bytes are missing, a length is above its limit, or a status is none;
+ * msg_read_hello: ERR_VERSION if the worker's version is not spoken here; *version is the one for the WELCOME in either case.
+ * msg_read_welcome: ERR_VERSION if the state process does not speak MSG_VERSION. Whether
+ * a name is valid is asked by the state process, which answers STATUS_ERROR. */
+enum err msg_read_hello(struct reader *r, unsigned *version);
+enum err msg_read_welcome(struct reader *r, struct position *position);
+enum err msg_read_position(struct reader *r, struct position *position);
+enum err msg_read_ask(struct reader *r, struct msg_ask *ask);
+enum err msg_read_answer(struct reader *r, struct msg_answer *answer);
+
+#endif

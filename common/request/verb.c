@@ -1,0 +1,487 @@
+#include "common/request/verb.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/conf/conf.h"
+#include "common/conf/value.h"
+#include "common/request/note.h"
+#include "common/text/name.h"
+
+/* ---- the tables ---- */
+
+#define EXPECTED_NAME "expected 1 to 64 letters, digits and ._-"
+
+const struct verb_option_row verb_options[VERB_OPTIONS] = {
+    [OPTION_BY] =
+        {"by", "N", "count N, not 1",
+         "expected a number from 1 to 2147483647; tallyctl add takes counts back", true},
+    [OPTION_ID] = {"id", "TEXT", "once more with the same TEXT counts once",
+                   "expected a text that no other count of this counter has", false},
+    [OPTION_TAG] = {"tag", "TEXT", "TEXT goes into the log with the count",
+                    "expected a text of at most 64 bytes without control characters",
+                    false},
+    [OPTION_WAIT] = {"wait", "DURATION", "how long to wait for a FINAL number",
+                     "expected a duration, such as 500ms or 3s", false},
+    [OPTION_LATE] = {"late", "fail", "what comes after that wait: provisional or fail",
+                     "expected provisional or fail", false},
+    [OPTION_ONCE] = {"once", "KEY", "who is counted: once, however often he calls",
+                     "expected who is counted, such as a caller's number", false},
+    [OPTION_VOTE] = {"vote", "NAME", "with once: in this vote, not once a counter",
+                     EXPECTED_NAME, false},
+    [OPTION_MAX] = {"max", "N", "count nothing if the total would pass N",
+                    "expected a number from 1 to 4611686018427387904", true},
+    [OPTION_OF] = {"of", "KEY", "one for each KEY, such as a caller's number",
+                   "expected a key of at most 128 bytes, such as a caller's number",
+                   false},
+    [OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
+                    "expected a duration, such as 30m, 24h or 30d", false},
+    [OPTION_IF] = {"if", "OLD", "only if this is stored now; empty: only if nothing is",
+                   NOTE_EXPECTED_TEXT, false},
+    [OPTION_DEFAULT] = {"default", "TEXT", "what is read if nothing is stored",
+                        NOTE_EXPECTED_TEXT, false},
+};
+
+static const char *refuse_counter(const char *name, size_t len)
+{
+    return name_valid(name, len)
+               ? NULL
+               : "expected a counter's name: 1 to 64 letters, digits and ._-";
+}
+
+static const char *refuse_limit(const char *name, size_t len)
+{
+    if (!name_valid(name, len))
+        return "expected a limit's name: 1 to 64 letters, digits and ._-";
+    return verb_option_named(name, len) == OPTION_OF
+               ? "this is an option: expected a limit's name"
+               : NULL;
+}
+
+static const char note_denied[] = "what is stored now is not what \"if\" says, or there "
+                                  "are too many notes of that name, as the log says";
+
+const struct verb_row verb_rows[VERBS] = {
+    [VERB_COUNT] = {.number = VERB_COUNT,
+                    .name = "count",
+                    .subject = "counter",
+                    .words = "[COUNTER]",
+                    .writes = true,
+                    .counts = true,
+                    .refuse_name = refuse_counter,
+                    .places = {[OPTION_BY] = EVERYWHERE,
+                               [OPTION_ID] = EVERYWHERE,
+                               [OPTION_TAG] = EVERYWHERE,
+                               [OPTION_WAIT] = IN_CALL,
+                               [OPTION_LATE] = IN_CALL,
+                               [OPTION_ONCE] = EVERYWHERE,
+                               [OPTION_VOTE] = EVERYWHERE,
+                               [OPTION_MAX] = EVERYWHERE,
+                               [OPTION_OF] = EVERYWHERE,
+                               [OPTION_FOR] = EVERYWHERE}},
+    [VERB_GET] = {.number = VERB_GET,
+                  .name = "get",
+                  .subject = "name",
+                  .words = "[COUNTER]",
+                  .counts = true,
+                  .refuse_name = refuse_counter,
+                  .places = {[OPTION_OF] = EVERYWHERE}},
+    [VERB_RECALL] = {.number = VERB_RECALL,
+                     .name = "recall",
+                     .subject = "name",
+                     .words = "[NOTE...]",
+                     .noun = "note",
+                     .refuse_name = note_refuse_name,
+                     .places = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
+    [VERB_REMEMBER] = {.number = VERB_REMEMBER,
+                       .name = "remember",
+                       .subject = "name",
+                       .words = "[NOTE=VALUE]",
+                       .noun = "note",
+                       .example = "agent=201",
+                       .writes = true,
+                       .has_value = true,
+                       .refuse_name = note_refuse_name,
+                       .denied = note_denied,
+                       .places = {[OPTION_OF] = EVERYWHERE,
+                                  [OPTION_FOR] = EVERYWHERE,
+                                  [OPTION_IF] = EVERYWHERE}},
+    [VERB_FORGET] = {.number = VERB_FORGET,
+                     .name = "forget",
+                     .subject = "name",
+                     .words = "[NOTE...]",
+                     .noun = "note",
+                     .writes = true,
+                     .refuse_name = note_refuse_name,
+                     .denied = note_denied,
+                     .places = {[OPTION_OF] = EVERYWHERE}},
+    [VERB_LIMIT] = {.number = VERB_LIMIT,
+                    .name = "limit",
+                    .words = "[LIMIT=MAX]",
+                    .noun = "limit",
+                    .example = "trunk1=30",
+                    .for_calls = true,
+                    .writes = true,
+                    .has_value = true,
+                    .counts = true,
+                    .refuse_name = refuse_limit,
+                    .places = {[OPTION_OF] = IN_CALL}},
+    [VERB_FREE] = {.number = VERB_FREE,
+                   .name = "free",
+                   .words = "[LIMIT...]",
+                   .noun = "limit",
+                   .for_calls = true,
+                   .writes = true,
+                   .counts = true,
+                   .refuse_name = refuse_limit,
+                   .places = {[OPTION_OF] = IN_CALL}},
+    [VERB_KEEP] = {.number = VERB_KEEP, .name = "keep", .for_calls = true},
+};
+
+/* What people write for an option. */
+static const struct {
+    const char *word;
+    enum verb_option meant;
+} others[] = {
+    {"amount", OPTION_BY},    {"count", OPTION_BY},    {"add", OPTION_BY},
+    {"plus", OPTION_BY},      {"inc", OPTION_BY},      {"step", OPTION_BY},
+    {"increment", OPTION_BY}, {"times", OPTION_BY},    {"quantity", OPTION_BY},
+    {"qty", OPTION_BY},       {"uniqueid", OPTION_ID}, {"callid", OPTION_ID},
+    {"requestid", OPTION_ID}, {"uuid", OPTION_ID},     {"label", OPTION_TAG},
+    {"timeout", OPTION_WAIT},
+};
+
+bool verb_takes(const struct verb_row *verb, enum verb_place place,
+                enum verb_option option)
+{
+    return (verb->places[option] & place) != 0;
+}
+
+bool verb_quota_takes(enum verb_option option)
+{
+    return option == OPTION_BY || option == OPTION_ID || option == OPTION_MAX ||
+           option == OPTION_OF || option == OPTION_FOR;
+}
+
+enum verb_option verb_option_named(const char *name, size_t len)
+{
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (strlen(verb_options[o].name) == len &&
+            strncasecmp(verb_options[o].name, name, len) == 0)
+            return o;
+    return VERB_OPTIONS;
+}
+
+enum verb_option verb_option_meant(const char *word)
+{
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        if (strcmp(others[i].word, word) == 0)
+            return others[i].meant;
+    return VERB_OPTIONS;
+}
+
+void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE])
+{
+    size_t len =
+        (size_t)snprintf(usage, VERB_USAGE_SIZE, "%s %s", verb->name, verb->words);
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (verb_takes(verb, IN_CALL, o) && len < VERB_USAGE_SIZE)
+            len += (size_t)snprintf(usage + len, VERB_USAGE_SIZE - len, " [%s=%s]",
+                                    verb_options[o].name, verb_options[o].value);
+}
+
+/* ---- one option ---- */
+
+/* From 0 to most. */
+static bool read_digits(const char *text, size_t len, int64_t most, int64_t *number)
+{
+    *number = 0;
+    for (size_t i = 0; i < len && *number <= most; i++) {
+        if (text[i] < '0' || text[i] > '9' || *number > most / 10)
+            return false;
+        *number = 10 * *number + text[i] - '0';
+    }
+    return len > 0 && *number <= most;
+}
+
+const char *verb_read_places(const char *text, size_t len, int64_t *max)
+{
+    return read_digits(text, len, INT32_MAX, max)
+               ? NULL
+               : "expected how many calls there may be: a number from 0 to 2147483647";
+}
+
+static bool read_amount(const char *text, size_t len, int32_t *amount)
+{
+    int64_t number;
+
+    *amount = 0;
+    if (read_digits(text, len, INT32_MAX, &number))
+        *amount = (int32_t)number;
+    return *amount > 0;
+}
+
+/* A longer wait than any is as good as the longest. */
+static bool read_wait(const char *text, struct msg_ask *ask)
+{
+    enum err err = conf_duration(text, &ask->wait_ms);
+
+    if (err == ERR_RANGE)
+        ask->wait_ms = UINT32_MAX;
+    ask->waits = err == ERR_OK || err == ERR_RANGE;
+    return ask->waits;
+}
+
+static bool read_late(const char *text, struct msg_ask *ask)
+{
+    enum conf_late late = CONF_LATE_PROVISIONAL;
+    bool good = conf_late(text, &late) == ERR_OK;
+
+    ask->late_provisional = good && late == CONF_LATE_PROVISIONAL;
+    ask->late_fails = good && late == CONF_LATE_FAIL;
+    return good;
+}
+
+static bool read_tag(const char *text, size_t len, struct msg_ask *ask)
+{
+    if (!tag_valid(text, len))
+        return false;
+    ask->tag_len = tag_write(text, len, ask->tag);
+    return true;
+}
+
+/* A time that ends after the year 10000 is refused, rather than taken for one that is over. */
+static bool read_for(const char *text, struct msg_ask *ask)
+{
+    return value_number_parse(text, value_period, &ask->for_ms) == ERR_OK &&
+           ask->for_ms > 0 && ask->for_ms <= NOTE_FOR_MAX_MS;
+}
+
+const char *verb_read_option(enum verb_option option, const char *text, size_t len,
+                             struct msg_ask *ask)
+{
+    char word[32] = ""; /* Nothing longer is a duration or a word that is known. */
+    bool good = true;
+
+    if (len < sizeof word && memchr(text, '\0', len) == NULL)
+        memcpy(word, text, len);
+    switch (option) {
+    case OPTION_BY:
+        good = read_amount(text, len, &ask->amount);
+        break;
+    case OPTION_MAX:
+        good = read_digits(text, len, TOTAL_MAX, &ask->max) && ask->max > 0;
+        break;
+    case OPTION_TAG:
+        good = read_tag(text, len, ask);
+        break;
+    case OPTION_WAIT:
+        good = read_wait(word, ask);
+        break;
+    case OPTION_LATE:
+        good = read_late(word, ask);
+        break;
+    case OPTION_VOTE:
+        good = name_valid(text, len);
+        break;
+    case OPTION_FOR:
+        good = read_for(word, ask);
+        break;
+    case OPTION_IF:
+        good = note_text_valid(text, len);
+        ask->compares = true;
+        ask->old = (struct msg_text){text, good ? (uint8_t)len : 0};
+        break;
+    case OPTION_DEFAULT:
+        good = note_text_valid(text, len);
+        break;
+    case OPTION_OF:
+        good = len > 0 && len <= VOTER_KEY_MAX;
+        break;
+    case OPTION_ID:
+    case OPTION_ONCE:
+    case VERB_OPTIONS:
+        break;
+    }
+    return good ? NULL : verb_options[option].expected;
+}
+
+/* ---- errors ---- */
+
+enum { CITED_MAX = 80 }; /* bytes of what was given */
+
+const char verb_not_of_quotas[] =
+    "a count with of or for takes by, id and max, and no other option";
+const char verb_lacks_once[] = "this needs once, which says who is counted once";
+
+void verb_refuse(enum verb_place place, enum verb_option option,
+                 const struct voter_text *text, const char *expected,
+                 char error[VERB_ERROR_SIZE])
+{
+    const char *name = verb_options[option].name;
+    int cited = (int)text_cut(text->at, text->len, CITED_MAX);
+
+    switch (place) {
+    case IN_CALL:
+        snprintf(error, VERB_ERROR_SIZE, "%s=%.*s: %s", name, cited, text->at, expected);
+        break;
+    case IN_REQUEST: /* The program knows what it sent. */
+        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", name, expected);
+        break;
+    case IN_CTL:
+        snprintf(error, VERB_ERROR_SIZE, "--%s%s%.*s: %s", name, cited > 0 ? " " : "",
+                 cited, text->at, expected);
+        break;
+    }
+}
+
+/* ---- a whole question ---- */
+
+/* Returns NULL, or what was expected. */
+static const char *read_id(const struct voter_text *text, struct msg_ask *ask)
+{
+    struct voter_names names;
+
+    if (text->len == 0)
+        return verb_options[OPTION_ID].expected;
+    if (voter_read(VOTER_ID, ask->name, ask->name_len, text, &names) != VOTER_KNOWN)
+        return "this is the same for everybody, and all requests with it would be one: "
+               "expected a text that no other count of this counter has";
+    msg_name_ask(ask, VOTER_ID, &names);
+    ask->shared = true;
+    return NULL;
+}
+
+/* Of a vote with this name. */
+static const char *read_once(const struct voter_text *text, const struct voter_text *vote,
+                             struct msg_ask *ask)
+{
+    struct voter_names names;
+
+    if (text->len == 0)
+        return verb_options[OPTION_ONCE].expected;
+    switch (voter_read(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &names)) {
+    case VOTER_NOBODY:
+        return "this names nobody, as a hidden number does: expected who is counted, such "
+               "as a caller's number";
+    case VOTER_EVERYBODY:
+        return "this is the same for everybody: expected who is counted, such as a "
+               "caller's number";
+    case VOTER_KNOWN:
+        break;
+    }
+    msg_name_ask(ask, VOTER_ONCE, &names);
+    ask->votes = true;
+    return NULL;
+}
+
+/* Whose the note is. Programs and people name somebody on purpose, so nobody is a mistake. */
+static const char *read_of(struct verb_given *given, struct msg_ask *ask)
+{
+    const struct voter_text *text = &given->option[OPTION_OF];
+    const char *expected = note_read_key(text, given->key, &ask->of.len);
+
+    ask->of.bytes = given->key;
+    if (expected == NULL && ask->of.len == 0)
+        return "this names nobody, as a hidden number does: expected a key, such as a "
+               "caller's number";
+    return expected;
+}
+
+/* False: error says what is wrong. */
+static bool read_given(enum verb_place place, enum verb_option option,
+                       struct verb_given *given, struct msg_ask *ask,
+                       char error[VERB_ERROR_SIZE])
+{
+    const struct voter_text *text = &given->option[option],
+                            *vote = &given->option[OPTION_VOTE];
+    const char *expected;
+
+    if (text->at == NULL)
+        return true;
+    if (option == OPTION_ID)
+        expected = read_id(text, ask);
+    else if (option == OPTION_ONCE)
+        expected = read_once(text, vote->at != NULL ? vote : &given->name, ask);
+    else if (option == OPTION_OF)
+        expected = read_of(given, ask);
+    else
+        expected = verb_read_option(option, text->at, text->len, ask);
+    if (expected != NULL)
+        verb_refuse(place, option, text, expected, error);
+    return expected == NULL;
+}
+
+/* Returns NULL, or what was expected. */
+static const char *refuse_name(const struct verb_row *verb, const struct voter_text *name)
+{
+    const char *at = name->at != NULL ? name->at : "";
+
+    if (verb->refuse_name != NULL)
+        return verb->refuse_name(at, name->len);
+    return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
+}
+
+static bool read_name(const struct verb_row *verb, enum verb_place place,
+                      const struct voter_text *name, struct msg_ask *ask,
+                      char error[VERB_ERROR_SIZE])
+{
+    const char *expected = refuse_name(verb, name);
+
+    if (expected == NULL) {
+        memcpy(ask->name, name->at, name->len);
+        ask->name_len = (uint8_t)name->len;
+        return true;
+    }
+    if (place == IN_REQUEST)
+        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb->subject, expected);
+    else
+        snprintf(error, VERB_ERROR_SIZE, "%.80s: %s", name->at, expected);
+    return false;
+}
+
+/* What a note is to hold. */
+static bool read_value(enum verb_place place, const struct voter_text *value,
+                       struct msg_ask *ask, char error[VERB_ERROR_SIZE])
+{
+    if (value->at != NULL && note_text_valid(value->at, value->len)) {
+        ask->text = (struct msg_text){value->at, (uint8_t)value->len};
+        return true;
+    }
+    snprintf(error, VERB_ERROR_SIZE, "%s: %s",
+             place == IN_REQUEST ? "\"value\"" : "the value", NOTE_EXPECTED_TEXT);
+    return false;
+}
+
+bool verb_read(const struct verb_row *verb, enum verb_place place,
+               struct verb_given *given, struct msg_ask *ask, char error[VERB_ERROR_SIZE])
+{
+    const struct voter_text *vote = &given->option[OPTION_VOTE];
+    const bool is_quota =
+        verb->number == VERB_COUNT &&
+        (given->option[OPTION_OF].at != NULL || given->option[OPTION_FOR].at != NULL);
+
+    *ask = verb->number == VERB_COUNT
+               ? (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1}
+               : (struct msg_ask){.verb = verb->number};
+    if (!read_name(verb, place, &given->name, ask, error) ||
+        (verb->has_value && !read_value(place, &given->value, ask, error)))
+        return false;
+    if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
+        verb_refuse(place, OPTION_VOTE, vote, verb_lacks_once, error);
+        return false;
+    }
+    for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
+        if (given->option[o].at == NULL || verb_quota_takes(o))
+            continue;
+        verb_refuse(place, o, &given->option[o], verb_not_of_quotas, error);
+        return false;
+    }
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (o != OPTION_ONCE && !read_given(place, o, given, ask, error))
+            return false;
+    return read_given(place, OPTION_ONCE, given, ask,
+                      error); /* The vote's name is good. */
+}

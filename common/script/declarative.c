@@ -1,0 +1,143 @@
+#include "common/script/declarative.h"
+
+#include <assert.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/request/verb.h"
+#include "common/script/ready.h"
+
+bool fixed_is_line(const char *name)
+{
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
+            strcmp(name, verb_options[o].name) == 0)
+            return true;
+    return false;
+}
+
+/* NULL: there is none. ERR_EXISTS: there are two. */
+static enum err find_line(struct compiler *c, const struct conf_script *source,
+                          const char *name, const struct conf_line **found)
+{
+    *found = NULL;
+    for (size_t i = 0; i < source->count; i++) {
+        if (strcmp(source->lines[i].name, name) != 0)
+            continue;
+        c->line = source->lines[i].line;
+        if (*found != NULL)
+            return compiler_refuse(c, ERR_EXISTS, "%s is given twice", name);
+        *found = &source->lines[i];
+    }
+    return ERR_OK;
+}
+
+/* Compile a count with this line alone, so that a mistake is told with the line's place. */
+static enum err check_line(struct compiler *c, const struct conf_line *line,
+                           struct step_draft *draft)
+{
+    char text[CONF_LINE_MAX + 16];
+    struct script_step step = {0};
+    enum err err;
+
+    snprintf(text, sizeof text, "count %s=%s", line->name, line->value);
+    c->line = line->line;
+    draft->step = &step;
+    c->partial = true;
+    err = step_compile(c, text, draft);
+    c->partial = false;
+    if (err == ERR_OK && draft->places > 0)
+        err = compiler_refuse(
+            c, ERR_MALFORMED,
+            "expected %s = VALUE, one word: \"...\" makes one of several", line->name);
+    return err;
+}
+
+/* "count by=1 id=${arg.id} ...": what is not fixed comes from AGI(). */
+static enum err write_count(struct compiler *c, const struct conf_script *source,
+                            struct step_draft *draft, char text[CONF_LINE_MAX + 1])
+{
+    int len = snprintf(text, CONF_LINE_MAX + 1, "count");
+    enum err err = ERR_OK;
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++) {
+        const char *name = verb_options[o].name;
+        const size_t room = CONF_LINE_MAX + 1 - (size_t)len;
+        const struct conf_line *line;
+
+        if (!verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o))
+            continue;
+        err = find_line(c, source, name, &line);
+        if (err == ERR_OK && line != NULL)
+            err = check_line(c, line, draft);
+        if (err != ERR_OK)
+            break;
+        len += line != NULL ? snprintf(text + len, room, " %s=%s", name, line->value)
+                            : snprintf(text + len, room, " %s=${arg.%s}", name, name);
+        if (len > CONF_LINE_MAX)
+            err = compiler_refuse(c, ERR_TOO_LONG,
+                                  "the lines of this count are too long together");
+    }
+    return err;
+}
+
+static const struct conf_script *ready_count(const struct script_ready *ready)
+{
+    for (size_t i = 0; i < ready->count; i++)
+        if (strcmp(ready->script[i].name, "count") == 0)
+            return &ready->script[i];
+    return NULL;
+}
+
+/* The steps of `count`, with this one for its count. */
+static enum err write_steps(struct compiler *c, const struct conf_script *source,
+                            const char *count, struct conf_script *steps)
+{
+    const struct conf_script *like;
+    struct script_ready ready;
+
+    if (script_ready(c->table, &ready) != ERR_OK)
+        return compiler_no_memory(c);
+    like = ready_count(&ready);
+    assert(like != NULL);
+    *steps = *like;
+    for (size_t i = 0; i < steps->count; i++) {
+        struct conf_line *line = &steps->lines[i];
+
+        line->line = source->line;
+        if (strncmp(line->value, "count ", strlen("count ")) != 0)
+            continue;
+        line->value = script_keep_text(c->table, count, strlen(count));
+        if (line->value == NULL)
+            return compiler_no_memory(c);
+    }
+    return ERR_OK;
+}
+
+enum err fixed_steps(struct compiler *c, const struct conf_script *source,
+                     struct step_draft *draft, struct conf_script *steps)
+{
+    const struct conf_line *fixed = NULL;
+    char count[CONF_LINE_MAX + 1];
+    bool has_steps = false, has_counter = false;
+    enum err err;
+
+    *steps = *source;
+    for (size_t i = 0; i < source->count; i++) {
+        if (fixed == NULL && fixed_is_line(source->lines[i].name))
+            fixed = &source->lines[i];
+        has_steps |= strcmp(source->lines[i].name, "step") == 0;
+        has_counter |= strcmp(source->lines[i].name, "counter") == 0;
+    }
+    if (fixed == NULL && (has_steps || !has_counter))
+        return ERR_OK;
+    if (fixed != NULL)
+        c->line = fixed->line;
+    if (has_steps)
+        return compiler_refuse(
+            c, ERR_MALFORMED,
+            "%s = beside steps: write it into the step, as in step = count %s=%s",
+            fixed->name, fixed->name, fixed->value);
+    err = write_count(c, source, draft, count);
+    return err == ERR_OK ? write_steps(c, source, count, steps) : err;
+}

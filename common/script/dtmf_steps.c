@@ -1,0 +1,102 @@
+#include "common/script/dtmf_steps.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/script/agi_line.h"
+#include "common/script/rules.h"
+#include "common/script/variable.h"
+
+/* into=NAME and digits=KEYS, for what asks for keys. */
+static enum err compile_keys(struct compiler *c, struct step_draft *s, unsigned max)
+{
+    struct script_slot slot = {.kind = SCRIPT_SLOT_INTO, .max = (uint16_t)max};
+    char name[SCRIPT_INTO_NAME_MAX + 1], keys[RULE_KEYS_SIZE] = "";
+    enum err err;
+
+    if (s->option[0] == NULL)
+        return compiler_refuse(c, ERR_MALFORMED,
+                               "into=NAME is missing: it takes the keys pressed");
+    err = rule_text(c, s->option[0], "into=", name, sizeof name);
+    if (err == ERR_OK && s->option[1] != NULL)
+        err = rule_keys(c, s->option[1], "digits=", keys);
+    if (err != ERR_OK)
+        return err;
+    if (variable_taken(name))
+        return compiler_refuse(c, ERR_EXISTS, "into=%s: ${%s} is something else already",
+                               name, name);
+    if (name[0] == '\0' ||
+        name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] != '\0')
+        return compiler_refuse(
+            c, ERR_MALFORMED, "into=%s: expected lower-case letters, digits and _", name);
+    slot.name = name;
+    s->step->digits = script_keep_text(c->table, keys, strlen(keys));
+    if (s->step->digits == NULL)
+        return compiler_no_memory(c);
+    return variable_slot(c, &slot, &s->step->into);
+}
+
+/* tries=N: how often the caller is asked until he presses a key that counts. */
+static enum err compile_tries(struct compiler *c, struct step_draft *s)
+{
+    int64_t tries = 1;
+    enum err err = ERR_OK;
+
+    if (s->option[2] != NULL)
+        err = rule_number(c, s->option[2], "tries=", 1, SCRIPT_TRIES_MAX, &tries);
+    s->step->more_tries = (uint8_t)(tries - 1);
+    return err;
+}
+
+static enum err compile_key_time(struct compiler *c, struct step_draft *s, size_t place,
+                                 unsigned standard)
+{
+    enum err err = ERR_OK;
+
+    s->step->ms = standard;
+    if (s->place[place] != NULL)
+        err = rule_duration(c, s->place[place], &s->step->ms);
+    if (err == ERR_OK && (s->step->ms == 0 || s->step->ms > SCRIPT_KEY_MS_MAX))
+        err = compiler_refuse(c, ERR_RANGE,
+                              "the time to wait for a key: expected 1ms to 1h");
+    return err;
+}
+
+enum err keys_get_data(struct compiler *c, struct step_draft *s)
+{
+    int64_t max = 16;
+    char text[32];
+    enum err err = compile_key_time(c, s, 1, 5000);
+
+    c->sound = true;
+    if (err == ERR_OK && s->places > 2)
+        err =
+            rule_number(c, s->place[2], "the number of digits", 1, SCRIPT_INTO_MAX, &max);
+    if (err == ERR_OK)
+        err = compile_keys(c, s, (unsigned)max);
+    if (err == ERR_OK)
+        err = compile_tries(c, s);
+    if (err != ERR_OK)
+        return err;
+    draft_puts(&s->line, "GET DATA");
+    step_word(&s->line, s->place[0]);
+    snprintf(text, sizeof text, " %u %d", s->step->ms, (int)max);
+    draft_puts(&s->line, text);
+    return step_line(c, s);
+}
+
+enum err keys_wait_for_digit(struct compiler *c, struct step_draft *s)
+{
+    char text[32];
+    enum err err = compile_key_time(c, s, 0, 5000);
+
+    if (err == ERR_OK)
+        err = compile_keys(c, s, 1);
+    if (err == ERR_OK)
+        err = compile_tries(c, s);
+    if (err != ERR_OK)
+        return err;
+    snprintf(text, sizeof text, "WAIT FOR DIGIT %u", s->step->ms);
+    draft_puts(&s->line, text);
+    return step_line(c, s);
+}

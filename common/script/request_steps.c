@@ -1,0 +1,214 @@
+#include "common/script/request_steps.h"
+
+#include <string.h>
+
+#include "common/request/note.h"
+#include "common/script/rules.h"
+#include "common/script/variable.h"
+
+static enum err name_counter(struct compiler *c, struct step_draft *s)
+{
+    static const struct script_piece counter = {.from = SCRIPT_COUNTER};
+
+    c->numbered = true;
+    if (s->place[0] != NULL)
+        return rule_name(c, "a counter's name", &s->place[0]->draft, &s->step->text);
+    s->step->text = (struct script_text){&counter, 1};
+    return ERR_OK;
+}
+
+static enum err refuse_option(struct compiler *c, enum verb_option option,
+                              const struct draft *word, const char *expected)
+{
+    const struct voter_text given = {.at = word->bytes, .len = word->len};
+    char error[VERB_ERROR_SIZE];
+
+    verb_refuse(IN_CALL, option, &given, expected, error);
+    return compiler_refuse(c, ERR_MALFORMED, "%s", error);
+}
+
+/* Without a variable in once=, all callers would be one; and without once=, a vote would count every call. */
+static enum err check_vote(struct compiler *c, const struct word *once,
+                           const struct word *vote)
+{
+    const char *text;
+    size_t len;
+
+    if (vote != NULL && once == NULL && !c->partial)
+        return refuse_option(c, OPTION_VOTE, &vote->draft, verb_lacks_once);
+    if (once == NULL || !word_fixed(once, &text, &len))
+        return ERR_OK;
+    return compiler_refuse(c, ERR_MALFORMED,
+                           "once=%.*s is the same for all callers: expected a variable, "
+                           "such as ${callerid}",
+                           (int)len, text);
+}
+
+/* What is written out must make sense. Of a vote's name, that is also so beside a variable. */
+static enum err check_option(struct compiler *c, enum verb_option option,
+                             const struct word *word)
+{
+    const char *text = word->draft.bytes, *expected;
+    size_t len = word->draft.len;
+    struct msg_ask ask;
+
+    if (!word_fixed(word, &text, &len) && (option != OPTION_VOTE || len == 0))
+        return ERR_OK;
+    expected = verb_read_option(option, text, len, &ask);
+    return expected == NULL ? ERR_OK : refuse_option(c, option, &word->draft, expected);
+}
+
+static enum err read_options(struct compiler *c, struct step_draft *s)
+{
+    enum err err = ERR_OK;
+    const char *text;
+    size_t len;
+
+    /* What is written as agi_NAME becomes that variable. */
+    for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++)
+        if (s->option[o] != NULL && word_fixed(s->option[o], &text, &len))
+            err = variable_sent(c, verb_options[o].name, &s->option[o]->draft);
+    for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++)
+        if (s->option[o] != NULL)
+            err = check_option(c, o, s->option[o]);
+    return err;
+}
+
+static enum err keep_options(struct compiler *c, struct step_draft *s)
+{
+    enum err err = ERR_OK;
+
+    for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++)
+        if (s->option[o] != NULL)
+            err = draft_keep(c, &s->option[o]->draft, &s->step->option[o]);
+    return err;
+}
+
+enum err ask_get(struct compiler *c, struct step_draft *s)
+{
+    enum err err = name_counter(c, s);
+
+    if (err == ERR_OK)
+        err = read_options(c, s);
+    return err == ERR_OK ? keep_options(c, s) : err;
+}
+
+enum err ask_count(struct compiler *c, struct step_draft *s)
+{
+    enum err err = name_counter(c, s);
+
+    if (err == ERR_OK)
+        err = read_options(c, s);
+    if (err == ERR_OK)
+        err = check_vote(c, s->option[OPTION_ONCE], s->option[OPTION_VOTE]);
+    return err == ERR_OK ? keep_options(c, s) : err;
+}
+
+/* ---- notes and places ---- */
+
+/* Take NAME=VALUE apart, at the first "=" that is written out. False: there is none. */
+static bool split_note(const struct draft *word, struct draft *name, struct draft *value)
+{
+    struct draft *to = name;
+
+    name->count = name->len = value->count = value->len = 0;
+    for (size_t i = 0; i < word->count; i++) {
+        const struct script_piece *piece = &word->piece[i];
+        const char *text = piece->text, *equals = to == name && piece->from == SCRIPT_TEXT
+                                                      ? memchr(text, '=', piece->len)
+                                                      : NULL;
+        size_t len = piece->len;
+
+        if (piece->from != SCRIPT_TEXT) {
+            draft_piece(to, piece);
+            continue;
+        }
+        if (equals != NULL) {
+            if (equals > text)
+                draft_text(name, text, (size_t)(equals - text));
+            len -= (size_t)(equals - text) + 1;
+            text = equals + 1;
+            to = value;
+        }
+        if (len > 0)
+            draft_text(to, text, len);
+    }
+    return to == value;
+}
+
+/* The name, and ${note.NAME} for the steps behind this one. */
+static enum err keep_note(struct compiler *c, const struct verb_row *verb,
+                          const struct word *word, struct script_text *out)
+{
+    struct script_slot slot = {.kind = SCRIPT_SLOT_NOTE, .max = TEXT_MAX_BYTES};
+    char name[NAME_MAX_BYTES + 1];
+    const char *text, *expected;
+    uint16_t index;
+    size_t len;
+    enum err err = rule_name(c, verb->for_calls ? "a limit's name" : "a note's name",
+                             &word->draft, out);
+
+    if (err != ERR_OK || !word_fixed(word, &text, &len) || memchr(text, '%', len) != NULL)
+        return err;
+    expected = verb->refuse_name(text, len);
+    if (expected != NULL)
+        return compiler_refuse(c, ERR_MALFORMED, "%.*s: %s", (int)len, text, expected);
+    if (verb->for_calls)
+        return ERR_OK;
+    memcpy(name, text, len);
+    name[len] = '\0';
+    slot.name = name;
+    return variable_slot(c, &slot, &index);
+}
+
+static enum err keep_value(struct compiler *c, struct step_draft *s, struct word *value)
+{
+    enum err err = ERR_OK;
+    const char *text;
+    const char *expected;
+    int64_t max;
+    size_t len;
+
+    if (s->step->asks == VERB_LIMIT && word_fixed(value, &text, &len) &&
+        (expected = verb_read_places(text, len, &max)) != NULL)
+        return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\": %s", (int)len, text,
+                               expected);
+    if (word_fixed(value, &text, &len))
+        err = variable_sent(c, "value", &value->draft);
+    if (err == ERR_OK && word_fixed(value, &text, &len) && !note_text_valid(text, len))
+        err = compiler_refuse(c, ERR_TOO_LONG, "a note's value: %s", NOTE_EXPECTED_TEXT);
+    return err == ERR_OK ? draft_keep(c, &value->draft, &s->step->text) : err;
+}
+
+/* Makes two words of the one behind `remember`. */
+static enum err compile_value(struct compiler *c, struct step_draft *s)
+{
+    struct word *both = s->place[0], *value = &s->words.word[s->words.count];
+    struct draft *name = &s->line;
+
+    if (both == NULL)
+        return ERR_OK;
+    if (!split_note(&both->draft, name, &value->draft))
+        return compiler_refuse(c, ERR_MALFORMED, "expected NAME=VALUE, such as %s",
+                               verb_rows[s->step->asks].example);
+    both->draft = *name;
+    s->line.count = s->line.len = 0;
+    return keep_value(c, s, value);
+}
+
+enum err ask_notes(struct compiler *c, struct step_draft *s)
+{
+    struct script_text *note =
+        script_keep(c->table, (s->places + 1) * sizeof *s->step->note);
+    enum err err = note != NULL ? read_options(c, s) : compiler_no_memory(c);
+
+    if (err == ERR_OK && verb_rows[s->step->asks].has_value)
+        err = compile_value(c, s);
+    for (size_t i = 0; i < s->places && err == ERR_OK; i++)
+        err = keep_note(c, &verb_rows[s->step->asks], s->place[i], &note[i]);
+    if (err != ERR_OK)
+        return err;
+    s->step->note = note;
+    s->step->notes = s->places;
+    return keep_options(c, s);
+}

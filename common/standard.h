@@ -1,9 +1,0 @@
-/* common/standard.h: the three files that each program begins with. */
-#ifndef COMMON_STANDARD_H
-#define COMMON_STANDARD_H
-
-/* Fill standard input, output and error with /dev/null if the program was started without them. Otherwise the next file or
- * socket that it opens gets their number, and messages are written into that. To be called first of all. */
-void standard_fill(void);
-
-#endif

@@ -1,0 +1,66 @@
+#include "replica/block/component.h"
+
+#include <string.h>
+
+#define COMPONENT_ROW(upper, number, name) [number] = &name##_component,
+const struct component *const components[COMPONENT_END] = {COMPONENTS(COMPONENT_ROW)};
+
+const struct component *component_by_number(uint8_t number)
+{
+    return number < COMPONENT_END ? components[number] : NULL;
+}
+
+uint8_t component_reads(void)
+{
+    uint8_t reads = 0;
+
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->reads > reads)
+            reads = components[i]->reads;
+    return reads;
+}
+
+static const struct verb_row *find_verb(const struct component *component, uint8_t verb)
+{
+    const struct verb_row *const *row = component->verbs;
+
+    while (*row != NULL && (*row)->number != verb)
+        row++;
+    return *row;
+}
+
+const struct component *component_by_verb(uint8_t verb)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (find_verb(components[i], verb) != NULL)
+            return components[i];
+    return NULL;
+}
+
+const struct component *component_asked(const struct core *core,
+                                        const struct msg_ask *ask)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->takes != NULL && components[i]->takes(core, ask))
+            return components[i];
+    return component_by_verb(ask->verb);
+}
+
+const struct verb_row *component_verb(uint8_t verb)
+{
+    const struct verb_row *row = NULL;
+
+    for (size_t i = 1; i < COMPONENT_END && row == NULL; i++)
+        row = find_verb(components[i], verb);
+    return row;
+}
+
+const struct verb_row *component_verb_named(const char *name)
+{
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        for (const struct verb_row *const *row = components[i]->verbs; *row != NULL;
+             row++)
+            if (strcmp((*row)->name, name) == 0)
+                return *row;
+    return NULL;
+}

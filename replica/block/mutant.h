@@ -1,0 +1,167 @@
+/* replica/block/mutant.h: rules of this folder that the simulator breaks on purpose, one at a
+ * time, to show that it would notice (tests/simulation). In every other build MUTANT() is
+ * 0 and costs nothing: only the simulator's own copy of the library is compiled with
+ * TALLY_MUTANTS. */
+#ifndef REPLICA_BLOCK_MUTANT_H
+#define REPLICA_BLOCK_MUTANT_H
+
+/* name, and what is done instead. The first are for a node alone, the others for a cluster, and the last for notes, limits and joins. */
+#define NODE_MUTANTS(X)                                                              \
+    X(answer_before_sync, "counts are answered, and then synced")                    \
+    X(retry_sync, "a sync that failed is tried again")                               \
+    X(trust_tail, "recovery does not write again the tail that it relies on")        \
+    X(leave_tail, "recovery does not clear what stands behind the log's end")        \
+    X(leave_next, "nor in the segment after it")                                     \
+    X(skip_header, "a segment's header is believed as it reads")                     \
+    X(skip_checksum, "a frame's checksum is not looked at")                          \
+    X(skip_chain, "a frame need not follow the one before it")                       \
+    X(skip_witness, "rot inside the log is taken for its torn end")                  \
+    X(skip_checkpoint_hash, "a checkpoint's hash is not looked at")                  \
+    X(forget_requests, "a checkpoint leaves out the request ids")                    \
+    X(forget_reach, "a checkpoint leaves out how far back the request ids reach")    \
+    X(encode_later, "a checkpoint has what was counted while it was encoded")        \
+    X(resume_stream, "a stream goes on after a restart")                             \
+    X(release_newer, "the log goes up to the newest checkpoint, not the one before") \
+    X(keep_one, "a checkpoint is removed as soon as there is a newer one")           \
+    X(count_again, "a repeat of what is not yet synced counts again")                \
+    X(answer_unsynced, "a repeat of what is not yet synced is answered at once")     \
+    X(ignore_heard, "an unknown id is counted, whatever its worker had heard")       \
+    X(number_of_durable, "a number leaves out what is gathered before it")           \
+    X(ignore_error, "the process goes on after a failed write or sync")              \
+    X(cut_at_once, "the log is cut after one look at its end")                       \
+    X(remove_early, "recovery removes a checkpoint before the log is read")          \
+    X(believe_second, "what recovery writes again is not looked at again")           \
+    X(need_newest, "a newest checkpoint that the disk does not give ends the start") \
+    X(read_once, "a checkpoint is passed over after one read that fails")            \
+    X(give_up, "a directory is given up though a checkpoint may be read later")      \
+    X(skip_unread, "log that cannot be read is taken for the log's end")             \
+    X(need_empty, "a bad sector behind the log's end ends the start")                \
+    X(leave_unread, "or is left as it is, and counts are written there")             \
+    X(trust_written, "or is written anew, and not read back")                        \
+    X(need_removal, "an old file that cannot be removed ends the process")
+
+#define CLUSTER_MUTANTS(X)                                                               \
+    X(hold_unsynced, "blocks of others count as held before the sync")                   \
+    X(send_unsynced, "blocks are sent, and counts answered, before the sync")            \
+    X(take_gap, "a block is taken though the one before it is not held")                 \
+    X(take_again, "a block that is held is taken again")                                 \
+    X(skip_previous, "a block need not continue the one before it")                      \
+    X(share_for_ever, "blocks that were put off wait for a count, however long")         \
+    X(cover_all, "blocks that do not follow one another are taken for covered")          \
+    X(skip_signature, "a block's signature is not looked at")                            \
+    X(no_freeze, "a stream that forks goes on")                                          \
+    X(tell_none, "a proof of a fork is not handed on")                                   \
+    X(adopt_fork, "a checkpoint takes the place of what is held of a stream that forks") \
+    X(keep_stream, "a stream that somebody else writes to goes on")                      \
+    X(grow_only, "a peer that holds less than before is not believed")                   \
+    X(close_for_ever, "a stream of which a peer lacked nothing is not looked at again")  \
+    X(never_resend, "what got lost is not sent again")                                   \
+    X(never_relay, "blocks of others are not passed on")                                 \
+    X(release_needed, "the log goes though a peer still needs it")                       \
+    X(keep_shares, "peers keep their share of the log though the disk is full")          \
+    X(keep_old, "old log is kept for people though the disk is full")                    \
+    X(count_early, "a node that joins counts at once")                                   \
+    X(forget_joining, "a node that joins counts at once behind a restart")               \
+    X(join_empty, "a node has caught up with a peer that holds nothing")                 \
+    X(name_unmet, "a node names a cluster though it has met none of its peers")          \
+    X(adopt_bare, "another's checkpoint is taken over without the own blocks above it")  \
+    X(take_settled, "blocks are taken behind the place that another's checkpoint has")   \
+    X(forget_followed, "what is counted while a checkpoint is taken over is forgotten")  \
+    X(forget_moved, "and the ids that were remembered before")                           \
+    X(keep_reach, "the memory of ids reaches behind a checkpoint of another")            \
+    X(forget_lost, "ids in what a peer gives back are not remembered")                   \
+    X(accept_stale, "messages that were heard before are taken again")                   \
+    X(skip_run, "and those of an earlier process")                                       \
+    X(skip_copies, "counts are answered before other nodes hold them")                   \
+    X(lag_for_ever, "copies that came too late once are not to be had again")            \
+    X(stop_at_rot, "what has rotted in the old log is tried again for ever")             \
+    X(rely_on_rot, "no checkpoint is made when the log behind one has rotted")           \
+    X(retire_last, "of retirements the last to arrive counts")                           \
+    X(start_unnoted, "numbers that were said are not looked at when an epoch begins")    \
+    X(start_untaken, "nor those that etcd gave")                                         \
+    X(trust_members, "nor those in blocks that are still on their way")                  \
+    X(number_later, "a lost answer is made up for by the total of now")                  \
+    X(trust_store, "an etcd that went back is believed")                                 \
+    X(count_everywhere, "a request that reaches two nodes counts twice")                 \
+    X(take_back_same, "a count that a copied machine has told of is taken back")         \
+    X(number_repeats_later,                                                              \
+      "a request that was counted elsewhere gets the number of now")                     \
+    X(count_votes_twice, "a voter who reaches two nodes counts twice")                   \
+    X(wait_for_all, "one caller who waited in vain keeps all others from waiting")       \
+    X(wait_alike, "all callers wait as long as the node says")                           \
+    X(stay_alone, "a node that names others goes on as if it were alone")                \
+    X(leave_last, "the last node of a cluster no longer asks etcd")                      \
+    X(disinherit, "a node that goes on for another one does not know its voters")        \
+    X(expect_older, "a node that has just started takes its peers for older ones")       \
+    X(forget_known, "a request is counted again once etcd has lost its data")            \
+    X(keep_voters, "etcd keeps the voters of a vote that is forgotten")                  \
+    X(crowd_ids, "a block is filled as if no voter had two ids for a while")             \
+    X(keep_mark, "and those that a restored node has told it of")                        \
+    X(keep_told, "and those of whom a node told it that then took another's checkpoint") \
+    X(note_later, "etcd's members are noted after an epoch has begun")                   \
+    X(trust_member, "an etcd that was started anew from an old member is believed")      \
+    X(one_spelling, "a voter is not known by another spelling of his number")
+
+#define NOTES_MUTANTS(X)                                                             \
+    X(agree_alone, "who writes a note is answered before the other nodes hold it")   \
+    X(agree_early, "or before all is here that they had written by then")            \
+    X(rank_by_clock, "a note ranks by its writer's clock, whatever he saw")          \
+    X(drop_early, "what was written over before it was here comes back")             \
+    X(claim_by_clock, "who writes over a certain value writes over all others, too") \
+    X(settle_at_once, "and the others' notes go before he knows")                    \
+    X(write_twice, "who asks again writes again")                                    \
+    X(end_first, "a note that has ended goes before those that it stands above")     \
+    X(pass_max, "a count goes beyond the most that its caller named")
+
+#define LIMITS_MUTANTS(X)                                                                \
+    X(look_first, "a call keeps a place although another node gave it away first")       \
+    X(rank_first, "a share does not rank above those that its node has seen")            \
+    X(take_twice, "who asks again takes another share")                                  \
+    X(trust_rank, "a node that has lost its disk trusts the ranks that it gives")        \
+    X(keep_refused, "who is refused keeps his share")                                    \
+    X(miss_gathered, "a place that is not written yet is not given back")                \
+    X(forget_calls, "the place of a call that lasts is freed")                           \
+    X(keep_orphans, "the place of a call that nobody names stays taken")                 \
+    X(free_others, "a node frees the places of other nodes' calls")                      \
+    X(expire_asleep, "a node that stood still frees places before it hears its workers") \
+    X(wait_for_the_dead, "the places of a node that is silent stay taken")               \
+    X(count_for_ever, "a quota does not begin again")                                    \
+    X(slide_quota, "each count of a quota ends at a time of its own")                    \
+    X(fold_any, "a node makes a sum of other nodes' counts, too")
+
+#define JOINS_MUTANTS(X)                                                             \
+    X(invite_twice, "an invitation lets in a second machine")                        \
+    X(invite_for_ever, "an invitation does not end")                                 \
+    X(forget_use, "a restart forgets that an invitation was used")                   \
+    X(trust_applicant, "a machine need not prove that it has the key that it names") \
+    X(admit_copy, "a machine gets in with the key of another node")                  \
+    X(admit_foreign, "a machine gets in with the log of another cluster")            \
+    X(share_name, "two nodes that joined at the same moment keep one name")          \
+    X(keep_own_entry, "of two entries for one key, a node keeps its own")            \
+    X(revive, "a late list brings a removed node back")                              \
+    X(hear_removed, "a removed node still changes the list")                         \
+    X(use_unsaved, "a list is used though it could not be saved")                    \
+    X(stay_unsaved, "a node that cannot save its own removal goes on")               \
+    X(quarrel, "two nodes that remove each other both go on")                        \
+    X(tell_once, "a list that was lost is not sent again")                           \
+    X(no_farewell, "a node that was away when it was removed never hears of it")     \
+    X(take_last_era, "the era of the list that came last wins")                      \
+    X(begin_apart, "etcd begins anew while a node is not heard")                     \
+    X(begin_in_vain, "etcd begins anew though it works")                             \
+    X(wait_for_lost, "etcd waits for members that are removed")                      \
+    X(found_newer, "the node with the newer etcd begins")
+
+#define MUTANTS(X) \
+    NODE_MUTANTS(X) CLUSTER_MUTANTS(X) NOTES_MUTANTS(X) LIMITS_MUTANTS(X) JOINS_MUTANTS(X)
+
+#define MUTANT_NAME(name, text) MUTANT_##name,
+enum mutant { MUTANT_none, MUTANTS(MUTANT_NAME) MUTANT_COUNT };
+
+#ifdef TALLY_MUTANTS
+extern enum mutant mutant_active;
+#define MUTANT(name) (mutant_active == MUTANT_##name)
+#else
+#define MUTANT(name) ((int)MUTANT_##name < 0)
+#endif
+
+#endif

@@ -1,0 +1,374 @@
+#include "replica/cluster/cluster.h"
+
+#include <errno.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "replica/cluster/files.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
+#include "replica/membership/etcd_bootstrap.h"
+
+enum {
+    /* Between two looks at the warden's board, while callers get no FINAL numbers or a member is on its way. */
+    LOOK_MS = 100,
+    /* A node that doubts etcd waits so long for each node before it in the list, so that mostly one of them begins the epoch. */
+    EPOCH_TURN_MS = 300,
+    EPOCH_PAUSE_MS = 5000, /* between two epochs of one node */
+};
+
+/* ---- what the council is given ---- */
+
+static enum err told_if_full(enum err err)
+{
+    static struct log_limit limit;
+    uint64_t suppressed;
+
+    if (err == ERR_FULL && log_limit_pass(&limit, clock_mono_ms(), &suppressed))
+        log_error("the disk is full: this node cannot follow a change of the cluster");
+    return err;
+}
+
+/* No link can be made with a key that is no point of the curve. */
+bool cluster_has_good_keys(const struct roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (crypto_core_ed25519_is_valid_point(roster->node[i].key.byte) == 0)
+            return false;
+    return true;
+}
+
+static enum err save_roster(void *arg, const struct roster *roster)
+{
+    struct cluster *c = arg;
+
+    if (!cluster_has_good_keys(roster))
+        return ERR_MALFORMED;
+    c->certified = false;
+    return told_if_full(files_put_roster(ROSTER_FILE, roster, &c->key.public));
+}
+
+static enum err save_invitations(void *arg, const struct invitations *list)
+{
+    (void)arg;
+    return told_if_full(files_put_invitations(list));
+}
+
+static enum err found(void *arg, uint64_t era)
+{
+    (void)arg;
+    return told_if_full(files_put_founder(era));
+}
+
+static void send_nodes(void *arg, const struct public_key *to, const uint8_t *bytes,
+                       size_t len)
+{
+    const struct cluster *c = arg;
+
+    if (c->network != NULL)
+        network_tell_nodes(c->network, to, bytes, len);
+}
+
+/* ---- the start ---- */
+
+static enum err read_list(struct cluster *c)
+{
+    struct public_key self;
+    enum err err = files_read_roster(ROSTER_FILE, &c->council.roster, &self);
+
+    if (err == ERR_NOT_FOUND)
+        return ERR_OK;
+    if (err == ERR_OK && cluster_has_good_keys(&c->council.roster)) {
+        /* It was copied from another node. Only the name that workers say depends on this. */
+        if (!roster_same_key(&self, &c->key.public))
+            (void)save_roster(c, &c->council.roster);
+        return ERR_OK;
+    }
+    if (err == ERR_VERSION)
+        log_error("the file " ROSTER_FILE
+                  " in the state directory is of a newer version: run that version");
+    else
+        log_error("the file " ROSTER_FILE " in the state directory %s%s: copy it from "
+                  "another node of the cluster, for the same user as the other files",
+                  err == ERR_IO ? "cannot be read: " : "is damaged",
+                  err == ERR_IO ? strerror(errno) : "");
+    return ERR_MALFORMED;
+}
+
+enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
+                      const struct warden_board *board)
+{
+    const enum err err = files_read_invitations(&c->council.invitations);
+
+    c->key = *key;
+    c->board = board;
+    c->council.config = (struct council_config){.own = key->public,
+                                                .save_roster = save_roster,
+                                                .save_invitations = save_invitations,
+                                                .found = found,
+                                                .send = send_nodes,
+                                                .random = randombytes_buf,
+                                                .arg = c};
+    snprintf(c->council.config.name, sizeof c->council.config.name, "%s", name);
+    c->guests =
+        (struct guests){.council = &c->council, .crypto = &crypto_real, .key = &c->key};
+    if (err != ERR_OK && err != ERR_NOT_FOUND) {
+        log_warn("the file " INVITATIONS_FILE
+                 " in the state directory cannot be read: no "
+                 "invitation that was made so far is good");
+        c->council.invitations.count = 0;
+    }
+    return read_list(c);
+}
+
+/* ---- what is in force ---- */
+
+static const struct roster_node *find_self(const struct cluster *c)
+{
+    return roster_find(&c->council.roster, &c->key.public);
+}
+
+void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE])
+{
+    if (find_self(c) != NULL)
+        roster_name(&c->council.roster, find_self(c), name);
+    else
+        memcpy(name, c->council.config.name, ROSTER_NAME_SIZE);
+}
+
+bool cluster_has_list(const struct cluster *c)
+{
+    return c->council.roster.count > 0;
+}
+
+bool cluster_is_by_hand(const struct cluster *c)
+{
+    for (size_t i = 0; i < c->written.count && !cluster_has_list(c); i++)
+        if (memcmp(c->written.peers[i].key, c->key.public.byte, PUBLIC_KEY_BYTES) != 0)
+            return true;
+    return false;
+}
+
+bool cluster_runs_etcd(const struct cluster *c)
+{
+    return cluster_has_list(c) && !c->written.etcd.named;
+}
+
+bool cluster_has_changed(const struct cluster *c)
+{
+    return c->followed != c->council.changes;
+}
+
+/* Where the others reach this node, or will; NULL: it expects nobody. */
+static const char *own_address(const struct cluster *c)
+{
+    const struct invitations *list = &c->council.invitations;
+
+    if (find_self(c) != NULL)
+        return find_self(c)->address;
+    for (size_t i = list->count; i > 0; i--)
+        if (invitation_lasts(&list->all[i - 1], clock_wall_ms() / 1000,
+                             INVITATION_GRACE_S))
+            return list->all[i - 1].address;
+    return NULL;
+}
+
+static void add_endpoint(struct conf_etcd *etcd, const struct roster_node *node)
+{
+    char url[ROSTER_URL_SIZE];
+
+    roster_url(node->address, PORT_ETCD_CLIENTS, url);
+    memcpy(etcd->endpoints[etcd->endpoint_count++].url, url, CONF_ENDPOINT_MAX);
+}
+
+/* This node's own member comes last: after a restart of the node, it is the one that is not up yet. */
+static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
+{
+    const struct roster_node *members[ROSTER_MEMBERS];
+    const size_t count = roster_members(&c->council.roster, members);
+
+    *etcd = (struct conf_etcd){.ca = ETCD_ROOTS,
+                               .cert = ETCD_OWN,
+                               .key = ETCD_OWN_KEY,
+                               .prefix = "/tally", /* the same on all nodes */
+                               .wait_ms = c->written.etcd.wait_ms,
+                               .late = c->written.etcd.late,
+                               .is_ours = true,
+                               .era = c->council.roster.era};
+    for (size_t i = 0; i < count; i++)
+        if (members[i] != find_self(c))
+            add_endpoint(etcd, members[i]);
+    if (roster_is_member(&c->council.roster, &c->key.public))
+        add_endpoint(etcd, find_self(c));
+}
+
+/* If that fails, it was logged, and the next turn tries again. */
+static void certify(struct cluster *c)
+{
+    /* Somebody may have deleted the folder. */
+    c->certified = c->certified && access(ETCD_ROOTS, F_OK) == 0;
+    if (!c->certified && cluster_runs_etcd(c) && !council_is_out(&c->council))
+        c->certified =
+            told_if_full(files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
+}
+
+void cluster_settings(struct cluster *c, struct cluster_settings *settings)
+{
+    const char *address = own_address(c);
+
+    c->followed = c->council.changes;
+    *settings = c->written;
+    if (settings->listen[0] == '\0' && address != NULL)
+        snprintf(settings->listen, sizeof settings->listen, "%s:%u",
+                 address[0] == '[' ? "[::]" : "0.0.0.0",
+                 roster_port(address, PORT_PEERS));
+    if (!cluster_has_list(c))
+        return;
+    if (settings->listen[0] == '\0')
+        snprintf(settings->listen, sizeof settings->listen, "0.0.0.0:%d", ROSTER_PORT);
+    settings->count = council_peers(&c->council, settings->peers);
+    certify(c);
+    if (cluster_runs_etcd(c))
+        set_own_etcd(c, &settings->etcd);
+    if (!council_is_out(&c->council))
+        return;
+    /* A removed node must refuse counts, since no other node would get them. To do so, it asks for more copies than any cluster
+     * has. */
+    settings->copies = CONF_PEERS_MAX + 2;
+    settings->etcd.endpoint_count = 0;
+}
+
+void cluster_set_network(struct cluster *c, struct network *network)
+{
+    c->network = network;
+    memset(c->unreached_ms, 0, sizeof c->unreached_ms);
+    if (cluster_has_list(c)) {
+        const struct id id = roster_cluster_id(&c->council.roster);
+
+        core_name(c->core, &id);
+    }
+}
+
+/* ---- messages ---- */
+
+void cluster_take_nodes(void *arg, const struct public_key *from,
+                        const struct link_message *message, uint64_t now_ms)
+{
+    static struct log_limit limit;
+    struct cluster *c = arg;
+    const enum err err =
+        council_take(&c->council, from, message->payload, message->len, now_ms);
+    uint64_t suppressed;
+
+    if ((err == ERR_MALFORMED || err == ERR_VERSION) &&
+        log_limit_pass(&limit, now_ms, &suppressed))
+        log_warn("peer %s sent a list of nodes that this version cannot read",
+                 roster_find(&c->council.roster, from)->name);
+}
+
+bool cluster_take_guest(void *arg, const struct network_guest *guest)
+{
+    struct cluster *c = arg;
+    const struct visit visit = {.bytes = guest->bytes,
+                                .len = guest->len,
+                                .host = guest->host,
+                                .cluster = core_cluster(c->core),
+                                .now = {clock_mono_ms(), clock_wall_ms() / 1000},
+                                .answer = guest->answer,
+                                .arg = guest->arg};
+
+    return !cluster_is_by_hand(c) && !c->enters && guests_take(&c->guests, &visit);
+}
+
+/* ---- the turn ---- */
+
+static void see_peers(struct cluster *c, struct report *report, uint64_t now_ms)
+{
+    size_t connected = 0;
+
+    for (size_t i = 0; i < network_count(c->network); i++) {
+        struct network_peer peer;
+
+        network_peer(c->network, i, &peer);
+        connected += peer.figures.connected;
+        if (peer.direct)
+            c->unreached_ms[i] = 0;
+        else if (c->unreached_ms[i] == 0)
+            c->unreached_ms[i] = now_ms;
+        else if (now_ms - c->unreached_ms[i] >= COUNCIL_HEARD_MS)
+            report_note(report, &peer.key, PORT_PEERS, false);
+    }
+    if (connected > c->connected)
+        c->council.tell_ms = 0;
+    c->connected = connected;
+}
+
+static size_t live_before(const struct cluster *c)
+{
+    size_t count = 0;
+
+    for (const struct roster_node *node = c->council.roster.node; node < find_self(c);
+         node++)
+        count += !node->removed;
+    return count;
+}
+
+/* As tallyctl epoch does. That is safe at any time, and with Tally's own etcd there is nothing that a person has to mend first.
+ * Returns true if an epoch was begun. */
+static bool renew_numbers(struct cluster *c, uint64_t now_ms)
+{
+    if (!giver_row(core_giver(c->core))->doubts ||
+        !steward_all_use_etcd(&c->council, now_ms)) {
+        c->doubt_ms = 0;
+        return false;
+    }
+    if (c->doubt_ms == 0)
+        c->doubt_ms = now_ms;
+    if (now_ms - c->doubt_ms < live_before(c) * EPOCH_TURN_MS ||
+        (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_PAUSE_MS))
+        return false;
+    log_info("%s: FINAL numbers begin anew, above all that the nodes know",
+             giver_row(core_giver(c->core))->why);
+    c->epoch_ms = now_ms;
+    core_new_epoch(c->core);
+    return true;
+}
+
+static bool is_at_rest(const struct cluster *c, const struct report *report)
+{
+    return report->state == ETCD_OTHER || council_is_out(&c->council) ||
+           (core_giver(c->core) == GIVER_ETCD &&
+            (report->state == ETCD_WORKS || report->state == ETCD_NONE));
+}
+
+uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
+{
+    struct report report = {.state = ETCD_OTHER};
+    uint64_t due_ms;
+
+    if (!cluster_has_list(c) || c->network == NULL)
+        return UINT64_MAX;
+    /* It is called after each commit, and so thousands of times a second. */
+    if (now_ms < c->looked_ms + LOOK_MS && now_ms < c->council.tell_ms)
+        return c->looked_ms + LOOK_MS;
+    c->looked_ms = now_ms;
+    if (now_ms >= c->council.tell_ms)
+        certify(c);
+    if (cluster_runs_etcd(c)) {
+        warden_board_look(c->board, &c->news);
+        report = c->news.report;
+    }
+    report.final = core_told_status(c->core) == STATUS_FINAL;
+    see_peers(c, &report, now_ms);
+    due_ms = council_turn(&c->council, &report, now_ms);
+    /* A failure was logged, and the steward tries again later. */
+    (void)steward_turn(&c->council, now_ms);
+    if (renew_numbers(c, now_ms) || cluster_has_changed(c))
+        return now_ms;
+    return is_at_rest(c, &report) || due_ms < now_ms + LOOK_MS ? due_ms
+                                                               : now_ms + LOOK_MS;
+}

@@ -1,0 +1,148 @@
+#include "replica/cluster/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "replica/dir/dir.h"
+#include "replica/membership/certificate.h"
+
+enum { ROOTS_MAX = ROSTER_MAX * CERTIFICATE_MAX };
+
+void files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE])
+{
+    snprintf(path, ERA_PATH_SIZE, ETCD_FOLDER "/%" PRIx64 "%s%s", era,
+             name[0] != '\0' ? "/" : "", name);
+}
+
+enum err files_read(const char *path, void *bytes, size_t size, size_t *len)
+{
+    FILE *file = fopen(path, "re");
+    enum err err;
+    int cause;
+
+    if (file == NULL)
+        return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
+    *len = fread(bytes, 1, size, file);
+    err = ferror(file) ? ERR_IO : fgetc(file) != EOF ? ERR_TOO_LONG : ERR_OK;
+    cause = errno;
+    fclose(file);
+    errno = cause;
+    return err;
+}
+
+enum err files_read_roster(const char *path, struct roster *roster,
+                           struct public_key *self)
+{
+    char text[ROSTER_TEXT_MAX];
+    size_t len;
+    enum err err = files_read(path, text, sizeof text, &len);
+
+    return err == ERR_OK ? roster_read(text, len, roster, self) : err;
+}
+
+enum err files_read_invitations(struct invitations *list)
+{
+    char text[INVITATIONS_TEXT_MAX];
+    size_t len;
+    enum err err = files_read(INVITATIONS_FILE, text, sizeof text, &len);
+
+    return err == ERR_OK ? invitations_read(text, len, list) : err;
+}
+
+enum err files_put_roster(const char *name, const struct roster *roster,
+                          const struct public_key *self)
+{
+    char text[ROSTER_TEXT_MAX];
+    struct writer w = writer_of(text, sizeof text);
+
+    roster_write(roster, self, &w);
+    return state_dir_put(name, text, w.len);
+}
+
+enum err files_put_invitations(const struct invitations *list)
+{
+    char text[INVITATIONS_TEXT_MAX];
+    struct writer w = writer_of(text, sizeof text);
+
+    invitations_write(list, &w);
+    return state_dir_put(INVITATIONS_FILE, text, w.len);
+}
+
+static enum err make_folder(const char *path)
+{
+    return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", path);
+}
+
+/* A start on a full disk finds the files as they have to be, and writes nothing. */
+static enum err put_if_other(const char *name, struct writer *w)
+{
+    static char there[ROOTS_MAX];
+    size_t len = 0;
+    const bool same = files_read(name, there, sizeof there, &len) == ERR_OK &&
+                      len == w->len && memcmp(there, w->start, len) == 0;
+    const enum err err = same ? ERR_OK : state_dir_put(name, w->start, w->len);
+
+    sodium_memzero(there, len);
+    sodium_memzero(w->start, w->len);
+    w->len = 0;
+    return err;
+}
+
+enum err files_put_certificates(const struct roster *roster, const struct key_pair *key)
+{
+    static char text[ROOTS_MAX];
+    struct writer w = writer_of(text, sizeof text);
+    char host[ROSTER_ADDRESS_SIZE];
+    enum err err = make_folder(ETCD_FOLDER);
+
+    if (err != ERR_OK)
+        return err;
+    certificate_write_key(key, &w);
+    err = put_if_other(ETCD_OWN_KEY, &w);
+    if (err != ERR_OK)
+        return err;
+    roster_host(roster_find(roster, &key->public)->address, host);
+    certificate_write_own(key, roster->era, host, &w);
+    err = put_if_other(ETCD_OWN, &w);
+    if (err != ERR_OK)
+        return err;
+    certificate_write_roots(roster, &w);
+    return put_if_other(ETCD_ROOTS, &w);
+}
+
+/* If a power cut takes the file away, no member has data, and the next era begins. */
+enum err files_put_founder(uint64_t era)
+{
+    char path[ERA_PATH_SIZE];
+    enum err err = make_folder(ETCD_FOLDER);
+
+    files_era_path(era, "", path);
+    if (err == ERR_OK)
+        err = make_folder(path);
+    files_era_path(era, ETCD_FOUNDER, path);
+    return err == ERR_OK ? state_dir_put(path, "", 0) : err;
+}
+
+static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+    (void)st;
+    (void)kind;
+    (void)at;
+    return remove(path);
+}
+
+enum err files_remove_tree(const char *path)
+{
+    enum { DESCRIPTORS = 8 };
+
+    if (nftw(path, remove_one, DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
+        return ERR_OK;
+    return err_errno("remove", path);
+}

@@ -1,0 +1,169 @@
+#include "replica/control/control.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "common/text/nearest.h"
+#include "replica/control/components.h"
+#include "replica/control/request.h"
+
+#define REQUESTS(X) \
+    X(count)        \
+    X(status)       \
+    X(peers)        \
+    X(get)          \
+    X(counters)     \
+    X(retire)       \
+    X(close)        \
+    X(checkpoint)   \
+    X(epoch)        \
+    X(invite)       \
+    X(remove)       \
+    X(adopt)        \
+    X(apply)        \
+    X(enter)
+#define DECLARE(name) extern const struct control_request control_##name##_request;
+#define ADDRESS(name) &control_##name##_request,
+REQUESTS(DECLARE)
+
+static const struct control_request *const requests[] = {REQUESTS(ADDRESS)};
+enum { REQUEST_COUNT = sizeof requests / sizeof *requests };
+
+enum { MEMBERS_MAX = CONTROL_MEMBERS_MAX + 1 + VERB_OPTIONS };
+
+/* All members that the request may have beside "do". Returns how many. */
+static size_t list_members(const struct control_request *row,
+                           const char *members[MEMBERS_MAX])
+{
+    size_t count = 0;
+
+    while (row->members[count] != NULL) {
+        members[count] = row->members[count];
+        count++;
+    }
+    if (row->verb == NULL)
+        return count;
+    members[count++] = row->verb->subject;
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (verb_takes(row->verb, IN_REQUEST, o))
+            members[count++] = verb_options[o].name;
+    return count;
+}
+
+static bool member_known(const struct control_request *row, const char *member)
+{
+    const char *members[MEMBERS_MAX];
+
+    for (size_t i = list_members(row, members); i > 0; i--)
+        if (strcmp(member, members[i - 1]) == 0)
+            return true;
+    return strcmp(member, "do") == 0;
+}
+
+/* Which member is meant by one that there is not; NULL: none. */
+static const char *member_meant(const struct control_request *row, const char *member)
+{
+    static const struct {
+        const char *said, *meant;
+    } others[] = {{"name", "counter"}, {"counter", "name"}, {"n", "by"},
+                  {"number", "by"},    {"reason", "tag"},   {"tag", "reason"},
+                  {"timeout", "wait"}};
+    enum verb_option option = verb_option_meant(member);
+    const char *members[MEMBERS_MAX];
+    struct nearest near = nearest_to(member);
+
+    if (option != VERB_OPTIONS && member_known(row, verb_options[option].name))
+        return verb_options[option].name;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (strcmp(others[i].said, member) == 0 && member_known(row, others[i].meant))
+            return others[i].meant;
+    for (size_t i = list_members(row, members); i > 0; i--)
+        nearest_try(&near, members[i - 1]);
+    return near.best;
+}
+
+static json_t *unknown_member(const struct control_request *row, const json_t *object)
+{
+    const char *member, *meant;
+    json_t *value;
+
+    json_object_foreach((json_t *)object, member, value)
+    {
+        if (member_known(row, member))
+            continue;
+        meant = member_meant(row, member);
+        return json_pack("{s:o}", "error",
+                         json_sprintf("%s does not take \"%s\"%s%s%s", row->name, member,
+                                      meant != NULL ? ": did you mean \"" : "",
+                                      meant != NULL ? meant : "",
+                                      meant != NULL ? "\"?" : ""));
+    }
+    return NULL;
+}
+
+static json_t *answer_row(const struct control_view *view,
+                          const struct control_request *row, const json_t *request)
+{
+    control_answer_fn *answer = view->about.for_group ? row->for_group : row->answer;
+    json_t *error;
+
+    if (answer == NULL)
+        return json_pack("{s:o}", "error",
+                         json_sprintf("%s is not for programs of the group: expected "
+                                      "count, get, counters or status",
+                                      row->name));
+    error = unknown_member(row, request);
+    if (error == NULL)
+        return answer(view, request);
+    if (row->verb != NULL && row->verb->writes)
+        json_object_set_new(error, "status", json_string(status_name(STATUS_ERROR)));
+    return error;
+}
+
+json_t *control_do(const struct control_view *view, const json_t *request)
+{
+    const char *name = json_string_value(json_object_get(request, "do"));
+    struct control_request brought;
+
+    if (name == NULL)
+        return control_error(
+            view->about.for_group
+                ? "expected an object with \"do\", which is count, get, "
+                  "counters or status"
+                : "expected an object with \"do\" and what is to be done");
+    for (size_t i = 0; i < REQUEST_COUNT; i++)
+        if (strcmp(name, requests[i]->name) == 0)
+            return answer_row(view, requests[i], request);
+    if (control_component_request(name, &brought))
+        return answer_row(view, &brought, request);
+    return control_error(
+        view->about.for_group
+            ? "there is no such request: expected count, get, counters or status"
+            : "the node does not know this request: tallyctl is of another version");
+}
+
+static json_t *answer(struct node *node, const struct control_about *about,
+                      const char *text, size_t len)
+{
+    struct control_view view = {.about = *about, .core = node_core(node), .node = node};
+    json_t *request, *reply;
+    json_error_t error;
+
+    request = json_loadb(text, len, JSON_REJECT_DUPLICATES, &error);
+    if (request == NULL)
+        return json_pack("{s:o}", "error", json_sprintf("not JSON: %s", error.text));
+    node_figures(node, &view.figures);
+    reply = control_do(&view, request);
+    json_decref(request);
+    return reply;
+}
+
+char *control_answer(struct node *node, const struct control_about *about,
+                     const char *request, size_t len)
+{
+    json_t *json = answer(node, about, request, len);
+    char *reply = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
+
+    json_decref(json);
+    return reply;
+}

@@ -1,0 +1,203 @@
+/* replica/control/control.h: what tallyctl and other programs ask, and the state process answers, at IPC_CONTROL_PATH
+ * (common/ipc/ipc.h) and at the socket of [programs] in tally.conf. Both are one JSON object each, UTF-8, within the limits
+ * below. Numbers are 64-bit integers. A request that cannot be answered gets {"error": "a sentence for people"}; with
+ * "again": true beside it nothing was done, and the same may be asked in a moment. At the
+ * socket of [programs] there are only count, get, counters, a short status and, if its `notes` allows it, those about notes;
+ * deploy/PROGRAMS.md is for their users.
+ *
+ *   {"do": "count", "counter": NAME, "id": TEXT, "by": N, "tag": TEXT, "wait": MILLISECONDS}
+ *       as a call does: "number", "total", "status" (as TALLY_STATUS), once it is durable. A repeat with the same
+ *       counter and id gets the first number. Only "counter" and "id" are required. If there is no number within "wait",
+ *       or for another reason, there are only "status" and "error", a sentence. Only from a process.
+ *   {"do": "status"}
+ *       "running", "version", "pid", "started_ms": of the process; only "version" and "running":
+ *       false where the files are read instead
+ *       "node", "key", "fingerprint", "cluster" (null before there is one)
+ *       "position": {"stream", "number", "hash"} of this node's last block, or null
+ *       "forks": of the streams, how many are taken no further, because two signed blocks contradict each other
+ *       "doubted": how many may fork: peers hold more of a stream of this node's own than it wrote, or something else
+ *       "stuck": why this node does not catch up by itself, so that people have to help: "fork": a peer's checkpoint would take the place
+ *       of what is held of a stream that forks, "doubt": of one that may, "log": it lacks what was held here and
+ *       the log no longer has, "version": it is of a newer version; null: it is not stuck. Peers' checkpoints are then fetched ever
+ *       more rarely; at once after a reload
+ *       "stuck_stream": of which stream that is; null
+ *       "counters", "streams", "blocks", "counts", "commits", "remembered": blocks and counts since
+ *       the checkpoint that the process began with, commits since its start
+ *       "log": {"first", "end"}: LSNs of what is kept, and "check": the checksum of the frame before "end", 16 hexadecimal
+ *       digits, with which it is a wal_mark; "recovered_blocks": read at the start
+ *       "checkpoint": {"number", "lsn", "made_ms"} or null; made_ms 0: before the start
+ *       "damaged": {"file", "offset"} of the first place of the log that peers lacked and that cannot be read any more, or null
+ *       "stays": an old file in the folder log that cannot be removed, or null
+ *       "full": new counts are refused for want of disk space; "busy": a file is being made
+ *       only from a process: "digest": of the counters, equal where they are; "numbers": "FINAL", or "PROVISIONAL" in a cluster; "joining": none are said yet,
+ *       because this node is to catch up first; "peer_listen": "host:port" or null; "peers": {"count",
+ *       "connected", "rivals": peers with whose key more than one process is alive, "copied": peers say so of this node's key, "strangers": messages that no peer has sealed, "cut_off": connections closed}; "copies":
+ *       {"wanted": nodes that are to hold a count before it is answered, "nodes": that are connected, this one
+ *       included, "to_be_had": whether new counts are taken, "waiting": answers, "late": answers that were UNKNOWN
+ *       for want of copies, since the start}
+ *       "etcd": null, or where FINAL numbers come from: {"reached", "troubled": it does not answer, or refuses what it is
+ *       asked, "endpoint": in use, "version", "answer_us": how long the last answer took, "answers": how long each took since
+ *       the node was started, like those of "calls", "failed": requests that etcd refused or did not answer, since the process
+ *       began, "says": what is wrong and what to do, or "", "numbers": it gives them now, "epoch", "doubt": why it gives none
+ *       until epoch: "lost": etcd lost what it knew, "older": it was restored from an old copy, "strange": it holds what no
+ *       node of this cluster writes; null, "waiting": counters with counts that have no FINAL number yet}
+ *       "nodes": null, or the list of nodes, as deploy/man/tallyctl-json.5 has it
+ *       "programs_failed": the socket of [programs] could not be opened
+ *       "lost_zone": the value of TZ in the process's environment if that names no time zone, so that times are UTC, or null
+ *       "archive": null, or where old files of the log go: {"folder", "trouble": why it takes none, or null}
+ *       "calls": {"open", "taken", "refused", "failed", "resends", "workers_started", "states_started", "counts": asked of
+ *       the state process, "answers": how long they took}, since the node was started; "refused_ms", "refused_from": how long ago the
+ *       allow list in force refused one last, and its address, or null; "stopping": new calls are refused; "workers": {"wanted": how many
+ *       there are to be, and how many of those that listen are "taking" calls, are "busy" with all that they may have, or are
+ *       "lacking" descriptors or memory for one more}; "old_workers": [{"pid", "version", "calls", "oldest_ms": how long the oldest of
+ *       these has lasted}]: workers from before a restart, whose calls are in "open" and in no other figure
+ *       "settings": {"counters": how many there may be, "waiting": settings that have changed in tally.conf and need a new
+ *       start, with a comma between, or null, "refused": the last reload found a mistake and changed nothing}
+ *       "commit_times": how long writing and syncing took, since the node was started. Both times are {"below_us": the
+ *       upper bounds of buckets, "number": how many fell into each bucket alone, one more for what is above the last
+ *       bound, "sum_us"}
+ *   {"do": "peers"}
+ *       "peers": [{"name", "address", "reached": messages get to it, "connected", "behind": blocks
+ *       that it lacks, null before it said what it holds, "too_far": the log has no more what it lacks,
+ *       "differs": it had another state with the same blocks, "rivals": more than one process with its key is alive, "rival_from": where the one that is not
+ *       connected last sent from, or "",
+ *       "heard_ms": since its last message, null: never, "sent", "received": blocks, "refused": blocks,
+ *       "forged", "stale": messages, "newer": blocks of a newer version, which wait, "reads_epochs":
+ *       false: its version is too old for FINAL numbers, so no node gives them; null: not known, or this node has no etcd,
+ *       "direct": false: it is reached over the connection that it made, or not at all}]
+ *   {"do": "get", "name": NAME}
+ *       "name", "total"; an error where nothing was ever counted under it
+ *   {"do": "counters", "prefix": TEXT, "after": NAME, "limit": N}
+ *       "counters": [{"name", "total"}], in the order of their names' bytes; "more": there are some
+ *       behind the last one. All three members may be left out.
+ *   {"do": "counters", "names": [NAME]}
+ *       the same of these, at most CONTROL_NAMES_MAX, in their order; those that do not exist are left out
+ *       A counter that is retired has "retired": true, and is listed only where the request has "all": true. Where
+ *       many are left out there may be more behind "last", for "after", though fewer than the limit are told.
+ *   {"do": "retire", "name": NAME, "undo": BOOLEAN, "reason": TEXT}
+ *       leave a counter out of lists until it is counted again, or show it. "undo" and "reason" may be left out.
+ *       "name", "total", "retired", "changed": false where it was so already. It is durable then. Only from a process.
+ *   {"do": "close", "name": NAME, "forget": BOOLEAN}
+ *       close a vote, as core_close(). "forget" may be left out.
+ *       "name", "forgotten", "changed": false where it was so already. It is durable then. Only from a process.
+ *   {"do": "recall", "name": NAME, "of": KEY}
+ *       "name", "value": null if nothing is stored. "of" may be left out, and then the note is everybody's
+ *   {"do": "remember", "name": NAME, "value": TEXT, "of": KEY, "for": "24h", "if": TEXT}
+ *   {"do": "forget", "name": NAME, "of": KEY}
+ *       "status" (as TALLY_STATUS), and "value": what is stored now; "error" if nothing was written. It is durable then. Only "name" and
+ *       "value" are required. Only from a process.
+ *   {"do": "notes", "after": TEXT}
+ *       "notes": [{"name", "of", "value", "ends_ms": wall clock}], in the order of the names' bytes, then of the keys'. "of" and "ends_ms"
+ *       may not be there. If "more" is true, "last" is the "after" of the next page.
+ *   {"do": "checkpoint"}
+ *       "last": number of the last one now. A new one is made as soon as may be: once status has
+ *       a greater number it is on disk; where nothing has changed since the last, status is soon
+ *       no longer "busy".
+ *   {"do": "epoch"}
+ *       begin FINAL numbers anew, after etcd lost what it knew. "numbers": as in status. Only from a process.
+ *
+ * For tallyctl cluster, and only from a process. Keys are hexadecimal. What they change is durable when they are answered.
+ *   {"do": "invite", "keys": [KEY], "address": "HOST:PORT"}
+ *       remember invitations with these public keys; "address" is this node's. "ends_ms": wall clock.
+ *   {"do": "remove", "names": [NAME]}
+ *   {"do": "adopt", "address": "HOST:PORT"}
+ *       make the list of nodes from tally.conf. "address" is this node's, for a file that leaves it out.
+ *   {"do": "apply", "invitation": KEY, "reached": "HOST:PORT", "new_key": BOOLEAN, "empty": BOOLEAN}
+ *       "application": LINK_JOIN in hexadecimal, "key": the one in it. "empty": the node will not keep its log.
+ *   {"do": "enter", "nodes": TEXT, "key": KEY, "log": "keep", "drop" or "add"}
+ *       take this list, as the node with this key (cluster/join.h). */
+#ifndef REPLICA_CONTROL_CONTROL_H
+#define REPLICA_CONTROL_CONTROL_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/times.h"
+#include "common/conf/conf.h"
+#include "replica/block/crypto.h"
+#include "replica/cluster/final_numbers.h"
+#include "replica/control/status_calls.h"
+#include "replica/net/network.h"
+#include "replica/node/node.h"
+
+enum {
+    CONTROL_REQUEST_MAX = 64 * 1024, /* bytes */
+    CONTROL_REPLY_MAX = 1024 * 1024, /* bytes */
+    CONTROL_PAGE_MAX = 1000,         /* counters in one reply */
+    CONTROL_NAMES_MAX = 500,  /* of which one request asks; they fit, however long */
+    CONTROL_LIMITS_MAX = 100, /* names of limits in status and in metrics: the newest */
+    CONTROL_LISTED_MAX = 500, /* in one reply; the same */
+};
+
+/* What is answered without a look at the request. "status" is for those who count. */
+#define CONTROL_NO_PLACE                                                                    \
+    "{\"status\":\"UNAVAILABLE\",\"error\":\"too many programs are connected: ask again\"," \
+    "\"again\":true}"
+#define CONTROL_TOO_LONG \
+    "{\"status\":\"ERROR\",\"error\":\"the request is longer than 64 KiB\"}"
+
+/* Has the node do it, as node_retire(); on an error the process stops, so that there is no answer to be relied on. */
+struct control_retire {
+    enum err (*run)(void *arg, struct core_retirement *wanted, enum status *status);
+    void *arg;
+};
+
+/* The same, as node_end_vote(). */
+struct control_close {
+    enum err (*run)(void *arg, struct core_closing *wanted, enum status *status,
+                    bool *changed);
+    void *arg;
+};
+
+/* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_component_reply()'s,
+ * once the node has one. The texts of *ask are good until this returns. */
+struct control_ask {
+    void (*run)(void *arg, const struct msg_ask *ask, unsigned wait_ms);
+    void *arg;
+};
+
+struct cluster;
+
+/* What is known beside the node. */
+struct control_about {
+    bool for_group;        /* the request came to the socket of [programs] */
+    enum conf_notes notes; /* what it may do with notes then */
+    const char *node_name;
+    struct public_key key;
+    bool key_known;
+    uint64_t started_ms;               /* wall clock */
+    uint64_t now_ms;                   /* as in peer_figures */
+    const struct network *network;     /* NULL: none */
+    const struct finals *finals;       /* NULL: none */
+    struct cluster *cluster;           /* NULL: none */
+    const char *peer_listen;           /* "": none */
+    bool programs_failed;              /* the socket of [programs] could not be opened */
+    const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
+    struct control_calls_source calls; /* read NULL: not known */
+    struct control_ask ask;            /* run NULL: it cannot */
+    struct control_close close;
+    struct control_retire retire; /* run NULL: it cannot */
+    const struct times *commits;  /* NULL: not known */
+};
+
+/* Answer one request; never fails but for memory (NULL): a request that makes no sense gets a reply
+ * that says so. The reply is a NUL-terminated text, to be freed with free(). It is also NULL if about->ask was called,
+ * whose answer comes later. Changes nothing but by that, node_want_checkpoint(), core_new_epoch(), about->retire and about->cluster. */
+char *control_answer(struct node *node, const struct control_about *about,
+                     const char *request, size_t len);
+
+/* ---- for tallyctl, which asks the same of a state that it has read from files ---- */
+
+struct control_view {
+    struct control_about about;
+    struct core *core;
+    struct node_figures figures;
+    struct node *node; /* NULL: read from files */
+};
+
+struct json_t;
+
+/* Both are jansson's; the caller owns what comes back. NULL as with control_answer(). */
+struct json_t *control_do(const struct control_view *view, const struct json_t *request);
+
+#endif

@@ -1,0 +1,99 @@
+#include "replica/control/count.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "replica/control/options.h"
+#include "replica/control/request.h"
+
+/* ---- what is asked ---- */
+
+static bool refuse(char error[VERB_ERROR_SIZE], const char *why)
+{
+    snprintf(error, VERB_ERROR_SIZE, "%s", why);
+    return false;
+}
+
+bool control_count_read(const json_t *request, struct control_given *given,
+                        struct msg_ask *req, unsigned *wait_ms,
+                        char error[VERB_ERROR_SIZE])
+{
+    if (!control_given_read(request, &verb_rows[VERB_COUNT], given, error) ||
+        !control_given_wait(request, wait_ms, error) ||
+        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &given->given, req, error))
+        return false;
+    return given->given.option[OPTION_ID].at != NULL ||
+           refuse(
+               error,
+               "\"id\" is missing: without one, a request that is repeated would count "
+               "twice. Expected a text that no other count of this counter has, such as "
+               "an order's number or what uuidgen prints; repeats have the same");
+}
+
+/* ---- what is answered ---- */
+
+static const char *why(const struct msg_answer *rep)
+{
+    if (rep->closed)
+        return "nothing was counted: the vote is closed";
+    switch (rep->status) {
+    case STATUS_UNAVAILABLE:
+        return "nothing was counted: the node takes no counts now, and tallyctl status "
+               "tells why; ask again";
+    case STATUS_UNKNOWN:
+        return "it cannot be told yet whether it was counted: ask again with the same id, "
+               "which counts at most once";
+    case STATUS_DENIED:
+        return "nothing was counted: the total would pass max (or 2^62), or the node has as "
+               "many counters as [log] counters in tally.conf allows";
+    default:
+        return "nothing was counted: the id was used for another count";
+    }
+}
+
+size_t control_count_reply(const struct msg_answer *rep,
+                           char text[CONTROL_COUNT_REPLY_SIZE])
+{
+    const char *status = status_name(rep->status);
+    int len;
+
+    if (status_has_number(rep->status))
+        len = snprintf(
+            text, CONTROL_COUNT_REPLY_SIZE,
+            "{\"number\":%" PRId64 ",\"total\":%" PRId64 ",\"status\":\"%s\"%s}",
+            rep->number, rep->total, status, rep->repeat ? ",\"repeat\":true" : "");
+    else
+        len = snprintf(text, CONTROL_COUNT_REPLY_SIZE,
+                       "{\"status\":\"%s\",\"error\":\"%s\"}", status, why(rep));
+    return (size_t)len;
+}
+
+/* ---- the request ---- */
+
+static json_t *wrong_count(const char *why)
+{
+    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", why);
+}
+
+static json_t *do_count(const struct control_view *view, const json_t *request)
+{
+    const struct control_ask *node = &view->about.ask;
+    struct control_given given;
+    struct msg_ask req;
+    char error[VERB_ERROR_SIZE];
+    unsigned wait_ms;
+
+    if (!control_count_read(request, &given, &req, &wait_ms, error))
+        return wrong_count(error);
+    if (node->run == NULL)
+        return control_error("the node is not running: only a running node counts");
+    node->run(node->arg, &req, wait_ms);
+    return NULL;
+}
+
+const struct control_request control_count_request = {.name = "count",
+                                                      .answer = do_count,
+                                                      .for_group = do_count,
+                                                      .verb = &verb_rows[VERB_COUNT],
+                                                      .members = {"wait"}};

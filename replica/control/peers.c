@@ -1,0 +1,55 @@
+/* replica/control/peers.c: "peers": the other nodes, as this one sees them. */
+#include "replica/control/request.h"
+
+/* for_etcd: this node gets FINAL numbers from an etcd, or is to. */
+static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool for_etcd)
+{
+    const struct peer_figures *f = &peer->figures;
+
+    return json_pack(
+        "{s:s, s:s, s:b, s:b, s:o, s:b, s:b, s:b, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:b, s:o, s:o}",
+        "name", f->name, "address", peer->address, "reached", peer->reached, "connected",
+        f->connected, "behind", f->known ? control_json_u64(f->lacks) : json_null(),
+        "too_far", f->too_far, "differs", f->differs, "rivals", f->rivals, "rival_from",
+        f->rival_from, "fetched", control_json_u64(f->fetched), "fetch_bytes",
+        control_json_u64(f->fetch_bytes), "heard_ms",
+        f->heard_ms == 0 ? json_null() : control_json_u64(now_ms - f->heard_ms), "sent",
+        control_json_u64(f->sent), "received", control_json_u64(f->received), "refused",
+        control_json_u64(f->refused), "refused_ms",
+        f->refused == 0 ? json_null() : control_json_u64(now_ms - f->refused_ms),
+        "forged", control_json_u64(f->forged), "stale", control_json_u64(f->stale),
+        "newer", control_json_u64(f->newer), "reads_epochs",
+        for_etcd && f->known ? json_boolean(!f->old) : json_null(), "direct",
+        peer->direct, "stalled_ms",
+        control_json_u64(f->known && f->lacks > 0 ? now_ms - f->took_ms : 0), "log_bytes",
+        control_json_u64(f->log_bytes));
+}
+
+static json_t *do_peers(const struct control_view *view, const json_t *request)
+{
+    const struct network *network = view->about.network;
+    const struct finals *finals = view->about.finals;
+    struct etcd_health health;
+    bool for_etcd = finals != NULL && finals_health(finals, &health);
+    json_t *list = json_array();
+
+    (void)request;
+    if (view->node == NULL) {
+        json_decref(list);
+        return control_error("the node is not running: only its process knows its peers");
+    }
+    for (size_t i = 0; network != NULL && i < network_count(network); i++) {
+        struct network_peer peer;
+
+        network_peer(network, i, &peer);
+        if (json_array_append_new(list, json_peer(&peer, view->about.now_ms, for_etcd)) !=
+            0) {
+            json_decref(list);
+            return NULL;
+        }
+    }
+    return json_pack("{s:o}", "peers", list);
+}
+
+const struct control_request control_peers_request = {.name = "peers",
+                                                      .answer = do_peers};

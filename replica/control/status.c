@@ -1,0 +1,303 @@
+/* replica/control/status.c: "status": what the node is, and how it fares. */
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "replica/control/request.h"
+#include "replica/control/settings.h"
+#include "replica/control/status_nodes.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
+#include "replica/dir/key.h"
+#include "replica/disk/archiver.h"
+
+static json_t *json_id(const struct id *id)
+{
+    char hex[ID_HEX + 1];
+
+    if (id_is_zero(id))
+        return json_null();
+    id_format(id, hex);
+    return json_string(hex);
+}
+
+static json_t *json_end(const struct stream_end *end)
+{
+    char hash[2 * HASH_BYTES + 1];
+
+    if (end->position.number == 0)
+        return json_null();
+    sodium_bin2hex(hash, sizeof hash, end->hash.byte, sizeof end->hash.byte);
+    return json_pack("{s:o, s:o, s:s}", "stream", json_id(&end->position.stream),
+                     "number", control_json_u64(end->position.number), "hash", hash);
+}
+
+/* None before a stream that is held names one. */
+static json_t *json_cluster(const struct core_figures *f)
+{
+    return id_is_zero(&f->cluster) ? json_null() : json_id(&f->cluster);
+}
+
+static json_t *json_checkpoint(const struct node_figures *f)
+{
+    if (f->checkpoint == 0)
+        return json_null();
+    return json_pack("{s:o, s:o, s:o}", "number", control_json_u64(f->checkpoint), "lsn",
+                     control_json_u64(f->checkpoint_lsn), "made_ms",
+                     control_json_u64(f->checkpoint_wall_ms));
+}
+
+static json_t *status_process(const struct control_view *view)
+{
+    if (view->node == NULL)
+        return json_pack("{s:b, s:s}", "running", 0, "version", TALLY_VERSION);
+    return json_pack("{s:b, s:s, s:i, s:o, s:o}", "running", 1, "version", TALLY_VERSION,
+                     "pid", (int)getpid(), "started_ms",
+                     control_json_u64(view->about.started_ms), "log_lines_dropped",
+                     control_json_u64(log_dropped()));
+}
+
+static int status_node(json_t *status, const struct control_about *about)
+{
+    char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
+
+    if (json_object_set_new(status, "node", json_string(about->node_name)) != 0)
+        return -1;
+    if (!about->key_known)
+        return 0;
+    key_format(&about->key, key, fingerprint);
+    return json_object_set_new(status, "key", json_string(key)) |
+           json_object_set_new(status, "fingerprint", json_string(fingerprint));
+}
+
+static json_t *status_peers(const struct network *network)
+{
+    struct network_figures figures = {.listening = true};
+    size_t count = network != NULL ? network_count(network) : 0;
+    json_int_t connected = 0, rivals = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        struct network_peer peer;
+
+        network_peer(network, i, &peer);
+        connected += peer.figures.connected;
+        rivals += peer.figures.rivals;
+    }
+    if (network != NULL)
+        network_figures(network, &figures);
+    return json_pack("{s:I, s:I, s:I, s:b, s:b, s:o, s:o}", "count", (json_int_t)count,
+                     "connected", connected, "rivals", rivals, "copied", figures.copied,
+                     "listening", figures.listening, "strangers",
+                     control_json_u64(figures.strangers), "cut_off",
+                     control_json_u64(figures.cut_off));
+}
+
+static json_t *json_digest(struct core *core)
+{
+    char hex[2 * HASH_BYTES + 1];
+    struct hash digest;
+
+    core_digest(core, &digest);
+    sodium_bin2hex(hex, sizeof hex, digest.byte, sizeof digest.byte);
+    return json_string(hex);
+}
+
+static json_t *status_copies(const struct control_view *view)
+{
+    const struct core_figures *f = &view->figures.core;
+
+    return json_pack("{s:i, s:i, s:b, s:o, s:o}", "wanted", (int)f->copies, "nodes",
+                     (int)f->nodes, "to_be_had", core_copies_to_be_had(view->core),
+                     "waiting", control_json_u64(f->waiting), "late",
+                     control_json_u64(f->late));
+}
+
+static json_t *json_doubt(enum giver giver)
+{
+    const struct giver_row *row = giver_row(giver);
+
+    return row->doubts ? json_string(row->name) : json_null();
+}
+
+/* NULL where no etcd is used. */
+static json_t *status_etcd(const struct control_view *view)
+{
+    const struct core_figures *f = &view->figures.core;
+    struct etcd_health health;
+    bool troubled, numbers;
+
+    if (view->about.finals == NULL || !finals_health(view->about.finals, &health))
+        return json_null();
+    troubled = health.trouble != TROUBLE_NONE;
+    /* A member without a majority answers some questions, and then seems to have no trouble. */
+    numbers = f->giver == GIVER_ETCD && !troubled && !f->etcd_fails;
+    return json_pack(
+        "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
+        troubled, "reached", health.reached, "endpoint", health.endpoint, "version",
+        health.version, "answer_us", control_json_u64(health.answer_us), "answers",
+        control_json_times(finals_answers(view->about.finals)), "failed",
+        control_json_u64(finals_failed(view->about.finals)), "says", health.text,
+        "numbers", numbers, "epoch", control_json_u64(f->epoch), "doubt",
+        json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
+}
+
+/* Null if old files of the log are deleted. A path that is not UTF-8 is null, too. */
+static json_t *status_archive(void)
+{
+    const char *folder;
+    json_t *path;
+    int trouble;
+
+    if (!archived_disk_look(&folder, &trouble))
+        return json_null();
+    path = json_string(folder);
+    return json_pack("{s:o, s:o}", "folder", path != NULL ? path : json_null(), "trouble",
+                     trouble != 0 ? json_string(strerror(trouble)) : json_null());
+}
+
+/* What only a process knows. */
+static int status_cluster(json_t *status, const struct control_view *view)
+{
+    const char *listen = view->about.peer_listen;
+    json_t *more;
+    int failed;
+
+    if (view->node == NULL)
+        return 0;
+    more = json_pack(
+        "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}", "digest",
+        json_digest(view->core), "numbers", status_name(core_told_status(view->core)),
+        "giver", giver_row(core_giver(view->core))->name, "joining",
+        !core_is_open(view->core), "peer_listen",
+        listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
+        status_peers(view->about.network), "copies", status_copies(view), "etcd",
+        status_etcd(view), "archive", status_archive(), "lost_zone",
+        view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
+        control_nodes(view->about.cluster, view->about.now_ms));
+    failed = json_object_update(status, more);
+    json_decref(more);
+    return failed;
+}
+
+static int status_commits(json_t *status, const struct times *commits)
+{
+    if (commits == NULL)
+        return 0;
+    return json_object_set_new(status, "commit_times", control_json_times(commits));
+}
+
+static int status_settings(json_t *status)
+{
+    struct control_settings settings;
+
+    if (!control_settings_look(&settings))
+        return 0;
+    return json_object_set_new(
+        status, "settings",
+        json_pack("{s:o, s:i, s:o, s:b}", "counters", control_json_u64(settings.counters),
+                  "country", (int)settings.country, "waiting",
+                  settings.waiting[0] != '\0' ? json_string(settings.waiting)
+                                              : json_null(),
+                  "refused", settings.refused));
+}
+
+static json_t *json_log(const struct node_figures *f)
+{
+    char check[17];
+
+    snprintf(check, sizeof check, "%016" PRIx64, f->end.check);
+    return json_pack("{s:o, s:o, s:s}", "first", control_json_u64(f->first), "end",
+                     control_json_u64(f->end.lsn), "check", check);
+}
+
+static json_t *json_stuck(enum node_stuck stuck)
+{
+    static const char *const names[] = {[NODE_STUCK_FORK] = "fork",
+                                        [NODE_STUCK_DOUBT] = "doubt",
+                                        [NODE_STUCK_VERSION] = "version",
+                                        [NODE_STUCK_LOG] = "log"};
+
+    return stuck == NODE_GOES_ON ? json_null() : json_string(names[stuck]);
+}
+
+static json_t *json_stuck_stream(const struct node_figures *f)
+{
+    char stream[ID_HEX + 1];
+
+    id_format(&f->stuck_stream, stream);
+    return f->stuck == NODE_GOES_ON || f->stuck == NODE_STUCK_VERSION
+               ? json_null()
+               : json_string(stream);
+}
+
+static json_t *json_damaged(const struct node_figures *f)
+{
+    return f->damaged ? json_pack("{s:s, s:o}", "file", f->damaged_file, "offset",
+                                  control_json_u64(f->damaged_offset))
+                      : json_null();
+}
+
+static json_t *json_limits(const struct core *core)
+{
+    struct core_limit limits[CONTROL_LIMITS_MAX];
+    const size_t count = core_limits(core, limits, CONTROL_LIMITS_MAX);
+    json_t *list = json_array();
+
+    for (const struct core_limit *l = limits; l < limits + count; l++)
+        json_array_append_new(
+            list,
+            json_pack("{s:s, s:b, s:b, s:I, s:I, s:o, s:o}", "name", l->name, "quota",
+                      l->is_quota, "keyed", l->keyed, "places", (json_int_t)l->places,
+                      "max", (json_int_t)l->max, "refused", control_json_u64(l->refused),
+                      "refused_at_ms",
+                      l->refused > 0 ? control_json_u64(l->refused_ms) : json_null()));
+    return list;
+}
+
+static json_t *do_status(const struct control_view *view, const json_t *request)
+{
+    const struct node_figures *f = &view->figures;
+    json_t *status = status_process(view);
+    json_t *figures = json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:b}",
+        "cluster", json_cluster(&f->core), "position", json_end(&f->core.end), "counters",
+        control_json_u64(f->core.items), "streams", control_json_u64(f->core.streams),
+        "forks", control_json_u64(f->core.forks), "doubted",
+        control_json_u64(f->core.doubted), "stuck", json_stuck(f->stuck), "stuck_stream",
+        json_stuck_stream(f), "blocks", control_json_u64(f->core.blocks), "counts",
+        control_json_u64(f->core.ops), "commits", control_json_u64(f->commits),
+        "remembered", control_json_u64(f->core.requests), "log", json_log(f),
+        "recovered_blocks", control_json_u64(f->recovered_blocks), "checkpoint",
+        json_checkpoint(f), "damaged", json_damaged(f), "stays",
+        f->stays[0] != '\0' ? f->stays : NULL, "full", f->full, "busy",
+        view->node != NULL && node_busy(view->node));
+
+    (void)request;
+    if (status == NULL || figures == NULL || status_node(status, &view->about) != 0 ||
+        json_object_update(status, figures) != 0 || status_cluster(status, view) != 0 ||
+        control_calls_set(status, &view->about.calls, view->about.now_ms) != 0 ||
+        json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
+        status_settings(status) != 0 ||
+        status_commits(status, view->about.commits) != 0) {
+        json_decref(status);
+        status = NULL;
+    }
+    json_decref(figures);
+    return status;
+}
+
+/* For the group of [programs]: who else keeps a copy, and how the disk fares, is not theirs to know. */
+static json_t *do_short_status(const struct control_view *view, const json_t *request)
+{
+    (void)request;
+    return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
+                     view->about.node_name, "numbers",
+                     status_name(core_told_status(view->core)), "joining",
+                     !core_is_open(view->core), "full", view->figures.full);
+}
+
+const struct control_request control_status_request = {
+    .name = "status", .answer = do_status, .for_group = do_short_status};

@@ -1,0 +1,77 @@
+#include "replica/control/status_calls.h"
+
+#include <arpa/inet.h>
+
+#include "replica/control/request.h"
+
+json_t *control_json_times(const struct times *times)
+{
+    json_t *below = json_array(), *number = json_array();
+
+    for (size_t i = 0; i < TIMES_BUCKETS; i++) {
+        if (i < TIMES_BUCKETS - 1)
+            json_array_append_new(below, control_json_u64(times_bounds_us[i]));
+        json_array_append_new(number, control_json_u64(times->bucket[i]));
+    }
+    return json_pack("{s:o, s:o, s:o}", "below_us", below, "number", number, "sum_us",
+                     control_json_u64(times->sum_us));
+}
+
+static json_t *json_address(const struct in6_addr *address)
+{
+    char text[INET6_ADDRSTRLEN];
+
+    if (IN6_IS_ADDR_V4MAPPED(address))
+        inet_ntop(AF_INET, &address->s6_addr[12], text, sizeof text);
+    else
+        inet_ntop(AF_INET6, address, text, sizeof text);
+    return json_string(text);
+}
+
+static json_t *json_workers(const struct control_calls *c)
+{
+    return json_pack("{s:o, s:o, s:o, s:o}", "wanted", control_json_u64(c->workers),
+                     "taking", control_json_u64(c->taking), "busy",
+                     control_json_u64(c->busy), "lacking", control_json_u64(c->lacking));
+}
+
+static json_t *json_old_workers(const struct control_old_workers *old, uint64_t now_ms)
+{
+    json_t *all = json_array();
+
+    for (size_t i = 0; i < old->count; i++) {
+        const struct control_old_worker *w = &old->all[i];
+        uint64_t age_ms =
+            w->calls > 0 && now_ms > w->oldest_ms ? now_ms - w->oldest_ms : 0;
+
+        json_array_append_new(
+            all, json_pack("{s:o, s:s, s:o, s:o}", "pid", control_json_u64(w->pid),
+                           "version", w->version, "calls", control_json_u64(w->calls),
+                           "oldest_ms", control_json_u64(age_ms)));
+    }
+    return all;
+}
+
+int control_calls_set(json_t *status, const struct control_calls_source *source,
+                      uint64_t now_ms)
+{
+    struct control_calls c = {.open = 0};
+    json_t *calls;
+
+    if (source->read == NULL)
+        return 0;
+    source->read(source->arg, &c);
+    calls = json_pack(
+        "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "open",
+        control_json_u64(c.open), "stopping", c.stopping, "workers", json_workers(&c),
+        "taken", control_json_u64(c.taken), "refused", control_json_u64(c.refused),
+        "refused_ms",
+        c.refused_ms == 0 ? json_null() : control_json_u64(now_ms - c.refused_ms),
+        "refused_from", c.refused_ms == 0 ? json_null() : json_address(&c.refused_from),
+        "failed", control_json_u64(c.failed), "resends", control_json_u64(c.resends),
+        "workers_started", control_json_u64(c.workers_started), "states_started",
+        control_json_u64(c.states_started), "counts", control_json_u64(c.counts),
+        "answers", control_json_times(&c.answers), "old_workers",
+        json_old_workers(&c.old, now_ms));
+    return json_object_set_new(status, "calls", calls);
+}

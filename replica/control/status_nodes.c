@@ -1,0 +1,108 @@
+#include "replica/control/status_nodes.h"
+
+#include <string.h>
+
+#include "replica/cluster/join.h"
+#include "replica/dir/key.h"
+#include "replica/membership/etcd_bootstrap.h"
+
+enum { CLOSED_MAX = 24 }; /* ports that are told */
+
+static json_t *json_name(const struct roster *roster, const struct roster_node *node)
+{
+    char name[ROSTER_NAME_SIZE];
+
+    if (node == NULL)
+        return json_null();
+    roster_name(roster, node, name);
+    return json_string(name);
+}
+
+static bool is_connected(const struct cluster *c, const struct public_key *key)
+{
+    for (size_t i = 0; c->network != NULL && i < network_count(c->network); i++) {
+        struct network_peer peer;
+
+        network_peer(c->network, i, &peer);
+        if (roster_same_key(&peer.key, key))
+            return peer.figures.connected;
+    }
+    return false;
+}
+
+static json_t *json_node(const struct cluster *c, const struct roster_node *node,
+                         uint64_t now_ms)
+{
+    const struct roster *roster = &c->council.roster;
+    const struct roster_node *inviter = roster_find(roster, &node->inviter);
+    const struct heard *heard = council_heard(&c->council, &node->key, now_ms);
+    char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
+
+    key_format(&node->key, key, fingerprint);
+    return json_pack(
+        "{s:o, s:s, s:s, s:b, s:b, s:o, s:b, s:s?, s:s?}", "name",
+        json_name(roster, node), "address", node->address, "key", key, "self",
+        roster_same_key(&node->key, &c->key.public), "connected",
+        is_connected(c, &node->key), "invited_by",
+        json_name(roster, inviter != node ? inviter : NULL), "member",
+        roster_is_member(roster, &node->key), "etcd",
+        heard != NULL ? report_state_name(heard->report.state) : NULL, "numbers",
+        heard != NULL
+            ? status_name(heard->report.final ? STATUS_FINAL : STATUS_PROVISIONAL)
+            : NULL);
+}
+
+static void add_closed(const struct cluster *c, const struct roster_node *from,
+                       const struct roster_node *to, uint64_t now_ms, json_t *list)
+{
+    static const enum roster_port ports[] = {PORT_PEERS, PORT_ETCD_CLIENTS,
+                                             PORT_ETCD_MEMBERS};
+    const struct roster *roster = &c->council.roster;
+
+    for (size_t i = 0; i < sizeof ports / sizeof *ports; i++)
+        if (json_array_size(list) < CLOSED_MAX &&
+            steward_is_closed(&c->council, from, to, ports[i], now_ms))
+            json_array_append_new(
+                list, json_pack("{s:o, s:o, s:i}", "from", json_name(roster, from), "to",
+                                json_name(roster, to), "port",
+                                (int)roster_port(to->address, ports[i])));
+}
+
+/* Somebody may go on adding nodes in tally.conf. */
+static json_t *json_unlisted(const struct cluster *c)
+{
+    for (size_t i = 0; i < c->written.count; i++) {
+        struct public_key key;
+
+        memcpy(key.byte, c->written.peers[i].key, sizeof key.byte);
+        if (roster_find(&c->council.roster, &key) == NULL)
+            return json_string(c->written.peers[i].name);
+    }
+    return json_null();
+}
+
+json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
+{
+    const struct roster *roster;
+    json_t *list, *closed;
+    char folder[ENTRY_ASIDE_SIZE], mark[ENTRY_MARK_SIZE];
+
+    if (c == NULL || !cluster_has_list(c))
+        return json_null();
+    roster = &c->council.roster;
+    list = json_array();
+    closed = json_array();
+    for (const struct roster_node *to = roster->node; to < roster->node + roster->count;
+         to++) {
+        if (to->removed)
+            continue;
+        json_array_append_new(list, json_node(c, to, now_ms));
+        for (size_t i = 0; i < roster->count; i++)
+            if (!roster->node[i].removed)
+                add_closed(c, &roster->node[i], to, now_ms, closed);
+    }
+    return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b}", "list", list, "closed",
+                     closed, "removed", council_is_out(&c->council), "runs_etcd",
+                     cluster_runs_etcd(c), "says", c->news.says, "unlisted",
+                     json_unlisted(c), "to_add", entry_find_to_add(folder, mark));
+}

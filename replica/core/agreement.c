@@ -1,0 +1,124 @@
+#include "replica/core/core.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/block/mutant.h"
+#include "replica/core/parts.h"
+
+/* All nodes may write under the same key at the same moment. So a caller is answered once every node has this write, and this node has
+ * all that they wrote before. Then all nodes see the same writes, and so does every later caller. */
+
+enum { AGREE_MS = 500 };
+
+bool core_awaits_agreement(const struct core *core)
+{
+    return core->settling.count > 0;
+}
+
+/* Of a stream that forks, nobody can say who holds it. */
+static bool is_frozen(const struct core *core, struct own_place place)
+{
+    return place.stream > 0 && place.stream <= core->streams.own_count &&
+           core->streams.own[place.stream - 1]->frozen;
+}
+
+/* Without peers there is nobody else to write. */
+static bool is_agreed(const struct core *core, struct own_place place,
+                      struct own_place agreed)
+{
+    return core->trusted_count == 0 || MUTANT(agree_alone) ||
+           (!own_place_before(agreed, place) && !is_frozen(core, place));
+}
+
+bool core_has_left(const struct core *core, const struct public_key *key)
+{
+    const size_t members = core_members(core);
+
+    for (size_t i = 0; i < members; i++)
+        if (memcmp(&core->trusted[i], key, sizeof *key) == 0)
+            return false;
+    return core->trusted_count == 0 || core->told;
+}
+
+void core_set_presence(struct core *core, uint32_t silent, bool met_all)
+{
+    core->silent = silent;
+    core->met_all = met_all;
+}
+
+bool core_has_met_all(const struct core *core)
+{
+    return core->met_all && core->trusted_count > 0;
+}
+
+bool core_is_silent(const struct core *core, const struct id *stream)
+{
+    const struct stream *held =
+        core->silent != 0 ? streams_find(&core->streams, stream) : NULL;
+
+    for (size_t i = 0; held != NULL && i < core_members(core); i++)
+        if (memcmp(&core->trusted[i], &held->key, sizeof held->key) == 0)
+            return (core->silent >> i & 1) != 0;
+    return false;
+}
+
+bool core_all_alike(const struct core *core)
+{
+    return core->trusted_count == 0 || core->alike;
+}
+
+bool core_agreed(struct core *core, struct own_place here, struct own_place all,
+                 bool alike)
+{
+    const struct wait *first = waits_first(&core->settling);
+
+    core->agreed_here = here;
+    core->agreed = all;
+    core->alike = alike;
+    core->told = true;
+    return first != NULL && is_agreed(core, first->place, here);
+}
+
+bool core_add_settling(struct core *core, struct wait *wait)
+{
+    if (is_agreed(core, wait->place, core->agreed_here))
+        return false;
+    wait->due_ms = core->now_ms + AGREE_MS;
+    return waits_add(&core->settling, wait);
+}
+
+struct msg_answer core_settled(const struct core *core, const struct wait *wait)
+{
+    struct msg_answer answer = {.id = wait->asked,
+                                .status = is_agreed(core, wait->place, core->agreed)
+                                              ? STATUS_FINAL
+                                              : STATUS_PROVISIONAL};
+
+    core_asked(core, wait->ask)->settle(core, wait->ask, &answer);
+    return answer;
+}
+
+void core_settle(const struct core *core, const struct wait *wait, bool known,
+                 core_reply_fn *reply, void *arg)
+{
+    const struct msg_answer answer =
+        known ? core_settled(core, wait)
+              : (struct msg_answer){.id = wait->asked, .status = STATUS_UNKNOWN};
+
+    reply(arg, wait->ticket, &answer);
+    free(wait->ask);
+}
+
+/* The oldest question comes first. That is also the order of the log, except for questions that were asked again. */
+void core_answer_settling(struct core *core, core_reply_fn *reply, void *arg)
+{
+    for (; core->settling.count > 0; waits_drop_first(&core->settling)) {
+        const struct wait *first = waits_first(&core->settling);
+
+        if (!is_agreed(core, first->place, core->agreed_here) &&
+            core->now_ms < first->due_ms)
+            break;
+        core_settle(core, first, true, reply, arg);
+    }
+}

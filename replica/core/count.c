@@ -1,0 +1,382 @@
+#include "replica/core/core.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "replica/block/mutant.h"
+#include "replica/core/parts.h"
+
+/* The place in this node's own history that a worker had heard of. False if this log does not hold it. */
+static bool find_heard(const struct core *core, const struct position *heard,
+                       struct own_place *place)
+{
+    const struct stream *stream;
+
+    *place = (struct own_place){0};
+    if (id_is_zero(&heard->stream))
+        return true;
+    stream = streams_find(&core->streams, &heard->stream);
+    if (stream == NULL || stream->own == 0 || heard->number > stream->end.position.number)
+        return false;
+    *place = (struct own_place){stream->own, heard->number};
+    return true;
+}
+
+/* Can it be told that a request which was first asked after `heard`, and whose id is not remembered, was never
+ * counted? Not where the memory does not reach back so far, nor where this log does not hold
+ * that position: then it was wiped or restored, and may have forgotten the count. Voters are never forgotten. */
+static bool memory_reaches(const struct core *core, const struct msg_ask *req)
+{
+    struct own_place place;
+
+    if (MUTANT(ignore_heard))
+        return true;
+    return find_heard(core, &req->heard, &place) &&
+           (req->votes || !own_place_before(place, requests_reach(core->requests)));
+}
+
+/* True if another request was counted under this id. A request that is sent again may meet its own count, which then stands
+ * behind what the worker had heard of when it first asked. */
+static bool is_repeat(const struct core *core, const struct request *known,
+                      const struct msg_ask *req)
+{
+    struct own_place heard;
+
+    return !req->resent || (find_heard(core, &req->heard, &heard) &&
+                            !own_place_before(heard, known->place));
+}
+
+/* A voter may ask for another candidate, and is counted for the first one. */
+static bool is_same(const struct request *known, const struct msg_ask *req)
+{
+    return req->votes ||
+           (known->value == req->amount && known->item->key_len == req->name_len &&
+            memcmp(known->item->key, req->name, req->name_len) == 0);
+}
+
+struct own_place core_gathering_place(const struct core *core)
+{
+    const struct stream *own = streams_find(&core->streams, &core->config.stream);
+
+    return (struct own_place){own != NULL ? own->own : core->streams.own_count + 1,
+                              core->sealed_end.position.number + 1};
+}
+
+/* How it waits for a FINAL number: as the request says, or this node. */
+static void set_number_wait(const struct core *core, const struct msg_ask *req,
+                            struct wait *wait)
+{
+    wait->number_ms =
+        req->waits && !MUTANT(wait_alike) ? req->wait_ms : core_number_wait(core);
+    wait->late_fails =
+        req->late_fails || (core_late_fails(core) && !req->late_provisional);
+}
+
+static enum core_verdict refuse(struct msg_answer *rep, enum status status)
+{
+    rep->status = status;
+    return CORE_ANSWERED;
+}
+
+static enum core_verdict repeat_known(const struct core *core,
+                                      const struct request *first,
+                                      const struct wait *wait, struct msg_answer *rep)
+{
+    *rep = core_known_answer(core, first, wait);
+    return CORE_ANSWERED;
+}
+
+/* What the request was counted as first, if this node knows it; else as its own count. */
+static const struct request *first_of(const struct core *core,
+                                      const struct request *known)
+{
+    const struct request *first =
+        known->shared ? known_first(core->known, &known->id) : NULL;
+
+    return first != NULL && !first->elsewhere ? first : known;
+}
+
+static enum core_verdict repeat(struct core *core, const struct request *known,
+                                const struct msg_ask *req, uint64_t ticket,
+                                struct msg_answer *rep)
+{
+    const struct request *first = first_of(core, known);
+    struct wait wait = {.ticket = ticket,
+                        .item = known->item,
+                        .asked = req->id,
+                        .id = known->id,
+                        .number = known->number,
+                        .max = req->max,
+                        .place = known->place,
+                        .again = true,
+                        .repeat = is_repeat(core, known, req),
+                        .final = known->state == NUMBER_FINAL};
+
+    set_number_wait(core, req, &wait);
+    rep->repeat = wait.repeat || known->elsewhere;
+    /* Of a count whose block is not here yet, etcd may have told that it was another one. */
+    if (first == known && known->other ? is_same(known, req) : !is_same(first, req))
+        return refuse(rep, STATUS_ERROR);
+    if (known->state == NUMBER_GONE && first != known)
+        return repeat_known(core, first, &wait, rep);
+    if (known->state == NUMBER_GONE)
+        return refuse(rep, STATUS_UNKNOWN); /* Also if it is forgotten meanwhile. */
+    if (own_place_before(core_last_place(core), known->place) && !MUTANT(answer_unsynced))
+        return waits_add(&core->unwritten_waits, &wait)
+                   ? CORE_WAITS
+                   : refuse(rep, STATUS_UNKNOWN); /* It may yet be counted. */
+    if (!core_is_copied(core, known->place))
+        return core_add_wait(core, &wait) ? CORE_WAITS : refuse(rep, STATUS_UNKNOWN);
+    if (core_add_numbered(core, &wait))
+        return CORE_WAITS;
+    if (known->state != NUMBER_FINAL && core_takes_final_only(core, &wait) &&
+        core_place_status(core, known->place) == STATUS_PROVISIONAL)
+        return refuse(rep, STATUS_UNKNOWN);
+    rep->number = known->number;
+    rep->total = known->state == NUMBER_FINAL ? core_numbered_total(core, known)
+                                              : known->item->total;
+    return refuse(rep, known->state == NUMBER_FINAL
+                           ? STATUS_FINAL
+                           : core_place_status(core, known->place));
+}
+
+/* Of a voter who was counted at another node, or long ago. The number that he got may still be on its way here. */
+static enum core_verdict repeat_vote(struct core *core, struct wait *wait,
+                                     struct msg_answer *rep)
+{
+    wait->again = wait->repeat = wait->elsewhere = true;
+    wait->number = rep->number; /* The vote may be forgotten meanwhile. */
+    if (rep->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
+        return CORE_WAITS;
+    if (rep->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
+        *rep =
+            (struct msg_answer){.id = rep->id, .status = STATUS_UNKNOWN, .repeat = true};
+    return CORE_ANSWERED;
+}
+
+/* True if etcd is to say which node has counted the request first, and so its number. */
+static bool is_open(const struct core *core, const struct request *first)
+{
+    return first->state == NUMBER_OPEN && first->place.number == core_epoch(core) &&
+           giver_row(core_giver(core))->waits;
+}
+
+static struct group *add_group(struct core *core, const struct op *op, const char *key)
+{
+    struct group *group = &core->groups[core->group_count++];
+
+    *group = (struct group){.component = op->component,
+                            .key = key,
+                            .key_len = op->key_len,
+                            .before = op->before};
+    core->gathered_bytes += BLOCK_GROUP_MAX;
+    if (op->key_len > NAME_MAX_BYTES)
+        core->gathered_bytes += op->key_len - NAME_MAX_BYTES;
+    return group;
+}
+
+/* Until the block is sealed. */
+static const char *keep_string(struct core *core, const char *bytes, size_t len)
+{
+    char *kept = core->strings + core->strings_len;
+
+    assert(core->strings_len + len <= sizeof core->strings);
+    memcpy(kept, bytes, len);
+    core->strings_len += len;
+    return kept;
+}
+
+static void add_op(struct core *core, struct group *group, const struct op *op)
+{
+    const uint32_t index = core->gathered_count++;
+    struct gathered *new = &core->gathered[index];
+
+    if (group->count++ > 0)
+        core->gathered[group->last].next = index + 1;
+    else
+        group->first = index;
+    group->last = index;
+    if (op_format(op) > core->gathered_format)
+        core->gathered_format = op_format(op);
+    new->id = op->id;
+    new->value = op->value;
+    new->kind = op->kind;
+    new->next = 0;
+    new->text_len = op->text_len;
+    new->text = keep_string(core, op->text, op->text_len);
+    core->gathered_bytes += BLOCK_OP_MAX - TAG_MAX_BYTES + op->text_len;
+}
+
+void core_gather(struct core *core, const struct op *op, struct item *item)
+{
+    if (item->mark != core->group_mark) {
+        item->mark = core->group_mark;
+        item->group = core->group_count;
+        add_group(core, op, item->key);
+    }
+    add_op(core, &core->groups[item->group], op);
+}
+
+void core_write(struct core *core, const struct op *op)
+{
+    add_op(core, add_group(core, op, keep_string(core, op->key, op->key_len)), op);
+}
+
+bool core_fits(const struct core *core, size_t ops, size_t room)
+{
+    return BLOCK_FIXED_MAX + core->gathered_bytes +
+               ops * (BLOCK_GROUP_MAX + BLOCK_OP_MAX) <=
+           (room < BLOCK_MAX ? room : BLOCK_MAX);
+}
+
+/* Would the total pass what the request says? *rep has it. */
+static bool passes(const struct core *core, const struct msg_ask *req,
+                   struct msg_answer *rep)
+{
+    if (req->max <= 0)
+        return false;
+    rep->total = counters_admitted(core_counters(core), req->name, req->name_len);
+    rep->number = rep->total;
+    return rep->total > req->max - req->amount && !MUTANT(pass_max);
+}
+
+/* The request is new. */
+static enum core_verdict count_new(struct core *core, const struct msg_ask *req,
+                                   struct wait *wait, size_t room, struct msg_answer *rep)
+{
+    const size_t ids = req->shared || req->votes ? core_ids_of(core, &wait->id) : 0;
+    const bool shared = ids > 0 && core_epoch(core) > 0;
+    struct op op = {.component = COMPONENT_COUNTER,
+                    .kind = req->votes ? OP_VOTE
+                            : shared   ? OP_ADD_SHARED
+                                       : OP_ADD,
+                    .key = req->name,
+                    .key_len = req->name_len,
+                    .text = req->tag,
+                    .text_len = req->tag_len,
+                    .id = wait->id,
+                    .value = req->amount,
+                    .epoch = core_epoch(core),
+                    .format = BLOCK_FORMAT};
+    struct item *item;
+    enum status status;
+
+    if (passes(core, req, rep))
+        return refuse(rep, STATUS_DENIED);
+    /* A block also needs room for this node's copy of the secret that hides its voters. */
+    if (!core_fits(core, req->votes ? 2 : 1, room) ||
+        (shared && core->gathered_shared + ids > FINAL_IDS) ||
+        core->unwritten + core->fresh.count >= CORE_UNWRITTEN_MAX)
+        return core->unwritten > 0 ? CORE_SEAL_FIRST : refuse(rep, STATUS_UNAVAILABLE);
+    if (!waits_add(&core->unwritten_waits, wait))
+        return refuse(rep, STATUS_UNAVAILABLE);
+    status = counters_admit(core_counters(core), &op, &item);
+    if (status != STATUS_FINAL) {
+        waits_drop_last(&core->unwritten_waits);
+        return refuse(rep, status);
+    }
+    op.before = item->total + (MUTANT(number_of_durable) ? 0 : item->reserved - op.value);
+    core_remember(core, &op, item, wait->place);
+    core_gather(core, &op, item);
+    waits_last(&core->unwritten_waits)->item = item;
+    waits_last(&core->unwritten_waits)->number = op.before + op.value;
+    core->unwritten++;
+    core->gathered_shared += ids;
+    return CORE_WAITS;
+}
+
+static enum core_verdict count(struct core *core, const struct msg_ask *req,
+                               uint64_t ticket, size_t room, struct msg_answer *rep)
+{
+    struct wait wait = {.ticket = ticket,
+                        .asked = req->id,
+                        .id = req->id,
+                        .max = req->max,
+                        .place = core_gathering_place(core)};
+    const struct request *known, *first;
+
+    *rep = (struct msg_answer){.id = req->id};
+    set_number_wait(core, req, &wait);
+    if ((req->votes && !core_may_vote(core)) || !core_find_asked(core, req, &wait.id))
+        return refuse(rep, STATUS_UNAVAILABLE);
+    known = requests_find(core->requests, &wait.id);
+    if (known != NULL && MUTANT(count_again) &&
+        own_place_before(core_last_place(core), known->place))
+        known = NULL;
+    if (known != NULL)
+        return repeat(core, known, req, ticket, rep);
+    if (!core_is_open(core))
+        return refuse(rep, STATUS_UNAVAILABLE);
+    if (req->votes)
+        wait.item = core_find_vote(core, &wait.id, rep);
+    if (wait.item != NULL)
+        return repeat_vote(core, &wait, rep);
+    first = req->shared && !req->votes && !MUTANT(forget_known)
+                ? known_first(core->known, &wait.id)
+                : NULL;
+    if (first != NULL && !first->elsewhere && !is_same(first, req))
+        return refuse(rep, STATUS_ERROR);
+    if (first != NULL && !is_open(core, first))
+        return repeat_known(core, first, &wait, rep);
+    rep->closed = req->votes && core_vote_is_over(core, &wait.id);
+    if (rep->closed)
+        return refuse(rep, STATUS_DENIED);
+    if (!memory_reaches(core, req))
+        return refuse(rep, STATUS_UNKNOWN);
+    if (!core_copies_to_be_had(core))
+        return refuse(rep, STATUS_UNAVAILABLE);
+    return count_new(core, req, &wait, room, rep);
+}
+
+enum core_verdict core_count(struct core *core, const struct msg_ask *req,
+                             uint64_t ticket, size_t room, struct msg_answer *rep)
+{
+    const enum core_verdict verdict = count(core, req, ticket, room, rep);
+
+    if (verdict == CORE_ANSWERED)
+        core_keep_below(req->max, rep);
+    return verdict;
+}
+
+enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
+                              size_t room, enum status *status)
+{
+    const struct item *item =
+        counters_find(core_counters(core), wanted->name, wanted->name_len);
+    struct op op = {.component = COMPONENT_COUNTER,
+                    .kind = wanted->show ? OP_SHOW : OP_RETIRE,
+                    .key = wanted->name,
+                    .key_len = wanted->name_len,
+                    .text = wanted->reason,
+                    .text_len = wanted->reason_len,
+                    .id = wanted->id};
+    struct item *admitted;
+
+    assert(core->gathered_count == 0);
+    *status = core_is_open(core) ? STATUS_ERROR : STATUS_UNAVAILABLE;
+    if (!core_is_open(core) || item == NULL)
+        return CORE_ANSWERED;
+    *status = core_status(core);
+    if (item_hidden(item) != wanted->show)
+        return CORE_ANSWERED; /* It is so already. */
+    *status = STATUS_UNAVAILABLE;
+    if (room < BLOCK_FIXED_MAX + BLOCK_GROUP_MAX + BLOCK_OP_MAX)
+        return CORE_ANSWERED;
+    op.value = (int64_t)item->retirement.generation + 1;
+    *status = counters_admit(core_counters(core), &op, &admitted);
+    if (*status != STATUS_FINAL)
+        return CORE_ANSWERED;
+    op.before = item->total + item->reserved;
+    core_gather(core, &op, admitted);
+    *status = core_status(core);
+    return CORE_WAITS;
+}
+
+const struct component counters_component = {
+    .name = "counters",
+    .store = &counters_store,
+    .verbs = {&verb_rows[VERB_COUNT], &verb_rows[VERB_GET]},
+    .look = core_get,
+    .ask = core_count,
+    .check = counters_check,
+    .apply = core_apply_to_counter};

@@ -1,0 +1,471 @@
+#include "replica/core/entries/limit_index.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+
+enum {
+    TAIL_BYTES = 2 + ID_BYTES, /* of a key, behind its OF */
+    IDLE_MAX = 256, /* names without shares that are remembered, for their figures */
+};
+
+/* ---- keys and texts ---- */
+
+struct share_key share_key_of(const struct msg_ask *ask, enum share_kind kind)
+{
+    struct share_key key;
+    struct writer w = writer_of(key.bytes, sizeof key.bytes);
+
+    write_bytes(&w, ask->name, ask->name_len);
+    write_u8(&w, 0);
+    write_bytes(&w, ask->of.bytes, ask->of.len);
+    write_u8(&w, 0);
+    write_u8(&w, (uint8_t)kind);
+    write_bytes(&w, ask->id.byte, ID_BYTES);
+    key.len = (uint8_t)w.len;
+    return key;
+}
+
+struct share_key share_key(const struct share *share)
+{
+    struct share_key key = {.len = (uint8_t)(share->limit->key_len + ID_BYTES)};
+
+    memcpy(key.bytes, share->limit->key, share->limit->key_len);
+    memcpy(key.bytes + share->limit->key_len, share->owner.id.byte, ID_BYTES);
+    return key;
+}
+
+/* False for the keys of limits.c that are no share's. */
+static bool is_share_key(const char *key, uint8_t len)
+{
+    const char *tail = key + (len > TAIL_BYTES ? len - TAIL_BYTES : 0);
+
+    return len > TAIL_BYTES && len <= ENTRIES_KEY_MAX && tail[0] == '\0' &&
+           (tail[1] == SHARE_PLACE || tail[1] == SHARE_COUNT) &&
+           strlen(key) < (size_t)(tail - key) && name_valid(key, strlen(key));
+}
+
+uint8_t share_text_write(const struct share_text *text, char bytes[SHARE_TEXT_MAX])
+{
+    struct writer w = writer_of(bytes, SHARE_TEXT_MAX);
+
+    write_varint(&w, (uint64_t)text->amount);
+    write_varint(&w, (uint64_t)text->max);
+    write_varint(&w, text->since_s);
+    if (text->call.len > 0)
+        write_bytes(&w, text->call.bytes,
+                    text_cut(text->call.bytes, text->call.len, SHARE_CALL_MAX));
+    return (uint8_t)w.len;
+}
+
+bool share_text_read(const char *bytes, uint8_t len, struct share_text *text)
+{
+    struct reader r = reader_of(bytes, len);
+
+    text->amount = (int64_t)read_varint(&r);
+    text->max = (int64_t)read_varint(&r);
+    text->since_s = read_varint(&r);
+    text->call.len = (uint8_t)r.left;
+    text->call.bytes = (const char *)read_bytes(&r, r.left);
+    return !r.bad && text->amount > 0 && text->max >= 0;
+}
+
+/* ---- looking ---- */
+
+struct shares *shares_of(const struct keyed *state)
+{
+    return keyed_index(state);
+}
+
+static struct limit *find_limit(const struct shares *s, const char *key, uint8_t key_len)
+{
+    struct limit *limit;
+
+    HASH_FIND(hh, s->limits, key, (unsigned)(key_len - ID_BYTES), limit);
+    return limit;
+}
+
+struct limit *shares_limit(const struct shares *s, const struct share_key *key)
+{
+    return find_limit(s, key->bytes, key->len);
+}
+
+static struct share *first_of(const struct shares *s, const struct share_owner *owner)
+{
+    struct share *share;
+
+    HASH_FIND(hh, s->by_id, owner, sizeof *owner, share);
+    return share;
+}
+
+struct share *shares_of_call(const struct shares *s, const struct id *id)
+{
+    return first_of(s, &(struct share_owner){.id = *id});
+}
+
+static struct share_owner owner_of(const struct limit *limit, const char *key)
+{
+    struct share_owner owner = {.quota =
+                                    limit->name->key[0] == SHARE_COUNT ? limit : NULL};
+
+    memcpy(owner.id.byte, key + limit->key_len, ID_BYTES);
+    return owner;
+}
+
+static struct share *find_share(const struct shares *s, const char *key, uint8_t key_len)
+{
+    const struct limit *limit = find_limit(s, key, key_len);
+    struct share_owner owner;
+    struct share *share;
+
+    if (limit == NULL)
+        return NULL;
+    owner = owner_of(limit, key);
+    share = first_of(s, &owner);
+    while (share != NULL && share->limit != limit)
+        share = share->same_id;
+    return share;
+}
+
+struct share *shares_find(const struct shares *s, const struct share_key *key)
+{
+    return find_share(s, key->bytes, key->len);
+}
+
+/* ---- names ---- */
+
+struct limit_name *shares_name(const struct shares *s, enum share_kind kind,
+                               const char *name, size_t len)
+{
+    char key[1 + NAME_MAX_BYTES] = {(char)kind};
+    struct limit_name *found;
+
+    memcpy(key + 1, name, len);
+    HASH_FIND(hh, s->names, key, (unsigned)(1 + len), found);
+    return found;
+}
+
+static void leave_idle(struct shares *s, struct limit_name *name)
+{
+    DL_DELETE(s->idle, name);
+    s->idle_count--;
+}
+
+/* Names with the day or the minute in them would add up for ever, so the oldest goes. */
+static void enter_idle(struct shares *s, struct limit_name *name)
+{
+    struct limit_name *oldest = s->idle;
+
+    if (s->idle_count == IDLE_MAX) {
+        leave_idle(s, oldest);
+        HASH_DEL(s->names, oldest);
+        free(oldest);
+    }
+    DL_APPEND(s->idle, name);
+    s->idle_count++;
+}
+
+struct limit_name *shares_add_name(struct shares *s, enum share_kind kind,
+                                   const char *name, size_t len)
+{
+    struct limit_name *new = shares_name(s, kind, name, len);
+
+    if (new != NULL || (new = calloc(1, sizeof *new + 1 + len + 1)) == NULL)
+        return new;
+    new->key[0] = (char)kind;
+    memcpy(new->key + 1, name, len);
+    HASH_ADD(hh, s->names, key, (unsigned)(1 + len), new);
+    if (new->hh.tbl == NULL) {
+        free(new);
+        return NULL;
+    }
+    enter_idle(s, new);
+    return new;
+}
+
+/* ---- sums ---- */
+
+static struct share_sum **find_sum(struct share_sum **sum, const struct id *stream,
+                                   uint64_t ends_ms)
+{
+    while (*sum != NULL &&
+           ((*sum)->ends_ms != ends_ms || !id_equal(&(*sum)->stream, stream)))
+        sum = &(*sum)->next;
+    return sum;
+}
+
+/* Returns false without memory. */
+static bool add_to_sum(struct share_sum **sums, const struct share *share,
+                       uint64_t ends_ms)
+{
+    struct share_sum **sum = find_sum(sums, &share->at.stream, ends_ms);
+
+    if (*sum == NULL && (*sum = calloc(1, sizeof **sum)) == NULL)
+        return false;
+    (*sum)->stream = share->at.stream;
+    (*sum)->ends_ms = ends_ms;
+    (*sum)->amount += (uint64_t)share->amount;
+    (*sum)->shares++;
+    return true;
+}
+
+static void take_from_sum(struct share_sum **sums, const struct share *share,
+                          uint64_t ends_ms)
+{
+    struct share_sum **place = find_sum(sums, &share->at.stream, ends_ms), *sum = *place;
+
+    if (sum == NULL) /* There was no memory for it. */
+        return;
+    sum->amount -= (uint64_t)share->amount;
+    if (--sum->shares > 0)
+        return;
+    *place = sum->next;
+    free(sum);
+}
+
+/* ---- shares come and go ---- */
+
+void shares_queue(struct shares *s, struct share *share, enum share_queue queue)
+{
+    DL_DELETE(s->queue[share->queue], share);
+    DL_APPEND(s->queue[queue], share);
+    share->queue = queue;
+    share->queued_ms = s->awake_ms;
+}
+
+/* NULL without memory. */
+static struct limit *add_limit(struct shares *s, const char *key, uint8_t key_len)
+{
+    const uint8_t len = (uint8_t)(key_len - ID_BYTES);
+    struct limit *new = find_limit(s, key, key_len);
+
+    if (new != NULL || (new = calloc(1, sizeof *new + len)) == NULL)
+        return new;
+    new->name = shares_add_name(s, (enum share_kind)key[len - 1], key, strlen(key));
+    new->key_len = len;
+    memcpy(new->key, key, len);
+    if (new->name != NULL)
+        HASH_ADD(hh, s->limits, key, len, new);
+    if (new->hh.tbl != NULL)
+        return new;
+    free(new);
+    return NULL;
+}
+
+static bool ranks_above(const struct share *a, const struct share *b)
+{
+    return a->rank != b->rank ? a->rank > b->rank
+                              : memcmp(a->owner.id.byte, b->owner.id.byte, ID_BYTES) > 0;
+}
+
+static int order_of(const struct share *a, const struct share *b)
+{
+    return ranks_above(a, b) - ranks_above(b, a);
+}
+
+/* A new one belongs near the top, and the sum of old counts near the bottom: so both ends are searched at once. Those of a checkpoint
+ * come in any order, and are sorted afterwards. */
+static void rank(struct limit *limit, struct share *share, bool in_order)
+{
+    struct share *low = limit->shares, *below = low != NULL ? low->below : NULL;
+
+    while (in_order && below != NULL && ranks_above(below, share)) {
+        if (ranks_above(low, share)) {
+            below = low != limit->shares ? low->below : NULL;
+            break;
+        }
+        low = low->above;
+        below = below->below;
+    }
+    DL_APPEND_ELEM2(limit->shares, below, share, below, above);
+}
+
+static bool link_call(struct shares *s, struct share *share)
+{
+    struct share *first = first_of(s, &share->owner);
+
+    if (first == NULL) {
+        HASH_ADD(hh, s->by_id, owner, sizeof share->owner, share);
+        return share->hh.tbl != NULL;
+    }
+    share->same_id = first->same_id;
+    first->same_id = share;
+    return true;
+}
+
+static bool unlink_call(struct shares *s, struct share *share)
+{
+    struct share *first = first_of(s, &share->owner), *next = share->same_id;
+
+    if (first != share) {
+        LL_DELETE2(first, share, same_id);
+        return true;
+    }
+    HASH_DEL(s->by_id, share);
+    if (next != NULL)
+        HASH_ADD(hh, s->by_id, owner, sizeof next->owner, next);
+    return next == NULL || next->hh.tbl != NULL;
+}
+
+/* Returns false without memory: then the index is only good for free_index(). */
+static bool add_share(struct shares *s, const char *key, uint8_t key_len,
+                      const struct entry *entry, bool in_order)
+{
+    struct limit *limit = add_limit(s, key, key_len);
+    struct share *new = limit != NULL ? malloc(sizeof *new) : NULL;
+    struct share_text text;
+
+    if (new == NULL)
+        return false;
+    if (!share_text_read(entry->text, entry->text_len, &text))
+        text = (struct share_text){.amount = 1};
+    *new = (struct share){.limit = limit,
+                          .owner = owner_of(limit, key),
+                          .at = entry->at,
+                          .rank = entry->when_ms,
+                          .ends_ms = entry->ends_ms,
+                          .amount = text.amount,
+                          .came_ms = s->awake_ms,
+                          .queued_ms = s->awake_ms,
+                          .queue = limit->name->key[0] == SHARE_PLACE ? QUEUE_PLACES
+                                                                      : QUEUE_COUNTS};
+    DL_APPEND(s->queue[new->queue], new);
+    rank(limit, new, in_order);
+    if (new->rank > s->top_rank)
+        s->top_rank = new->rank;
+    if (limit->name->sums == NULL)
+        leave_idle(s, limit->name);
+    limit->name->max = text.max;
+    limit->name->keyed = limit->key_len > strlen(key) + 3;
+    /* Each key of a quota ends at a time of its own, so a name's sums leave the time out. */
+    return add_to_sum(&limit->name->sums, new, 0) &&
+           add_to_sum(&limit->sums, new, new->ends_ms) && link_call(s, new);
+}
+
+static bool remove_share(struct shares *s, struct share *share)
+{
+    struct limit *limit = share->limit;
+    const bool done = unlink_call(s, share);
+
+    take_from_sum(&limit->sums, share, share->ends_ms);
+    take_from_sum(&limit->name->sums, share, 0);
+    DL_DELETE(s->queue[share->queue], share);
+    DL_DELETE2(limit->shares, share, below, above);
+    free(share);
+    if (limit->name->sums == NULL)
+        enter_idle(s, limit->name);
+    if (limit->shares == NULL) {
+        HASH_DEL(s->limits, limit);
+        free(limit);
+    }
+    return done;
+}
+
+/* A key has several entries if the same request reached several nodes. They are one share, with the lowest rank of them. */
+static bool on_change(struct keyed *state, const char *key, uint8_t key_len,
+                      bool decoding)
+{
+    struct shares *s = shares_of(state);
+    struct entries_cursor c = entries_of(state, key, key_len);
+    struct entry entry, lowest = {.kind = OP_DROP};
+    struct share *share;
+
+    if (!is_share_key(key, key_len))
+        return true;
+    while (entries_next(&c, &entry))
+        lowest = entry;
+    share = find_share(s, key, key_len);
+    if (share != NULL && lowest.kind != OP_DROP && share->at.number == lowest.at.number &&
+        id_equal(&share->at.stream, &lowest.at.stream))
+        return true;
+    return (share == NULL || remove_share(s, share)) &&
+           (lowest.kind == OP_DROP || add_share(s, key, key_len, &lowest, !decoding));
+}
+
+/* ---- the store ---- */
+
+static void *create(size_t items_max, void (*hash)(struct hash *, const void *, size_t))
+{
+    struct keyed *state = keyed_create(items_max, hash);
+    struct shares *s = state != NULL ? calloc(1, sizeof *s) : NULL;
+
+    if (s != NULL)
+        keyed_set_index(state, s, on_change);
+    else if (state != NULL)
+        keyed_destroy(state);
+    return s != NULL ? state : NULL;
+}
+
+static void free_sums(struct share_sum *sums)
+{
+    struct share_sum *sum, *next;
+
+    LL_FOREACH_SAFE(sums, sum, next)
+    {
+        free(sum);
+    }
+}
+
+/* Free about so many shares. Returns true if none is left. */
+static bool free_index(struct shares *s, size_t shares)
+{
+    HASH_CLEAR(hh, s->by_id);
+    for (; s->limits != NULL && shares > 0; shares--) {
+        struct limit *limit = s->limits;
+        struct share *share = limit->shares;
+
+        if (share != NULL) {
+            limit->shares = share->above;
+            free(share);
+            continue;
+        }
+        HASH_DEL(s->limits, limit);
+        free_sums(limit->sums);
+        free(limit);
+    }
+    for (; s->names != NULL && shares > 0; shares--) {
+        struct limit_name *name = s->names;
+
+        HASH_DEL(s->names, name);
+        free_sums(name->sums);
+        free(name);
+    }
+    return s->names == NULL;
+}
+
+static bool clear(void *state, size_t items)
+{
+    return free_index(shares_of(state), items) && keyed_clear(state, items);
+}
+
+static void destroy(void *state)
+{
+    free_index(shares_of(state), SIZE_MAX);
+    free(shares_of(state));
+    keyed_destroy(state);
+}
+
+static enum err decode_step(void *state, struct reader *r, size_t items)
+{
+    const enum err err = entries_store.decode_step(state, r, items);
+
+    for (struct limit *limit = shares_of(state)->limits; err == ERR_OK && limit != NULL;
+         limit = limit->hh.next)
+        DL_SORT2(limit->shares, order_of, below, above);
+    return err;
+}
+
+const struct store shares_store = {
+    .version = 1,
+    .encodes = keyed_encodes,
+    .create = create,
+    .destroy = destroy,
+    .clear = clear,
+    .digest = keyed_digest,
+    .encoded_max = keyed_encoded_max,
+    .encode = keyed_encode,
+    .snapshot_begin = keyed_snapshot_begin,
+    .snapshot_step = keyed_snapshot_step,
+    .decode_begin = keyed_decode_begin,
+    .decode_step = decode_step,
+};

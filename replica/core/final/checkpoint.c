@@ -1,0 +1,170 @@
+#include "replica/core/final/internal.h"
+
+#include <stdlib.h>
+
+#include "replica/block/mutant.h"
+
+/* ---- checkpoints ---- */
+
+/* Of a request: its state, and this if it may reach several nodes. */
+enum { SHARED_BIT = 4 };
+
+/* Of a claim. */
+struct saved_claim {
+    const struct item *item;
+    int64_t amount;
+    struct own_place settled;
+};
+
+enum err final_save(const struct core *core, struct final_saved *saved)
+{
+    struct saved_claim *to =
+        calloc(claims_count(&core_final(core)->claims) + 1, sizeof *to);
+
+    *saved = (struct final_saved){core_final(core)->giver != GIVER_BEGINS,
+                                  core_final(core)->seen, to, 0};
+    if (to == NULL)
+        return ERR_MEMORY;
+    for (const struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
+        to[saved->count++] = (struct saved_claim){c->item, c->amount, c->settled};
+    return ERR_OK;
+}
+
+void final_encode(const struct final_saved *saved, const struct request *requests,
+                  size_t count, struct writer *w)
+{
+    write_u8(w, saved->opened);
+    write_varint(w, saved->seen);
+    write_varint(w, saved->count);
+    for (size_t i = 0; i < saved->count; i++) {
+        const struct saved_claim *claim = &saved->claims[i];
+
+        write_varint(w, claim->item->rank);
+        write_svarint(w, claim->amount);
+        write_varint(w, claim->settled.stream);
+        write_varint(w, claim->settled.number);
+    }
+    for (size_t i = 0; i < count; i++)
+        write_u8(w, (uint8_t)(requests[i].state | (requests[i].shared ? SHARED_BIT : 0)));
+}
+
+static enum err decode_claims(struct core *core, struct reader *r, struct item **list,
+                              size_t items)
+{
+    uint64_t count = read_varint(r);
+
+    for (uint64_t i = 0; i < count && !r->bad; i++) {
+        uint64_t item = read_varint(r);
+        int64_t amount = read_svarint(r);
+        struct own_place settled;
+
+        settled.stream = read_varint(r);
+        settled.number = read_varint(r);
+        if (r->bad || item >= items || !core_has_place(core, settled) ||
+            list[item]->claim != NULL)
+            return ERR_MALFORMED;
+        if (!claims_restore(&core_final(core)->claims, list[item], amount, settled,
+                            core_last_place(core)))
+            return ERR_MEMORY;
+    }
+    return r->bad ? ERR_MALFORMED : ERR_OK;
+}
+
+/* In the order in which they were remembered; a smaller memory has forgotten the first of them. */
+static enum err decode_states(struct core *core, struct reader *r, uint64_t count)
+{
+    size_t held = requests_count(core_requests(core));
+
+    for (uint64_t i = 0; i < count; i++) {
+        uint8_t byte = read_u8(r), state = byte & (SHARED_BIT - 1);
+        struct request *request =
+            i >= count - held
+                ? requests_at(core_requests(core), (size_t)(i - (count - held)))
+                : NULL;
+
+        if (r->bad || byte >= 2 * SHARED_BIT)
+            return ERR_MALFORMED;
+        if (request == NULL)
+            continue;
+        request->state = (enum request_number)state;
+        request->shared = byte >= SHARED_BIT;
+        if (state == NUMBER_OPEN && !claims_remember(&core_final(core)->claims, request))
+            return ERR_MEMORY;
+    }
+    return ERR_OK;
+}
+
+/* The epoch is that of the newest stream. */
+enum err final_decode(struct core *core, struct reader *r, struct item **list,
+                      size_t items, uint64_t requests)
+{
+    enum err err;
+
+    if (read_bool(r))
+        core_hear(core, HEARD_NUMBER);
+    core_final(core)->seen = read_varint(r);
+    err = decode_claims(core, r, list, items);
+    return err == ERR_OK ? decode_states(core, r, requests) : err;
+}
+
+/* ---- going over to another core ---- */
+
+/* Where the new one is in a later epoch, what the old one was still to get numbers for never gets any. */
+enum err final_move_claims(struct core *core, const struct core *old)
+{
+    core_enter_epochs(core);
+    core_enter_epoch(core, core_final(old)->epoch);
+    if (core_final(core)->epoch > core_final(old)->epoch)
+        return ERR_OK;
+    if (core_final(old)->giver != GIVER_BEGINS)
+        core_hear(core, HEARD_NUMBER);
+    core_final(core)->seen = core_final(old)->seen;
+    for (const struct claim *c = core_final(old)->claims.open; c != NULL; c = c->next) {
+        struct item *item = core_item_here(core, c->item);
+
+        if (item == NULL)
+            return ERR_NOT_FOUND;
+        if (!claims_restore(&core_final(core)->claims, item, c->amount,
+                            core_move_place(core, old, c->settled),
+                            core_move_place(core, old, c->counted)))
+            return ERR_MEMORY;
+    }
+    return ERR_OK;
+}
+
+void final_move_request(struct core *core, const struct core *old, struct request *added)
+{
+    if (added->state != NUMBER_OPEN)
+        return;
+    added->state = NUMBER_OF_STREAM;
+    if (core_epoch(core) == core_epoch(old))
+        claims_remember(&core_final(core)->claims, added);
+}
+
+void final_take_over(struct core *core, const struct core *old)
+{
+    struct final *to = core_final(core);
+    const struct final *from = core_final(old);
+    const struct claims claims = to->claims;
+    const uint64_t epoch = to->epoch, entered_ms = to->entered_ms, seen = to->seen;
+    const enum giver giver = to->giver;
+
+    *to = *from;
+    to->claims = claims;
+    to->epoch = epoch;
+    if (from->epoch != epoch) {
+        to->entered_ms = entered_ms;
+        to->giver = giver;
+        to->seen = seen;
+        to->looked = false;
+        to->drawn = 0;
+    }
+    /* The new state may have forgotten a vote of whose voters this node has told etcd. */
+    if (!MUTANT(keep_told))
+        to->forget = (struct forget){.step = FORGET_LOOK};
+    /* What was asked of etcd is answered to nobody: the next READ tells what became of it. */
+    to->asked = ASKED_NOTHING;
+    to->count = 0;
+    to->shared.told_count = to->shared.repeat_count = to->shared.asked = 0;
+    to->changed = true;
+}

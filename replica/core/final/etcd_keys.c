@@ -1,0 +1,93 @@
+#include "replica/core/final/internal.h"
+
+#include <assert.h>
+
+struct kv_bytes final_written(struct final *f, const struct writer *w)
+{
+    assert(!w->full);
+    f->used += w->len;
+    return (struct kv_bytes){w->start, w->len};
+}
+
+struct writer final_room(struct final *f)
+{
+    return writer_of(f->bytes + f->used, sizeof f->bytes - f->used);
+}
+
+static struct registers_place place(const struct core *core)
+{
+    return registers_place(core_final(core)->prefix, (uint32_t)core_final(core)->epoch);
+}
+
+struct kv_bytes core_epoch_key(struct core *core)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_epoch_key(&at, &w);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_members_key(struct core *core)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_members_key(&at, &w);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_here_key(struct core *core)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_here_key(&at, &core_keys(core)->public, &w);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_key(&at, item->key, item->key_len, own ? &core_keys(core)->public : NULL,
+                  &w);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_name_key(struct core *core, const char *name, uint8_t len)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_key(&at, name, len, NULL, &w);
+    return final_written(core_final(core), &w);
+}
+
+/* No two epochs have the same. A revision would not do: an etcd that went back comes to the same one again. */
+struct kv_bytes core_epoch_value(struct core *core)
+{
+    struct writer w = final_room(core_final(core));
+
+    write_varint(&w, core_final(core)->epoch);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_forgot_key(struct core *core)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_forgot_key(&at, &core_keys(core)->public, &w);
+    return final_written(core_final(core), &w);
+}
+
+struct kv_bytes core_id_key(struct core *core, const struct id *request)
+{
+    struct registers_place at = place(core);
+    struct writer w = final_room(core_final(core));
+
+    registers_id_key(&at, request, &w);
+    return final_written(core_final(core), &w);
+}

@@ -1,0 +1,55 @@
+/* replica/core/formats.c: which components this node writes, so that its peers, or a version that it goes back to, can read them. */
+#include "replica/core/parts.h"
+
+void core_set_format(struct core *core, uint8_t format)
+{
+    core->config.format = format;
+}
+
+bool core_goes_back(const struct core *core)
+{
+    return core->config.format == FORMAT_VOTES;
+}
+
+uint8_t core_reads(const struct core *core)
+{
+    return core_goes_back(core) ? READS_VOTES : component_reads();
+}
+
+void core_set_least_read(struct core *core, uint8_t reads)
+{
+    core->least_read = reads;
+}
+
+unsigned core_encodes(const struct core *core, size_t number)
+{
+    const struct component *component = components[number];
+
+    return core_goes_back(core) && component->reads > READS_VOTES
+               ? 0
+               : component->store->encodes(core->state[number]);
+}
+
+bool core_digests_compare(const struct core *core, uint8_t peer_reads)
+{
+    if (core_goes_back(core))
+        return peer_reads <= READS_VOTES;
+    for (size_t i = 1; i < COMPONENT_END; i++)
+        if (components[i]->reads > peer_reads && core_encodes(core, i) > 0)
+            return false;
+    return true;
+}
+
+/* A member that is away has not said what it reads since this node's start. But it did before, if the component holds anything. */
+bool core_may_write(const struct core *core, const struct component *component)
+{
+    size_t number = 1;
+
+    if (core_reads(core) < component->reads)
+        return false;
+    if (core->trusted_count == 0 || core_members_read(core) >= component->reads)
+        return true;
+    while (components[number] != component)
+        number++;
+    return core->least_read >= component->reads && core_encodes(core, number) > 0;
+}

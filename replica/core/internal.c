@@ -1,0 +1,193 @@
+#include "replica/core/internal.h"
+
+#include <string.h>
+
+#include "replica/core/parts.h"
+
+/* As long as this node has never had a peer, its order is the only one there is. Streams say so, so that it is known
+ * when the peers are taken out of the configuration again. */
+enum status core_status(const struct core *core)
+{
+    return core->trusted_count == 0 && !core->streams.provisional ? STATUS_FINAL
+                                                                  : STATUS_PROVISIONAL;
+}
+
+bool core_has_joined(const struct core *core)
+{
+    return core->open;
+}
+
+const struct crypto *core_crypto(const struct core *core)
+{
+    return core->config.crypto;
+}
+
+const struct key_pair *core_keys(const struct core *core)
+{
+    return &core->config.key;
+}
+
+const struct id *core_run(const struct core *core)
+{
+    return &core->config.stream;
+}
+
+uint64_t core_now(const struct core *core)
+{
+    return core->now_ms;
+}
+
+uint64_t core_wall(const struct core *core)
+{
+    return core->wall_ms;
+}
+
+void core_set_wall(struct core *core, uint64_t wall_ms)
+{
+    core->wall_ms = wall_ms;
+}
+
+size_t core_names_max(const struct core *core)
+{
+    return core->config.items_max;
+}
+
+uint64_t core_quota_ids_ms(const struct core *core)
+{
+    return core->config.quota_ids_ms > 0 ? core->config.quota_ids_ms : CORE_QUOTA_IDS_MS;
+}
+
+const struct public_key *core_trusted(const struct core *core)
+{
+    return core->trusted;
+}
+
+size_t core_trusted_count(const struct core *core)
+{
+    return core->trusted_count;
+}
+
+struct counters *core_counters(const struct core *core)
+{
+    return core->state[COMPONENT_COUNTER];
+}
+
+void *core_held_by(const struct core *core, uint8_t component)
+{
+    return core->state[component];
+}
+
+struct requests *core_requests(const struct core *core)
+{
+    return core->requests;
+}
+
+struct requests *core_known(const struct core *core)
+{
+    return core->known;
+}
+
+void core_save_known(struct core *core)
+{
+    core->saves_known = true;
+}
+
+struct final *core_final(const struct core *core)
+{
+    return core->final;
+}
+
+struct own_place core_last_place(const struct core *core)
+{
+    const struct stream *own = streams_last_own(&core->streams);
+
+    return own == NULL ? (struct own_place){0}
+                       : (struct own_place){own->own, own->end.position.number};
+}
+
+bool core_has_place(const struct core *core, struct own_place place)
+{
+    const struct streams *s = &core->streams;
+
+    if (place.stream == 0)
+        return place.number == 0;
+    return place.stream <= s->own_count &&
+           place.number <= s->own[place.stream - 1]->end.position.number;
+}
+
+struct item *core_item_here(const struct core *core, const struct item *item)
+{
+    return (struct item *)(uintptr_t)counters_find(core_counters(core), item->key,
+                                                   item->key_len);
+}
+
+struct own_place core_move_place(const struct core *core, const struct core *old,
+                                 struct own_place place)
+{
+    const struct id *id;
+
+    if (place.stream == 0)
+        return place;
+    id = &old->streams.own[place.stream - 1]->end.position.stream;
+    place.stream = streams_find(&core->streams, id)->own;
+    return place;
+}
+
+const struct streams *core_streams(const struct core *core)
+{
+    return &core->streams;
+}
+
+uint64_t core_held(const struct core *core, const struct id *stream)
+{
+    const struct stream *held = streams_find(&core->streams, stream);
+
+    return held != NULL ? held->end.position.number : 0;
+}
+
+bool core_own_key(const struct core *core, const struct public_key *key)
+{
+    return memcmp(key->byte, core->config.key.public.byte, sizeof key->byte) == 0;
+}
+
+bool core_may_be_a_copys(const struct core *core, const struct stream *stream)
+{
+    const struct stream *before =
+        streams_find(&core->streams, &stream->before.position.stream);
+
+    if (before == NULL || id_equal(&stream->end.position.stream, &core->config.stream))
+        return false;
+    return before->contested ||
+           before->end.position.number != stream->before.position.number;
+}
+
+bool core_stream_lost(const struct core *core)
+{
+    return core->stream_lost;
+}
+
+bool core_gathered(const struct core *core)
+{
+    return core->gathered_count > 0;
+}
+
+const struct id *core_gathered_op(const struct core *core, size_t i, uint8_t *kind)
+{
+    if (i >= core->gathered_count)
+        return NULL;
+    *kind = core->gathered[i].kind;
+    return &core->gathered[i].id;
+}
+
+bool core_gathers(const struct core *core, const struct id *id)
+{
+    for (size_t i = 0; i < core->gathered_count; i++)
+        if (id_equal(&core->gathered[i].id, id))
+            return true;
+    return false;
+}
+
+size_t core_gathered_ids(const struct core *core)
+{
+    return core->gathered_shared;
+}

@@ -1,0 +1,171 @@
+/* replica/ctl/cmd/add.c: tallyctl add: a correction with a reason. */
+#include <errno.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/name.h"
+#include "replica/ctl/lib/client/correction.h"
+#include "replica/ctl/lib/client/unknown_name.h"
+
+/* ---- what is asked ---- */
+
+static bool read_amount(const char *text, int32_t *amount)
+{
+    char *end;
+    long long value;
+
+    errno = 0;
+    value = strtoll(text, &end, 10);
+    if (errno != 0 || end == text || *end != '\0' || value < INT32_MIN ||
+        value > INT32_MAX || value == 0)
+        return false;
+    *amount = (int32_t)value;
+    return true;
+}
+
+static bool read_id(const char *text, struct id *id)
+{
+    size_t len;
+
+    if (text == NULL) {
+        randombytes_buf(id, sizeof *id);
+        id_mark_correction(id);
+        return true;
+    }
+    return sodium_hex2bin(id->byte, sizeof id->byte, text, strlen(text), NULL, &len,
+                          NULL) == 0 &&
+           len == sizeof id->byte && strlen(text) == ID_HEX && !id_is_zero(id);
+}
+
+static enum ctl_exit read_words(const struct ctl *ctl, struct msg_ask *req)
+{
+    const struct ctl_words *words = ctl->words;
+    const char *reason = words->option[CTL_OPT_REASON];
+    int32_t amount;
+    struct id id;
+
+    if (!ctl_check_names(words->arg, 1))
+        return CTL_USAGE;
+    if (!read_amount(words->arg[1], &amount))
+        return ctl_usage("%.80s: expected a number from %d to %d, and not 0",
+                         words->arg[1], INT32_MIN, INT32_MAX);
+    if (reason == NULL || *reason == '\0')
+        return ctl_usage("a correction needs a --reason, which the log will hold");
+    if (!ctl_check_reason(reason))
+        return CTL_USAGE;
+    if (!read_id(words->option[CTL_OPT_ID], &id))
+        return ctl_usage("--id: expected %d hexadecimal digits", ID_HEX);
+    *req = correct_request(words->arg[0], amount, reason);
+    req->id = id;
+    return CTL_FINE;
+}
+
+/* ---- what came of it ---- */
+
+struct answer {
+    struct msg_ask req;
+    struct msg_answer rep;
+};
+
+static void print_json(const struct answer *a, const char *id, bool is_new)
+{
+    bool good = status_has_number(a->rep.status);
+    json_t *json = json_pack("{s:s%, s:I, s:s, s:s}", "name", a->req.name,
+                             (size_t)a->req.name_len, "amount", (json_int_t)a->req.amount,
+                             "id", id, "status", status_name(a->rep.status));
+
+    if (good) {
+        json_object_set_new(json, "number", json_integer(a->rep.number));
+        json_object_set_new(json, "total", json_integer(a->rep.total));
+        if (is_new)
+            json_object_set_new(json, "new", json_true());
+    }
+    ctl_print_json_new(json);
+}
+
+static void explain(enum status status, const char *id)
+{
+    if (status == STATUS_UNKNOWN)
+        ctl_complain(
+            "%s. Run the same command again with --id %s: it counts at most once",
+            correct_refusal(status), id);
+    else
+        ctl_complain("%s", correct_refusal(status));
+}
+
+/* To standard error: scripts read the other line. */
+static void tell_new(const struct answer *a, const char *meant)
+{
+    char name[NAME_MAX_BYTES + 1];
+
+    snprintf(name, sizeof name, "%.*s", a->req.name_len, a->req.name);
+    if (*meant == '\0') {
+        ctl_complain("%s is a new counter", name);
+        return;
+    }
+    ctl_complain("%s is a new counter: did you mean %s?", name, meant);
+    if (a->req.amount != INT32_MIN)
+        ctl_complain("if so, take it back: tallyctl add %s %" PRId32
+                     " --reason misspelt && tallyctl retire %s",
+                     name, -a->req.amount, name);
+}
+
+static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
+                          const struct newcomer *newcomer)
+{
+    char id[ID_HEX + 1];
+
+    id_format(&a->req.id, id);
+    if (ctl->json)
+        print_json(a, id, newcomer->is_new);
+    if (!status_has_number(a->rep.status)) {
+        explain(a->rep.status, id);
+        return CTL_NOT_FINE;
+    }
+    if (!ctl->json)
+        printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
+               a->req.name_len, a->req.name, a->req.amount, a->rep.total,
+               status_name(a->rep.status), id);
+    if (newcomer->is_new)
+        tell_new(a, newcomer->meant);
+    return CTL_FINE;
+}
+
+static enum ctl_exit add_run(struct ctl *ctl)
+{
+    struct answer answer = {.rep = {.status = STATUS_UNKNOWN}};
+    struct newcomer newcomer;
+    enum ctl_exit code = read_words(ctl, &answer.req);
+
+    if (code != CTL_FINE)
+        return code;
+    if (!ctl->node.running) {
+        ctl_complain("the node does not run: only a running node counts");
+        return CTL_UNREACHABLE;
+    }
+    newcomer = newcomer_look(&ctl->node, ctl->words->arg[0]);
+    code = correct_ask(&answer.req, &answer.rep);
+    return code == CTL_FINE ? tell(ctl, &answer, &newcomer) : code;
+}
+
+const struct ctl_command ctl_add_command = {
+    .name = "add",
+    .args = "NAME N",
+    .least = 2,
+    .most = 2,
+    .line = "correct a counter: add N, which may be negative",
+    .text =
+        "A correction is a count: it is signed, stands in the log with its reason, and\n"
+        "reaches all nodes. N is at most 2147483647. With the --id that was printed,\n"
+        "the same correction counts once, however often it is asked for. Only a running\n"
+        "node counts.\n"
+        "\n"
+        "Example: three calls of a test are to be taken back\n"
+        "  tallyctl add tickets -3 --reason 'test calls of Monday'\n",
+    .option = {{CTL_OPT_REASON, "why, for the log"},
+               {CTL_OPT_ID, "the id that was printed: a repeat counts once"}},
+    .run = add_run,
+};

@@ -1,0 +1,298 @@
+/* replica/ctl/cmd/backup.c: tallyctl backup: a copy of a node's log as of one place in it, made beside, verified, and
+ * renamed when it is whole. The key is left out unless it is asked for: whoever has it is that node, and backups
+ * travel to where the node's own disk does not. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/lib/backup/copy.h"
+#include "replica/ctl/lib/backup/manifest.h"
+#include "replica/ctl/lib/backup/nodes.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/history/verify_report.h"
+#include "replica/ctl/lib/interrupt.h"
+#include "replica/dir/key.h"
+
+enum {
+    OPEN_TRIES = 20
+}; /* a node makes or removes a segment every few seconds at most */
+
+struct backup {
+    struct ctl *ctl;
+    char target[PATH_MAX], beside[PATH_MAX];
+    bool with_key;
+    struct copy copy;
+    json_t *status; /* of the node, as of `end` */
+    uint64_t end;
+    struct place place;
+    struct verify_report report;
+    json_t *manifest;
+};
+
+/* ---- what is to be copied, and up to where ---- */
+
+static enum ctl_exit ask_end(struct backup *b)
+{
+    enum ctl_exit code = ctl_request(b->ctl, ctl_plain_request("status"), &b->status);
+
+    if (code != CTL_FINE)
+        return code;
+    b->end = member_unsigned(json_object_get(b->status, "log"), "end");
+    return CTL_FINE;
+}
+
+/* Everything that was answered before now is durable before `end`. */
+static enum ctl_exit choose_end(struct backup *b)
+{
+    for (int i = 0; i < OPEN_TRIES; i++) {
+        enum err err = copy_open(&b->copy, "log");
+        enum ctl_exit code = CTL_FINE;
+
+        if (err != ERR_OK && err != ERR_AGAIN)
+            return CTL_NOT_FINE;
+        json_decref(b->status);
+        b->status = NULL;
+        if (err == ERR_OK)
+            code = ask_end(b);
+        if (code != CTL_FINE)
+            return code;
+        if (err == ERR_OK && copy_reaches(&b->copy, b->end))
+            return CTL_FINE;
+        if (err == ERR_OK && json_is_null(json_object_get(b->status, "position")) &&
+            member_number(b->status, "streams") == 0) {
+            ctl_complain("nothing was ever counted here: there is nothing to back up");
+            return CTL_NOT_FINE;
+        }
+        copy_close(&b->copy);
+    }
+    ctl_complain("the log's files change faster than they can be opened: try again");
+    return CTL_NOT_FINE;
+}
+
+/* ---- making it ---- */
+
+/* What to say of an error that is not logged. */
+static enum ctl_exit tell(const struct backup *b, enum err err)
+{
+    char size[CTL_SIZE_SIZE];
+
+    ctl_format_size(copy_bytes(&b->copy, b->end), size);
+    if (interrupt_seen())
+        ctl_complain("interrupted: the unfinished backup was removed");
+    else if (err == ERR_FULL)
+        ctl_complain("no space left for %s: the backup takes %s; nothing of it was left",
+                     b->target, size);
+    else
+        ctl_complain("no backup was made: %s", err_name(err));
+    return CTL_NOT_FINE;
+}
+
+static enum err copy_key(const struct backup *b)
+{
+    struct public_key key;
+    enum err err = ctl_read_public_key(&key);
+
+    if (err == ERR_NOT_FOUND)
+        ctl_complain("--with-key: the node has no key (" KEY_FILE ")");
+    return err == ERR_OK ? place_copy_key(&b->place, KEY_FILE, O_NOFOLLOW) : err;
+}
+
+/* The copy is what is looked at: it shows that the log was whole, and that the copy is. */
+static enum err verify_copy(struct backup *b)
+{
+    struct public_key own;
+    bool known = ctl_status_key(b->status, &own);
+    enum err err = misfit_find(b->beside, known ? &own : NULL, &b->report);
+
+    if (err == ERR_CORRUPT) {
+        char misfit[MISFIT_SIZE];
+
+        misfit_format(&b->report, "log", misfit);
+        ctl_complain("the log is damaged: %s", misfit);
+    }
+    if (err == ERR_OK && b->report.end.mark.lsn != b->end) {
+        ctl_complain("the log is damaged: it is good up to byte %" PRIu64
+                     " only, and has to be good up to %" PRIu64,
+                     b->report.end.mark.lsn, b->end);
+        err = ERR_CORRUPT;
+    }
+    return err;
+}
+
+static enum err make_manifest(struct backup *b)
+{
+    char end[HISTORY_PLACE_SIZE];
+    const struct verify_report *r = &b->report;
+
+    history_place_format(&r->end.mark, end);
+    b->manifest = json_pack(
+        "{s:I, s:O, s:O*, s:O, s:O, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "made_ms",
+        (json_int_t)clock_wall_ms(), "node", json_object_get(b->status, "node"), "key",
+        json_object_get(b->status, "key"), "cluster",
+        json_object_get(b->status, "cluster"), "position",
+        json_object_get(b->status, "position"), "end", end, "first",
+        (json_int_t)r->end.first, "counts", (json_int_t)r->counts, "blocks",
+        (json_int_t)r->blocks, "streams", (json_int_t)r->streams, "checkpoints",
+        (json_int_t)r->checkpoints, "bytes", (json_int_t)copy_bytes(&b->copy, b->end),
+        "with_key", b->with_key);
+    return b->manifest != NULL ? ERR_OK : ERR_MEMORY;
+}
+
+static enum err fill(struct backup *b)
+{
+    enum err err = copy_to(&b->copy, b->end, b->place.log, "copying");
+
+    if (err == ERR_OK)
+        err = place_settle(&b->place);
+    if (err == ERR_OK)
+        err = verify_copy(b);
+    if (err == ERR_OK && b->with_key)
+        err = copy_key(b);
+    if (err == ERR_OK)
+        err = backup_copy_nodes(".", NULL, &b->place);
+    if (err == ERR_OK)
+        err = make_manifest(b);
+    if (err == ERR_OK && interrupt_seen())
+        err = ERR_REFUSED;
+    return err == ERR_OK ? manifest_put(&b->place, b->manifest) : err;
+}
+
+/* Never over anything that is there. A file system that does not know how is asked first. */
+static enum err rename_whole(const struct backup *b)
+{
+    struct stat st;
+    int failed = renameat2(AT_FDCWD, b->beside, AT_FDCWD, b->target, RENAME_NOREPLACE);
+
+    if (failed != 0 && errno == EINVAL) {
+        bool taken = lstat(b->target, &st) == 0;
+
+        failed = taken ? -1 : rename(b->beside, b->target);
+        if (taken)
+            errno = EEXIST;
+    }
+    return failed == 0 ? place_sync_parent(b->target)
+                       : err_errno("rename the backup to", b->target);
+}
+
+static enum ctl_exit make(struct backup *b)
+{
+    enum err err = place_open(&b->place, b->beside, true);
+
+    if (err == ERR_REFUSED)
+        return CTL_NOT_FINE;
+    if (err != ERR_OK)
+        return tell(b, err);
+    err = fill(b);
+    if (err == ERR_OK)
+        err = rename_whole(b);
+    if (err == ERR_OK)
+        err = place_named(&b->place);
+    if (err != ERR_OK)
+        place_undo(&b->place);
+    place_close(&b->place);
+    return err == ERR_OK ? CTL_FINE : tell(b, err);
+}
+
+/* ---- the command ---- */
+
+static void print_json(const struct backup *b)
+{
+    json_t *json = json_copy(b->manifest);
+
+    if (json != NULL)
+        json_object_set_new(json, "backup", json_string(b->target));
+    ctl_print_json_new(json);
+}
+
+static void print_text(const struct backup *b)
+{
+    const struct verify_report *r = &b->report;
+    char size[CTL_SIZE_SIZE];
+
+    ctl_format_size(copy_bytes(&b->copy, b->end), size);
+    printf("%sgood%s: every checksum, hash and signature of the backup fits\n",
+           ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
+    fputs("backup       ", stdout);
+    ctl_print_text(b->target, strlen(b->target));
+    putchar('\n');
+    printf("node         %s\n", member_text(b->status, "node", NULL));
+    printf(
+        "covers       all that was answered before it began: the log up to byte %" PRIu64
+        "\n",
+        b->end);
+    printf("holds        counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
+           ", checkpoints %" PRIu64 ", in %s\n",
+           r->counts, r->blocks, r->streams, r->checkpoints, size);
+    puts(b->with_key ? "key          in it: whoever has the backup can sign as this node"
+                     : "key          not in it: keep a copy of " KEY_FILE
+                       " elsewhere, for tallyctl restore --key");
+}
+
+static enum ctl_exit choose_target(struct backup *b)
+{
+    const char *word = b->ctl->words->arg[0];
+    struct stat st;
+
+    if (!ctl_path(b->ctl, word, b->target))
+        return CTL_USAGE;
+    if (strlen(b->target) + sizeof "/log/0000000000000000.checkpoint.new" > PATH_MAX)
+        return ctl_usage("%.64s...: the path is too long", word);
+    snprintf(b->beside, sizeof b->beside, "%.*s.new", PATH_MAX - 8, b->target);
+    if (b->ctl->node.backup) {
+        ctl_complain("this is a backup already: copy its folder instead");
+        return CTL_NOT_FINE;
+    }
+    if (lstat(b->target, &st) != 0)
+        return CTL_FINE;
+    ctl_complain("%s is there already, and is not replaced: name another folder",
+                 b->target);
+    return CTL_NOT_FINE;
+}
+
+static enum ctl_exit backup_run(struct ctl *ctl)
+{
+    static struct backup b;
+    enum ctl_exit code;
+
+    b.ctl = ctl;
+    b.with_key = ctl->words->option[CTL_OPT_WITH_KEY] != NULL;
+    b.place = (struct place){.owner = (uid_t)-1, .group = (gid_t)-1};
+    interrupt_catch();
+    code = choose_target(&b);
+    if (code == CTL_FINE)
+        code = choose_end(&b);
+    if (code == CTL_FINE)
+        code = make(&b);
+    if (code == CTL_FINE && ctl->json)
+        print_json(&b);
+    else if (code == CTL_FINE)
+        print_text(&b);
+    copy_close(&b.copy);
+    json_decref(b.status);
+    json_decref(b.manifest);
+    return code;
+}
+
+const struct ctl_command ctl_backup_command = {
+    .name = "backup",
+    .args = "FOLDER",
+    .least = 1,
+    .most = 1,
+    .line = "a verified copy of the log, while it is written",
+    .text =
+        "FOLDER must not be there yet. All that was answered before it began is in it,\n"
+        "and every hash and signature is checked; status, log, verify and the like read\n"
+        "it with -d. Without --with-key the node's private key is not in it: whoever\n"
+        "has that can sign as this node, so keep it where fewer people come.\n"
+        "\n"
+        "Example: every night\n"
+        "  tallyctl backup /backup/tally-$(date +%F)\n",
+    .option = {{CTL_OPT_WITH_KEY, "the node's private key, too"}},
+    .run = backup_run,
+};

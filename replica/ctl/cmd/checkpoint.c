@@ -1,0 +1,73 @@
+/* replica/ctl/cmd/checkpoint.c: tallyctl checkpoint: has the node make one, and waits for it. */
+#include <poll.h>
+#include <stdio.h>
+
+#include "replica/ctl/lib/ctl.h"
+
+/* Until there is a checkpoint above number `last`, or none is being made. *number is then the last one. */
+static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
+                                      json_int_t *number, bool *full)
+{
+    enum { POLL_MS = 50, LIMIT_MS = 600000 };
+    bool busy = true;
+
+    *number = last;
+    for (int waited = 0; busy && *number <= last && waited < LIMIT_MS;
+         waited += POLL_MS) {
+        json_t *status;
+        enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+
+        if (code != CTL_FINE)
+            return code;
+        *number = member_number(json_object_get(status, "checkpoint"), "number");
+        busy = member_true(status, "busy");
+        *full = member_true(status, "full");
+        json_decref(status);
+        if (busy && *number <= last)
+            poll(NULL, 0, POLL_MS);
+    }
+    return CTL_FINE;
+}
+
+static enum ctl_exit checkpoint_run(struct ctl *ctl)
+{
+    json_int_t last, number;
+    bool full = false;
+    json_t *reply;
+    enum ctl_exit code;
+
+    if (!ctl->node.running) {
+        ctl_complain("the node is not running: only its process makes checkpoints");
+        return CTL_UNREACHABLE;
+    }
+    code = ctl_request(ctl, ctl_plain_request("checkpoint"), &reply);
+    if (code != CTL_FINE)
+        return code;
+    last = member_number(reply, "last");
+    json_decref(reply);
+    code = await_checkpoint(ctl, last, &number, &full);
+    if (code != CTL_FINE)
+        return code;
+    if (number <= last && full) {
+        ctl_complain("no checkpoint was made: the disk is full");
+        return CTL_NOT_FINE;
+    }
+    if (ctl->json)
+        ctl_print_json_new(
+            json_pack("{s:I, s:b}", "number", number, "made", number > last));
+    else if (number > last)
+        printf("checkpoint %" JSON_INTEGER_FORMAT " is on disk\n", number);
+    else
+        printf("nothing has changed since checkpoint %" JSON_INTEGER_FORMAT "\n", number);
+    return CTL_FINE;
+}
+
+const struct ctl_command ctl_checkpoint_command = {
+    .name = "checkpoint",
+    .line = "make a checkpoint now",
+    .text = "Ends once it is on disk.\n"
+            "\n"
+            "Example: so that the next start has little to read\n"
+            "  tallyctl checkpoint\n",
+    .run = checkpoint_run,
+};

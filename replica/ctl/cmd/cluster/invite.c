@@ -1,0 +1,107 @@
+/* replica/ctl/cmd/cluster/invite.c: tallyctl cluster invite. The secrets are made here, and the node gets only their public halves. */
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/dir/key.h"
+
+static bool read_count(const struct ctl *ctl, size_t *count)
+{
+    unsigned long long number = 1;
+
+    if (ctl->words->args > 2 ||
+        (ctl->words->args == 2 && !ctl_words_number(ctl->words->arg[1], &number)) ||
+        number >= ROSTER_LIVE_MAX) {
+        ctl_usage("invite takes the number of new machines, from 1 to %d",
+                  ROSTER_LIVE_MAX - 1);
+        return false;
+    }
+    *count = (size_t)number;
+    return true;
+}
+
+static void add_invitation(struct invitation_word *word, json_t *keys, json_t *words)
+{
+    char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE], text[INVITATION_WORD_SIZE];
+    struct key_pair pair;
+
+    randombytes_buf(word->secret, sizeof word->secret);
+    invitation_key_pair(word, &pair);
+    key_format(&pair.public, hex, fingerprint);
+    invitation_write_word(word, text);
+    json_array_append_new(keys, json_string(hex));
+    json_array_append_new(words, json_string(text));
+}
+
+static void print_words(const json_t *words, uint64_t ends_ms)
+{
+    char ends[CTL_TIME_SIZE];
+
+    ctl_format_clock(ends_ms, ends);
+    printf("%s good for one machine, until %.5s:\n",
+           json_array_size(words) == 1
+               ? "On the new machine, type this line. It is"
+               : "On each new machine, type one of these lines. Each is",
+           strchr(ends, ' ') + 1);
+    for (size_t i = 0; i < json_array_size(words); i++) {
+        const char *word = json_string_value(json_array_get(words, i));
+        const char *quote = word[0] == '[' ? "'" : "";
+
+        printf("    tallyctl cluster join %s%s%s\n", quote, word, quote);
+    }
+}
+
+/* The node opens its port for the first invitation. */
+static enum ctl_exit see_listening(struct ctl *ctl)
+{
+    json_t *status;
+    enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+
+    if (code != CTL_FINE)
+        return code;
+    if (!member_true(json_object_get(status, "peers"), "listening")) {
+        ctl_complain(
+            "this node cannot listen on %s: another program may have that port. End it, "
+            "or set another peer-listen in [node] of tally.conf and run: systemctl "
+            "restart tally",
+            member_text(status, "peer_listen", "?"));
+        code = CTL_NOT_FINE;
+    }
+    json_decref(status);
+    return code;
+}
+
+enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status)
+{
+    struct invitation_word word;
+    json_t *keys, *words, *reply = NULL;
+    enum ctl_exit code;
+    size_t count;
+
+    if (!read_count(ctl, &count))
+        return CTL_USAGE;
+    if (!cluster_own_address(ctl, status, word.address) ||
+        !ctl_status_key(status, &word.inviter))
+        return CTL_NOT_FINE;
+    keys = json_array();
+    words = json_array();
+    while (count-- > 0)
+        add_invitation(&word, keys, words);
+    code = ctl_request(ctl,
+                       json_pack("{s:s, s:o, s:s}", "do", "invite", "keys", keys,
+                                 "address", word.address),
+                       &reply);
+    if (code == CTL_FINE)
+        code = see_listening(ctl);
+    if (code == CTL_FINE)
+        cluster_install_etcd(ctl);
+    if (code == CTL_FINE && ctl->json)
+        ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", words, "ends_ms",
+                                     json_object_get(reply, "ends_ms")));
+    else if (code == CTL_FINE)
+        print_words(words, member_unsigned(reply, "ends_ms"));
+    json_decref(words);
+    json_decref(reply);
+    return code;
+}

@@ -1,0 +1,205 @@
+/* replica/ctl/cmd/cluster/local_host.c: what tallyctl cluster needs of this machine: its address, and the program etcd. */
+#include <arpa/inet.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/base/file_exists.h"
+#include "replica/ctl/cmd/cluster/cluster.h"
+#include "replica/health/verdict_nodes.h"
+
+/* ---- its address ---- */
+
+/* The device of the default route of IPv4; "" if there is none. Source: proc(5). */
+static void find_route(char device[IF_NAMESIZE])
+{
+    FILE *routes = fopen("/proc/net/route", "re");
+    char line[256], to[16];
+    bool found = false;
+
+    while (routes != NULL && !found && fgets(line, sizeof line, routes) != NULL)
+        found = sscanf(line, "%15s %15s", device, to) == 2 && strcmp(to, "00000000") == 0;
+    if (!found)
+        device[0] = '\0';
+    if (routes != NULL)
+        fclose(routes);
+}
+
+/* How likely other machines reach this one there; 0: they do not. */
+static int rank(const struct ifaddrs *at, const char *route)
+{
+    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)at->ifa_addr;
+
+    if (at->ifa_addr == NULL || (at->ifa_flags & IFF_LOOPBACK) != 0 ||
+        (at->ifa_flags & IFF_UP) == 0)
+        return 0;
+    if (at->ifa_addr->sa_family == AF_INET6)
+        return IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr) ? 0 : 1;
+    if (at->ifa_addr->sa_family != AF_INET)
+        return 0;
+    return strcmp(at->ifa_name, route) == 0 ? 3 : 2;
+}
+
+static bool find_host(char host[ROSTER_ADDRESS_SIZE])
+{
+    const struct ifaddrs *best = NULL;
+    char route[IF_NAMESIZE];
+    struct ifaddrs *all;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    find_route(route);
+    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next)
+        if (rank(at, route) > (best != NULL ? rank(best, route) : 0))
+            best = at;
+    if (best != NULL && best->ifa_addr->sa_family == AF_INET)
+        inet_ntop(AF_INET, &((struct sockaddr_in *)best->ifa_addr)->sin_addr, host,
+                  ROSTER_ADDRESS_SIZE);
+    else if (best != NULL)
+        inet_ntop(AF_INET6, &((struct sockaddr_in6 *)best->ifa_addr)->sin6_addr, host,
+                  ROSTER_ADDRESS_SIZE);
+    freeifaddrs(all);
+    return best != NULL;
+}
+
+void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
+{
+    roster_host(member_text(status, "peer_listen", "0.0.0.0:0"), host);
+    if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
+        host[0] = '\0';
+}
+
+static const char *listed_address(const json_t *status)
+{
+    const json_t *node;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
+    {
+        if (member_true(node, "self"))
+            return member_text(node, "address", NULL);
+    }
+    return NULL;
+}
+
+bool cluster_own_address(const struct ctl *ctl, const json_t *status,
+                         char address[ROSTER_ADDRESS_SIZE])
+{
+    const char *given = ctl->words->option[CTL_OPT_ADDRESS],
+               *listen = member_text(status, "peer_listen", NULL);
+    const unsigned port = listen != NULL ? roster_port(listen, PORT_PEERS) : ROSTER_PORT;
+    char host[ROSTER_ADDRESS_SIZE];
+
+    if (given == NULL)
+        given = listed_address(status);
+    if (given != NULL && roster_address_valid(given)) {
+        memcpy(address, given, strlen(given) + 1);
+        return true;
+    }
+    cluster_bound_host(status, host);
+    if (given == NULL && host[0] == '\0' && !find_host(host)) {
+        ctl_complain(
+            "this machine has no address but loopback: connect it to a network, or "
+            "name one with --address");
+        return false;
+    }
+    if (roster_address(given != NULL ? given : host, port, address))
+        return true;
+    ctl_complain(
+        "%.128s with port %u: expected an address of this machine, such as 192.0.2.1, "
+        "and a port of at most 65532",
+        given != NULL ? given : host, port);
+    return false;
+}
+
+/* ---- etcd ---- */
+
+static bool is_in_path(const char *program)
+{
+    char path[PATH_MAX];
+
+    return exists_in_path(program, path);
+}
+
+/* What it says goes to standard error, so that standard output has only what tallyctl says. */
+static bool run(char *const *words)
+{
+    posix_spawn_file_actions_t actions;
+    int status = -1;
+    pid_t pid;
+
+    posix_spawn_file_actions_init(&actions);
+    posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
+    posix_spawn_file_actions_addchdir_np(&actions, "/");
+    if (posix_spawnp(&pid, words[0], &actions, NULL, words, environ) == 0)
+        waitpid(pid, &status, 0);
+    posix_spawn_file_actions_destroy(&actions);
+    return status == 0;
+}
+
+/* In a script there is nobody to ask, and a cluster needs it. */
+static bool is_agreed(void)
+{
+    char answer[16];
+
+    if (!isatty(STDIN_FILENO)) {
+        fputs("etcd is missing: installing Debian's package etcd-server.\n", stderr);
+        return true;
+    }
+    fputs("etcd is missing. Install Debian's package etcd-server now? [Y/n] ", stderr);
+    return fgets(answer, sizeof answer, stdin) != NULL &&
+           strchr("\nyY", answer[strspn(answer, " \t")]) != NULL;
+}
+
+static bool install(void)
+{
+    static char *const mask[] = {"systemctl", "--quiet", "mask", "etcd.service", NULL},
+                       *const get[] = {"apt-get",
+                                       "install",
+                                       "-y",
+                                       "-qq",
+                                       "--no-install-recommends",
+                                       "etcd-server",
+                                       NULL},
+                       *const update[] = {"apt-get", "update", "-qq", NULL};
+
+    /* Without systemd there is no service to keep from starting. */
+    if (is_in_path("systemctl"))
+        (void)run(mask);
+    return run(get) || (run(update) && run(get));
+}
+
+/* With -d nothing is known of tally.conf. */
+static bool names_etcd(const struct ctl *ctl)
+{
+    const char *word = ctl->words->option[CTL_OPT_CONF];
+    struct conf_error error;
+    char path[PATH_MAX];
+    struct conf *conf;
+    bool named;
+
+    if (ctl->words->option[CTL_OPT_DIR] != NULL ||
+        !ctl_path(ctl, word != NULL ? word : ctl_default_conf, path) ||
+        conf_read_lenient(path, &conf, &error) != ERR_OK)
+        return false;
+    named = conf->etcd.named;
+    conf_free(conf);
+    return named;
+}
+
+void cluster_install_etcd(const struct ctl *ctl)
+{
+    if (ctl->words->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
+        names_etcd(ctl))
+        return;
+    if (geteuid() == 0 && is_in_path("apt-get") && is_agreed() && install())
+        return;
+    ctl_complain(
+        "numbers are PROVISIONAL until etcd is installed. On Debian, run as root: %s",
+        VERDICT_INSTALL_ETCD);
+}

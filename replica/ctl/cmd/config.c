@@ -1,0 +1,249 @@
+/* replica/ctl/cmd/config.c: tallyctl config: whether a tally.conf is good, and what is in force by it. */
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/conf/conf.h"
+#include "common/script/script.h"
+#include "common/text/lenient.h"
+#include "replica/ctl/lib/ctl.h"
+#include "replica/dir/socket_dir.h"
+#include "replica/disk/archiver.h"
+
+/* As tallyd reads it. NULL: *error says why, with file and line. */
+static struct conf *read_conf(const char *path, struct conf_error *error)
+{
+    struct script_table *scripts;
+    struct conf *conf;
+    enum err err = conf_read(path, &conf, error);
+
+    if (err != ERR_OK)
+        return NULL;
+    if (conf->warning.text[0] != '\0')
+        ctl_complain("%s", conf->warning.text);
+    err = programs_folder_check(conf, error);
+    if (err == ERR_OK)
+        err = script_compile(conf, &scripts, error);
+    if (err == ERR_OK) {
+        script_table_free(scripts);
+        return conf;
+    }
+    conf_free(conf);
+    return NULL;
+}
+
+/* ---- show ---- */
+
+struct showing {
+    const struct ctl *ctl;
+    const struct conf *conf;
+    char section[64]; /* the last one printed */
+};
+
+/* JSON has only UTF-8, and a file that is not UTF-8 is most likely Latin-1. `to` needs twice the room. */
+static void latin_1_to_utf8(const char *from, char *to)
+{
+    for (; *from != '\0'; from++) {
+        unsigned char byte = (unsigned char)*from;
+
+        if (byte >= 0x80)
+            *to++ = (char)(0xc0 | byte >> 6);
+        *to++ = (char)(byte >= 0x80 ? 0x80 | (byte & 0x3f) : byte);
+    }
+    *to = '\0';
+}
+
+static void show_json(const struct showing *s, const struct conf_value *value)
+{
+    char text[2 * PATH_MAX + 1];
+    json_t *json;
+
+    if (!typed_is_utf8(value->value))
+        latin_1_to_utf8(value->value, text);
+    json = json_pack("{s:s, s:s, s:s}", "section", value->section, "name", value->name,
+                     "value", typed_is_utf8(value->value) ? value->value : text);
+
+    if (json != NULL && value->line > 0) {
+        json_object_set_new(json, "file", json_string(s->conf->path));
+        json_object_set_new(json, "line", json_integer(value->line));
+    }
+    ctl_print_json_new(json);
+}
+
+static void show_text(struct showing *s, const struct conf_value *value)
+{
+    int width;
+
+    if (strcmp(s->section, value->section) != 0) {
+        printf("%s%s[%s]%s\n", s->section[0] != '\0' ? "\n" : "", ctl_color(CTL_BOLD),
+               value->section, ctl_color(CTL_PLAIN));
+        snprintf(s->section, sizeof s->section, "%s", value->section);
+    }
+    width = printf("%s = ", value->name);
+    width += ctl_print_text(value->value, strlen(value->value));
+    printf("%*s; ", width < 44 ? 44 - width : 1, "");
+    if (value->line > 0)
+        printf("line %u\n", value->line);
+    else
+        puts("default");
+}
+
+static void show_value(void *user, const struct conf_value *value)
+{
+    struct showing *s = user;
+
+    if (s->ctl->json)
+        show_json(s, value);
+    else if (!ctl_out_broken())
+        show_text(s, value);
+}
+
+static enum ctl_exit show(struct ctl *ctl, const char *path)
+{
+    struct conf_error error;
+    struct conf *conf = read_conf(path, &error);
+    struct showing s = {.ctl = ctl, .conf = conf};
+
+    if (conf == NULL) {
+        ctl_complain("%s", error.text);
+        return CTL_NOT_FINE;
+    }
+    if (!ctl->json)
+        printf("# %s; a value without a line is the default\n", conf->path);
+    conf_each(conf, show_value, &s);
+    conf_free(conf);
+    return CTL_FINE;
+}
+
+/* ---- check ---- */
+
+/* Only the node keeps the password. `config show` does without, so that everybody can use it. */
+static bool has_password(const struct conf *conf)
+{
+    char password[CONF_PASSWORD_MAX + 1];
+    struct conf_error error;
+    enum err err = conf_etcd_password(conf->path, &conf->etcd, password, &error);
+
+    explicit_bzero(password, sizeof password);
+    if (err != ERR_OK)
+        ctl_complain("%s", error.text);
+    return err == ERR_OK;
+}
+
+/* The node counts without its archive, so this is no mistake. */
+static void look_at_archive(const struct conf *conf)
+{
+    int error = conf->archive_dir[0] != '\0' ? archiver_look(conf->archive_dir) : 0;
+
+    if (error != 0)
+        ctl_complain(
+            "%s:%u: archive = %s: %s: until this folder takes old files of the log, "
+            "they stay in the state directory",
+            conf->path, conf_line_of(conf, "log", "archive"), conf->archive_dir,
+            strerror(error));
+}
+
+/* The file may be meant for another machine, so this is no mistake. */
+static void look_at_addresses(const struct conf *conf)
+{
+    struct conf_error error;
+
+    if (conf_check_listen(conf, &error) != ERR_OK)
+        ctl_complain("%s", error.text);
+}
+
+/* Likewise. The warning was told before. */
+static void look_at_user(const struct conf *conf)
+{
+    struct conf_error error;
+
+    if (conf_check_user(conf, &error) != ERR_OK &&
+        strcmp(error.text, conf->warning.text) != 0)
+        ctl_complain("%s", error.text);
+}
+
+static bool is_good(const struct conf *conf)
+{
+    if (!has_password(conf))
+        return false;
+    look_at_user(conf);
+    look_at_archive(conf);
+    look_at_addresses(conf);
+    return true;
+}
+
+/* For a machine that has an Asterisk and no node. NULL: the file is not meant for it. */
+static struct conf *read_for_tally_agi(const char *path)
+{
+    struct conf_error error;
+    struct conf *conf;
+
+    if (conf_read_nodeless(path, &conf, &error) != ERR_OK)
+        return NULL;
+    if (conf_is_for_tally_agi(conf))
+        return conf;
+    conf_free(conf);
+    return NULL;
+}
+
+static enum ctl_exit check(const struct ctl *ctl, const char *path)
+{
+    struct conf_error error;
+    struct conf *conf = read_conf(path, &error);
+    bool good = conf != NULL && is_good(conf), nodeless = false;
+
+    if (conf == NULL) {
+        conf = read_for_tally_agi(path);
+        good = nodeless = conf != NULL;
+        if (!good)
+            ctl_complain("%s", error.text);
+    }
+    if (ctl->json)
+        ctl_print_json_new(json_pack("{s:b, s:s?}", "good", good, "only_for",
+                                     nodeless ? "tally-agi" : NULL));
+    else if (good)
+        printf("%s: good%s\n", conf->path,
+               nodeless ? " for tally-agi alone: a node needs state = FOLDER in [node]"
+                        : "");
+    conf_free(conf);
+    return good ? CTL_FINE : CTL_NOT_FINE;
+}
+
+static enum ctl_exit config_run(struct ctl *ctl)
+{
+    const struct ctl_words *words = ctl->words;
+    const char *path = words->option[CTL_OPT_CONF];
+
+    if (words->option[CTL_OPT_DIR] != NULL)
+        return ctl_usage("config is about a file: give it with -c, or behind check");
+    if (words->args > 1 && path != NULL)
+        return ctl_usage("-c and %.64s are two files: give one", words->arg[1]);
+    if (words->args > 1)
+        path = words->arg[1];
+    if (path == NULL)
+        path = ctl_default_conf;
+    if (strcmp(words->arg[0], "check") == 0)
+        return check(ctl, path);
+    if (strcmp(words->arg[0], "show") == 0)
+        return show(ctl, path);
+    return ctl_usage("config %.64s: expected check or show", words->arg[0]);
+}
+
+const struct ctl_command ctl_config_command = {
+    .name = "config",
+    .args = "check|show [FILE]",
+    .least = 1,
+    .most = 2,
+    .line = "check a tally.conf, or show what is in force by it",
+    .text =
+        "check reads the file as tallyd would, scripts included, and names the first\n"
+        "mistake with its line. show tells every value and the line it stands on, or\n"
+        "that it is the default. A running node uses what it read last: see reload.\n"
+        "\n"
+        "Example: before the node reads it\n"
+        "  tallyctl config check /etc/tally/tally.conf\n",
+    .without_node = true,
+    .run = config_run,
+};

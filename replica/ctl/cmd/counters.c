@@ -1,0 +1,175 @@
+/* replica/ctl/cmd/counters.c: tallyctl counters: prints the totals of all counters, or of those like a pattern. */
+#include <fnmatch.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/name.h"
+#include "replica/ctl/lib/ctl.h"
+
+struct counter {
+    char name[NAME_MAX_BYTES + 1];
+    int64_t total;
+    bool retired;
+};
+
+/* Those that match; in the order of their names unless sorted. */
+struct found {
+    struct counter *list;
+    size_t count, size;
+};
+
+static bool found_add(struct found *found, const char *name, int64_t total, bool retired)
+{
+    if (found->count == found->size) {
+        size_t size = found->size == 0 ? 256 : 2 * found->size;
+        struct counter *list = reallocarray(found->list, size, sizeof *list);
+
+        if (list == NULL) {
+            ctl_complain("out of memory");
+            return false;
+        }
+        found->list = list;
+        found->size = size;
+    }
+    snprintf(found->list[found->count].name, sizeof found->list->name, "%s", name);
+    found->list[found->count].retired = retired;
+    found->list[found->count++].total = total;
+    return true;
+}
+
+static int by_total(const void *a, const void *b)
+{
+    const struct counter *x = a, *y = b;
+
+    if (x->total != y->total)
+        return x->total < y->total ? -1 : 1;
+    return strcmp(x->name, y->name);
+}
+
+/* What is asked, and how far it is. */
+struct listing {
+    const char *pattern; /* NULL: all */
+    bool all;            /* those that are retired, too */
+    bool collect;        /* the order is not that in which they come */
+    uint64_t limit, printed;
+    struct found found;
+    char after[NAME_MAX_BYTES + 1]; /* the last name looked at, matching or not */
+};
+
+static bool take_page(const struct ctl *ctl, struct listing *l, const json_t *counters)
+{
+    const json_t *counter;
+    size_t i;
+
+    json_array_foreach(counters, i, counter)
+    {
+        const char *name = member_text(counter, "name", NULL);
+
+        snprintf(l->after, sizeof l->after, "%s", name);
+        if (l->pattern != NULL && fnmatch(l->pattern, name, 0) != 0)
+            continue;
+        if (l->collect) {
+            if (!found_add(&l->found, name, member_number(counter, "total"),
+                           member_true(counter, "retired")))
+                return false;
+        } else if (l->printed < l->limit) {
+            ctl_print_total(ctl, name, member_number(counter, "total"),
+                            member_true(counter, "retired"));
+            l->printed++;
+        }
+    }
+    return true;
+}
+
+static bool satisfied(const struct listing *l)
+{
+    return ctl_out_broken() || (!l->collect && l->printed >= l->limit);
+}
+
+/* Matching is done here, and not by the state process, whom callers wait for; all that it is told is
+ * with which bytes the names begin. */
+static enum ctl_exit take_pages(struct ctl *ctl, struct listing *l)
+{
+    size_t prefix = l->pattern != NULL ? strcspn(l->pattern, "*?[\\") : 0;
+    bool more = prefix == 0 || name_valid(l->pattern, prefix); /* else none is like it */
+
+    while (more && !satisfied(l)) {
+        json_t *page;
+        enum ctl_exit code =
+            ctl_request(ctl,
+                        json_pack("{s:s, s:s%, s:s, s:b}", "do", "counters", "prefix",
+                                  l->pattern != NULL ? l->pattern : "", prefix, "after",
+                                  l->after, "all", l->all),
+                        &page);
+        bool taken;
+
+        if (code != CTL_FINE)
+            return code;
+        taken = take_page(ctl, l, json_object_get(page, "counters"));
+        more = member_true(page, "more");
+        if (more)
+            snprintf(l->after, sizeof l->after, "%s", member_text(page, "last", NULL));
+        json_decref(page);
+        if (!taken)
+            return CTL_NOT_FINE;
+    }
+    return CTL_FINE;
+}
+
+static void print_found(const struct ctl *ctl, struct listing *l, bool reverse)
+{
+    const struct found *f = &l->found;
+
+    for (size_t i = 0; i < f->count && l->printed < l->limit && !ctl_out_broken(); i++) {
+        const struct counter *c = &f->list[reverse ? f->count - 1 - i : i];
+
+        ctl_print_total(ctl, c->name, c->total, c->retired);
+        l->printed++;
+    }
+}
+
+static enum ctl_exit counters_run(struct ctl *ctl)
+{
+    const struct ctl_words *words = ctl->words;
+    const char *sort = words->option[CTL_OPT_SORT];
+    bool by = sort != NULL && strcmp(sort, "total") == 0;
+    bool reverse = words->option[CTL_OPT_REVERSE] != NULL;
+    struct listing l = {.pattern = words->args > 0 ? words->arg[0] : NULL,
+                        .all = words->option[CTL_OPT_ALL] != NULL,
+                        .collect = by || reverse};
+    enum ctl_exit code;
+
+    if (!ctl_limit(ctl, &l.limit))
+        return CTL_USAGE;
+    code = take_pages(ctl, &l);
+    if (code == CTL_FINE) {
+        if (by && l.found.count > 1)
+            qsort(l.found.list, l.found.count, sizeof *l.found.list, by_total);
+        print_found(ctl, &l, reverse);
+    }
+    free(l.found.list);
+    if (code != CTL_FINE || l.printed > 0 || l.pattern == NULL)
+        return code;
+    ctl_complain("no counter's name is like %.100s", l.pattern);
+    return CTL_NOT_FINE;
+}
+
+const struct ctl_command ctl_counters_command = {
+    .name = "counters",
+    .args = "[PATTERN]",
+    .most = 1,
+    .line = "counters and totals, all or those like a pattern",
+    .text =
+        "PATTERN is as in a shell: * ? [a-z]. Quote it. Those that are retired are left\n"
+        "out but for --all.\n"
+        "\n"
+        "Example: the ten that were voted for most\n"
+        "  tallyctl counters 'vote-*' --sort total --reverse --limit 10\n",
+    .option = {{CTL_OPT_SORT, "by name, or by total"},
+               {CTL_OPT_REVERSE, "the last one first"},
+               {CTL_OPT_LIMIT, "at most N lines"},
+               {CTL_OPT_ALL, "those that are retired, too"}},
+    .for_group = true,
+    .run = counters_run,
+};

@@ -1,0 +1,187 @@
+/* replica/ctl/cmd/doctor/disk.c: what tallyctl doctor checks of the state directory: its
+ * rights, the key's, free room, and how long the disk takes to sync. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <linux/magic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/cmd/doctor/doctor.h"
+#include "replica/ctl/lib/disk_space.h"
+#include "replica/dir/key.h"
+
+enum {
+    SYNCS = 100,
+    SYNC_BYTES = 4096,
+    SYNC_SLOW_US = 10000, /* each count waits for one */
+    SYNC_FAST_US = 20,    /* no disk is as fast, nor a cache behind a cable */
+};
+#define MIB (UINT64_C(1) << 20)
+
+void doctor_directory(struct doctor *d)
+{
+    struct stat st;
+
+    if (stat(".", &st) != 0) {
+        doctor_say(d, "directory", "run this as root or as the node's user",
+                   "cannot be read: %s", strerror(errno));
+        return;
+    }
+    if ((st.st_mode & 022) != 0)
+        doctor_say(d, "directory", "chmod 700 the state directory",
+                   "others may write into it: mode %03o", st.st_mode & 0777);
+    else
+        doctor_say(d, "directory", NULL, "mode %03o, user id %u", st.st_mode & 0777,
+                   (unsigned)st.st_uid);
+}
+
+void doctor_key(struct doctor *d)
+{
+    struct stat key, folder;
+
+    if (lstat(KEY_FILE, &key) != 0) {
+        if (errno == ENOENT && access("log", F_OK) != 0)
+            return; /* not made yet */
+        doctor_say(d, "key", "put node.key back from a backup: tallyctl fsck tells more",
+                   "cannot be read: %s", strerror(errno));
+    } else if ((key.st_mode & 077) != 0 || !S_ISREG(key.st_mode)) {
+        doctor_say(d, "key",
+                   "chmod 600 node.key; whoever could read it can sign as this "
+                   "node",
+                   "others may read it: mode %03o", key.st_mode & 0777);
+    } else if (stat(".", &folder) == 0 && folder.st_uid != key.st_uid) {
+        doctor_say(d, "key", "chown it to the state directory's user",
+                   "it belongs to user id %u, the directory to %u", (unsigned)key.st_uid,
+                   (unsigned)folder.st_uid);
+    } else {
+        doctor_say(d, "key", NULL, "mode %03o, its user's own", key.st_mode & 0777);
+    }
+}
+
+void doctor_room(struct doctor *d)
+{
+    char text[ROOM_TEXT_SIZE];
+    struct room room;
+
+    if (!room_look(&room))
+        return;
+    room_format(&room, text);
+    doctor_say(d, "room",
+               room.free < 256 * MIB ? "make room: a full disk refuses new counts" : NULL,
+               "%s", text);
+    if (room.inodes > 0 && room.inodes_free < 100)
+        doctor_say(d, "room", "remove files on this file system",
+                   "%" PRIu64 " inodes are free", room.inodes_free);
+}
+
+/* ---- how long a sync takes ---- */
+
+/* All of it; else false with errno. Less is written only if the disk is full. */
+static bool write_at(int fd, const char *bytes, size_t len, off_t offset)
+{
+    ssize_t written = pwrite(fd, bytes, len, offset);
+
+    if (written >= 0 && (size_t)written < len)
+        errno = ENOSPC;
+    return written == (ssize_t)len;
+}
+
+/* A file without a name: whatever happens, nothing of it stays. -1 with errno. */
+static int scratch(void)
+{
+    static const char zeros[SYNCS * SYNC_BYTES];
+    int error, fd = open(".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+    if (fd < 0 || (write_at(fd, zeros, sizeof zeros, 0) && fsync(fd) == 0))
+        return fd;
+    error = errno;
+    close(fd);
+    errno = error;
+    return -1;
+}
+
+static int by_size(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+
+    return *x < *y ? -1 : *x > *y;
+}
+
+static bool measure(int fd, uint64_t us[SYNCS])
+{
+    char block[SYNC_BYTES];
+
+    memset(block, 0x5a, sizeof block);
+    for (int i = 0; i < SYNCS; i++) {
+        uint64_t begun = clock_mono_us();
+
+        if (!write_at(fd, block, sizeof block, (off_t)i * SYNC_BYTES) ||
+            fdatasync(fd) != 0)
+            return false;
+        us[i] = clock_mono_us() - begun;
+    }
+    qsort(us, SYNCS, sizeof us[0], by_size);
+    return true;
+}
+
+static const char *sync_remedy(uint64_t median_us)
+{
+    struct statfs fs;
+
+    if (statfs(".", &fs) == 0 && fs.f_type == TMPFS_MAGIC)
+        return "this is memory, and loses all counts when the machine restarts: put "
+               "the state directory on a disk";
+    if (median_us > SYNC_SLOW_US)
+        return "each count waits for one: use an SSD, or a controller with a protected cache";
+    if (median_us < SYNC_FAST_US)
+        return "no disk is that fast: make sure that it, or the virtual machine's host, does not "
+               "ignore syncs";
+    return NULL;
+}
+
+/* What to do if a file in the state directory cannot be written. NULL: nothing, since a node can do without this one. */
+static const char *write_remedy(int error)
+{
+    switch (error) {
+    case ENOSPC:
+    case EDQUOT:
+        return "make room on the state directory's file system: a full disk refuses new "
+               "counts";
+    case EACCES:
+    case EPERM:
+        return "run this as root or as the node's user";
+    case EROFS:
+        return "its file system is mounted read-only: the kernel's log (dmesg) says why, often "
+               "an error of the disk";
+    case EOPNOTSUPP: /* This file system makes no files without a name. */
+        return NULL;
+    default:
+        return "check the disk: the kernel's log (dmesg) says more";
+    }
+}
+
+void doctor_sync(struct doctor *d)
+{
+    uint64_t us[SYNCS];
+    int fd = scratch();
+    bool measured = fd >= 0 && measure(fd, us);
+    int error = errno;
+
+    if (fd >= 0)
+        close(fd);
+    if (measured)
+        doctor_say(d, "disk sync", sync_remedy(us[SYNCS / 2]),
+                   "%.2f ms mostly, %.2f ms at worst, of %d: about %" PRIu64
+                   " commits a second",
+                   (double)us[SYNCS / 2] / 1000, (double)us[SYNCS - 1] / 1000, SYNCS,
+                   1000000 / (us[SYNCS / 2] + 1));
+    else
+        doctor_say(d, "disk sync", write_remedy(error), "cannot be measured: %s",
+                   strerror(error));
+}

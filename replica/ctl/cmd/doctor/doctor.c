@@ -1,0 +1,115 @@
+/* replica/ctl/cmd/doctor/doctor.c: tallyctl doctor: the machine and the directory that a node stands on, and what to change. */
+#include "replica/ctl/cmd/doctor/doctor.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+static void print_line(const json_t *line)
+{
+    bool ok = member_true(line, "ok");
+    const char *remedy = member_text(line, "do", NULL);
+
+    printf("%s%-7s%s %-11s ", ctl_color(ok ? CTL_GOOD : CTL_WARN), ok ? "ok" : "CHANGE",
+           ctl_color(CTL_PLAIN), member_text(line, "check", NULL));
+    ctl_print_wrapped(member_text(line, "what", NULL), 20, 20);
+    if (ok)
+        return;
+    printf("%*s-> ", 20, "");
+    ctl_print_wrapped(remedy, 23, 23);
+}
+
+/* The configuration to go by: that of -c, or the one in its usual place if it is about this directory. */
+static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
+{
+    const char *path = ctl->words->option[CTL_OPT_CONF];
+    struct conf_error error;
+    char given[PATH_MAX];
+
+    *conf = NULL;
+    /* The state directory is the working directory by now. */
+    if (path != NULL && !ctl_path(ctl, path, given))
+        return false;
+    if (path == NULL && access(ctl_default_conf, R_OK) != 0)
+        return true;
+    /* A mistake was told when the state directory was looked for. */
+    if (conf_read_lenient(path != NULL ? given : ctl_default_conf, conf, &error) !=
+        ERR_OK) {
+        *conf = NULL;
+        if (path == NULL)
+            return true;
+        ctl_complain("%s", error.text);
+        return false;
+    }
+    if (path == NULL) {
+        char real[PATH_MAX];
+        bool same = realpath((*conf)->state_dir, real) != NULL && strcmp(real, cwd) == 0;
+
+        if (!same) {
+            conf_free(*conf);
+            *conf = NULL;
+        }
+    }
+    return true;
+}
+
+static void examine(struct doctor *d)
+{
+    static void (*const checks[])(struct doctor * d) = {
+        doctor_served,   doctor_directory, doctor_key,         doctor_room,
+        doctor_sync,     doctor_clock,     doctor_descriptors, doctor_ports,
+        doctor_counters, doctor_etcd,      doctor_sounds};
+
+    processes_look(&d->processes);
+    if (d->ctl->node.running)
+        (void)ctl_try(&d->ctl->node, ctl_plain_request("status"), CTL_REPLY_MS,
+                      &d->status);
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
+        checks[i](d);
+}
+
+static enum ctl_exit doctor_run(struct ctl *ctl)
+{
+    struct doctor d = {.ctl = ctl};
+    char cwd[PATH_MAX] = "";
+    struct conf *conf;
+    const json_t *line;
+    size_t i;
+
+    if (getcwd(cwd, sizeof cwd) == NULL)
+        cwd[0] = '\0';
+    if (!read_conf(ctl, cwd, &conf))
+        return CTL_USAGE;
+    d.conf = conf;
+    d.lines = json_array();
+    examine(&d);
+    json_array_foreach(d.lines, i, line)
+    {
+        if (ctl->json)
+            ctl_print_json(line);
+        else
+            print_line(line);
+    }
+    if (conf == NULL && !ctl->json)
+        puts(
+            "Ports, descriptors and sounds: -c FILE, the node's configuration, says which.");
+    json_decref(d.lines);
+    json_decref(d.status);
+    conf_free(conf);
+    return d.ill ? CTL_NOT_FINE : CTL_FINE;
+}
+
+const struct ctl_command ctl_doctor_command = {
+    .name = "doctor",
+    .line = "the machine a node stands on, and what to change",
+    .text = "Disk sync speed (in a file of its own that leaves no trace), room, the\n"
+            "directory's and the key's rights, the clock; with the configuration also\n"
+            "descriptors, ports, and sounds where Asterisk is here. Of a node that\n"
+            "runs also its etcd: answers, version and database.\n"
+            "\n"
+            "Example: before the first call\n"
+            "  tallyctl doctor\n",
+    .run = doctor_run,
+};

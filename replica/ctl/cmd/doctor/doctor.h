@@ -1,0 +1,45 @@
+/* replica/ctl/cmd/doctor/doctor.h: the checks of tallyctl doctor. Each says one line, or none if it
+ * cannot tell. The working directory is the state directory. */
+#ifndef REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
+#define REPLICA_CTL_CMD_DOCTOR_DOCTOR_H
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "common/conf/conf.h"
+#include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/processes.h"
+
+struct doctor {
+    struct ctl *ctl;
+    const struct conf *conf; /* NULL: only the state directory is known */
+    struct processes processes;
+    json_t *status; /* of a node that runs; NULL: it does not, or does not answer */
+    json_t *lines;  /* {"check", "ok", "what", "do"} */
+    bool ill;
+};
+
+/* Add a line. remedy: what to change; NULL: nothing, all is well. */
+void doctor_say(struct doctor *d, const char *check, const char *remedy,
+                const char *format, ...) __attribute__((format(printf, 4, 5)));
+
+/* replica/ctl/cmd/doctor/readiness.c: whether callers and programs are served, if the node runs. */
+void doctor_served(struct doctor *d);
+/* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
+void doctor_directory(struct doctor *d);
+void doctor_key(struct doctor *d);
+void doctor_room(struct doctor *d);
+void doctor_sync(struct doctor *d);
+/* replica/ctl/cmd/doctor/host.c: the machine. */
+void doctor_clock(struct doctor *d);
+void doctor_descriptors(struct doctor *d);
+void doctor_ports(struct doctor *d);
+/* replica/ctl/cmd/doctor/counters.c: the limit of counters, if the node runs. */
+void doctor_counters(struct doctor *d);
+/* replica/ctl/cmd/doctor/etcd.c: etcd, if the node runs and asks one. */
+void doctor_etcd(struct doctor *d);
+/* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this
+ * machine. */
+void doctor_sounds(struct doctor *d);
+
+#endif

@@ -1,0 +1,36 @@
+/* replica/ctl/cmd/epoch.c: tallyctl epoch: begins FINAL numbers anew after etcd lost what it knew. */
+#include <stdio.h>
+
+#include "replica/ctl/lib/ctl.h"
+
+static enum ctl_exit epoch_run(struct ctl *ctl)
+{
+    json_t *reply;
+    enum ctl_exit code;
+
+    if (!ctl->node.running) {
+        ctl_complain("the node does not run: only a running node asks etcd");
+        return CTL_UNREACHABLE;
+    }
+    code = ctl_request(ctl, ctl_plain_request("epoch"), &reply);
+    if (code != CTL_FINE)
+        return code;
+    if (ctl->json)
+        ctl_print_json(reply);
+    else
+        puts("numbers begin anew; tallyctl status says when they are FINAL again");
+    json_decref(reply);
+    return CTL_FINE;
+}
+
+const struct ctl_command ctl_epoch_command = {
+    .name = "epoch",
+    .line = "begin FINAL numbers anew after etcd lost what it knew",
+    .text =
+        "Run it on one node, once, if tallyctl status says so: etcd was emptied, or\n"
+        "restored from an old copy. All nodes have to run. No number is given twice.\n"
+        "\n"
+        "Example: etcd works again after it lost its disks\n"
+        "  tallyctl epoch\n",
+    .run = epoch_run,
+};

@@ -1,0 +1,64 @@
+/* replica/ctl/cmd/etcd/etcd.c: tallyctl etcd: the settings for the etcd on a node's machine. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/conf/conf.h"
+#include "replica/ctl/cmd/etcd/settings.h"
+#include "replica/ctl/lib/ctl.h"
+
+static enum ctl_exit print(const struct ctl *ctl, const struct conf *conf)
+{
+    const char *node = ctl->words->args > 0 ? ctl->words->arg[0] : conf->node_name;
+    const struct conf_endpoint *stray = etcd_settings_stray(conf);
+    struct conf_error error;
+    char *text = etcd_settings(conf, node, &error);
+
+    if (text == NULL) {
+        ctl_complain("%s", error.text);
+        return CTL_NOT_FINE;
+    }
+    if (stray != NULL)
+        ctl_complain("%s:%u: no node is at %s, so it is no member of this etcd",
+                     conf->path, stray->line, stray->url);
+    if (ctl->json)
+        ctl_print_json_new(
+            json_pack("{s:s, s:s}", "file", ETCD_SETTINGS_FILE, "text", text));
+    else
+        fputs(text, stdout);
+    free(text);
+    return CTL_FINE;
+}
+
+static enum ctl_exit etcd_run(struct ctl *ctl)
+{
+    const char *path = ctl->words->option[CTL_OPT_CONF];
+    struct conf_error error;
+    struct conf *conf;
+    enum ctl_exit code;
+
+    if (ctl->words->option[CTL_OPT_DIR] != NULL)
+        return ctl_usage("etcd reads a tally.conf: give it with -c");
+    if (conf_read(path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
+        ctl_complain("%s", error.text);
+        return CTL_NOT_FINE;
+    }
+    code = print(ctl, conf);
+    conf_free(conf);
+    return code;
+}
+
+const struct ctl_command ctl_etcd_command = {
+    .name = "etcd",
+    .args = "[NODE]",
+    .most = 1,
+    .line = "settings for the etcd on a node's machine",
+    .text =
+        "The content of /etc/default/etcd for Debian's package etcd-server, made from\n"
+        "tally.conf alone. Its section [etcd] needs an endpoint for each node beside\n"
+        "which etcd is to run. Without NODE it is this node.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl etcd >/etc/default/etcd && systemctl restart etcd\n",
+    .without_node = true,
+    .run = etcd_run,
+};

@@ -1,0 +1,166 @@
+/* replica/ctl/cmd/export/export.c: tallyctl export: the audit trail for other programs. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "replica/ctl/cmd/export/sums_print.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/output/csv.h"
+#include "replica/output/csv_print.h"
+#include "replica/output/spreadsheet.h"
+
+static const char columns[] =
+    "stream,node,block,time,counter,amount,number,numbers,id,tag";
+
+/* Lines, or sums of them. */
+struct exporting {
+    struct sums sums; /* if ways > 0 */
+    bool memory;      /* there was enough for them */
+    bool json, excel; /* else CSV */
+    bool terminal;
+};
+
+static void print_csv(const struct exporting *e, const struct history_count *count)
+{
+    const struct block *block = count->block;
+    const struct op *op = count->op;
+    char stream[ID_HEX + 1], id[ID_HEX + 1], node[NODE_NAME_MAX + 1], time[CTL_TIME_SIZE];
+    char node_cell[CSV_CELL_SIZE], counter[CSV_CELL_SIZE];
+    struct history_number number = history_number(count);
+
+    id_format(&block->stream, stream);
+    id_format(&op->id, id);
+    ctl_format_time(block->stamp_ms, time);
+    history_node(count, node);
+    csv_write(node, strlen(node), node_cell);
+    csv_write(op->key, op->key_len, counter);
+    printf("%s,%s,%" PRIu64 ",%s,%s,%" PRId64 ",%" PRId64 ",%s,%s,", stream, node_cell,
+           block->number, time, counter, op_amount(op), number.value, number.status, id);
+    csv_print(op->text, op->text_len, e->terminal);
+    putchar('\n');
+}
+
+static void print_excel(const struct history_count *count)
+{
+    const struct block *block = count->block;
+    const struct op *op = count->op;
+    struct history_number number = history_number(count);
+    char stream[ID_HEX + 1], id[ID_HEX + 1], node[NODE_NAME_MAX + 1];
+
+    id_format(&block->stream, stream);
+    id_format(&op->id, id);
+    history_node(count, node);
+    sheet_put_text(stream, ID_HEX);
+    sheet_put_text(node, strlen(node));
+    sheet_put_number((int64_t)block->number);
+    sheet_put_time(block->stamp_ms);
+    sheet_put_text(op->key, op->key_len);
+    sheet_put_number(op_amount(op));
+    sheet_put_number(number.value);
+    sheet_put_text(number.status, strlen(number.status));
+    sheet_put_text(id, ID_HEX);
+    sheet_put_text(op->text, op->text_len);
+    sheet_end_row();
+}
+
+static bool print_count(void *arg, const struct history_count *count)
+{
+    struct exporting *e = arg;
+
+    if (e->sums.ways > 0)
+        return e->memory = sums_add(&e->sums, count);
+    if (!e->json && op_amount(count->op) == 0 && history_op(count->op) != NULL)
+        return !ctl_out_broken(); /* No count: it would be a row with nothing to add. */
+
+    if (e->json)
+        ctl_print_json_new(history_json(count));
+    else if (e->excel)
+        print_excel(count);
+    else
+        print_csv(e, count);
+    return !ctl_out_broken();
+}
+
+static void print_head(const struct exporting *e)
+{
+    if (e->sums.ways > 0)
+        return;
+    if (e->excel)
+        sheet_begin(columns);
+    else if (!e->json)
+        puts(columns);
+}
+
+static enum ctl_exit print_sums(struct exporting *e)
+{
+    if (!e->memory) {
+        ctl_complain("out of memory");
+        return CTL_NOT_FINE;
+    }
+    export_sums(&e->sums, e->json ? EXPORT_JSON : e->excel ? EXPORT_EXCEL : EXPORT_CSV);
+    return CTL_FINE;
+}
+
+static enum ctl_exit export_run(struct ctl *ctl)
+{
+    const char *format = ctl->words->option[CTL_OPT_FORMAT];
+    const char *by = ctl->words->option[CTL_OPT_BY];
+    struct exporting e = {.memory = true,
+                          .json = ctl->json ||
+                                  (format != NULL && strcmp(format, "json") == 0),
+                          .excel = format != NULL && strcmp(format, "excel") == 0,
+                          .terminal = isatty(STDOUT_FILENO) == 1};
+    struct history history = {.ctl = ctl, .past = true};
+    enum ctl_exit code;
+
+    if (!history_filter_read(ctl, &history.filter))
+        return CTL_USAGE;
+    if (ctl->json && format != NULL && strcmp(format, "json") != 0)
+        return ctl_usage("--json and --format %s contradict each other", format);
+    if (e.excel && e.terminal)
+        return ctl_usage("--format excel is for a file: add >votes.csv, for example");
+    if (by != NULL && !sums_read(by, &e.sums))
+        return ctl_usage("--by %.64s: expected hour, day, counter or node, or several "
+                         "with a comma between, such as hour,counter",
+                         by);
+    history.finals = by == NULL; /* Sums need no numbers. */
+    code = history_open(&history);
+    if (code == CTL_FINE) {
+        print_head(&e);
+        code = history_read(&history, print_count, &e);
+    }
+    if (code == CTL_FINE && by != NULL)
+        code = print_sums(&e);
+    sums_clear(&e.sums);
+    history_close(&history);
+    return history_end(&history, code);
+}
+
+const struct ctl_command ctl_export_command = {
+    .name = "export",
+    .line = "the audit trail as CSV or JSON lines",
+    .text =
+        "Every count that the log holds, in the order in which it came to be known\n"
+        "here: stream, node, block, time, counter, amount, number, numbers (FINAL or\n"
+        "PROVISIONAL), id, tag. TIME is as for log. A tag that a spreadsheet would run\n"
+        "as a formula has an apostrophe in front: man tallyctl tells how to read it.\n"
+        "Old counts come from the archive of tally.conf. If some that --since asks for\n"
+        "are gone, it says from when on the list is complete, and ends with 4.\n"
+        "--format excel is a CSV file that Excel and LibreOffice open rightly in every\n"
+        "country, with umlauts and columns.\n"
+        "\n"
+        "Example: the votes since a day, for a spreadsheet\n"
+        "  tallyctl export --format excel --since 2026-11-22 >votes.csv\n"
+        "Example: how many calls each counter had in each hour\n"
+        "  tallyctl export --by hour,counter --since 2026-11-22\n",
+    .option = {{CTL_OPT_FORMAT, "csv (the default), excel or json"},
+               {CTL_OPT_BY, "sums by hour, day, counter or node, or by several"},
+               {CTL_OPT_COUNTER, "on counters like 'vote-*'"},
+               {CTL_OPT_NODE, "taken by nodes like this"},
+               {CTL_OPT_TAG, "with TEXT in the tag"},
+               {CTL_OPT_SINCE, "from TIME on"},
+               {CTL_OPT_UNTIL, "before TIME"}},
+    .value = {[CTL_OPT_BY] = "WHAT"},
+    .run = export_run,
+};

@@ -1,0 +1,103 @@
+#include "replica/ctl/cmd/export/sums_print.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/output/csv.h"
+#include "replica/output/out.h"
+#include "replica/output/spreadsheet.h"
+
+static const char figures[] = "counts,amount,corrections";
+
+/* NULL if this column has a time. */
+static const char *name_in(const struct sum *sum, enum sums_by by)
+{
+    if (by == SUMS_COUNTER)
+        return sum->key.counter;
+    return by == SUMS_NODE ? sum->key.node : NULL;
+}
+
+static void print_csv(const struct sums *sums, const struct sum *sum)
+{
+    for (size_t i = 0; i < sums->ways; i++) {
+        const char *name = name_in(sum, sums->by[i]);
+        char cell[CSV_CELL_SIZE], time[CTL_TIME_SIZE];
+
+        if (name != NULL) {
+            csv_write(name, strlen(name), cell);
+            printf("%s,", cell);
+            continue;
+        }
+        ctl_format_time(sum->key.begin_ms, time);
+        printf("%.*s,", sums->by[i] == SUMS_DAY ? 10 : CTL_TIME_SIZE, time);
+    }
+    printf("%" PRId64 ",%" PRId64 ",%" PRId64 "\n", sum->counts, sum->amount,
+           sum->corrections);
+}
+
+static void print_excel(const struct sums *sums, const struct sum *sum)
+{
+    for (size_t i = 0; i < sums->ways; i++) {
+        const char *name = name_in(sum, sums->by[i]);
+
+        if (name != NULL)
+            sheet_put_text(name, strlen(name));
+        else if (sums->by[i] == SUMS_DAY)
+            sheet_put_date(sum->key.begin_ms);
+        else
+            sheet_put_time(sum->key.begin_ms);
+    }
+    sheet_put_number(sum->counts);
+    sheet_put_number(sum->amount);
+    sheet_put_number(sum->corrections);
+    sheet_end_row();
+}
+
+static void print_json(const struct sums *sums, const struct sum *sum)
+{
+    json_t *json =
+        json_pack("{s:I, s:I, s:I}", "counts", (json_int_t)sum->counts, "amount",
+                  (json_int_t)sum->amount, "corrections", (json_int_t)sum->corrections);
+
+    for (size_t i = 0; i < sums->ways && json != NULL; i++) {
+        const char *name = name_in(sum, sums->by[i]);
+
+        if (name != NULL)
+            json_object_set_new(json, sums_names[sums->by[i]], json_string(name));
+        else
+            json_object_set_new(json, "time_ms",
+                                json_integer((json_int_t)sum->key.begin_ms));
+    }
+    ctl_print_json_new(json);
+}
+
+static void print_titles(const struct sums *sums, enum export_format format)
+{
+    char titles[SUMS_WAYS * sizeof "counter," + sizeof figures];
+    size_t len = 0;
+
+    for (size_t i = 0; i < sums->ways; i++)
+        len += (size_t)snprintf(titles + len, sizeof titles - len, "%s,",
+                                sums_names[sums->by[i]]);
+    snprintf(titles + len, sizeof titles - len, "%s", figures);
+    if (format == EXPORT_EXCEL)
+        sheet_begin(titles);
+    else if (format == EXPORT_CSV)
+        puts(titles);
+}
+
+void export_sums(struct sums *sums, enum export_format format)
+{
+    static void (*const print[])(const struct sums *sums, const struct sum *sum) = {
+        [EXPORT_CSV] = print_csv,
+        [EXPORT_EXCEL] = print_excel,
+        [EXPORT_JSON] = print_json,
+    };
+
+    print_titles(sums, format);
+    sums_sort(sums);
+    for (const struct sum *sum = sums->table; sum != NULL && !ctl_out_broken();
+         sum = sum->hh.next)
+        print[format](sums, sum);
+}

@@ -1,0 +1,435 @@
+/* replica/ctl/cmd/fsck.c: tallyctl fsck: what is damaged in a state directory, what is safe, what the next start will do,
+ * and what to do. It changes nothing. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/history/progress.h"
+#include "replica/ctl/lib/history/verify_report.h"
+#include "replica/ctl/lib/move_aside.h"
+#include "replica/dir/key.h"
+#include "replica/node/checkpoint.h"
+#include "replica/node/look.h"
+
+/* What the next start will do; the worst of what was found. TRIES: it fails, and others follow until the disk gives what is
+ * needed. */
+enum next_start { GOES_ON, TRIES, REFUSES };
+
+struct fsck {
+    struct ctl *ctl;
+    json_t *findings; /* {"what", "do"} */
+    bool damaged;
+    enum next_start next;
+    bool key_known, has_log;
+    struct public_key key;
+    struct verify_report report;
+    uint64_t *segments; /* their numbers, in no order; there may be any number of them */
+    size_t segment_count, segment_room;
+    bool no_memory; /* for them */
+    bool gaps;      /* between them: nothing behind one can be read in its place */
+    uint64_t checkpoint_lsn; /* of the newest checkpoint that is whole; 0: none is */
+    bool
+        spared; /* what is damaged in the log stands below that, where no start reads it */
+};
+
+__attribute__((format(printf, 3, 4))) static void found(struct fsck *f, const char *what,
+                                                        const char *format, ...)
+{
+    char text[1024];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    json_array_append_new(f->findings, json_pack("{s:s, s:s}", "what", what, "do", text));
+}
+
+static void damage(struct fsck *f, enum next_start next)
+{
+    f->damaged = true;
+    if (next > f->next)
+        f->next = next;
+}
+
+/* ---- the key ---- */
+
+static void see_key(struct fsck *f)
+{
+    enum err err = ctl_read_public_key(&f->key);
+
+    f->key_known = err == ERR_OK;
+    if (err == ERR_OK || (err == ERR_NOT_FOUND && f->ctl->node.backup))
+        return;
+    if (err == ERR_NOT_FOUND && !f->has_log) {
+        found(f, "there is no " KEY_FILE " and no log yet",
+              "nothing: the next start makes both");
+        return;
+    }
+    damage(f, REFUSES);
+    if (err == ERR_NOT_FOUND)
+        found(
+            f, KEY_FILE " is missing beside a log",
+            "put it back from a backup, with mode 0600. If it is lost: with peers, see "
+            "below, and tell them the new key (tallyd -k). Without peers, give the counts a "
+            "new key: rename this directory, save it (tallyctl -d RENAMED backup COPY), and "
+            "restore that (tallyctl restore COPY --new-key --skip 0)");
+    else
+        found(
+            f, KEY_FILE " cannot be used",
+            "make it 0600 and the node's user's own; if it is damaged put it back from a "
+            "backup");
+}
+
+/* ---- the log's folder ---- */
+
+static void add_segment(struct fsck *f, uint64_t number)
+{
+    if (f->segment_count == f->segment_room) {
+        size_t room = f->segment_room > 0 ? 2 * f->segment_room : 1024;
+        uint64_t *more = realloc(f->segments, room * sizeof *more);
+
+        f->no_memory = f->no_memory || more == NULL;
+        if (more == NULL)
+            return;
+        f->segments = more;
+        f->segment_room = room;
+    }
+    f->segments[f->segment_count++] = number;
+}
+
+static void see_file(void *arg, const char *name)
+{
+    struct fsck *f = arg;
+    size_t len = strlen(name);
+
+    f->has_log = true;
+    if (len == 20 && strcmp(name + 16, ".log") == 0)
+        add_segment(f, strtoull(name, NULL, 10));
+    if (len > 4 && strcmp(name + len - 4, ".new") == 0 && !f->ctl->node.running) {
+        char what[DISK_NAME_MAX + 64];
+
+        snprintf(what, sizeof what, "log/%.63s was being made when the node ended", name);
+        found(f, what, "nothing: the next start removes it, and makes it anew");
+    }
+}
+
+static int by_number(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+
+    return *x < *y ? -1 : *x > *y;
+}
+
+/* Segments follow one another without a gap. */
+static void see_gaps(struct fsck *f)
+{
+    if (f->segment_count > 0)
+        qsort(f->segments, f->segment_count, sizeof f->segments[0], by_number);
+    for (size_t i = 1; i < f->segment_count; i++) {
+        uint64_t missing = f->segments[i - 1] + 1;
+        char what[96];
+
+        if (f->segments[i] == missing)
+            continue;
+        snprintf(what, sizeof what, "log/%016" PRIu64 ".log is missing", missing);
+        f->gaps = true;
+        damage(f, GOES_ON); /* That it refuses is seen by trying. */
+        found(f, what,
+              "put it back from a backup, if there is one: a full segment never changes");
+    }
+}
+
+static void see_checkpoint(struct fsck *f, struct disk *disk, uint64_t number,
+                           bool newest)
+{
+    struct checkpoint checkpoint;
+    char name[DISK_NAME_MAX + 1], what[128];
+    enum err err = checkpoint_load(disk, number, &crypto_real, NULL, &checkpoint);
+
+    checkpoint_name(number, name);
+    if (err == ERR_OK && newest && f->key_known &&
+        memcmp(checkpoint.maker.byte, f->key.byte, sizeof f->key.byte) != 0) {
+        snprintf(what, sizeof what, KEY_FILE " is not the key that signed log/%s", name);
+        damage(f, GOES_ON);
+        found(f, what,
+              "put the right key back: with this one the node is another one than that "
+              "which counted");
+    }
+    if (err == ERR_OK && f->checkpoint_lsn == 0)
+        f->checkpoint_lsn = checkpoint.mark.lsn;
+    if (err == ERR_OK || err == ERR_NOT_FOUND) /* a running node may have removed it */
+        return;
+    snprintf(what, sizeof what, "log/%s %s", name,
+             err == ERR_VERSION   ? "is of a newer version"
+             : err == ERR_CORRUPT ? "is damaged"
+                                  : "cannot be read: the disk gives an error");
+    damage(f, err == ERR_VERSION ? REFUSES : GOES_ON);
+    found(
+        f, what,
+        err == ERR_VERSION
+            ? "run that version of Tally"
+            : "nothing by hand: the other one and the log say the same, as long as they "
+              "are whole, and the next start makes a new one in its place. See to the disk");
+}
+
+static enum err see_checkpoints(struct fsck *f, struct disk *disk)
+{
+    uint64_t numbers[CHECKPOINT_KEPT + 1];
+    size_t count;
+    enum err err = checkpoint_list(disk, numbers, CHECKPOINT_KEPT + 1, &count);
+
+    for (size_t i = 0; i < count && i < CHECKPOINT_KEPT + 1 && err == ERR_OK; i++)
+        see_checkpoint(f, disk, numbers[i], i == 0);
+    return err;
+}
+
+/* ---- every byte ---- */
+
+/* Was it said already that this checkpoint is damaged? */
+static bool checkpoint_told(const struct fsck *f)
+{
+    size_t len = strlen(f->report.file);
+    const json_t *finding;
+    size_t i;
+
+    if (len < 11 || strcmp(f->report.file + len - 11, ".checkpoint") != 0)
+        return false;
+    json_array_foreach(f->findings, i, finding)
+    {
+        const char *what = member_text(finding, "what", NULL);
+
+        if (strstr(what, f->report.file) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
+{
+    const struct verify_report *r = &f->report;
+    uint64_t first, limit;
+    char misfit[MISFIT_SIZE];
+    enum ctl_exit code = history_limit(f->ctl, &first, &limit);
+    enum err err;
+
+    if (code != CTL_FINE || limit == 0)
+        return code;
+    err =
+        verify_log(disk, &crypto_real, f->key_known ? &f->key : NULL, limit, &f->report);
+    if (err == ERR_OK)
+        return CTL_FINE;
+    if (err != ERR_CORRUPT && err != ERR_VERSION) {
+        ctl_complain("the log cannot be read: %s", err_name(err));
+        return CTL_NOT_FINE;
+    }
+    f->spared = !f->damaged && r->offset > 0 && r->end.mark.lsn < f->checkpoint_lsn;
+    damage(f, GOES_ON);
+    if (f->gaps || checkpoint_told(f))
+        return CTL_FINE;
+    misfit_format(r, "log", misfit);
+    found(f, misfit[0] != '\0' ? misfit : err_name(err),
+          "what stands before it is whole: %" PRIu64 " counts in %" PRIu64 " blocks",
+          r->counts, r->blocks);
+    return CTL_FINE;
+}
+
+/* ---- what a start would do ---- */
+
+static void tell_start(struct fsck *f, const struct look *look, enum err err)
+{
+    char what[256];
+    bool told;
+
+    if (err == ERR_OK && look->end.torn)
+        found(f, "the log's last write was cut off by a crash",
+              "nothing: the next start cuts it away. What was answered stands before it; "
+              "should just these bytes have rotted instead, peers have them");
+    if (err == ERR_OK && look->end.unread[0] != '\0') {
+        snprintf(what, sizeof what,
+                 "log/%s, offset %" PRIu64
+                 ": the disk gives an error, where the log has nothing yet",
+                 look->end.unread, look->end.unread_offset);
+        found(f, what,
+              "nothing by hand: no count is lost, and the next start writes the place "
+              "anew. See to the disk");
+    }
+    if (err == ERR_OK)
+        return;
+    snprintf(what, sizeof what,
+             "the log cannot be read from the checkpoint on: log/%s, "
+             "offset %" PRIu64 ": %s",
+             look->end.file, look->end.offset, err_name(err));
+    told = f->damaged && (err == ERR_CORRUPT || err == ERR_IO);
+    damage(f, err == ERR_IO ? TRIES : REFUSES);
+    if (!told) /* by what looked at every byte */
+        found(f, what, "%s",
+              err == ERR_VERSION ? "run the version of Tally that wrote it"
+                                 : "see below");
+}
+
+static void try_start(struct fsck *f, struct disk *disk)
+{
+    struct look look;
+    enum err err = look_open(disk, &f->key, &look);
+
+    tell_start(f, &look, err);
+    if (err == ERR_OK)
+        look_close(&look);
+}
+
+/* ---- what to do ---- */
+
+static const char with_peers[] =
+    "With peers: they hold what they have acknowledged. Stop tallyd, set the log\n"
+    "aside, and start; the node catches up before it counts:\n"
+    "    %s\n"
+    "Without peers: put back what is named above from a backup or an image of the\n"
+    "disk (a segment that is full never changes), or the whole directory. Look at\n"
+    "the disk and the memory first, and keep the damaged directory.\n";
+
+static const char below_checkpoint[] =
+    "It stands below the newest checkpoint, which has all the counts: none is lost, no\n"
+    "start reads it, and peers that lack it are given a checkpoint. Look at the disk and\n"
+    "the memory first. To have the whole history again, stop tallyd and put the segment\n"
+    "back from a backup or an image of the disk (one that is full never changes);\n"
+    "otherwise it goes with the old log.\n";
+
+static const char *next_of(const struct fsck *f)
+{
+    if (f->ctl->node.running)
+        return "it runs";
+    return f->next != GOES_ON || f->ctl->node.backup ? "refuses" : "goes on";
+}
+
+static void print_advice(const struct fsck *f)
+{
+    static struct aside aside;
+    char dir[PATH_MAX];
+
+    if (f->spared && f->next == GOES_ON) {
+        printf("\n%s", below_checkpoint);
+        return;
+    }
+    aside_find_log(getcwd(dir, sizeof dir) != NULL ? dir : ".", &aside);
+    putchar('\n');
+    printf(with_peers, aside.commands);
+}
+
+static void print_text(const struct fsck *f)
+{
+    const char *bad = ctl_color(CTL_BAD), *good = ctl_color(CTL_GOOD),
+               *plain = ctl_color(CTL_PLAIN);
+    const json_t *finding;
+    size_t i;
+
+    if (f->damaged)
+        printf("%sDAMAGED%s\n", bad, plain);
+    else
+        printf("%swhole%s: %" PRIu64 " counts in %" PRIu64 " blocks, %" PRIu64
+               " checkpoints\n",
+               good, plain, f->report.counts, f->report.blocks, f->report.checkpoints);
+    json_array_foreach(f->findings, i, finding)
+    {
+        fputs("- ", stdout);
+        ctl_print_wrapped(member_text(finding, "what", NULL), 2, 2);
+        fputs("    ", stdout);
+        ctl_print_wrapped(member_text(finding, "do", NULL), 4, 4);
+    }
+    if (f->ctl->node.running)
+        puts("The node runs: what it writes now was left out.");
+    else if (f->ctl->node.backup)
+        puts("It is a backup: tallyctl restore makes a state directory of it.");
+    else if (f->next == REFUSES)
+        puts("The next start refuses to run, and changes nothing.");
+    else if (f->next == TRIES)
+        puts(
+            "The next start fails, and tallyd tries again until the disk gives what it needs.");
+    else
+        puts("The next start goes on where the log ends.");
+    if (f->damaged)
+        print_advice(f);
+}
+
+static void print_json(const struct fsck *f)
+{
+    ctl_print_json_new(json_pack(
+        "{s:b, s:s, s:O, s:I, s:I, s:I}", "good", !f->damaged, "next_start", next_of(f),
+        "findings", f->findings, "counts", (json_int_t)f->report.counts, "blocks",
+        (json_int_t)f->report.blocks, "checkpoints", (json_int_t)f->report.checkpoints));
+}
+
+static enum ctl_exit see_log(struct fsck *f, struct disk *disk)
+{
+    enum err err;
+    enum ctl_exit code;
+
+    see_key(f);
+    see_gaps(f);
+    log_set_level(LOG_LEVEL_NONE);
+    err = see_checkpoints(f, disk);
+    code = err == ERR_OK ? see_bytes(f, disk) : CTL_NOT_FINE;
+    if (code == CTL_FINE && !f->ctl->node.running)
+        try_start(f, disk);
+    log_set_level(LOG_LEVEL_WARN);
+    return code;
+}
+
+static enum ctl_exit see_all(struct fsck *f)
+{
+    struct disk *disk;
+    enum ctl_exit code = CTL_NOT_FINE;
+    enum err err;
+
+    if (access("log", F_OK) != 0 && errno == ENOENT) {
+        see_key(f); /* not begun yet */
+        return CTL_FINE;
+    }
+    err = progress_open("log", "fsck", &disk);
+    if (err != ERR_OK)
+        return CTL_NOT_FINE;
+    err = disk->ops->list(disk, see_file, f);
+    if (f->no_memory)
+        ctl_complain("out of memory");
+    else if (err == ERR_OK)
+        code = see_log(f, disk);
+    progress_close(disk);
+    return code;
+}
+
+static enum ctl_exit fsck_run(struct ctl *ctl)
+{
+    static struct fsck f;
+    enum ctl_exit code;
+
+    f.ctl = ctl;
+    f.findings = json_array();
+    code = see_all(&f);
+    if (code == CTL_FINE) {
+        if (ctl->json)
+            print_json(&f);
+        else
+            print_text(&f);
+        code = f.damaged ? CTL_NOT_FINE : CTL_FINE;
+    }
+    free(f.segments);
+    json_decref(f.findings);
+    return code;
+}
+
+const struct ctl_command ctl_fsck_command = {
+    .name = "fsck",
+    .line = "what is damaged, what is safe, and what to do",
+    .text =
+        "For a node that does not start. It changes nothing: it reads all that verify\n"
+        "does, tries what a start would do, and says what the next one will.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl fsck\n",
+    .run = fsck_run,
+};

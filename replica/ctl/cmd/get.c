@@ -1,0 +1,50 @@
+/* replica/ctl/cmd/get.c: tallyctl get: prints the totals of the counters that are named. */
+#include <stdio.h>
+
+#include "replica/ctl/lib/ctl.h"
+
+static enum ctl_exit get_run(struct ctl *ctl)
+{
+    enum ctl_exit code = CTL_FINE;
+    const struct ctl_words *words = ctl->words;
+
+    if (!ctl_check_names(words->arg, words->args))
+        return CTL_USAGE;
+    for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
+        json_t *counter;
+        enum ctl_exit one =
+            ctl_request(ctl,
+                        json_pack("{s:s, s:s, s:s*}", "do", "get", "name", words->arg[i],
+                                  "of", words->option[CTL_OPT_OF]),
+                        &counter);
+
+        if (one == CTL_UNREACHABLE)
+            return one;
+        if (one != CTL_FINE) {
+            code = one; /* The others may be there. */
+            continue;
+        }
+        if (words->args == 1 && !ctl->json)
+            printf("%" JSON_INTEGER_FORMAT "\n", member_number(counter, "total"));
+        else
+            ctl_print_total(ctl, words->arg[i], member_number(counter, "total"),
+                            member_true(counter, "retired"));
+        json_decref(counter);
+    }
+    return code;
+}
+
+const struct ctl_command ctl_get_command = {
+    .name = "get",
+    .asks = true,
+    .args = "NAME...",
+    .least = 1,
+    .most = CTL_MANY,
+    .line = "totals of counters",
+    .text = "Of one name the total alone, of several one line each.\n"
+            "\n"
+            "Example:\n"
+            "  tallyctl get tickets\n",
+    .for_group = true,
+    .run = get_run,
+};

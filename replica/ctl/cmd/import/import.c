@@ -1,0 +1,239 @@
+/* replica/ctl/cmd/import/import.c: tallyctl import: bring counters up to the totals of a file. What the file says, and what came of it. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/ctl/cmd/import/import.h"
+#include "replica/ctl/cmd/import/totals_file.h"
+#include "replica/ctl/lib/input/read_file.h"
+
+/* ---- its lines ---- */
+
+static bool add_entry(struct import *import, const struct totals_row *row)
+{
+    struct entry *e;
+
+    if (import->count == import->size) {
+        size_t size = import->size == 0 ? 256 : 2 * import->size;
+
+        e = reallocarray(import->entry, size, sizeof *e);
+        if (e == NULL)
+            return false;
+        import->entry = e;
+        import->size = size;
+    }
+    e = &import->entry[import->count++];
+    *e = (struct entry){.line = row->line,
+                        .total = row->total,
+                        .sum = row->sum,
+                        .like_sum = row->like_sum};
+    memcpy(e->name, row->name, sizeof e->name);
+    return row->wrong[0] == '\0' || import_refuse(e, row->wrong);
+}
+
+struct sorted {
+    struct entry *entry;
+};
+
+static int by_name_and_line(const void *a, const void *b)
+{
+    const struct entry *x = ((const struct sorted *)a)->entry,
+                       *y = ((const struct sorted *)b)->entry;
+    int order = strcmp(x->name, y->name);
+
+    return order != 0 ? order : x->line < y->line ? -1 : 1;
+}
+
+static bool refuse_second(struct entry *e, const struct entry *first)
+{
+    char wrong[NAME_MAX_BYTES + 64];
+
+    snprintf(wrong, sizeof wrong, "%s is on line %u already", e->name, first->line);
+    return import_refuse(e, wrong);
+}
+
+/* The first line with a name is taken. The file does not say which one is right, so people should. */
+static bool refuse_doubled(struct import *import)
+{
+    struct sorted *sorted = calloc(import->count + 1, sizeof *sorted);
+    bool good = sorted != NULL;
+    size_t first = 0;
+
+    for (size_t i = 0; good && i < import->count; i++)
+        sorted[i].entry = &import->entry[i];
+    if (good)
+        qsort(sorted, import->count, sizeof *sorted, by_name_and_line);
+    for (size_t i = 1; good && i < import->count; i++) {
+        if (strcmp(sorted[i].entry->name, sorted[first].entry->name) != 0)
+            first = i;
+        else if (sorted[i].entry->wrong == NULL && !sorted[i].entry->sum)
+            good = refuse_second(sorted[i].entry, sorted[first].entry);
+    }
+    free(sorted);
+    return good;
+}
+
+static bool read_entries(struct import *import)
+{
+    struct totals totals;
+    struct totals_row row;
+    bool good = true;
+
+    totals_begin(&totals, import->text, import->len);
+    while (good && totals_next(&totals, &row))
+        good = add_entry(import, &row);
+    import->header_line = totals.header_line;
+    if (!good || !refuse_doubled(import)) {
+        ctl_complain("out of memory");
+        return false;
+    }
+    if (import->count == 0)
+        ctl_complain("there is no line with a counter and a total in it");
+    return import->count > 0;
+}
+
+/* ---- what came of it ---- */
+
+static void print_json(const struct entry *e)
+{
+    json_t *json = json_pack("{s:I}", "line", (json_int_t)e->line);
+
+    if (e->name[0] != '\0')
+        json_object_set_new(json, "name", json_string(e->name));
+    if (e->wrong != NULL) {
+        json_object_set_new(json, "error", json_string(e->wrong));
+    } else {
+        json_object_set_new(json, "was", json_integer(e->was));
+        json_object_set_new(json, "total", json_integer(e->now));
+    }
+    ctl_print_json_new(json);
+}
+
+static void print_sum(const struct ctl *ctl, const struct entry *e)
+{
+    char text[NAME_MAX_BYTES + 160];
+
+    snprintf(text, sizeof text, "line %u is left out: it is the sum of other lines",
+             e->line);
+    if (e->name[0] != '\0')
+        snprintf(text + strlen(text), sizeof text - strlen(text),
+                 ". If %s is a counter, run tallyctl set %s %" PRId64, e->name, e->name,
+                 e->total);
+    if (ctl->json)
+        ctl_complain("%s", text);
+    else
+        puts(text);
+}
+
+static void print_text(const struct entry *e)
+{
+    if (e->wrong != NULL)
+        printf("line %u is refused: %s\n", e->line, e->wrong);
+    else
+        printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->was, e->now,
+               e->was > e->total    ? "  is higher already"
+               : e->was == e->total ? "  is there already"
+               : e->like_sum        ? "  is no sum of the other lines"
+                                    : "");
+}
+
+static void print_end(const struct import *import, size_t changed, size_t same,
+                      size_t refused)
+{
+    if (import->header_line != 0)
+        printf("Line %u is taken for a header.\n", import->header_line);
+    printf("%zu %s, %zu unchanged, %zu refused.\n", changed,
+           import->dry ? "to change" : "changed", same, refused);
+    if (import->dry && changed > 0)
+        puts("Nothing was changed yet: run the same command with --yes.");
+}
+
+/* Returns CTL_NOT_FINE if a line is refused. */
+static enum ctl_exit print(const struct ctl *ctl, const struct import *import)
+{
+    size_t changed = 0, same = 0, refused = 0;
+
+    if (!ctl->json)
+        printf("%-40s %18s %18s\n", "counter", import->dry ? "total now" : "total before",
+               import->dry ? "total then" : "total now");
+    for (size_t i = 0; i < import->count && !ctl_out_broken(); i++) {
+        const struct entry *e = &import->entry[i];
+        const bool taken = e->wrong == NULL && !e->sum;
+
+        if (!e->done)
+            continue;
+        refused += e->wrong != NULL;
+        changed += taken && e->was < e->total;
+        same += taken && e->was >= e->total;
+        if (e->sum)
+            print_sum(ctl, e);
+        else if (ctl->json)
+            print_json(e);
+        else
+            print_text(e);
+    }
+    if (!ctl->json)
+        print_end(import, changed, same, refused);
+    return refused == 0 ? CTL_FINE : CTL_NOT_FINE;
+}
+
+static enum ctl_exit run(struct ctl *ctl, struct import *import)
+{
+    enum ctl_exit code, printed;
+    size_t done = 0;
+
+    if (!whole_file_read(ctl, import->path, &import->text, &import->len) ||
+        !read_entries(import))
+        return CTL_NOT_FINE;
+    code = import_take(ctl, import);
+    while (done < import->count && import->entry[done].done)
+        done++;
+    if (code == CTL_UNREACHABLE && done == 0)
+        return code;
+    printed = print(ctl, import);
+    if (done < import->count)
+        ctl_complain("stopped before line %u: run the same command again to go on",
+                     import->entry[done].line);
+    return code != CTL_FINE ? code : printed;
+}
+
+static enum ctl_exit import_run(struct ctl *ctl)
+{
+    struct import import = {.path = ctl->words->arg[0],
+                            .dry = ctl->words->option[CTL_OPT_YES] == NULL};
+    const char *slash = strrchr(import.path, '/');
+    enum ctl_exit code;
+
+    if (!import.dry && !ctl->node.running) {
+        ctl_complain("the node does not run: only a running node counts");
+        return CTL_UNREACHABLE;
+    }
+    snprintf(import.reason, sizeof import.reason, "import of %s",
+             slash != NULL ? slash + 1 : import.path);
+    code = run(ctl, &import);
+    for (size_t i = 0; i < import.count; i++)
+        free(import.entry[i].wrong);
+    free(import.entry);
+    free(import.text);
+    return code;
+}
+
+const struct ctl_command ctl_import_command = {
+    .name = "import",
+    .args = "FILE",
+    .least = 1,
+    .most = 1,
+    .line = "bring counters up to the totals in a file",
+    .text =
+        "FILE has a name and a total on each line, as CSV, or is the output of Asterisk's\n"
+        "\"database show\"; - is standard input. Without --yes it only shows what would\n"
+        "change. A counter that is higher already stays as it is, so the same file can be\n"
+        "imported again at any time. MOVING.md has the commands that write such a file.\n"
+        "\n"
+        "Example: look at it, then do it\n"
+        "  tallyctl import counters.csv\n"
+        "  tallyctl import counters.csv --yes\n",
+    .option = {{CTL_OPT_YES, "do it, instead of only showing it"}},
+    .run = import_run,
+};

@@ -1,0 +1,46 @@
+/* replica/ctl/cmd/key.c: tallyctl key: prints the node's public key. */
+#include <stdio.h>
+
+#include "replica/ctl/lib/ctl.h"
+#include "replica/dir/key.h"
+
+static enum ctl_exit key_run(struct ctl *ctl)
+{
+    json_t *status;
+    const char *name, *listen;
+    struct public_key key;
+    enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+
+    if (code != CTL_FINE)
+        return code;
+    name = member_text(status, "node", NULL);
+    listen = member_text(status, "peer_listen", NULL);
+    if (!ctl_status_key(status, &key)) {
+        if (member_number(json_object_get(status, "log"), "end") > 0)
+            ctl_complain(
+                "the key is missing beside a log; tallyctl fsck tells what to do");
+        else
+            ctl_complain(
+                "the node has no key yet: its first start makes it, or tallyd -k");
+        code = CTL_NOT_FINE;
+    } else if (ctl->words->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
+        puts(member_text(status, "fingerprint", "-"));
+    } else if (ctl->json) {
+        ctl_print_json_new(json_pack("{s:O, s:O}", "key", json_object_get(status, "key"),
+                                     "fingerprint",
+                                     json_object_get(status, "fingerprint")));
+    } else {
+        key_print(&key, name != NULL ? name : "", listen != NULL ? listen : "");
+    }
+    json_decref(status);
+    return code;
+}
+
+const struct ctl_command ctl_key_command = {
+    .name = "key",
+    .line = "the node's public key, for the others' tally.conf",
+    .text = "Example: to compare by telephone\n"
+            "  tallyctl key --fingerprint\n",
+    .option = {{CTL_OPT_FINGERPRINT, "the fingerprint alone, short enough to compare"}},
+    .run = key_run,
+};

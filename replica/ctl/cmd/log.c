@@ -1,0 +1,229 @@
+/* replica/ctl/cmd/log.c: tallyctl log: prints the counts in the log, and those to come. */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/interrupt.h"
+
+enum {
+    FOLLOW_MS = 200,        /* between two looks at the log's end */
+    LAST_MAX = 1000 * 1000, /* of --limit */
+    RECENT_MORE =
+        4, /* The last counts are looked for in so many times more segments each time. */
+};
+
+/* ---- one count ---- */
+
+struct printing {
+    const struct ctl *ctl;
+    bool places;   /* say where to go on behind a block */
+    uint64_t skip; /* counts of the first block to leave out */
+    uint64_t left; /* lines still to print */
+};
+
+static void print_line(const struct history_count *count)
+{
+    const struct op *op = count->op;
+    const struct history_number number = history_number(count);
+    char when[CTL_TIME_SIZE], node[NODE_NAME_MAX + 1], amount[24];
+
+    ctl_format_clock(count->block->stamp_ms, when);
+    snprintf(amount, sizeof amount, "%+" PRId64, op->value);
+    printf("%s %-8s %-16.*s %6s %9" PRId64 " %-5s ", when, history_node(count, node),
+           op->key_len, op->key, history_op(op) != NULL ? history_op(op) : amount,
+           number.value,
+           strcmp(number.status, "PROVISIONAL") == 0 ? "PROV." : number.status);
+    ctl_print_text(op->text, op->text_len);
+    putchar('\n');
+}
+
+static void print_json(const struct printing *p, const struct history_count *count)
+{
+    json_t *json = history_json(count);
+    char place[HISTORY_PLACE_SIZE];
+
+    if (json != NULL && p->places && count->last) {
+        history_place_format(&count->after, place);
+        json_object_set_new(json, "position", json_string(place));
+    }
+    ctl_print_json_new(json);
+}
+
+static bool print_count(void *arg, const struct history_count *count)
+{
+    struct printing *p = arg;
+
+    if (p->skip > 0) {
+        p->skip--;
+        return true;
+    }
+    if (p->left == 0)
+        return false;
+    p->left--;
+    if (p->ctl->json)
+        print_json(p, count);
+    else
+        print_line(count);
+    return !ctl_out_broken() && !interrupt_seen();
+}
+
+/* For people: programs get the lines alone. */
+static void print_head(const struct ctl *ctl)
+{
+    if (ctl->json || !isatty(STDOUT_FILENO))
+        return;
+    printf("%s%-*s %-8s %-16s %6s %9s %-5s %s%s\n", ctl_color(CTL_BOLD),
+           ctl_clock_width(), "time", "node", "counter", "amount", "number", "", "tag",
+           ctl_color(CTL_PLAIN));
+}
+
+/* ---- the last N ---- */
+
+/* Where one of the last N stands. */
+struct place {
+    struct wal_mark before; /* its block */
+    bool first;             /* there is nothing before its block */
+    uint64_t index;
+};
+
+struct last {
+    const struct history *history;
+    struct place *ring;
+    uint64_t size, seen;
+};
+
+static bool note_place(void *arg, const struct history_count *count)
+{
+    struct last *last = arg;
+
+    last->ring[last->seen++ % last->size] =
+        (struct place){count->before, !last->history->begun, count->index};
+    return !interrupt_seen();
+}
+
+/* Reads as much of the log's end as it takes, then stands where the last n begin; *skip: counts of the block there that go before. */
+static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
+{
+    struct last last = {.history = h, .size = n};
+    const struct place *place;
+    enum ctl_exit code;
+
+    if (n > LAST_MAX)
+        return ctl_usage("--limit: expected at most %d", LAST_MAX);
+    last.ring = calloc(n, sizeof *last.ring);
+    if (last.ring == NULL) {
+        ctl_complain("out of memory");
+        return CTL_NOT_FINE;
+    }
+    h->recent = 1;
+    do {
+        last.seen = 0;
+        h->at = (struct wal_mark){0};
+        h->begun = h->learned = false;
+        h->reads_twice = true;
+        code = history_read(h, note_place, &last);
+        h->recent *= RECENT_MORE;
+    } while (code == CTL_FINE && last.seen < n && h->cut && !interrupt_seen());
+    h->recent = 0;
+    if (code == CTL_FINE && last.seen > 0) {
+        place = &last.ring[last.seen > n ? last.seen % n : 0];
+        *skip = place->index;
+        h->at = place->before;
+        h->begun = !place->first;
+    }
+    free(last.ring);
+    return code;
+}
+
+/* ---- follow ---- */
+
+static enum ctl_exit follow(struct history *h, struct printing *p)
+{
+    enum ctl_exit code = CTL_FINE;
+
+    if (!h->ctl->node.running) {
+        ctl_complain("the node is not running, so --follow has nothing to wait for");
+        code = CTL_UNREACHABLE;
+    }
+    while (code == CTL_FINE && !interrupt_seen() && fflush(stdout) == 0 &&
+           !ctl_out_broken()) {
+        poll(NULL, 0, FOLLOW_MS);
+        code = history_read(h, print_count, p);
+    }
+    fflush(stdout);
+    if (h->begun)
+        history_place_tell(&h->at);
+    return code;
+}
+
+static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
+{
+    struct printing p = {.ctl = h->ctl, .places = following, .left = UINT64_MAX};
+    enum ctl_exit code = CTL_FINE;
+
+    if (limit != UINT64_MAX)
+        code = seek_last(h, limit, &p.skip);
+    /* What has come since the last N were looked for is not among them. */
+    if (!following)
+        p.left = limit;
+    if (code != CTL_FINE)
+        return code;
+    print_head(h->ctl);
+    h->finals = true;
+    code = history_read(h, print_count, &p);
+    return code == CTL_FINE && following ? follow(h, &p) : code;
+}
+
+static enum ctl_exit log_run(struct ctl *ctl)
+{
+    const char *from = ctl->words->option[CTL_OPT_FROM];
+    bool following = ctl->words->option[CTL_OPT_FOLLOW] != NULL;
+    struct history history = {.ctl = ctl, .past = true};
+    uint64_t limit;
+    enum ctl_exit code;
+
+    if (!ctl_limit(ctl, &limit) || !history_filter_read(ctl, &history.filter))
+        return CTL_USAGE;
+    if (following && history.filter.to)
+        return ctl_usage(
+            "--follow does not end, and --until sets an end: give one of them");
+    if (from != NULL && !history_place_read(from, &history.at))
+        return ctl_usage("--from %.64s: expected a place that --follow has printed",
+                         from);
+    history.begun = from != NULL;
+    if (following)
+        interrupt_catch_in_calls();
+    code = history_open(&history);
+    if (code == CTL_FINE)
+        code = list(&history, limit, following);
+    history_close(&history);
+    return history_end(&history, code);
+}
+
+const struct ctl_command ctl_log_command = {
+    .name = "log",
+    .line = "every count: when, where, and which number was said",
+    .text =
+        "The numbers are FINAL or PROV., which is PROVISIONAL: other nodes may have said\n"
+        "the same. TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
+        "ten minutes ago; man tallyctl has more ways. --limit gives the last N. --follow\n"
+        "ends with the POSITION to go on from; with --json each block's last count has\n"
+        "it, too. Old counts come from the archive of tally.conf. If some that --since\n"
+        "asks for are gone, it says from when on the list is complete, and ends with 4.\n"
+        "\n"
+        "Example: the last 20 votes, and those to come\n"
+        "  tallyctl log --counter 'vote-*' --limit 20 --follow\n",
+    .option = {{CTL_OPT_COUNTER, "on counters like 'vote-*'"},
+               {CTL_OPT_NODE, "taken by nodes like this"},
+               {CTL_OPT_TAG, "with TEXT in the tag"},
+               {CTL_OPT_SINCE, "from TIME on"},
+               {CTL_OPT_UNTIL, "before TIME"},
+               {CTL_OPT_LIMIT, "only the last N counts"},
+               {CTL_OPT_FOLLOW, "go on with what comes, until Ctrl-C"},
+               {CTL_OPT_FROM, "from where one left off"}},
+    .run = log_run,
+};

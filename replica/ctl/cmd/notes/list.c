@@ -1,0 +1,135 @@
+/* replica/ctl/cmd/notes/list.c: tallyctl notes: all notes, for people and for other programs, and those of a file. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/request/note.h"
+#include "replica/ctl/cmd/notes/import.h"
+#include "replica/ctl/cmd/notes/notes_file.h"
+#include "replica/ctl/lib/client/listing.h"
+#include "replica/output/csv_print.h"
+#include "replica/output/spreadsheet.h"
+
+struct listing {
+    const struct ctl *ctl;
+    const char *format; /* NULL: for people */
+    bool terminal, any;
+};
+
+static void print_line(const char *name, const char *of, const char *value,
+                       uint64_t ends_ms)
+{
+    char ends[CTL_TIME_SIZE];
+
+    printf("%-20s ", name);
+    for (int at = ctl_print_text(of, strlen(of)); at < 20; at++)
+        putchar(' ');
+    putchar(' ');
+    ctl_print_text(value, strlen(value));
+    if (ends_ms > 0) {
+        ctl_format_clock(ends_ms, ends);
+        printf("  until %s", ends);
+    }
+    putchar('\n');
+}
+
+static void print_csv(const struct listing *l, const char *name, const char *of,
+                      const char *value, uint64_t ends_ms)
+{
+    char ends[CTL_TIME_SIZE] = "";
+
+    if (ends_ms > 0)
+        ctl_format_time(ends_ms, ends);
+    printf("%s,", name);
+    csv_print(of, strlen(of), l->terminal);
+    putchar(',');
+    csv_print(value, strlen(value), l->terminal);
+    printf(",%s\n", ends);
+}
+
+static void print_excel(const char *name, const char *of, const char *value,
+                        uint64_t ends_ms)
+{
+    sheet_put_text(name, strlen(name));
+    sheet_put_text(of, strlen(of));
+    sheet_put_text(value, strlen(value));
+    if (ends_ms > 0)
+        sheet_put_time(ends_ms);
+    sheet_end_row();
+}
+
+static bool print_note(void *arg, const json_t *note)
+{
+    struct listing *l = arg;
+    const char *name = member_text(note, "name", ""), *of = member_text(note, "of", ""),
+               *value = member_text(note, "value", "");
+    const uint64_t ends_ms = (uint64_t)member_number(note, "ends_ms");
+
+    l->any = true;
+    if (l->ctl->json)
+        ctl_print_json(note);
+    else if (l->format == NULL)
+        print_line(name, of, value, ends_ms);
+    else if (strcmp(l->format, "csv") == 0)
+        print_csv(l, name, of, value, ends_ms);
+    else
+        print_excel(name, of, value, ends_ms);
+    return !ctl_out_broken();
+}
+
+static enum ctl_exit list(struct ctl *ctl, const char *name, const char *format)
+{
+    struct listing l = {
+        .ctl = ctl, .format = format, .terminal = isatty(STDOUT_FILENO) == 1};
+    enum ctl_exit code;
+
+    if (!ctl->json && format != NULL && strcmp(format, "excel") == 0)
+        sheet_begin(note_rows_titles);
+    else if (!ctl->json && format != NULL)
+        puts(note_rows_titles);
+    code = listing_each(ctl, "notes", name, print_note, &l);
+    if (code != CTL_FINE || l.any || name == NULL)
+        return code;
+    ctl_complain("nothing is stored as %.100s", name);
+    return CTL_NOT_FINE;
+}
+
+static enum ctl_exit notes_run(struct ctl *ctl)
+{
+    const char *name = ctl->words->args > 0 ? ctl->words->arg[0] : NULL;
+    const char *format = ctl->words->option[CTL_OPT_FORMAT];
+    const char *file = ctl->words->option[CTL_OPT_IMPORT];
+
+    if (file == NULL && ctl->words->option[CTL_OPT_YES] != NULL)
+        return ctl_usage("--yes goes with --import");
+    if (file != NULL && format != NULL)
+        return ctl_usage("--format is for the list, and does not go with --import");
+    if (ctl->json && format != NULL && strcmp(format, "json") != 0)
+        return ctl_usage("--json and --format %s contradict each other", format);
+    if (name != NULL && note_refuse_name(name, strlen(name)) != NULL)
+        return ctl_usage("%.80s: %s. For the note of a key there is tallyctl recall",
+                         name, note_refuse_name(name, strlen(name)));
+    if (file != NULL)
+        return notes_import(ctl, name, file);
+    ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);
+    return list(ctl, name, format);
+}
+
+const struct ctl_command ctl_notes_command = {
+    .name = "notes",
+    .args = "[NOTE]",
+    .most = 1,
+    .line = "all notes, or those of a name; imports them, too",
+    .text =
+        "FILE is what --format csv has written, or Asterisk's \"database show\", or a list\n"
+        "of keys and values as CSV; - is standard input. Without --yes it only shows what\n"
+        "would be written. MOVING.md has the commands that write such a file.\n"
+        "\n"
+        "Example: whose calls are forwarded; and the same for a spreadsheet\n"
+        "  tallyctl notes forward\n"
+        "  tallyctl notes forward --format excel >forward.csv\n",
+    .option = {{CTL_OPT_FORMAT, "csv, excel or json, and not for people"},
+               {CTL_OPT_IMPORT, "write the notes of a file"},
+               {CTL_OPT_YES, "do it, instead of only showing it"}},
+    .run = notes_run,
+};

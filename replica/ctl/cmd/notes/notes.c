@@ -1,0 +1,184 @@
+/* replica/ctl/cmd/notes/notes.c: tallyctl recall, remember and forget: values that all nodes share. */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/request/note.h"
+#include "replica/ctl/cmd/commands.h"
+#include "replica/ctl/cmd/notes/forget.h"
+#include "replica/ctl/lib/client/component.h"
+#include "replica/ctl/lib/client/listing.h"
+
+static void print_value(const struct ctl *ctl, const char *name, const json_t *reply,
+                        bool alone)
+{
+    const char *value = member_text(reply, "value", "");
+
+    if (ctl->json) {
+        json_t *json = json_pack("{s:s}", "name", name);
+
+        json_object_update(json, (json_t *)reply);
+        ctl_print_json_new(json);
+        return;
+    }
+    if (!alone)
+        printf("%s ", name);
+    if (isatty(STDOUT_FILENO) == 1)
+        ctl_print_text(value, strlen(value));
+    else
+        fputs(value, stdout); /* A script wants it as it is. */
+    putchar('\n');
+}
+
+static bool see_any(void *arg, const json_t *note)
+{
+    *(bool *)arg = note != NULL;
+    return false;
+}
+
+/* Who wants to forget it has what he wants. */
+static void tell_nothing(struct ctl *ctl, enum verb verb, const struct question *wanted)
+{
+    const char *of = wanted->given.option[OPTION_OF].at;
+    char text[2 * NAME_MAX_BYTES + VOTER_KEY_MAX + 80];
+    bool any = false;
+    int len = snprintf(text, sizeof text, "nothing is stored as %s%s%.128s", wanted->name,
+                       of != NULL ? " of " : "", of != NULL ? of : "");
+
+    if (of == NULL)
+        (void)listing_each(ctl, "notes", wanted->name, see_any, &any);
+    if (any)
+        snprintf(text + len, sizeof text - (size_t)len,
+                 ", but there are notes of keys: tallyctl notes %s", wanted->name);
+    if (verb == VERB_RECALL) {
+        ctl_complain("%s", text);
+        return;
+    }
+    ctl_print_text(text, strlen(text));
+    putchar('\n');
+}
+
+static enum ctl_exit ask(struct ctl *ctl, enum verb verb, const char *word, bool alone)
+{
+    /* Nobody is told that something is forgotten which was never there. */
+    const enum verb first = verb == VERB_FORGET ? VERB_RECALL : verb;
+    struct question wanted;
+    enum ctl_exit code;
+    json_t *reply;
+    bool nothing;
+
+    code = question_read(ctl, verb_rows[verb].name, word, &wanted);
+    if (code == CTL_FINE)
+        code = question_ask(ctl, verb_rows[first].name, &wanted, &reply);
+    if (code != CTL_FINE)
+        return code;
+    nothing = first == VERB_RECALL && json_is_null(json_object_get(reply, "value"));
+    if (verb == VERB_FORGET && !nothing) {
+        json_decref(reply);
+        code = question_ask(ctl, verb_rows[verb].name, &wanted, &reply);
+        if (code != CTL_FINE)
+            return code;
+    }
+    if (ctl->json || (!nothing && verb != VERB_FORGET))
+        print_value(ctl, wanted.name, reply, alone);
+    else if (nothing)
+        tell_nothing(ctl, verb, &wanted);
+    else
+        printf("%s is forgotten\n", wanted.name);
+    json_decref(reply);
+    return nothing && verb == VERB_RECALL ? CTL_NOT_FINE : CTL_FINE;
+}
+
+static enum ctl_exit ask_all(struct ctl *ctl, enum verb verb)
+{
+    const struct ctl_words *words = ctl->words;
+    enum ctl_exit worst = CTL_FINE;
+
+    for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
+        const enum ctl_exit code = ask(ctl, verb, words->arg[i], words->args == 1);
+
+        if (code == CTL_UNREACHABLE || code == CTL_USAGE)
+            return code;
+        if (code != CTL_FINE)
+            worst = code; /* The others may be there. */
+    }
+    return worst;
+}
+
+static enum ctl_exit recall_run(struct ctl *ctl)
+{
+    return ask_all(ctl, VERB_RECALL);
+}
+
+static enum ctl_exit remember_run(struct ctl *ctl)
+{
+    return ask_all(ctl, VERB_REMEMBER);
+}
+
+static enum ctl_exit forget_run(struct ctl *ctl)
+{
+    const struct ctl_words *words = ctl->words;
+    const bool all = words->option[CTL_OPT_ALL] != NULL;
+
+    if (!all && words->option[CTL_OPT_YES] != NULL)
+        return ctl_usage("--yes goes with --all");
+    if (all && (words->args != 1 || words->option[CTL_OPT_OF] != NULL))
+        return ctl_usage("--all is for one NOTE, and for all its keys");
+    if (all && note_refuse_name(words->arg[0], strlen(words->arg[0])) != NULL)
+        return ctl_usage("%.80s: %s", words->arg[0],
+                         note_refuse_name(words->arg[0], strlen(words->arg[0])));
+    if (all && ctl->node.running)
+        return notes_forget(ctl, words->arg[0]);
+    return ask_all(ctl, VERB_FORGET);
+}
+
+static const struct ctl_command recall_command = {
+    .name = "recall",
+    .asks = true,
+    .args = "NOTE...",
+    .least = 1,
+    .most = CTL_MANY,
+    .line = "what is stored as a note",
+    .text =
+        "Of one note the value alone, of several one line each. Exit code 1: nothing is\n"
+        "stored.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl recall agent --of '+49 30 123456'\n",
+    .run = recall_run,
+};
+static const struct ctl_command remember_command = {
+    .name = "remember",
+    .asks = true,
+    .args = "NOTE=VALUE",
+    .least = 1,
+    .most = 1,
+    .line = "store a value that all nodes share",
+    .text =
+        "Dialplans read it with AGI(agi://127.0.0.1/recall,NOTE). It is on disk when\n"
+        "this ends.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl remember agent=201 --of '+49 30 123456' --for 24h\n",
+    .run = remember_run,
+};
+static const struct ctl_command forget_command = {
+    .name = "forget",
+    .asks = true,
+    .args = "NOTE...",
+    .least = 1,
+    .most = CTL_MANY,
+    .line = "remove notes",
+    .text =
+        "The log keeps their values until its files are deleted. With --all, nothing is\n"
+        "forgotten without --yes.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl forget agent --of '+49 30 123456'\n",
+    .option = {{CTL_OPT_ALL, "the notes of all keys"},
+               {CTL_OPT_YES, "do it, instead of only showing it"}},
+    .run = forget_run,
+};
+
+const struct ctl_command *const ctl_notes_commands[] = {
+    &recall_command, &remember_command, &forget_command, &ctl_notes_command, NULL};

@@ -1,0 +1,107 @@
+/* replica/ctl/cmd/peers.c: tallyctl peers: prints the state of each peer. */
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/lib/ctl.h"
+#include "replica/health/verdict.h"
+
+/* What there is to say about a peer in a few words. */
+static void peer_state(const json_t *peer, char *out, size_t size)
+{
+    const json_t *behind = json_object_get(peer, "behind");
+
+    if (!member_true(peer, "reached"))
+        snprintf(out, size, "not reachable");
+    else if (!member_true(peer, "connected"))
+        snprintf(out, size, "reached, but it does not answer: are both keys right?");
+    else if (member_true(peer, "too_far"))
+        snprintf(out, size, "connected, lacks blocks that this node's log no longer has");
+    else if (!json_is_integer(behind))
+        snprintf(out, size, "connected");
+    else if (json_integer_value(behind) == 0)
+        snprintf(out, size, "connected, holds all that this node does");
+    else
+        snprintf(out, size, "connected, behind by %" JSON_INTEGER_FORMAT " blocks",
+                 json_integer_value(behind));
+}
+
+static void print_peer(const json_t *peer, int name_width, int address_width)
+{
+    const json_t *heard = json_object_get(peer, "heard_ms");
+    const char *rival_from = member_text(peer, "rival_from", "-");
+    json_int_t refused = member_number(peer, "refused"),
+               forged = member_number(peer, "forged");
+    json_int_t of = member_number(peer, "fetch_bytes");
+    char state[80], when[32] = "never";
+
+    peer_state(peer, state, sizeof state);
+    if (json_is_integer(heard))
+        snprintf(when, sizeof when, "%.1f s ago",
+                 (double)json_integer_value(heard) / 1000);
+    printf("%-*s  %-*s  %10s  %s", name_width, member_text(peer, "name", "-"),
+           address_width, member_text(peer, "address", "-"), when, state);
+    if (of > 0)
+        printf("; %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
+               " KiB of a checkpoint are fetched from it",
+               member_number(peer, "fetched") / 1024, of / 1024);
+    if (member_true(peer, "differs"))
+        printf("; ITS COUNTERS DIFFER though it holds the same blocks");
+    if (member_true(peer, "rivals"))
+        printf("; COPIED: another process with its key is alive, too%s%s",
+               *rival_from != '\0' ? ", at " : "", rival_from);
+    if (verdict_refuses(peer))
+        printf("; %" JSON_INTEGER_FORMAT " of its blocks REFUSED", refused);
+    if (json_is_false(json_object_get(peer, "reads_epochs")))
+        printf("; ITS VERSION IS TOO OLD for FINAL numbers: install this node's there");
+    if (forged > 0)
+        printf("; %" JSON_INTEGER_FORMAT " messages under its name FORGED", forged);
+    putchar('\n');
+}
+
+static void print_peers(const json_t *list)
+{
+    int name = member_width(list, "name"), address = member_width(list, "address");
+    const json_t *peer;
+    size_t i;
+
+    if (json_array_size(list) == 0) {
+        puts("this node has no peers");
+        return;
+    }
+    printf("%-*s  %-*s  %10s  %s\n", name, "name", address, "address", "last heard",
+           "state");
+    json_array_foreach(list, i, peer) print_peer(peer, name, address);
+}
+
+static enum ctl_exit peers_run(struct ctl *ctl)
+{
+    json_t *reply, *list;
+    const json_t *peer;
+    enum ctl_exit code;
+    size_t i;
+
+    if (!ctl->node.running) {
+        ctl_complain("the node is not running, and only its process knows its peers");
+        return CTL_UNREACHABLE;
+    }
+    code = ctl_request(ctl, ctl_plain_request("peers"), &reply);
+    if (code != CTL_FINE)
+        return code;
+    list = json_object_get(reply, "peers");
+    if (!ctl->json)
+        print_peers(list);
+    else
+        json_array_foreach(list, i, peer) ctl_print_json(peer);
+    json_decref(reply);
+    return CTL_FINE;
+}
+
+const struct ctl_command ctl_peers_command = {
+    .name = "peers",
+    .line = "the other nodes of the cluster, and how far they are",
+    .text = "Only a running node knows.\n"
+            "\n"
+            "Example: who is behind?\n"
+            "  tallyctl peers\n",
+    .run = peers_run,
+};

@@ -1,0 +1,380 @@
+/* replica/ctl/cmd/status.c: tallyctl status: whether the node is well, and its figures. */
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/cmd/limits.h"
+#include "replica/ctl/lib/ctl.h"
+#include "replica/ctl/lib/disk_space.h"
+#include "replica/ctl/lib/processes.h"
+#include "replica/health/verdict.h"
+
+/* ---- the node's figures ---- */
+
+static void print_process(const json_t *status)
+{
+    char since[CTL_TIME_SIZE];
+
+    if (!member_true(status, "running")) {
+        puts("process      not running; this is what its files hold");
+        return;
+    }
+    ctl_format_time(member_unsigned(status, "started_ms"), since);
+    printf("process      %" JSON_INTEGER_FORMAT ", version %s, since %s\n",
+           member_number(status, "pid"), member_text(status, "version", "-"), since);
+}
+
+static void print_log(const json_t *status)
+{
+    const json_t *log = json_object_get(status, "log");
+    const json_t *checkpoint = json_object_get(status, "checkpoint");
+    json_int_t made = member_number(checkpoint, "made_ms");
+    char when[CTL_TIME_SIZE] = "before the start";
+
+    printf("log          bytes %" JSON_INTEGER_FORMAT " to %" JSON_INTEGER_FORMAT "\n",
+           member_number(log, "first"), member_number(log, "end"));
+    if (json_is_null(checkpoint)) {
+        puts("checkpoint   none yet");
+        return;
+    }
+    if (made != 0)
+        ctl_format_time((uint64_t)made, when);
+    printf("checkpoint   number %" JSON_INTEGER_FORMAT " at byte %" JSON_INTEGER_FORMAT
+           ", made %s\n",
+           member_number(checkpoint, "number"), member_number(checkpoint, "lsn"), when);
+}
+
+static void print_cluster(const json_t *status)
+{
+    const json_t *peers = json_object_get(status, "peers");
+    json_int_t strangers = member_number(peers, "strangers");
+
+    if (peers == NULL)
+        return;
+    printf("numbers      %s%s\n", member_text(status, "numbers", "-"),
+           member_true(status, "joining")
+               ? ", and none is said yet: catching up with a peer first"
+               : "");
+    if (member_number(peers, "count") == 0 && strangers == 0)
+        return;
+    printf("peers        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " connected",
+           member_number(peers, "connected"), member_number(peers, "count"));
+    if (strangers > 0)
+        printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped", strangers,
+               strangers == 1 ? "" : "s");
+    putchar('\n');
+    if (member_number(peers, "rivals") > 0)
+        puts(
+            "             COPIED: more than one process is alive with the key of one peer: see "
+            "tallyctl peers");
+    if (member_true(peers, "copied"))
+        puts(
+            "             COPIED: peers say that another process with this node's key is alive");
+}
+
+static void print_copies(const json_t *status)
+{
+    const json_t *copies = json_object_get(status, "copies");
+    json_int_t wanted = member_number(copies, "wanted"),
+               nodes = member_number(copies, "nodes"),
+               late = member_number(copies, "late");
+
+    if (wanted <= 1)
+        return;
+    printf("copies       %" JSON_INTEGER_FORMAT
+           " nodes hold a count before it is answered; %" JSON_INTEGER_FORMAT
+           " are connected\n",
+           wanted, nodes);
+    printf("             %" JSON_INTEGER_FORMAT " answers wait, %" JSON_INTEGER_FORMAT
+           " were UNKNOWN for want of copies\n",
+           member_number(copies, "waiting"), late);
+}
+
+static void print_status(const json_t *status)
+{
+    const json_t *position = json_object_get(status, "position");
+
+    printf("node         %s\n", member_text(status, "node", "-"));
+    print_process(status);
+    printf("fingerprint  %s\n", member_text(status, "fingerprint", "-"));
+    printf("cluster      %s\n", member_text(status, "cluster", "-"));
+    if (json_is_null(position))
+        puts("position     nothing was counted yet");
+    else
+        printf("position     block %" JSON_INTEGER_FORMAT " of stream %s\n",
+               member_number(position, "number"), member_text(position, "stream", "-"));
+    printf("counters     %" JSON_INTEGER_FORMAT "\n", member_number(status, "counters"));
+    print_cluster(status);
+    if (member_number(status, "forks") > 0)
+        printf(
+            "forks        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
+            " streams: a copied process counted in them, too, and nodes may differ by what "
+            "it counted\n",
+            member_number(status, "forks"), member_number(status, "streams"));
+    print_copies(status);
+    print_log(status);
+}
+
+/* ---- what only tallyctl sees: the disk, the processes, and the verdict ---- */
+
+struct outlook {
+    struct room room;
+    struct processes processes;
+    bool processes_known;
+    enum verdict_word word;
+    json_t *problems;
+};
+
+static void look_around(struct outlook *o)
+{
+    (void)room_look(&o->room);
+    o->processes_known = processes_look(&o->processes);
+}
+
+/* Of a running node. */
+static enum ctl_exit judge(struct ctl *ctl, const json_t *status, struct outlook *o)
+{
+    const struct verdict_around around = {
+        .free = o->room.free, .size = o->room.size, .now_ms = clock_wall_ms()};
+    const json_t *peers = json_object_get(status, "peers");
+    json_t *reply = NULL;
+    enum ctl_exit code = CTL_FINE;
+
+    if (member_number(peers, "count") > 0)
+        code = ctl_request(ctl, ctl_plain_request("peers"), &reply);
+    if (code != CTL_FINE)
+        return code;
+    o->word = verdict_of(status, reply, &around, &o->problems);
+    json_decref(reply);
+    return o->word == VERDICT_OK ? CTL_FINE : CTL_NOT_FINE;
+}
+
+static void print_well(const json_t *status, const struct outlook *o)
+{
+    const json_t *peers = json_object_get(status, "peers");
+
+    printf("%sOK%s: %s counts", ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN),
+           member_text(status, "node", "-"));
+    if (member_number(peers, "count") > 0)
+        printf(", %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
+               " peers are connected",
+               member_number(peers, "connected"), member_number(peers, "count"));
+    if (o->processes_known && o->processes.workers == 0)
+        printf("; no worker: a witness takes no calls");
+    putchar('\n');
+}
+
+/* A stop in order ends with a checkpoint of all that the log holds. */
+static const char *how_it_ended(const json_t *status)
+{
+    json_int_t end = member_number(json_object_get(status, "log"), "end");
+    json_int_t lsn = member_number(json_object_get(status, "checkpoint"), "lsn");
+
+    if (end == 0)
+        return "It has not counted yet.";
+    return lsn == end ? "It was stopped in order."
+                      : "It was killed, it crashed, or the machine lost power.";
+}
+
+/* Beside a log, tallyd makes no new key. */
+static bool key_is_gone(const json_t *status)
+{
+    struct public_key key;
+
+    return member_number(json_object_get(status, "log"), "end") > 0 &&
+           ctl_read_public_key(&key) == ERR_NOT_FOUND;
+}
+
+static void print_stopped(const struct ctl *ctl, const json_t *status)
+{
+    const struct ctl_words *words = ctl->words;
+    const char *conf = words->option[CTL_OPT_CONF];
+    char text[PATH_MAX + 256];
+
+    printf("%sNOT RUNNING%s: ", ctl_color(CTL_BAD), ctl_color(CTL_PLAIN));
+    if (ctl->node.backup) {
+        puts("this is a backup; tallyctl restore makes a state directory from it");
+        return;
+    }
+    puts("no tallyd uses this state directory; this is what its files hold");
+    if (key_is_gone(status))
+        snprintf(text, sizeof text,
+                 "It cannot start, because its key, node.key, is missing. tallyctl fsck "
+                 "tells what to do.");
+    else if (conf == NULL && words->option[CTL_OPT_DIR] == NULL)
+        snprintf(
+            text, sizeof text,
+            "%s More is in its log: journalctl -u tally. To start it, run: systemctl "
+            "start tally",
+            how_it_ended(status));
+    else
+        snprintf(text, sizeof text,
+                 "%s More is in its log. To start it, run: systemctl start tally, or "
+                 "tallyd -c %s",
+                 how_it_ended(status), conf != NULL ? conf : "FILE");
+    fputs("    ", stdout);
+    ctl_print_wrapped(text, 4, 4);
+}
+
+/* The first lines: what is wrong comes before what is. */
+static void print_verdict(const struct ctl *ctl, const json_t *status,
+                          const struct outlook *o)
+{
+    const json_t *problem;
+    size_t i;
+
+    if (!ctl->node.running)
+        print_stopped(ctl, status);
+    else if (o->word == VERDICT_OK)
+        print_well(status, o);
+    json_array_foreach(o->problems, i, problem) ctl_print_problem(problem);
+    putchar('\n');
+}
+
+static void print_calls(const json_t *status)
+{
+    const json_t *calls = json_object_get(status, "calls");
+
+    if (calls == NULL)
+        return;
+    printf("calls        %" JSON_INTEGER_FORMAT " open; %" JSON_INTEGER_FORMAT
+           " taken, %" JSON_INTEGER_FORMAT " failed, %" JSON_INTEGER_FORMAT " refused\n",
+           member_number(calls, "open"), member_number(calls, "taken"),
+           member_number(calls, "failed"), member_number(calls, "refused"));
+}
+
+static void print_old_workers(const json_t *status)
+{
+    const json_t *all = json_object_get(json_object_get(status, "calls"), "old_workers");
+    const json_t *worker;
+    size_t i;
+
+    if (json_array_size(all) > 0)
+        printf("old workers  %zu from before a restart; each ends with its last call\n",
+               json_array_size(all));
+    json_array_foreach(all, i, worker)
+    {
+        json_int_t calls = member_number(worker, "calls");
+        char span[CTL_SPAN_SIZE];
+
+        ctl_format_span(member_unsigned(worker, "oldest_ms"), span);
+        printf("             process %" JSON_INTEGER_FORMAT
+               ", version %s: %" JSON_INTEGER_FORMAT " %s for %s\n",
+               member_number(worker, "pid"), member_text(worker, "version", "-"), calls,
+               calls == 1 ? "call," : "calls, the oldest", span);
+    }
+}
+
+/* Lines of tallyd's own log, which somebody else reads. */
+static void print_dropped(const json_t *status)
+{
+    json_int_t dropped = member_number(status, "log_lines_dropped");
+
+    if (dropped > 0)
+        printf("messages     %" JSON_INTEGER_FORMAT
+               " lines of tallyd's log are lost: what reads its standard error was too "
+               "slow, or has ended\n",
+               dropped);
+}
+
+static void print_settings(const json_t *status)
+{
+    const char *waiting =
+        member_text(json_object_get(status, "settings"), "waiting", NULL);
+
+    if (waiting != NULL)
+        printf("settings     of tally.conf that wait for a restart: %s\n", waiting);
+}
+
+static void print_around(const struct outlook *o)
+{
+    char text[ROOM_TEXT_SIZE];
+
+    if (o->processes_known)
+        printf("processes    master %d, workers %u\n", (int)o->processes.master,
+               o->processes.workers);
+    room_format(&o->room, text);
+    printf("disk         %s\n", text);
+}
+
+static void print_all_json(const struct ctl *ctl, json_t *status, const struct outlook *o)
+{
+    json_object_set_new(
+        status, "verdict",
+        json_string(ctl->node.running ? verdict_name(o->word) : "not running"));
+    json_object_set(status, "problems", o->problems);
+    json_object_set_new(status, "disk",
+                        json_pack("{s:I, s:I}", "free", (json_int_t)o->room.free, "size",
+                                  (json_int_t)o->room.size));
+    if (o->processes_known)
+        json_object_set_new(status, "processes",
+                            json_pack("{s:i, s:i}", "master", (int)o->processes.master,
+                                      "workers", (int)o->processes.workers));
+    ctl_print_json(status);
+}
+
+/* It runs, and does not say how it is. */
+static enum ctl_exit tell_silent(const struct ctl *ctl)
+{
+    struct outlook o = {.word = VERDICT_OK};
+    struct served served;
+
+    ctl_node_judge_silence(&served);
+    look_around(&o);
+    o.word = verdict_of_unserved(&served, &o.problems);
+    if (ctl->json) {
+        json_t *status = json_pack("{s:b}", "running", 1);
+
+        print_all_json(ctl, status, &o);
+        json_decref(status);
+    } else {
+        print_verdict(ctl, NULL, &o);
+        print_around(&o);
+    }
+    json_decref(o.problems);
+    return CTL_UNREACHABLE;
+}
+
+static enum ctl_exit status_run(struct ctl *ctl)
+{
+    struct outlook o = {.word = VERDICT_OK};
+    json_t *status;
+    enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
+
+    if (code == CTL_UNREACHABLE && ctl->node.socket == NULL)
+        return tell_silent(ctl);
+    if (code != CTL_FINE)
+        return code;
+    look_around(&o);
+    if (ctl->node.running)
+        code = judge(ctl, status, &o);
+    else
+        code = CTL_UNREACHABLE;
+    if (o.problems == NULL)
+        o.problems = json_array();
+    if (ctl->json) {
+        print_all_json(ctl, status, &o);
+    } else {
+        print_verdict(ctl, status, &o);
+        print_status(status);
+        print_calls(status);
+        print_old_workers(status);
+        limits_print_status(status);
+        print_dropped(status);
+        print_settings(status);
+        print_around(&o);
+    }
+    json_decref(o.problems);
+    json_decref(status);
+    return code;
+}
+
+const struct ctl_command ctl_status_command = {
+    .name = "status",
+    .line = "what the node is, how far, and what is wrong",
+    .text = "Of a node that does not run it says what its files hold, and ends with 3.\n"
+            "\n"
+            "Example: is all well?\n"
+            "  tallyctl status\n",
+    .run = status_run,
+};

@@ -1,0 +1,274 @@
+/* replica/ctl/cmd/verify/verify.c: tallyctl verify: checks every checksum, hash and signature, and that no FINAL number was given
+ * twice. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/cmd/verify/duplicates.h"
+#include "replica/ctl/lib/history/history.h"
+#include "replica/ctl/lib/history/progress.h"
+#include "replica/ctl/lib/history/verify_report.h"
+#include "replica/log/with_archive.h"
+
+enum { REASON_SIZE = 512 };
+
+struct verified {
+    enum err err; /* ERR_OK, or ERR_CORRUPT: something does not fit */
+    struct verify_report log;
+    struct doubled numbers; /* if the log fits */
+    enum past past;
+    char folder
+        [PATH_MAX]; /* in the archive, with the file that does not fit; "": it is in the log's own */
+    /* The nodes whose blocks gave a number twice; "?" if the log does not know one. */
+    char node[2][NODE_NAME_MAX + 1];
+};
+
+static bool is_good(const struct verified *v)
+{
+    return v->err == ERR_OK && !v->numbers.found;
+}
+
+static const char *folder_of(const struct verified *v)
+{
+    return v->folder[0] != '\0' ? v->folder : "log";
+}
+
+static void format_reason(const struct verified *v, char out[REASON_SIZE])
+{
+    const struct doubled *d = &v->numbers;
+
+    if (v->err != ERR_OK)
+        snprintf(out, REASON_SIZE, "%s", v->log.reason);
+    else
+        snprintf(out, REASON_SIZE,
+                 "%s gave the FINAL number %" PRId64 " twice: as block %" PRIu64
+                 " of %s and block %" PRIu64 " of %s say",
+                 d->counter, d->number, d->by[0].number, v->node[0], d->by[1].number,
+                 v->node[1]);
+}
+
+/* ---- for programs ---- */
+
+static json_t *json_of_block(const struct verified *v, size_t i)
+{
+    char stream[ID_HEX + 1];
+
+    id_format(&v->numbers.by[i].stream, stream);
+    return json_pack("{s:s, s:s, s:I}", "node", v->node[i], "stream", stream, "block",
+                     (json_int_t)v->numbers.by[i].number);
+}
+
+static json_t *json_of_double(const struct verified *v)
+{
+    if (!v->numbers.found)
+        return json_null();
+    return json_pack("{s:s, s:I, s:[o, o]}", "counter", v->numbers.counter, "number",
+                     (json_int_t)v->numbers.number, "blocks", json_of_block(v, 0),
+                     json_of_block(v, 1));
+}
+
+static void print_json(const struct verified *v)
+{
+    const struct verify_report *r = &v->log;
+    char reason[REASON_SIZE];
+    json_t *json =
+        json_pack("{s:b, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:o}", "good",
+                  is_good(v), "blocks", (json_int_t)r->blocks, "counts",
+                  (json_int_t)r->counts, "streams", (json_int_t)r->streams, "checkpoints",
+                  (json_int_t)r->checkpoints, "forks", (json_int_t)r->forks, "torn",
+                  r->end.torn, "finals", (json_int_t)v->numbers.numbers, "taken_back",
+                  (json_int_t)v->numbers.taken_back, "doubled", json_of_double(v));
+
+    if (!is_good(v) && json != NULL) {
+        format_reason(v, reason);
+        json_object_set_new(json, "reason", json_string(reason));
+        json_object_set_new(json, "file", json_string(r->file));
+        json_object_set_new(json, "offset", json_integer((json_int_t)r->offset));
+        json_object_set_new(json, "folder", json_string(folder_of(v)));
+    }
+    ctl_print_json_new(json);
+}
+
+/* ---- for people ---- */
+
+static void print_verdict(const struct verified *v)
+{
+    const char *plain = ctl_color(CTL_PLAIN);
+    char misfit[MISFIT_SIZE];
+
+    if (is_good(v)) {
+        printf("%sgood%s: every checksum, hash and signature fits\n", ctl_color(CTL_GOOD),
+               plain);
+        return;
+    }
+    if (v->err != ERR_OK)
+        misfit_format(&v->log, folder_of(v), misfit);
+    else
+        format_reason(v, misfit);
+    printf("%sBAD%s: %s\n", ctl_color(CTL_BAD), plain, misfit);
+}
+
+/* Of a log that fits. */
+static void print_numbers(const struct doubled *d)
+{
+    if (d->taken_back > 0)
+        printf("corrections took %" PRIu64 " numbers back; these may be given again\n",
+               d->taken_back);
+    if (d->found)
+        printf("tallyctl log --counter %s shows who heard the number\n", d->counter);
+    if (d->numbers > 0)
+        printf("FINAL numbers from etcd: %" PRIu64 " checked%s\n", d->numbers,
+               d->found ? "" : ", none was given twice");
+}
+
+static void print_report(const struct verified *v, double seconds)
+{
+    const struct verify_report *r = &v->log;
+
+    print_verdict(v);
+    printf("read: counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
+           ", checkpoints %" PRIu64 ", in %.1f s\n",
+           r->counts, r->blocks, r->streams, r->checkpoints, seconds);
+    if (r->forks > 0)
+        printf("forks: %" PRIu64 " blocks are kept as proof that another process signed "
+               "with the same key\n",
+               r->forks);
+    if (v->err != ERR_OK) {
+        puts(
+            v->folder[0] != '\0'
+                ? "no start needs this file: all totals are right, and only log and export "
+                  "lack the\ncounts in it. If you remove it, they also lack all that is older"
+                : "tallyctl fsck tells what that means, and what to do");
+        return;
+    }
+    if (r->end.torn)
+        puts("the last write was cut off by a crash; the next start clears it away");
+    print_numbers(&v->numbers);
+}
+
+/* ---- reading ---- */
+
+static enum err verify_numbers(struct ctl *ctl, uint64_t limit, struct doubled *numbers)
+{
+    enum past past;
+    struct disk *disk;
+    enum err err = progress_open_past(ctl, "compare numbers", true, &disk, &past);
+
+    if (err != ERR_OK)
+        return err;
+    err = doubled_find(disk, limit, numbers);
+    progress_close(disk);
+    return err;
+}
+
+/* Name the damaged file and its folder, if it is in the archive. What is older than that file was not read. */
+static void see_past(struct verified *v, const struct disk *past)
+{
+    const char *damaged = disk_past_damaged(past), *folder, *name;
+    char file[DISK_NAME_MAX + 1];
+
+    if (v->err == ERR_OK && damaged != NULL) {
+        name = strrchr(damaged, '/') + 1;
+        snprintf(v->folder, sizeof v->folder, "%.*s", (int)(name - 1 - damaged), damaged);
+        snprintf(v->log.file, sizeof v->log.file, "%s", name);
+        snprintf(v->log.reason, sizeof v->log.reason,
+                 "this file is damaged, or does not go before the next one");
+        v->err = ERR_CORRUPT;
+        return;
+    }
+    folder = v->err != ERR_OK ? disk_past_find(past, v->log.file, file) : NULL;
+    if (folder == NULL)
+        return;
+    snprintf(v->folder, sizeof v->folder, "%s", folder);
+    snprintf(v->log.file, sizeof v->log.file, "%s", file);
+}
+
+/* Once through all that is durable now. v->err is ERR_NOT_FOUND if a running node removed a file that was about to be
+ * read. */
+static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verified *v)
+{
+    struct public_key own;
+    struct disk *disk;
+    uint64_t first, limit;
+    enum ctl_exit code;
+    bool known = ctl_read_public_key(&own) == ERR_OK;
+
+    v->err = progress_open_past(ctl, "verify", quiet, &disk, &v->past);
+    if (v->err != ERR_OK)
+        return CTL_NOT_FINE;
+    /* Only now: what is durable then may begin behind what was durable before. */
+    code = history_limit(ctl, &first, &limit);
+    if (code == CTL_FINE && limit > 0)
+        v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
+    see_past(v, progress_past(disk));
+    progress_close(disk);
+    if (code == CTL_FINE && limit > 0 && v->err == ERR_OK)
+        v->err = verify_numbers(ctl, limit, &v->numbers);
+    return code;
+}
+
+static bool go_on(void *arg, const struct history_count *count)
+{
+    (void)arg;
+    (void)count;
+    return true;
+}
+
+/* The log and its checkpoint say whose streams they are. */
+static enum ctl_exit name_nodes(struct ctl *ctl, struct verified *v)
+{
+    struct history history = {.ctl = ctl};
+    enum ctl_exit code = history_open(&history);
+
+    if (code == CTL_FINE)
+        code = history_read(&history, go_on, NULL);
+    for (size_t i = 0; i < 2; i++) {
+        const struct history_count count = {
+            .stream = streams_find(&history.streams, &v->numbers.by[i].stream)};
+
+        snprintf(v->node[i], sizeof v->node[i], "%s",
+                 history_node(&count, (char[NODE_NAME_MAX + 1]){0}));
+    }
+    history_close(&history);
+    return code;
+}
+
+static enum ctl_exit verify_run(struct ctl *ctl)
+{
+    enum { TRIES = 3 };
+    static struct verified v = {.err = ERR_NOT_FOUND};
+    uint64_t begun_us = clock_mono_us();
+    enum ctl_exit code = CTL_FINE;
+
+    for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND && code == CTL_FINE; i++)
+        code = verify_once(ctl, i > 0, &v);
+    if (code == CTL_FINE && v.numbers.found)
+        code = name_nodes(ctl, &v);
+    if (code != CTL_FINE)
+        return code;
+    if (v.err != ERR_OK && v.err != ERR_CORRUPT) {
+        ctl_complain("the log cannot be read: %s", err_name(v.err));
+        return CTL_NOT_FINE;
+    }
+    if (ctl->json)
+        print_json(&v);
+    else
+        print_report(&v, (double)(clock_mono_us() - begun_us) / 1e6);
+    if (!is_good(&v))
+        return CTL_NOT_FINE;
+    return v.past == PAST_WHOLE ? CTL_FINE : CTL_INCOMPLETE;
+}
+
+const struct ctl_command ctl_verify_command = {
+    .name = "verify",
+    .line = "check every checksum, hash and signature of the log",
+    .text =
+        "All that the log and its checkpoints hold is looked at, also while the node\n"
+        "runs; the first thing that does not fit is named with file and offset. On a\n"
+        "terminal it says how far it is.\n"
+        "\n"
+        "Example:\n"
+        "  tallyctl verify && echo untouched\n",
+    .run = verify_run,
+};

@@ -1,0 +1,75 @@
+#include "replica/ctl/lib/client/correction.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/ctl/lib/client/batch.h"
+
+/* A correction waits so long for a FINAL number, since its total is good without one. */
+enum { NUMBER_WAIT_MS = 1000 };
+
+void correct_need_no_number(struct msg_ask *req)
+{
+    req->wait_ms = 0;
+}
+
+struct msg_ask correct_request(const char *name, int32_t amount, const char *reason)
+{
+    struct msg_ask req = {.verb = VERB_COUNT,
+                          .max = -1,
+                          .amount = amount,
+                          .waits = true,
+                          .wait_ms = NUMBER_WAIT_MS,
+                          .late_provisional =
+                              true, /* whatever tally.conf has for callers */
+                          .name_len = (uint8_t)strlen(name)};
+
+    randombytes_buf(&req.id, sizeof req.id);
+    id_mark_correction(&req.id);
+    randombytes_buf(&req.question, sizeof req.question);
+    memcpy(req.name, name, req.name_len);
+    req.tag_len = tag_write(reason, strlen(reason), req.tag);
+    return req;
+}
+
+enum ctl_exit correct_ask(const struct msg_ask *req, struct msg_answer *rep)
+{
+    struct asked one = {.ask = *req};
+    enum ctl_exit code = ctl_ask_many(&one, 1);
+
+    *rep = one.answer;
+    rep->text = (struct msg_text){.len = 0};
+    return code;
+}
+
+const char *correct_refusal(enum status status)
+{
+    switch (status) {
+    case STATUS_UNAVAILABLE:
+        return "nothing was counted: the node takes no counts now; tallyctl status tells "
+               "why";
+    case STATUS_UNKNOWN:
+        return "the node did not say whether it counted this";
+    case STATUS_DENIED:
+        return "nothing was counted: the total would pass 2^62, or the node has as many "
+               "counters as [log] counters in tally.conf allows";
+    default:
+        return "nothing was counted: the id was used for another count";
+    }
+}
+
+enum ctl_exit correct_read_total(struct ctl *ctl, const char *name, int64_t *total)
+{
+    json_t *reply;
+    enum ctl_exit code = ctl_request(
+        ctl, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
+        &reply);
+
+    if (code != CTL_FINE)
+        return code;
+    *total =
+        member_number(json_array_get(json_object_get(reply, "counters"), 0), "total");
+    json_decref(reply);
+    return CTL_FINE;
+}

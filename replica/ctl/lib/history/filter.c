@@ -1,0 +1,71 @@
+#include "replica/ctl/lib/history/filter.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#include "common/base/clock.h"
+#include "replica/ctl/lib/history/record.h"
+#include "replica/ctl/lib/input/datetime.h"
+
+static bool read_moment(const struct ctl *ctl, enum ctl_option option, bool *given,
+                        uint64_t *ms)
+{
+    const char *text = ctl->words->option[option], *fault;
+
+    *given = text != NULL;
+    if (text == NULL)
+        return true;
+    fault =
+        moment_read(text, ctl->words->option[CTL_OPT_UTC] != NULL, clock_wall_ms(), ms);
+    if (fault != NULL)
+        ctl_usage("--%s %.64s: %s", ctl_option_rows[option].name, text, fault);
+    return fault == NULL;
+}
+
+bool history_filter_read(const struct ctl *ctl, struct history_filter *f)
+{
+    const struct ctl_words *words = ctl->words;
+
+    f->counter = words->option[CTL_OPT_COUNTER];
+    f->node = words->option[CTL_OPT_NODE];
+    f->tag = words->option[CTL_OPT_TAG];
+    if (!read_moment(ctl, CTL_OPT_SINCE, &f->from, &f->since_ms) ||
+        !read_moment(ctl, CTL_OPT_UNTIL, &f->to, &f->until_ms))
+        return false;
+    if (f->from && f->to && f->since_ms > f->until_ms)
+        ctl_complain("--since is later than --until, so there is nothing in between");
+    return true;
+}
+
+bool history_time_meant(const struct history_filter *f, uint64_t ms)
+{
+    return (!f->from || ms >= f->since_ms) && (!f->to || ms < f->until_ms);
+}
+
+bool history_block_meant(const struct history_filter *f, const struct block *block,
+                         const struct stream *stream)
+{
+    const struct history_count count = {.block = block, .stream = stream};
+    char name[NODE_NAME_MAX + 1];
+
+    if (!history_time_meant(f, block->stamp_ms))
+        return false;
+    return f->node == NULL || fnmatch(f->node, history_node(&count, name), 0) == 0;
+}
+
+bool history_op_meant(const struct history_filter *f, const struct op *op)
+{
+    char name[NAME_MAX_BYTES + 1];
+
+    if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
+        return false; /* It says something of earlier counts. */
+    if (op->kind > OP_VOTE || (op->kind == OP_REPEATED && op->value == 0))
+        return false; /* It changes no total by itself. */
+    if (f->tag != NULL && memmem(op->text, op->text_len, f->tag, strlen(f->tag)) == NULL)
+        return false;
+    if (f->counter == NULL)
+        return true;
+    memcpy(name, op->key, op->key_len);
+    name[op->key_len] = '\0';
+    return fnmatch(f->counter, name, 0) == 0;
+}

@@ -1,0 +1,32 @@
+#include "replica/ctl/lib/history/verify_report.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "replica/ctl/lib/history/progress.h"
+
+enum err misfit_find(const char *path, const struct public_key *own,
+                     struct verify_report *report)
+{
+    char folder[PATH_MAX + 8];
+    struct disk *disk;
+    enum err err;
+
+    snprintf(folder, sizeof folder, "%s/log", path);
+    err = progress_open(folder, "verifying", &disk);
+    if (err != ERR_OK)
+        return err;
+    err = verify_log(disk, &crypto_real, own, UINT64_MAX, report);
+    progress_close(disk);
+    return err;
+}
+
+void misfit_format(const struct verify_report *report, const char *folder,
+                   char out[MISFIT_SIZE])
+{
+    if (report->file[0] != '\0')
+        snprintf(out, MISFIT_SIZE, "%s/%s, offset %" PRIu64 ": %s", folder, report->file,
+                 report->offset, report->reason);
+    else
+        snprintf(out, MISFIT_SIZE, "%s", report->reason);
+}

@@ -1,0 +1,166 @@
+#include "replica/ctl/lib/input/cells.h"
+
+#include <string.h>
+
+static bool is_blank(char c)
+{
+    return c == ' ' || c == '\t';
+}
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+struct piece line_take(const char **at, const char *end)
+{
+    struct piece line = {*at, 0};
+
+    while (*at < end && **at != '\n' && **at != '\r')
+        (*at)++;
+    line.len = (size_t)(*at - line.at);
+    if (end - *at >= 2 && (*at)[0] == '\r' && (*at)[1] == '\n')
+        (*at)++;
+    if (*at < end)
+        (*at)++;
+    return line;
+}
+
+struct piece piece_trim(struct piece p)
+{
+    while (p.len > 0 && is_blank(p.at[0])) {
+        p.at++;
+        p.len--;
+    }
+    while (p.len > 0 && is_blank(p.at[p.len - 1]))
+        p.len--;
+    return p;
+}
+
+/* Find the first of these characters outside of quotes. Returns the line's length if there is none. */
+static size_t find_separator(struct piece line, const char *separators)
+{
+    bool quoted = false;
+
+    for (size_t i = 0; i < line.len; i++)
+        if (line.at[i] == '"')
+            quoted = !quoted;
+        else if (!quoted && line.at[i] != '\0' && strchr(separators, line.at[i]) != NULL)
+            return i;
+    return line.len;
+}
+
+/* Blanks and quotes around a cell are no part of it. A quote inside a cell stays: no name or total has one. */
+static struct piece cell_of(const char *at, size_t len)
+{
+    struct piece p = piece_trim((struct piece){at, len});
+
+    if (p.len >= 2 && p.at[0] == '"' && p.at[p.len - 1] == '"')
+        p = piece_trim((struct piece){p.at + 1, p.len - 2});
+    return p;
+}
+
+/* In "tickets:" the colon is no part of the name. */
+static struct piece without_colon(struct piece name)
+{
+    if (name.len > 1 && name.at[name.len - 1] == ':')
+        name.len--;
+    return piece_trim(name);
+}
+
+/* Empty cells behind the total come from spreadsheets. */
+static struct piece without_empty_cells(struct piece rest, char separator)
+{
+    rest = piece_trim(rest);
+    while (rest.len > 0 && rest.at[rest.len - 1] == separator)
+        rest = piece_trim((struct piece){rest.at, rest.len - 1});
+    return rest;
+}
+
+/* Find the colon between a name and a total: a blank or the line's end follows. Other colons join the parts of a name.
+ * Returns the line's length if there is none. */
+static size_t find_colon(struct piece line)
+{
+    size_t at = find_separator(line, ":");
+
+    while (at + 1 < line.len && !is_blank(line.at[at + 1]))
+        at +=
+            1 + find_separator((struct piece){line.at + at + 1, line.len - at - 1}, ":");
+    return at;
+}
+
+/* Returns where the last word begins, or the line's length if there is only one. */
+static size_t find_last_word(struct piece line)
+{
+    size_t at = line.len;
+
+    while (at > 0 && !is_blank(line.at[at - 1]))
+        at--;
+    return at > 0 ? at : line.len;
+}
+
+/* With only blanks between, the total is the last word. */
+static struct cells split_cells(struct piece line)
+{
+    const size_t separator = find_separator(line, ",;\t"), colon = find_colon(line);
+    size_t at = colon < separator ? colon : separator;
+    /* Behind a semicolon, a comma can only be part of the total. */
+    const char *others = at < line.len && line.at[at] == ',' ? ",;\t" : ";\t";
+    struct piece rest;
+
+    if (at < line.len) {
+        rest = (struct piece){line.at + at + 1, line.len - at - 1};
+        rest = without_empty_cells(rest, (char)(line.at[at] == ':' ? ',' : line.at[at]));
+    } else {
+        line = piece_trim(line);
+        at = find_last_word(line);
+        rest = (struct piece){line.at + at, line.len - at};
+    }
+    return (struct cells){.name = without_colon(cell_of(line.at, at)),
+                          .total = cell_of(rest.at, rest.len),
+                          .more = find_separator(rest, others) < rest.len};
+}
+
+bool line_split_shown(struct piece line, struct cells *cells)
+{
+    size_t at = 0;
+
+    if (line.len == 0 || line.at[0] != '/')
+        return false;
+    while (at < line.len &&
+           !(line.at[at] == ':' && (at + 1 == line.len || line.at[at + 1] == ' ')))
+        at++;
+    if (at == line.len)
+        return false;
+    *cells = (struct cells){
+        .name = piece_trim((struct piece){line.at, at}),
+        .total = piece_trim((struct piece){line.at + at + 1, line.len - at - 1}),
+        .shown = true};
+    return true;
+}
+
+/* Spreadsheets write an empty row with its separators. */
+bool line_is_empty(struct piece line)
+{
+    for (size_t i = 0; i < line.len; i++)
+        if (!is_blank(line.at[i]) && line.at[i] != ',' && line.at[i] != ';')
+            return false;
+    return true;
+}
+
+bool line_is_closing(struct piece line)
+{
+    static const char words[] = " results found.";
+    const size_t len = sizeof words - 1;
+
+    line = piece_trim(line);
+    return line.len > len && is_digit(line.at[0]) &&
+           memcmp(line.at + line.len - len, words, len) == 0;
+}
+
+struct cells line_split(struct piece line)
+{
+    struct cells cells;
+
+    return line_split_shown(line, &cells) ? cells : split_cells(line);
+}

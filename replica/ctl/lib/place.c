@@ -1,0 +1,325 @@
+#include "replica/ctl/lib/place.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "replica/ctl/lib/move_aside.h"
+#include "replica/dir/dir.h"
+#include "replica/dir/key.h"
+#include "replica/output/out.h"
+
+enum { NAME_SIZE = 64 };
+
+/* ---- what stands there ---- */
+
+/* False ends the listing. */
+typedef bool each_fn(void *arg, const char *name);
+
+static enum err list(int folder, const char *path, each_fn *each, void *arg)
+{
+    int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *stream = fd < 0 ? NULL : fdopendir(fd);
+    struct dirent *entry;
+
+    if (stream == NULL) {
+        if (fd >= 0)
+            close(fd);
+        return err_errno("list", path);
+    }
+    while ((entry = readdir(stream)) != NULL)
+        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+            !each(arg, entry->d_name))
+            break;
+    closedir(stream);
+    return ERR_OK;
+}
+
+static bool note_other(void *arg, const char *name)
+{
+    if (strcmp(name, "lost+found") == 0 || strcmp(name, "FORMAT.new") == 0)
+        return true;
+    snprintf(arg, NAME_SIZE, "%.*s", NAME_SIZE - 1, name);
+    return false;
+}
+
+static bool note_other_than_old(void *arg, const char *name)
+{
+    return aside_is_one(name) || note_other(arg, name);
+}
+
+static bool is_marked(const struct place *p)
+{
+    struct stat st;
+
+    return p->aside && fstat(p->folder, &st) == 0 && (st.st_mode & S_ISVTX) != 0;
+}
+
+bool place_has_format(int folder, const char *format)
+{
+    char text[64] = "";
+    int fd = openat(folder, "FORMAT", O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    ssize_t len = fd >= 0 ? read(fd, text, sizeof text - 1) : -1;
+
+    if (fd >= 0)
+        close(fd);
+    return len > 0 && strncmp(text, format, strlen(format)) == 0;
+}
+
+/* Whether an earlier try has left it: it says so itself, or has not come to its name. */
+static bool is_left_over(const struct place *p)
+{
+    return place_has_format(p->folder, UNFINISHED_FORMAT) ||
+           (is_marked(p) && place_has_format(p->folder, BACKUP_FORMAT));
+}
+
+static bool remove_one(void *arg, const char *name)
+{
+    unlinkat(*(const int *)arg, name, 0);
+    return true;
+}
+
+/* What was put there, the file FORMAT last: as long as it stands, it is known whose the rest is. */
+static void clear(struct place *p)
+{
+    int log = openat(p->folder, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (log >= 0) {
+        list(log, p->path, remove_one, &log);
+        close(log);
+    }
+    unlinkat(p->folder, "log", AT_REMOVEDIR);
+    unlinkat(p->folder, KEY_FILE, 0);
+    unlinkat(p->folder, KEY_FILE ".new", 0);
+    unlinkat(p->folder, CONF_NODES_FILE, 0);
+    unlinkat(p->folder, CONF_NODES_FILE ".new", 0);
+    unlinkat(p->folder, STATE_RESTORED, 0);
+    unlinkat(p->folder, STATE_RESTORED ".new", 0);
+    unlinkat(p->folder, "FORMAT.new", 0);
+    unlinkat(p->folder, "FORMAT", 0);
+}
+
+static enum err see_rest(const struct place *p)
+{
+    char other[NAME_SIZE] = "";
+    enum err err =
+        list(p->folder, p->path, p->aside ? note_other : note_other_than_old, other);
+
+    if (err != ERR_OK || other[0] == '\0')
+        return err;
+    ctl_complain("%s is not empty: it holds %s; name a new folder, or move this one away",
+                 p->path, other);
+    return ERR_REFUSED;
+}
+
+/* ---- making it ---- */
+
+/* Go where a link leads, also if nothing is there: then the folder is made in that place. */
+static void follow_links(struct place *p)
+{
+    enum { LINKS_MAX = 40 }; /* as Linux has it */
+    char target[PATH_MAX], folder[PATH_MAX];
+
+    for (int i = 0; i < LINKS_MAX; i++) {
+        ssize_t len = readlink(p->path, target, sizeof target - 1);
+
+        if (len <= 0)
+            return;
+        target[len] = '\0';
+        snprintf(folder, sizeof folder, "%s", p->path);
+        if (target[0] == '/')
+            snprintf(p->path, sizeof p->path, "%s", target);
+        else if ((size_t)snprintf(p->path, sizeof p->path, "%s/%s", dirname(folder),
+                                  target) >= sizeof p->path)
+            return; /* Opening it will say so. */
+    }
+}
+
+static enum err open_folder(struct place *p)
+{
+    if (!p->aside)
+        follow_links(p);
+    p->made = mkdir(p->path, 0700) == 0;
+    if (!p->made && errno != EEXIST)
+        return err_errno("make", p->path);
+    p->folder = open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+    if (p->folder < 0)
+        return err_errno("open", p->path);
+    if (flock(p->folder, LOCK_EX | LOCK_NB) == 0)
+        return ERR_OK;
+    if (errno != EWOULDBLOCK)
+        return err_errno("lock", p->path);
+    ctl_complain("another process is writing to %s right now", p->path);
+    return ERR_REFUSED;
+}
+
+static enum err open_log(struct place *p)
+{
+    if (mkdirat(p->folder, "log", 0700) != 0)
+        return err_errno("make", "log");
+    p->log = openat(p->folder, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (p->log < 0)
+        return err_errno("open", "log");
+    return fchown(p->log, p->owner, p->group) == 0 ? ERR_OK : err_errno("own", "log");
+}
+
+static enum err fill(struct place *p)
+{
+    enum err err;
+
+    if (is_left_over(p))
+        clear(p);
+    err = see_rest(p);
+    if (err != ERR_OK)
+        return err;
+    if (fchown(p->folder, p->owner, p->group) != 0)
+        err = err_errno("own", p->path);
+    if (err == ERR_OK && p->aside && fchmod(p->folder, 0700 | S_ISVTX) != 0)
+        err = err_errno("mark", p->path);
+    if (err == ERR_OK)
+        err = place_put(p, "FORMAT", UNFINISHED_FORMAT, sizeof UNFINISHED_FORMAT - 1);
+    if (err == ERR_OK)
+        err = open_log(p);
+    if (err != ERR_OK)
+        place_undo(p);
+    return err;
+}
+
+enum err place_open(struct place *p, const char *path, bool aside)
+{
+    enum err err;
+
+    p->folder = p->log = -1;
+    p->aside = aside;
+    snprintf(p->path, sizeof p->path, "%s", path);
+    err = open_folder(p);
+    if (err == ERR_OK)
+        err = fill(p);
+    if (err != ERR_OK)
+        place_close(p);
+    return err;
+}
+
+static enum err write_file(const struct place *p, int fd, const char *name,
+                           const void *bytes, size_t len)
+{
+    ssize_t written = write(fd, bytes, len);
+
+    if (written >= 0 && written != (ssize_t)len)
+        errno = ENOSPC;
+    if (written != (ssize_t)len)
+        return err_errno("write", name);
+    if (fchown(fd, p->owner, p->group) != 0)
+        return err_errno("own", name);
+    return fsync(fd) == 0 ? ERR_OK : err_errno("sync", name);
+}
+
+enum err place_put(const struct place *p, const char *name, const void *bytes, size_t len)
+{
+    char new[NAME_SIZE];
+    enum err err;
+    int fd;
+
+    snprintf(new, sizeof new, "%s.new", name);
+    fd = openat(p->folder, new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
+                0600);
+    if (fd < 0)
+        return err_errno("make", new);
+    err = write_file(p, fd, name, bytes, len);
+    close(fd);
+    if (err == ERR_OK && renameat(p->folder, new, p->folder, name) != 0)
+        err = err_errno("rename", new);
+    if (err == ERR_OK && fsync(p->folder) != 0)
+        err = err_errno("sync", p->path);
+    if (err != ERR_OK)
+        unlinkat(p->folder, new, 0);
+    return err;
+}
+
+enum err place_copy_key(const struct place *p, const char *path, int flags)
+{
+    char text[KEY_TEXT_MAX + 1];
+    ssize_t len = -1;
+    enum err err = ERR_OK;
+    int fd = open(path, O_RDONLY | O_CLOEXEC | flags);
+
+    if (fd >= 0)
+        len = read(fd, text, KEY_TEXT_MAX);
+    if (len < 0)
+        err = err_errno("read", path);
+    if (fd >= 0)
+        close(fd);
+    if (err == ERR_OK)
+        err = place_put(p, KEY_FILE, text, key_trim(text, (size_t)len));
+    sodium_memzero(text, sizeof text);
+    return err;
+}
+
+struct owning {
+    const struct place *place;
+    enum err err;
+};
+
+static bool own_one(void *arg, const char *name)
+{
+    struct owning *o = arg;
+    const struct place *p = o->place;
+
+    if (fchownat(p->log, name, p->owner, p->group, AT_SYMLINK_NOFOLLOW) != 0)
+        o->err = err_errno("own", name);
+    return o->err == ERR_OK;
+}
+
+enum err place_settle(const struct place *p)
+{
+    struct owning o = {.place = p};
+    enum err err = list(p->log, p->path, own_one, &o);
+
+    if (err != ERR_OK || o.err != ERR_OK)
+        return err != ERR_OK ? err : o.err;
+    return fsync(p->log) == 0 ? ERR_OK : err_errno("sync", "log");
+}
+
+enum err place_named(const struct place *p)
+{
+    return fchmod(p->folder, 0700) == 0 ? ERR_OK : err_errno("unmark", p->path);
+}
+
+void place_undo(struct place *p)
+{
+    clear(p);
+    if (p->made && rmdir(p->path) != 0)
+        log_warn("%s is left over; you can remove it", p->path);
+}
+
+void place_close(struct place *p)
+{
+    if (p->log >= 0)
+        close(p->log);
+    if (p->folder >= 0)
+        close(p->folder);
+    p->folder = p->log = -1;
+}
+
+enum err place_sync_parent(const char *path)
+{
+    char copy[PATH_MAX];
+    enum err err = ERR_OK;
+    int fd;
+
+    snprintf(copy, sizeof copy, "%s", path);
+    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0 || fsync(fd) != 0)
+        err = err_errno("sync the folder of", path);
+    if (fd >= 0)
+        close(fd);
+    return err;
+}

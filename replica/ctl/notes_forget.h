@@ -1,9 +1,0 @@
-/* replica/ctl/notes_forget.h: removes all notes of a name. */
-#ifndef REPLICA_CTL_NOTES_FORGET_H
-#define REPLICA_CTL_NOTES_FORGET_H
-#include "replica/ctl/ctl.h"
-
-/* What "tallyctl forget NOTE --all" does. Without --yes it only says how many there are. */
-enum ctl_exit notes_forget(struct ctl *ctl, const char *name);
-
-#endif

@@ -1,0 +1,84 @@
+/* replica/disk/disk.h: the little that the log and the checkpoints need of a file system: one flat
+ * folder of files. The POSIX implementation is posix.c; the simulator brings another, which
+ * forgets what was not synced, tears writes and fills up.
+ *
+ * Every failure is final for the caller's process: it stops, and recovery starts anew. Only ERR_FULL
+ * from a make may be tried again, because a make that failed has left nothing behind. */
+#ifndef REPLICA_DISK_DISK_H
+#define REPLICA_DISK_DISK_H
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+enum { DISK_NAME_MAX = 63 }; /* bytes of a file's name */
+
+struct disk_file;
+
+/* A file to be made whole or not at all: first `len` bytes of `bytes`, then zeros up to `size`. It is
+ * written under another name, synced, read back and compared, renamed, and the folder synced. */
+struct disk_make {
+    char name[DISK_NAME_MAX + 1];
+    const void *bytes; /* the caller's; must stay as it is until the make has ended */
+    size_t len;
+    uint64_t size;
+    /* Bytes that have to be free besides, or the make ends with ERR_FULL. */
+    uint64_t spare;
+    /* NULL, or what completes the bytes first: called once, perhaps in another thread. */
+    void (*complete)(void *arg);
+    void *arg;
+};
+
+struct disk;
+struct disk_ops {
+    /* Open an existing file for reading and writing. ERR_NOT_FOUND, ERR_IO. */
+    enum err (*open)(struct disk *disk, const char *name, struct disk_file **file);
+    void (*close)(struct disk_file *file);
+    enum err (*size)(struct disk_file *file, uint64_t *size);
+    /* Up to len bytes from offset; *got is less than len only at the file's end. ERR_IO. */
+    enum err (*read)(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                     size_t *got);
+    /* All of it, and only inside the file's size. ERR_IO; ERR_FULL: this file system needs room for it all the same. */
+    enum err (*write)(struct disk_file *file, uint64_t offset, const void *from,
+                      size_t len);
+    /* Returns when what was written is durable. ERR_IO, ERR_FULL, as above. */
+    enum err (*sync)(struct disk_file *file);
+    /* Drop the file's synced bytes from memory, so that the next reads ask the disk. */
+    void (*forget)(struct disk_file *file);
+    /* Calls each() once per file, in no order; each() neither makes nor removes. ERR_IO. */
+    enum err (*list)(struct disk *disk, void (*each)(void *arg, const char *name),
+                     void *arg);
+    /* Take a file away: into the archive if there is one, and `archive` is set; nothing there is replaced. Durable when
+     * it returns ERR_OK. ERR_REFUSED: the archive does not take it, and it stays; ERR_EXISTS: it cannot be removed, and stays:
+     * both are logged, and a node goes on. ERR_NOT_FOUND, ERR_IO.
+     * ERR_AGAIN, only with `archive`: it is being copied there, and stays until this is called again, after notify(). */
+    enum err (*remove)(struct disk *disk, const char *name, bool archive);
+    /* Give a file another name, which no file has. Durable when it returns ERR_OK. Errors: as of remove(). */
+    enum err (*rename)(struct disk *disk, const char *name, const char *to);
+    /* Start to make a file, in the background; one at a time. */
+    enum err (*make)(struct disk *disk, const struct disk_make *make);
+    /* Bytes that a new file may have now; UINT64_MAX: not known. */
+    uint64_t (*room)(struct disk *disk);
+    /* How the last make ended. ERR_AGAIN: it has not. ERR_FULL, ERR_IO, ERR_CORRUPT (read back and
+     * found to differ); nothing of the file is left then. */
+    enum err (*made)(struct disk *disk);
+};
+
+struct disk {
+    const struct disk_ops *ops;
+};
+
+/* The folder at path, which the caller has made. It has no archive: archiver.h adds one. notify(arg) is called from another
+ * thread when a make has ended.
+ * Errors: ERR_NOT_FOUND, ERR_IO: logged. *disk is freed by disk_posix_close(), which
+ * waits for a make under way. */
+enum err disk_posix_open(const char *path, void (*notify)(void *arg), void *arg,
+                         struct disk **disk);
+/* The folder at path, for reading only: nothing in it is changed, made or removed, now or later. Of the operations there are
+ * open, close, size, read and list: to call another is a bug, and ends the process at once.
+ * Errors: as disk_posix_open(). *disk is freed by disk_posix_close(). */
+enum err disk_posix_open_read_only(const char *path, struct disk **disk);
+void disk_posix_close(struct disk *disk);
+
+#endif

@@ -1,0 +1,47 @@
+#include "replica/disk/nocow.h"
+
+#include <errno.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <stdbool.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/vfs.h>
+
+#include "common/base/log.h"
+
+/* Not in linux/magic.h, since they are no part of Linux. */
+enum { ZFS_MAGIC = 0x2fc12fc1 };
+static const unsigned bcachefs_magic = 0xca451a4e;
+
+/* New files inherit the flag; those that are there already keep what they have until the log has left them behind. */
+static bool write_in_place(int folder)
+{
+    int flags;
+
+    if (ioctl(folder, FS_IOC_GETFLAGS, &flags) != 0)
+        return false;
+    if ((flags & FS_NOCOW_FL) != 0)
+        return true;
+    flags |= FS_NOCOW_FL;
+    return ioctl(folder, FS_IOC_SETFLAGS, &flags) == 0;
+}
+
+void disk_place_prepare(int folder)
+{
+    struct statfs fs;
+    unsigned type;
+
+    if (fstatfs(folder, &fs) != 0)
+        return;
+    type = (unsigned)fs.f_type;
+    if (type == BTRFS_SUPER_MAGIC && !write_in_place(folder))
+        log_warn(
+            "the log is on btrfs, and cannot be written in place (chattr +C): %s. When that file system is full, counting "
+            "stops at once",
+            strerror(errno));
+    if (type == ZFS_MAGIC || type == bcachefs_magic)
+        log_warn(
+            "the log is on a file system that writes nothing in place: when it is full, counting stops at once. Reserve room "
+            "for the state directory, such as with a ZFS reservation");
+}

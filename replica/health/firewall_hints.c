@@ -1,0 +1,24 @@
+#include "replica/health/firewall_hints.h"
+
+#include <stdio.h>
+
+#include "replica/membership/roster.h"
+
+/* All three ports take only nodes of the cluster, so they may be open to all. Sources: nft(8), ufw(8), firewall-cmd(1). */
+void firewall_advice(const char *machine, const char *address,
+                     char text[FIREWALL_TEXT_SIZE])
+{
+    const unsigned peers = roster_port(address, PORT_PEERS),
+                   clients = roster_port(address, PORT_ETCD_CLIENTS),
+                   members = roster_port(address, PORT_ETCD_MEMBERS);
+
+    snprintf(
+        text, FIREWALL_TEXT_SIZE,
+        "on %.64s, type the line for its firewall. With nftables, put the rule into "
+        "/etc/nftables.conf, too; if you load tally.nft, name all nodes in it instead:\n"
+        "  nft 'insert rule inet filter input tcp dport { %u, %u, %u } accept'\n"
+        "  ufw allow %u,%u,%u/tcp\n"
+        "  firewall-cmd --permanent --add-port={%u,%u,%u}/tcp && firewall-cmd --reload",
+        machine, peers, clients, members, peers, clients, members, peers, clients,
+        members);
+}

@@ -1,0 +1,183 @@
+#include "replica/health/readiness.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* After this a refused caller is no longer news. */
+enum { REFUSED_RECENT_MS = 5 * 60 * 1000 };
+
+/* ---- the facts ---- */
+
+static uint64_t number(const json_t *json, const char *name)
+{
+    return (uint64_t)json_integer_value(json_object_get(json, name));
+}
+
+static bool is_true(const json_t *json, const char *name)
+{
+    return json_is_true(json_object_get(json, name));
+}
+
+/* Asterisk takes a refused connection for the script's end: its caller hears nothing, and its log says SUCCESS. Once any call was
+ * taken, those who are refused may be strangers. */
+static void read_refused(const json_t *calls, struct served_facts *facts)
+{
+    const char *from = json_string_value(json_object_get(calls, "refused_from"));
+
+    if (from != NULL && number(calls, "taken") == 0 &&
+        number(calls, "refused_ms") <= REFUSED_RECENT_MS)
+        snprintf(facts->refused_from, sizeof facts->refused_from, "%s", from);
+}
+
+void served_read(const json_t *status, struct served_facts *facts)
+{
+    const json_t *copies = json_object_get(status, "copies");
+    const json_t *calls = json_object_get(status, "calls");
+    const json_t *workers = json_object_get(calls, "workers");
+
+    *facts = (struct served_facts){
+        .stopping = is_true(calls, "stopping"),
+        .removed = is_true(json_object_get(status, "nodes"), "removed"),
+        .full = is_true(status, "full"),
+        .joining = is_true(status, "joining"),
+        .alone = number(json_object_get(status, "peers"), "connected") == 0,
+        .copies_missing = json_is_false(json_object_get(copies, "to_be_had")),
+        .copies = number(copies, "wanted"),
+        .nodes = number(copies, "nodes"),
+        .workers = number(workers, "wanted"),
+        .taking = number(workers, "taking"),
+        .busy = number(workers, "busy"),
+        .lacking = number(workers, "lacking")};
+    read_refused(calls, facts);
+}
+
+/* ---- the answer ---- */
+
+static enum served_reason reason_of(const struct served_facts *f)
+{
+    const bool holds[SERVED_REASON_COUNT] = {
+        [SERVED_STOPPING] = f->stopping,
+        [SERVED_AWAY] = f->away,
+        [SERVED_HANGS] = f->hangs,
+        [SERVED_REMOVED] = f->removed,
+        [SERVED_FULL] = f->full,
+        [SERVED_JOINING] = f->joining,
+        [SERVED_COPIES] = f->copies_missing,
+        [SERVED_WORKERS] = f->workers > 0 && f->taking + f->busy + f->lacking == 0,
+        [SERVED_DESCRIPTORS] = f->lacking > 0 && f->taking == 0,
+        [SERVED_REFUSED] = f->refused_from[0] != '\0'};
+
+    for (enum served_reason reason = SERVED_YES + 1; reason < SERVED_REASON_COUNT;
+         reason++)
+        if (holds[reason])
+            return reason;
+    return SERVED_YES;
+}
+
+/* Texts that do not depend on figures. */
+static const struct {
+    const char *what, *todo;
+} fixed[SERVED_REASON_COUNT] = {
+    [SERVED_YES] = {"", ""},
+    [SERVED_STOPPING] =
+        {"the node stops: it takes no more calls; calls in progress go on to "
+         "their end",
+         "wait for its end. To have it back then, run: systemctl start tally"},
+    [SERVED_AWAY] =
+        {"the state process does not run, or is recovering, and nothing is counted",
+         "wait. If it takes long, tallyd's log says why: journalctl -u tally"},
+    [SERVED_HANGS] =
+        {"the state process hangs, and nothing is counted",
+         "look at the disk of the state directory, and at the machine's load"},
+    [SERVED_REMOVED] =
+        {"this node was removed from its cluster, and refuses all counts",
+         "stop it: systemctl disable --now tally. To bring it back, get an invitation at "
+         "another node, and run here: tallyctl cluster join --drop"},
+    [SERVED_FULL] =
+        {"the disk is full: new counts are refused, or soon will be",
+         "make room on the state directory's file system; counting goes on by "
+         "itself. If there is room, tallyd's log says what else hinders it"},
+    [SERVED_WORKERS] =
+        {"no worker runs, so no call is taken",
+         "wait a moment. If it stays so, tallyd's log says why workers end: "
+         "journalctl -u tally"},
+    [SERVED_DESCRIPTORS] =
+        {"no call is taken: the workers can open no more files, or have no "
+         "memory",
+         "tallyd's log says which: raise LimitNOFILE= of the systemd unit or "
+         "fs.file-max, or free memory"},
+};
+
+static void explain_joining(const struct served_facts *f, struct served *s)
+{
+    snprintf(s->what, sizeof s->what,
+             "no number is said yet: this node has to catch up with a peer first");
+    snprintf(s->todo, sizeof s->todo, "%s",
+             f->alone
+                 ? "no peer is connected: start one. Without any, this node begins to "
+                   "count after join-wait"
+                 : "wait; tallyctl peers tells how far this node is");
+}
+
+static void explain_copies(const struct served_facts *f, struct served *s)
+{
+    if (f->nodes < f->copies) {
+        snprintf(s->what, sizeof s->what,
+                 "new counts are refused: copies = %" PRIu64 ", and %" PRIu64
+                 " nodes are connected, this one included",
+                 f->copies, f->nodes);
+        snprintf(s->todo, sizeof s->todo,
+                 "start the others again (tallyctl peers names them), or lower copies in "
+                 "tally.conf and run: systemctl reload tally");
+    } else {
+        snprintf(s->what, sizeof s->what,
+                 "new counts are refused until %" PRIu64
+                 " nodes hold all that was counted here",
+                 f->copies);
+        snprintf(s->todo, sizeof s->todo,
+                 "wait: tallyctl peers tells which node is behind. Or lower copies in "
+                 "tally.conf and run: systemctl reload tally");
+    }
+}
+
+static void explain_refused(const struct served_facts *f, struct served *s)
+{
+    snprintf(
+        s->what, sizeof s->what,
+        "no call was ever taken, and calls from %s are refused: allow in [fastagi] of "
+        "tally.conf does not have that address",
+        f->refused_from);
+    snprintf(s->todo, sizeof s->todo,
+             "if your Asterisk has it, add the line allow = %s there, and run: systemctl "
+             "reload tally. If not, keep it out with a firewall",
+             f->refused_from);
+}
+
+void served_judge(const struct served_facts *facts, struct served *served)
+{
+    *served = (struct served){.reason = reason_of(facts)};
+    switch (served->reason) {
+    case SERVED_JOINING:
+        explain_joining(facts, served);
+        break;
+    case SERVED_COPIES:
+        explain_copies(facts, served);
+        break;
+    case SERVED_REFUSED:
+        explain_refused(facts, served);
+        break;
+    default:
+        snprintf(served->what, sizeof served->what, "%s", fixed[served->reason].what);
+        snprintf(served->todo, sizeof served->todo, "%s", fixed[served->reason].todo);
+        break;
+    }
+}
+
+const char *served_name(enum served_reason reason)
+{
+#define SERVED_NAME(name, text) [SERVED_##name] = (text),
+    static const char *const names[] = {[SERVED_YES] = "", SERVED_REASONS(SERVED_NAME)};
+#undef SERVED_NAME
+
+    return names[reason];
+}

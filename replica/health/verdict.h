@@ -1,0 +1,37 @@
+/* replica/health/verdict.h: whether a node is well, and if not, what is wrong and what to do. Pure. */
+#ifndef REPLICA_HEALTH_VERDICT_H
+#define REPLICA_HEALTH_VERDICT_H
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "replica/health/readiness.h"
+
+enum verdict_word {
+    VERDICT_OK,
+    VERDICT_ATTENTION, /* counting goes on, and somebody should look */
+    VERDICT_NOT_OK,    /* callers notice, or counts are in danger */
+};
+
+/* A clock that says less, the start of 2023, is wrong: Tally is younger. */
+#define VERDICT_CLOCK_MIN_MS UINT64_C(1672531200000)
+
+/* What is seen beside the answers. */
+struct verdict_around {
+    uint64_t free, size; /* bytes on the state directory's file system, for this user */
+    uint64_t now_ms;     /* wall clock */
+};
+
+/* Of a running node, from its answers to status and peers (NULL where it was not asked). *problems: an array of
+ * {"severity": "attention" or "not ok", "what", "do"}, the worst first; the caller's; NULL without memory. */
+enum verdict_word verdict_of(const json_t *status, const json_t *peers,
+                             const struct verdict_around *around, json_t **problems);
+/* Are blocks of this peer's refused, as an answer to peers says? It sends them again every few seconds for as long as it is
+ * so: what was long ago is over. */
+bool verdict_refuses(const json_t *peer);
+/* Of a node that nobody can ask: the same with the one problem that served_judge() has found. */
+enum verdict_word verdict_of_unserved(const struct served *served, json_t **problems);
+/* "ok", "attention", "not ok" */
+const char *verdict_name(enum verdict_word word);
+
+#endif

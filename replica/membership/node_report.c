@@ -1,0 +1,96 @@
+#include "replica/membership/node_report.h"
+
+#include <string.h>
+
+const char *report_state_name(enum etcd_state state)
+{
+#define MEMBER_WORD(name, word) word,
+    static const char *const words[] = {MEMBER_STATES(MEMBER_WORD)};
+
+    return words[state];
+}
+
+static size_t place_of(const struct report *report, const struct public_key *node)
+{
+    size_t i = 0;
+
+    while (i < report->knock_count &&
+           memcmp(report->knocks[i].hint, node->byte, REPORT_HINT_BYTES) != 0)
+        i++;
+    return i;
+}
+
+void report_note(struct report *report, const struct public_key *node,
+                 enum roster_port port, bool refused)
+{
+    const size_t i = place_of(report, node);
+
+    if (i == ROSTER_LIVE_MAX)
+        return;
+    if (i == report->knock_count) {
+        report->knocks[report->knock_count++] = (struct knock){.silent = 0};
+        memcpy(report->knocks[i].hint, node->byte, REPORT_HINT_BYTES);
+    }
+    *(refused ? &report->knocks[i].refused : &report->knocks[i].silent) |=
+        (uint8_t)(1U << port);
+}
+
+struct knock report_knock(const struct report *report, const struct public_key *node)
+{
+    const size_t i = place_of(report, node);
+
+    return i < report->knock_count ? report->knocks[i] : (struct knock){.silent = 0};
+}
+
+void report_write(const struct report *report, const struct roster *roster,
+                  struct writer *w)
+{
+    uint8_t bytes[REPORT_MAX];
+    struct writer own = writer_of(bytes, sizeof bytes);
+
+    write_u8(&own, (uint8_t)report->state);
+    write_u8(&own, report->final);
+    write_u64(&own, report->era);
+    write_u16(&own, report->version);
+    write_u16(&own, report->needs);
+    write_u8(&own, report->voters);
+    write_u8(&own, report->knock_count);
+    for (size_t i = 0; i < report->knock_count; i++) {
+        write_bytes(&own, report->knocks[i].hint, REPORT_HINT_BYTES);
+        write_u8(&own, report->knocks[i].silent);
+        write_u8(&own, report->knocks[i].refused);
+    }
+    write_u16(w, (uint16_t)own.len);
+    write_bytes(w, bytes, own.len);
+    if (roster != NULL)
+        roster_write(roster, NULL, w);
+}
+
+enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
+                     struct roster *roster)
+{
+    struct reader all = reader_of(bytes, len), r;
+    const size_t own_len = read_u16(&all);
+    const uint8_t *own = read_bytes(&all, own_len);
+    uint8_t state;
+
+    if (all.bad)
+        return ERR_MALFORMED;
+    r = reader_of(own, own_len);
+    state = read_u8(&r);
+    *report = (struct report){.state = state < ETCD_STATES ? state : ETCD_UNKNOWN};
+    report->final = read_bool(&r);
+    report->era = read_u64(&r);
+    report->version = read_u16(&r);
+    report->needs = read_u16(&r);
+    report->voters = read_u8(&r);
+    report->knock_count = read_u8(&r);
+    if (report->knock_count > ROSTER_LIVE_MAX)
+        return ERR_MALFORMED;
+    for (size_t i = 0; i < report->knock_count; i++) {
+        read_copy(&r, report->knocks[i].hint, REPORT_HINT_BYTES);
+        report->knocks[i].silent = read_u8(&r);
+        report->knocks[i].refused = read_u8(&r);
+    }
+    return r.bad ? ERR_MALFORMED : roster_read(all.at, all.left, roster, NULL);
+}

@@ -1,0 +1,295 @@
+#include "replica/membership/roster.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/conf/value.h"
+#include "common/text/name.h"
+#include "replica/block/mutant.h"
+
+/* ---- looking ---- */
+
+bool roster_same_key(const struct public_key *a, const struct public_key *b)
+{
+    return memcmp(a->byte, b->byte, sizeof a->byte) == 0;
+}
+
+const struct roster_node *roster_find(const struct roster *roster,
+                                      const struct public_key *key)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (roster_same_key(&roster->node[i].key, key))
+            return &roster->node[i];
+    return NULL;
+}
+
+bool roster_is_live(const struct roster *roster, const struct public_key *key)
+{
+    const struct roster_node *node = roster_find(roster, key);
+
+    return node != NULL && !node->removed;
+}
+
+size_t roster_live_count(const struct roster *roster)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < roster->count; i++)
+        count += !roster->node[i].removed;
+    return count;
+}
+
+void roster_name(const struct roster *roster, const struct roster_node *node,
+                 char name[ROSTER_NAME_SIZE])
+{
+    const uint8_t *key = node->key.byte;
+
+    memcpy(name, node->name, ROSTER_NAME_SIZE);
+    for (const struct roster_node *other = roster->node; other < node; other++)
+        if (!other->removed && !node->removed && strcmp(other->name, node->name) == 0 &&
+            !MUTANT(share_name))
+            snprintf(name, ROSTER_NAME_SIZE, "%.*s-%02x%02x%02x", ROSTER_NAME_SIZE - 8,
+                     node->name, key[0], key[1], key[2]);
+}
+
+/* Two members on one machine would fail together, and their ports may clash. */
+static bool shares_machine(const struct roster_node *node,
+                           const struct roster_node *const *others, size_t count)
+{
+    char host[ROSTER_ADDRESS_SIZE], other[ROSTER_ADDRESS_SIZE];
+
+    roster_host(node->address, host);
+    for (size_t i = 0; i < count; i++) {
+        roster_host(others[i]->address, other);
+        if (strcmp(host, other) == 0)
+            return true;
+    }
+    return false;
+}
+
+size_t roster_members(const struct roster *roster,
+                      const struct roster_node *members[ROSTER_MEMBERS])
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < roster->count && count < ROSTER_MEMBERS; i++)
+        if (!roster->node[i].removed && !shares_machine(&roster->node[i], members, count))
+            members[count++] = &roster->node[i];
+    return count == 2 ? 1 : count; /* Two members would need each other. */
+}
+
+bool roster_is_member(const struct roster *roster, const struct public_key *key)
+{
+    const struct roster_node *members[ROSTER_MEMBERS];
+
+    for (size_t i = roster_members(roster, members); i > 0; i--)
+        if (roster_same_key(&members[i - 1]->key, key))
+            return true;
+    return false;
+}
+
+/* For a cluster that was set up by hand, this is the id that peers/peers.c makes of the same keys. */
+struct id roster_cluster_id(const struct roster *roster)
+{
+    crypto_generichash_state state;
+    struct id id;
+
+    crypto_generichash_init(&state, NULL, 0, sizeof id.byte);
+    for (size_t i = 0; i < roster->count && roster->node[i].order == 1; i++)
+        crypto_generichash_update(&state, roster->node[i].key.byte, PUBLIC_KEY_BYTES);
+    crypto_generichash_final(&state, id.byte, sizeof id.byte);
+    return id;
+}
+
+/* ---- merging ---- */
+
+static int compare(const struct roster_node *a, const struct roster_node *b)
+{
+    int order = a->order < b->order ? -1 : a->order > b->order;
+
+    if (order == 0)
+        order = memcmp(&a->key, &b->key, sizeof a->key);
+    if (order == 0)
+        order = strcmp(a->name, b->name);
+    if (order == 0)
+        order = strcmp(a->address, b->address);
+    return order != 0 ? order : memcmp(&a->inviter, &b->inviter, sizeof a->inviter);
+}
+
+static void insert(struct roster *roster, const struct roster_node *node)
+{
+    size_t at = roster->count;
+
+    while (at > 0 && compare(node, &roster->node[at - 1]) < 0)
+        at--;
+    if (at == ROSTER_MAX)
+        return;
+    roster->count += roster->count < ROSTER_MAX;
+    memmove(&roster->node[at + 1], &roster->node[at],
+            (roster->count - 1 - at) * sizeof *node);
+    roster->node[at] = *node;
+}
+
+/* If two lists say different things of one key, the lesser entry wins, and a removal in either holds. */
+void roster_put(struct roster *roster, const struct roster_node *node)
+{
+    const struct roster_node *known = roster_find(roster, &node->key);
+    struct roster_node merged = *node;
+
+    if (known != NULL) {
+        const size_t at = (size_t)(known - roster->node);
+
+        if (compare(known, node) < 0 || MUTANT(keep_own_entry))
+            merged = *known;
+        merged.removed = node->removed || (known->removed && !MUTANT(revive));
+        roster->count--;
+        memmove(&roster->node[at], known + 1, (roster->count - at) * sizeof *node);
+    }
+    insert(roster, &merged);
+}
+
+static bool equal(const struct roster *a, const struct roster *b)
+{
+    bool same = a->era == b->era && a->count == b->count;
+
+    for (size_t i = 0; i < a->count && same; i++)
+        same = compare(&a->node[i], &b->node[i]) == 0 &&
+               a->node[i].removed == b->node[i].removed;
+    return same;
+}
+
+bool roster_merge(struct roster *roster, const struct roster *other)
+{
+    const struct roster before = *roster;
+
+    if (other->era > roster->era || MUTANT(take_last_era))
+        roster->era = other->era;
+    for (size_t i = 0; i < other->count; i++)
+        roster_put(roster, &other->node[i]);
+    return !equal(roster, &before);
+}
+
+/* ---- addresses ---- */
+
+unsigned roster_port(const char *address, enum roster_port port)
+{
+    return (unsigned)strtoul(strrchr(address, ':') + 1, NULL, 10) + (unsigned)port;
+}
+
+bool roster_address_valid(const char *address)
+{
+    /* Its URL has to fit into a struct conf_endpoint, and it is one word of a row. */
+    return strlen(address) + sizeof "https://" <= CONF_ENDPOINT_MAX &&
+           strpbrk(address, " \t\r\n,=") == NULL &&
+           value_endpoint_check(address) == ERR_OK &&
+           roster_port(address, PORT_ETCD_MEMBERS) <= UINT16_MAX;
+}
+
+void roster_host(const char *address, char host[ROSTER_ADDRESS_SIZE])
+{
+    const int brackets = address[0] == '[';
+
+    snprintf(host, ROSTER_ADDRESS_SIZE, "%.*s",
+             (int)(strrchr(address, ':') - address) - 2 * brackets, address + brackets);
+}
+
+bool roster_address(const char *host, unsigned port, char address[ROSTER_ADDRESS_SIZE])
+{
+    return snprintf(address, ROSTER_ADDRESS_SIZE,
+                    strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
+                    port) < ROSTER_ADDRESS_SIZE &&
+           roster_address_valid(address);
+}
+
+void roster_url(const char *address, enum roster_port port, char url[ROSTER_URL_SIZE])
+{
+    snprintf(url, ROSTER_URL_SIZE, "https://%.*s:%u",
+             (int)(strrchr(address, ':') - address), address, roster_port(address, port));
+}
+
+/* ---- as text ---- */
+
+void roster_write_node(const struct roster_node *node, struct writer *w)
+{
+    row_write(w, " %" PRIu32 " %s %s", node->order, node->name, node->address);
+    row_write_key(w, &node->key);
+    row_write_key(w, &node->inviter);
+    row_write(w, "\n");
+}
+
+bool roster_read_node(const struct row *row, struct roster_node *node)
+{
+    const char(*word)[ROW_WORD_SIZE] = &row->word[row->count - ROSTER_NODE_WORDS];
+    const size_t name_len = strlen(word[1]);
+    uint64_t order;
+
+    assert(row->count >= ROSTER_NODE_WORDS);
+    *node = (struct roster_node){.removed = false};
+    if (!row_number(word[0], INT32_MAX, &order) || order == 0 ||
+        name_len >= ROSTER_NAME_SIZE || !name_valid(word[1], name_len) ||
+        !roster_address_valid(word[2]) || !row_key(word[3], &node->key) ||
+        !row_key(word[4], &node->inviter))
+        return false;
+    node->order = (uint32_t)order;
+    memcpy(node->name, word[1], name_len);
+    memcpy(node->address, word[2], sizeof node->address);
+    return true;
+}
+
+void roster_write(const struct roster *roster, const struct public_key *self,
+                  struct writer *w)
+{
+    row_write(w, "tally nodes 1\nera %" PRIu64 "\n", roster->era);
+    if (self != NULL) {
+        row_write(w, "self");
+        row_write_key(w, self);
+        row_write(w, "\n");
+    }
+    for (size_t i = 0; i < roster->count; i++) {
+        row_write(w, roster->node[i].removed ? "removed" : "node");
+        roster_write_node(&roster->node[i], w);
+    }
+}
+
+static bool read_row(const struct row *row, struct roster *roster,
+                     struct public_key *self)
+{
+    const bool removed = row_is(row, "removed", 1 + ROSTER_NODE_WORDS);
+    struct roster_node node;
+
+    if (row_is(row, "era", 2))
+        return row_number(row->word[1], INT64_MAX, &roster->era);
+    if (row_is(row, "self", 2))
+        return row_key(row->word[1], self);
+    if ((!removed && !row_is(row, "node", 1 + ROSTER_NODE_WORDS)) ||
+        !roster_read_node(row, &node) || roster->count == ROSTER_MAX)
+        return false;
+    node.removed = removed;
+    roster_put(roster, &node);
+    return true;
+}
+
+enum err roster_read(const void *text, size_t len, struct roster *roster,
+                     struct public_key *self)
+{
+    struct reader r = reader_of(text, len);
+    struct public_key named = {{0}};
+    struct row row;
+
+    memset(roster, 0, sizeof *roster);
+    if (!row_read(&r, &row) || !row_is(&row, "tally", 3) ||
+        strcmp(row.word[1], "nodes") != 0)
+        return ERR_MALFORMED;
+    if (strcmp(row.word[2], "1") != 0)
+        return ERR_VERSION;
+    while (row_read(&r, &row))
+        if (!read_row(&row, roster, &named))
+            return ERR_MALFORMED;
+    if (self != NULL)
+        *self = named;
+    return reader_done(&r) && roster->count > 0 ? ERR_OK : ERR_MALFORMED;
+}

@@ -1,0 +1,108 @@
+#include "replica/output/spreadsheet.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/output/csv.h"
+#include "replica/output/out.h"
+
+/* ---- UTF-16 ---- */
+
+static void put_unit(uint32_t unit)
+{
+    putchar((int)(unit & 0xff));
+    putchar((int)(unit >> 8 & 0xff));
+}
+
+static void put_character(uint32_t character)
+{
+    if (character < 0x10000) {
+        put_unit(character);
+        return;
+    }
+    put_unit(0xd800 + ((character - 0x10000) >> 10));
+    put_unit(0xdc00 + ((character - 0x10000) & 0x3ff));
+}
+
+/* text is good UTF-8: in a lead byte, the ones in front say how many bytes the character has. */
+static void put_utf8(const char *text)
+{
+    while (*text != '\0') {
+        uint32_t character = (unsigned char)*text++;
+
+        if (character >= 0xc0)
+            character &= character >= 0xf0 ? 0x07 : character >= 0xe0 ? 0x0f : 0x1f;
+        while (((unsigned char)*text & 0xc0) == 0x80)
+            character = character << 6 | ((unsigned char)*text++ & 0x3f);
+        put_character(character);
+    }
+}
+
+/* ---- cells ---- */
+
+void sheet_put_text(const char *text, size_t len)
+{
+    char cell[CSV_CELL_SIZE];
+
+    csv_write(text, len, cell);
+    put_unit('"');
+    if (csv_is_changed(cell, strlen(cell)))
+        put_unit('\'');
+    for (char *quote, *at = cell; *at != '\0'; at = quote) {
+        quote = at + strcspn(at, "\"");
+        if (*quote == '"') {
+            *quote = '\0';
+            put_utf8(at);
+            put_utf8("\"\"");
+            quote++;
+        } else {
+            put_utf8(at);
+        }
+    }
+    put_utf8("\"\t");
+}
+
+void sheet_put_number(int64_t number)
+{
+    char text[24];
+
+    snprintf(text, sizeof text, "%" PRId64 "\t", number);
+    put_utf8(text);
+}
+
+void sheet_put_time(uint64_t ms)
+{
+    char text[CTL_TIME_SIZE];
+
+    ctl_format_clock(ms, text);
+    text[strcspn(text, ".")] = '\0';
+    put_utf8(text);
+    put_unit('\t');
+}
+
+void sheet_put_date(uint64_t ms)
+{
+    char text[CTL_TIME_SIZE];
+
+    ctl_format_clock(ms, text);
+    text[strcspn(text, " ")] = '\0';
+    put_utf8(text);
+    put_unit('\t');
+}
+
+/* ---- rows ---- */
+
+void sheet_begin(const char *titles)
+{
+    put_unit(0xfeff);
+    for (; *titles != '\0'; titles++)
+        put_unit(*titles == ',' ? '\t' : (unsigned char)*titles);
+    sheet_end_row();
+}
+
+void sheet_end_row(void)
+{
+    put_utf8("\r\n");
+}

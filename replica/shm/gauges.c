@@ -1,0 +1,202 @@
+#include "replica/shm/gauges.h"
+
+#include <fnmatch.h>
+#include <jansson.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/statvfs.h>
+
+#include "common/base/log.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
+
+/* The sequence is odd while the writer writes: a reader whose copy began with another one than it ended
+ * with, or with an odd one, looks again. A writer that died in the middle leaves it odd, until gauges_clear(). */
+struct gauges {
+    _Atomic uint64_t sequence; /* 0: nothing was published */
+    struct gauges_view view;
+    struct gauges_times times;
+};
+
+enum { TRIES = 1000 };
+
+struct gauges *gauges_map(void)
+{
+    struct gauges *gauges = mmap(NULL, sizeof *gauges, PROT_READ | PROT_WRITE,
+                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    return gauges != MAP_FAILED ? gauges : NULL;
+}
+
+struct gauges_times *gauges_times(struct gauges *gauges)
+{
+    return &gauges->times;
+}
+
+static struct gauges_etcd etcd_of(const struct finals *finals,
+                                  const struct core_figures *f)
+{
+    struct etcd_health health;
+
+    if (finals == NULL || !giver_row(f->giver)->etcd || !finals_health(finals, &health))
+        return (struct gauges_etcd){.used = false};
+    return (struct gauges_etcd){.used = true,
+                                .reached = health.reached,
+                                .troubled = health.trouble != TROUBLE_NONE,
+                                .advised = health.trouble == TROUBLE_NONE &&
+                                           health.text[0] != '\0',
+                                .open = f->giver == GIVER_ETCD,
+                                .doubted = giver_row(f->giver)->doubts,
+                                .epoch = f->epoch,
+                                .failed = finals_failed(finals),
+                                .waiting = f->unnumbered};
+}
+
+static void view_of(struct node *node, const struct network *network,
+                    const struct finals *finals, struct gauges_view *v)
+{
+    struct node_figures f;
+    struct network_peer peer;
+    struct statvfs fs;
+
+    node_figures(node, &f);
+    *v = (struct gauges_view){.joining = !core_is_open(node_core(node)),
+                              .provisional =
+                                  core_told_status(node_core(node)) == STATUS_PROVISIONAL,
+                              .full = f.full,
+                              .counters = f.core.items,
+                              .streams = f.core.streams,
+                              .forks = f.core.forks,
+                              .blocks = f.core.blocks,
+                              .counts = f.core.ops,
+                              .commits = f.commits,
+                              .copies = f.core.copies,
+                              .nodes = f.core.nodes,
+                              .waiting = f.core.waiting,
+                              .late = f.core.late,
+                              .log_first = f.first,
+                              .log_end = f.end.lsn,
+                              .checkpoint = f.checkpoint,
+                              .checkpoint_ms = f.checkpoint_wall_ms};
+    if (statvfs(".", &fs) == 0) {
+        v->disk = (uint64_t)fs.f_blocks * fs.f_frsize;
+        v->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
+    }
+    v->etcd = etcd_of(finals, &f.core);
+    if (network == NULL)
+        return;
+    network_figures(network, &v->network);
+    v->peers = network_count(network);
+    for (size_t i = 0; i < v->peers; i++) {
+        network_peer(network, i, &peer);
+        v->peer[i] = peer.figures;
+    }
+}
+
+static void put(struct gauges *gauges, const struct gauges_view *view)
+{
+    uint64_t sequence = atomic_load_explicit(&gauges->sequence, memory_order_relaxed);
+
+    atomic_store_explicit(&gauges->sequence, sequence + 1, memory_order_relaxed);
+    atomic_thread_fence(memory_order_release);
+    gauges->view = *view;
+    atomic_store_explicit(&gauges->sequence, sequence + 2, memory_order_release);
+}
+
+void gauges_publish(struct gauges *gauges, struct node *node,
+                    const struct network *network, const struct finals *finals)
+{
+    struct gauges_view view;
+
+    view_of(node, network, finals, &view);
+    view.totals = gauges->view.totals;
+    put(gauges, &view);
+}
+
+static void totals_of(struct node *node, const struct conf_web *metrics,
+                      struct gauges_totals *totals)
+{
+    const struct control_view from = {.core = node_core(node), .node = node};
+    json_t *list = board_counters(&from, metrics, &totals->left_out), *counter;
+    size_t i;
+
+    totals->count = json_array_size(list);
+    json_array_foreach(list, i, counter)
+    {
+        const char *name = json_string_value(json_object_get(counter, "name"));
+
+        memccpy(totals->counter[i].name, name, '\0', sizeof totals->counter[i].name);
+        totals->counter[i].total = json_integer_value(json_object_get(counter, "total"));
+    }
+    json_decref(list);
+}
+
+static bool is_listed(const struct conf_web *metrics, const char *name)
+{
+    for (size_t i = 0; i < metrics->count; i++)
+        if (fnmatch(metrics->counters[i].pattern, name, 0) == 0)
+            return true;
+    return false;
+}
+
+static void limits_of(const struct core *core, const struct conf_web *metrics,
+                      struct gauges_totals *totals)
+{
+    struct core_limit limits[CONTROL_LIMITS_MAX];
+    const size_t count = core_limits(core, limits, CONTROL_LIMITS_MAX);
+
+    totals->limits = 0;
+    for (const struct core_limit *limit = limits; limit < limits + count; limit++) {
+        struct gauges_limit *shown = &totals->limit[totals->limits];
+
+        if (!is_listed(metrics, limit->name))
+            continue;
+        memccpy(shown->name, limit->name, '\0', sizeof shown->name);
+        shown->figures = *limit;
+        shown->figures.name = NULL;
+        totals->limits++;
+    }
+}
+
+void gauges_publish_totals(struct gauges *gauges, struct node *node,
+                           const struct conf_web *metrics)
+{
+    struct gauges_view view = gauges->view;
+    bool told = view.totals.left_out;
+
+    totals_of(node, metrics, &view.totals);
+    limits_of(node_core(node), metrics, &view.totals);
+    if (view.totals.left_out && !told)
+        log_warn("/metrics shows the first %d counters that counters= in [metrics] of "
+                 "tally.conf lists: to see others, list fewer",
+                 BOARD_COUNTERS_MAX);
+    put(gauges, &view);
+}
+
+bool gauges_look(const struct gauges *gauges, struct gauges_view *view,
+                 struct gauges_times *times)
+{
+    for (int i = 0; i < TRIES; i++) {
+        uint64_t begun = atomic_load_explicit(&gauges->sequence, memory_order_acquire);
+
+        *view = gauges->view;
+        atomic_thread_fence(memory_order_acquire);
+        if (begun == 0)
+            return false;
+        if (begun % 2 == 0 &&
+            begun == atomic_load_explicit(&gauges->sequence, memory_order_relaxed)) {
+            times_merge(&times->commits, &gauges->times.commits);
+            times_merge(&times->etcd, &gauges->times.etcd);
+            return true;
+        }
+    }
+    return false;
+}
+
+void gauges_clear(struct gauges *gauges)
+{
+    /* The times stay: they are counted over all state processes. */
+    gauges->view = (struct gauges_view){0};
+    atomic_store_explicit(&gauges->sequence, 0, memory_order_release);
+}

@@ -1,0 +1,246 @@
+#include "replica/shm/status.h"
+
+#include <jansson.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/statvfs.h>
+
+/* The sequence works as in gauges.c. */
+struct board {
+    _Atomic uint64_t sequence; /* 0: nothing was published */
+    _Atomic uint64_t lived_ms;
+    struct served_facts facts;
+    size_t size; /* of the text with its NUL; 0: there was none yet */
+    char text[BOARD_MAX];
+};
+
+enum { TRIES = 1000 };
+
+struct board *board_map(void)
+{
+    struct board *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    return board != MAP_FAILED ? board : NULL;
+}
+
+/* ---- the counters ---- */
+
+static json_t *ask(const struct control_view *view, json_t *request)
+{
+    json_t *reply = control_do(view, request);
+
+    json_decref(request);
+    return reply;
+}
+
+static const char *name_of(const json_t *counter)
+{
+    return json_string_value(json_object_get(counter, "name"));
+}
+
+static bool has(const json_t *list, const char *name)
+{
+    const json_t *counter;
+    size_t i;
+
+    json_array_foreach(list, i, counter)
+    {
+        if (strcmp(name_of(counter), name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A counter that was never counted has the total 0: a vote may have been announced before anybody called. A limit of
+ * that name has its places in use. */
+static void add_named(const struct control_view *view, const char *name, json_t *list)
+{
+    json_t *reply = ask(view, json_pack("{s:s, s:[s]}", "do", "counters", "names", name));
+    json_t *counter = json_array_get(json_object_get(reply, "counters"), 0);
+
+    if (counter != NULL)
+        json_array_append(list, counter);
+    else
+        json_array_append_new(
+            list, json_pack("{s:s, s:I}", "name", name, "total",
+                            (json_int_t)core_places(view->core, name, strlen(name))));
+    json_decref(reply);
+}
+
+/* People expect song-2 before song-10. first: where this pattern's counters begin in the list. */
+static void insert(json_t *list, size_t first, json_t *counter)
+{
+    size_t i = json_array_size(list);
+
+    while (i > first &&
+           strverscmp(name_of(json_array_get(list, i - 1)), name_of(counter)) > 0)
+        i--;
+    json_array_insert(list, i, counter);
+}
+
+/* Returns true if there are more than fit. */
+static bool add_pattern(const struct control_view *view, const char *pattern,
+                        json_t *list)
+{
+    json_t *reply =
+        ask(view, json_pack("{s:s, s:s%, s:i}", "do", "counters", "prefix", pattern,
+                            strlen(pattern) - 1, "limit", (int)BOARD_COUNTERS_MAX));
+    bool more = json_is_true(json_object_get(reply, "more"));
+    size_t first = json_array_size(list), i;
+    json_t *counter;
+
+    json_array_foreach(json_object_get(reply, "counters"), i, counter)
+    {
+        if (has(list, name_of(counter)))
+            continue;
+        if (json_array_size(list) == BOARD_COUNTERS_MAX) {
+            more = true;
+            break;
+        }
+        insert(list, first, counter);
+    }
+    json_decref(reply);
+    return more;
+}
+
+json_t *board_counters(const struct control_view *view, const struct conf_web *web,
+                       bool *more)
+{
+    json_t *list = json_array();
+
+    *more = false;
+    for (size_t i = 0; i < web->count; i++) {
+        const char *pattern = web->counters[i].pattern;
+
+        if (json_array_size(list) == BOARD_COUNTERS_MAX)
+            *more = true;
+        else if (strchr(pattern, '*') != NULL)
+            *more = add_pattern(view, pattern, list) || *more;
+        else if (!has(list, pattern))
+            add_named(view, pattern, list);
+    }
+    return list;
+}
+
+/* ---- the text ---- */
+
+static json_t *disk(void)
+{
+    struct statvfs fs;
+
+    if (statvfs(".", &fs) != 0)
+        return json_null();
+    return json_pack("{s:I, s:I}", "free",
+                     (json_int_t)fs.f_bavail * (json_int_t)fs.f_frsize, "size",
+                     (json_int_t)fs.f_blocks * (json_int_t)fs.f_frsize);
+}
+
+/* status is taken over. */
+static char *text_of(const struct control_view *view, const struct conf_web *web,
+                     json_t *status)
+{
+    bool more;
+    json_t *list = board_counters(view, web, &more);
+    json_t *all = json_pack("{s:o, s:o, s:o, s:o, s:b}", "status", status, "peers",
+                            ask(view, json_pack("{s:s}", "do", "peers")), "disk", disk(),
+                            "counters", list, "more", more);
+    char *text = all != NULL ? json_dumps(all, JSON_COMPACT) : NULL;
+
+    json_decref(all);
+    return text;
+}
+
+/* text NULL: the one before stays. */
+static void put(struct board *board, const struct served_facts *facts, const char *text)
+{
+    uint64_t sequence = atomic_load_explicit(&board->sequence, memory_order_relaxed);
+
+    atomic_store_explicit(&board->sequence, sequence + 1, memory_order_relaxed);
+    atomic_thread_fence(memory_order_release);
+    board->facts = *facts;
+    if (text != NULL) {
+        board->size = strlen(text) + 1;
+        memcpy(board->text, text, board->size);
+    }
+    atomic_store_explicit(&board->sequence, sequence + 2, memory_order_release);
+}
+
+bool board_publish(struct board *board, struct node *node,
+                   const struct control_about *about, const struct conf_web *web)
+{
+    struct control_view view = {.about = *about, .core = node_core(node), .node = node};
+    struct served_facts facts;
+    struct served served;
+    char *text = NULL;
+    json_t *status;
+
+    node_figures(node, &view.figures);
+    status = ask(&view, json_pack("{s:s}", "do", "status"));
+    if (!json_is_true(json_object_get(status, "running"))) { /* Without memory. */
+        json_decref(status);
+        served_judge(&board->facts, &served);
+        return served.reason == SERVED_YES;
+    }
+    served_read(status, &facts);
+    if (web != NULL)
+        text = text_of(&view, web, status);
+    else
+        json_decref(status);
+    put(board, &facts, text != NULL && strlen(text) < BOARD_MAX ? text : NULL);
+    free(text);
+    served_judge(&facts, &served);
+    return served.reason == SERVED_YES;
+}
+
+void board_clear(struct board *board)
+{
+    atomic_store_explicit(&board->sequence, 0, memory_order_release);
+}
+
+/* Copies the facts, and the text unless that is NULL. Returns false if nothing was published since the state process began. */
+static bool look(const struct board *board, struct served_facts *facts, char *text)
+{
+    for (int i = 0; i < TRIES; i++) {
+        uint64_t begun = atomic_load_explicit(&board->sequence, memory_order_acquire);
+        size_t size = board->size;
+
+        if (begun == 0)
+            return false;
+        if (begun % 2 != 0 || size > BOARD_MAX)
+            continue;
+        *facts = board->facts;
+        if (text != NULL)
+            memcpy(text, board->text, size);
+        atomic_thread_fence(memory_order_acquire);
+        if (begun == atomic_load_explicit(&board->sequence, memory_order_relaxed))
+            return text == NULL || size > 0;
+    }
+    return false;
+}
+
+bool board_look(const struct board *board, char text[BOARD_MAX])
+{
+    struct served_facts facts;
+
+    return look(board, &facts, text);
+}
+
+void board_live(struct board *board, uint64_t now_ms)
+{
+    atomic_store_explicit(&board->lived_ms, now_ms, memory_order_relaxed);
+}
+
+void board_served(const struct board *board, uint64_t now_ms, struct served *served)
+{
+    uint64_t lived_ms = atomic_load_explicit(&board->lived_ms, memory_order_relaxed);
+    struct served_facts facts;
+
+    if (!look(board, &facts, NULL))
+        facts = (struct served_facts){.away = true};
+    else
+        facts.hangs = now_ms >= lived_ms + BOARD_HANGS_MS;
+    served_judge(&facts, served);
+}

@@ -1,0 +1,18 @@
+/* replica/state/completion.h: who waits for the answer to a count. The node gives a ticket back with it, whoever that is. */
+#ifndef REPLICA_STATE_COMPLETION_H
+#define REPLICA_STATE_COMPLETION_H
+#include <stdint.h>
+
+#include "common/request/msg.h"
+
+/* The first member of whatever waits. */
+struct ticket {
+    void (*answered)(struct ticket *ticket, const struct msg_answer *rep);
+};
+
+/* For node_count(). Good until its answer has come, which it does once. */
+uint64_t ticket_number(struct ticket *ticket);
+/* For node_config.reply; arg is not looked at. */
+void ticket_reply(void *arg, uint64_t number, const struct msg_answer *rep);
+
+#endif

@@ -1,0 +1,56 @@
+#include "replica/tables/numbering.h"
+
+/* Sums are unsigned, so that any block leads to the same on every node. */
+void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount)
+{
+    if (epoch == 0 || epoch < n->epoch)
+        return;
+    if (epoch > n->epoch)
+        n->since = 0;
+    n->epoch = epoch;
+    n->since = (int64_t)((uint64_t)n->since + (uint64_t)amount);
+}
+
+void numbering_note(struct numbering *n, uint64_t epoch, const struct note *note)
+{
+    if (epoch < n->noted_epoch ||
+        (epoch == n->noted_epoch && note->revision < n->revision))
+        return;
+    /* An etcd that went back may give a revision twice. */
+    if (epoch == n->noted_epoch && note->revision == n->revision && note->last <= n->last)
+        return;
+    n->noted_epoch = epoch;
+    n->revision = note->revision;
+    n->last = note->last;
+}
+
+bool numbering_is_empty(const struct numbering *n)
+{
+    return n->epoch == 0 && n->noted_epoch == 0;
+}
+
+void numbering_encode(const struct numbering *n, struct writer *w)
+{
+    write_varint(w, n->epoch);
+    if (n->epoch > 0)
+        write_svarint(w, n->since);
+    write_varint(w, n->noted_epoch);
+    if (n->noted_epoch == 0)
+        return;
+    write_varint(w, n->revision);
+    write_svarint(w, n->last);
+}
+
+void numbering_decode(struct numbering *n, struct reader *r)
+{
+    *n = (struct numbering){.epoch = read_varint(r)};
+    if (n->epoch > 0)
+        n->since = read_svarint(r);
+    n->noted_epoch = read_varint(r);
+    if (n->noted_epoch == 0)
+        return;
+    n->revision = read_varint(r);
+    n->last = read_svarint(r);
+    if (n->revision == 0)
+        r->bad = true;
+}

@@ -1,0 +1,111 @@
+#include "replica/tables/shared_requests.h"
+
+#include "replica/block/op_text.h"
+#include "replica/tables/counters.h"
+
+/* Counts of one request that are looked at: a node makes one at most, unless it has lost its disk. */
+enum { COUNTS_MAX = 32 };
+
+/* Its place may have been given to another request since. */
+static struct request *older(const struct request *count)
+{
+    return count->next != NULL && id_equal(&count->next->id, &count->id) ? count->next
+                                                                         : NULL;
+}
+
+void known_add(struct requests *known, const struct request *count)
+{
+    struct request new = *count;
+
+    new.next = requests_find(known, &count->id);
+    if (new.next == requests_leaving(known))
+        new.next = NULL;
+    requests_add(known, &new);
+}
+
+/* A request has one number, whichever of its counts holds. */
+static void tell(struct requests *known, const struct op *op, uint64_t origin,
+                 const struct first *first)
+{
+    struct request *count = requests_find(known, &op->id);
+
+    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older(count)) {
+        if (count->place.stream == origin && op->value != 0)
+            count->elsewhere = true;
+        if (first->known) {
+            count->state = NUMBER_FINAL;
+            count->number = first->number;
+        } else if (count->elsewhere && count->state == NUMBER_OPEN) {
+            count->state = NUMBER_GONE;
+        }
+    }
+}
+
+void known_apply(struct requests *known, const struct op *op, struct item *item,
+                 uint64_t origin)
+{
+    struct first first;
+
+    if (op->kind == OP_ADD_SHARED)
+        known_add(known, &(struct request){.id = op->id,
+                                           .item = item,
+                                           .value = op->value,
+                                           .number = (int64_t)((uint64_t)op->before +
+                                                               (uint64_t)op->value),
+                                           .place = {origin, op->epoch},
+                                           .state = NUMBER_OPEN,
+                                           .shared = true});
+    else if (op->kind == OP_REPEATED && op_first(op, &first) == ERR_OK)
+        tell(known, op, origin, &first);
+}
+
+/* What was taken back comes last, what has a number first, then what is of an older epoch. */
+static bool is_before(const struct request *a, const struct request *b)
+{
+    if (a->elsewhere != b->elsewhere)
+        return b->elsewhere;
+    if ((a->state == NUMBER_FINAL) != (b->state == NUMBER_FINAL))
+        return a->state == NUMBER_FINAL;
+    return a->place.number <= b->place.number;
+}
+
+const struct request *known_first(const struct requests *known, const struct id *id)
+{
+    const struct request *count = requests_find(known, id), *best = count;
+
+    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older(count))
+        if (is_before(count, best))
+            best = count;
+    return best;
+}
+
+/* Of an encoded count: its state, and this if it was taken back. */
+enum { TAKEN_BACK_BIT = 4 };
+
+void known_encode(const struct request *count, struct writer *w)
+{
+    write_bytes(w, count->id.byte, ID_BYTES);
+    write_varint(w, count->item->rank);
+    write_svarint(w, count->value);
+    write_svarint(w, count->number);
+    write_u64(w, count->place.stream);
+    write_varint(w, count->place.number);
+    write_u8(w, (uint8_t)(count->state | (count->elsewhere ? TAKEN_BACK_BIT : 0)));
+}
+
+enum err known_decode(struct request *count, uint64_t *item, struct reader *r)
+{
+    uint8_t state;
+
+    *count = (struct request){.shared = true};
+    read_copy(r, count->id.byte, ID_BYTES);
+    *item = read_varint(r);
+    count->value = read_svarint(r);
+    count->number = read_svarint(r);
+    count->place.stream = read_u64(r);
+    count->place.number = read_varint(r);
+    state = read_u8(r);
+    count->state = (enum request_number)(state & (TAKEN_BACK_BIT - 1));
+    count->elsewhere = state >= TAKEN_BACK_BIT;
+    return r->bad || state >= 2 * TAKEN_BACK_BIT ? ERR_MALFORMED : ERR_OK;
+}

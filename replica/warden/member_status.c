@@ -1,0 +1,92 @@
+#include "replica/warden/member_status.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static const char *text_or_empty(const json_t *json)
+{
+    return json_is_string(json) ? json_string_value(json) : "";
+}
+
+uint64_t sight_number(const json_t *object, const char *name)
+{
+    uint64_t number;
+
+    return row_number(text_or_empty(json_object_get(object, name)), UINT64_MAX, &number)
+               ? number
+               : 0;
+}
+
+uint16_t sight_version(const char *text)
+{
+    char *end;
+    const unsigned long major = strtoul(text, &end, 10);
+    const unsigned long minor = *end == '.' ? strtoul(end + 1, &end, 10) : 100;
+
+    return major < 100 && minor < 100 ? (uint16_t)(100 * major + minor) : 0;
+}
+
+static void read_member(const json_t *json, struct member *member)
+{
+    member->id = sight_number(json, "ID");
+    member->learner = json_is_true(json_object_get(json, "isLearner"));
+    snprintf(member->name, sizeof member->name, "%s",
+             text_or_empty(json_object_get(json, "name")));
+    snprintf(member->url, sizeof member->url, "%s",
+             text_or_empty(json_array_get(json_object_get(json, "peerURLs"), 0)));
+}
+
+void sight_read(const json_t *status, const json_t *members, struct member_sight *sight)
+{
+    const json_t *errors = json_object_get(status, "errors"),
+                 *list = json_object_get(members, "members");
+
+    memset(sight, 0, sizeof *sight);
+    sight->id = sight_number(json_object_get(status, "header"), "member_id");
+    sight->revision = sight_number(json_object_get(status, "header"), "revision");
+    sight->bytes = sight_number(status, "dbSizeInUse");
+    sight->leader = sight_number(status, "leader");
+    sight->learner = json_is_true(json_object_get(status, "isLearner"));
+    for (size_t i = 0; i < json_array_size(errors); i++)
+        if (strstr(text_or_empty(json_array_get(errors, i)), "NOSPACE") != NULL)
+            sight->full = true;
+    if (json_array_size(list) <= SIGHT_MEMBERS_MAX)
+        for (; sight->count < json_array_size(list); sight->count++)
+            read_member(json_array_get(list, sight->count),
+                        &sight->members[sight->count]);
+}
+
+void sight_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE])
+{
+    sodium_bin2hex(name, MEMBER_NAME_SIZE, node->byte, MEMBER_NAME_SIZE / 2);
+}
+
+bool sight_is_of(const struct member *member, const struct roster_node *node)
+{
+    char name[MEMBER_NAME_SIZE], url[ROSTER_URL_SIZE];
+
+    sight_name_of(&node->key, name);
+    roster_url(node->address, PORT_ETCD_MEMBERS, url);
+    return member->name[0] != '\0' ? strcmp(member->name, name) == 0
+                                   : strcmp(member->url, url) == 0;
+}
+
+const struct member *sight_find(const struct member_sight *sight,
+                                const struct roster_node *node)
+{
+    for (size_t i = 0; i < sight->count; i++)
+        if (sight_is_of(&sight->members[i], node))
+            return &sight->members[i];
+    return NULL;
+}
+
+unsigned sight_voters(const struct member_sight *sight)
+{
+    unsigned count = 0;
+
+    for (size_t i = 0; i < sight->count; i++)
+        count += !sight->members[i].learner;
+    return count;
+}

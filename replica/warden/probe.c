@@ -1,0 +1,123 @@
+#include "replica/warden/probe.h"
+
+#include <string.h>
+
+json_t *look_ask(struct reach *reach, const struct roster_node *node, const char *path,
+                 const char *body)
+{
+    struct question_to_member question = {node->address, path, body, NULL};
+
+    reach_ask(reach, &question, 1);
+    return question.answer;
+}
+
+void look_at_members(struct reach *reach, const struct roster *roster,
+                     struct members_look *look)
+{
+    struct question_to_member list[REACH_MAX];
+    size_t count = 0;
+
+    for (size_t i = 0; i < roster->count; i++) {
+        const char *address = roster->node[i].address;
+
+        if (roster->node[i].removed)
+            continue;
+        list[count++] =
+            (struct question_to_member){address, "/v3/maintenance/status", "{}", NULL};
+        list[count++] =
+            (struct question_to_member){address, "/v3/cluster/member/list", "{}", NULL};
+    }
+    reach_ask(reach, list, count);
+    memset(look, 0, sizeof *look);
+    for (size_t i = 0, at = 0; i < roster->count; i++) {
+        struct member_sight *sight = &look->of[i];
+
+        if (roster->node[i].removed)
+            continue;
+        sight_read(list[at].answer, list[at + 1].answer, sight);
+        json_decref(list[at++].answer);
+        json_decref(list[at++].answer);
+        if (sight->id != 0 && sight->id == sight->leader && sight->count > 0)
+            look->leader = &roster->node[i];
+    }
+}
+
+static bool works(const struct members_look *look, const struct roster *roster,
+                  uint64_t id)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        if (look->of[i].id == id && look->of[i].leader != 0)
+            return true;
+    return false;
+}
+
+bool look_all_work(const struct members_look *look, const struct roster *roster,
+                   const struct roster_node *self)
+{
+    const struct member_sight *leader = &look->of[look->leader - roster->node];
+
+    for (const struct member *m = leader->members; m < leader->members + leader->count;
+         m++)
+        if (!m->learner && !sight_is_of(m, self) && !works(look, roster, m->id))
+            return false;
+    return true;
+}
+
+void look_at_ports(struct reach *reach, const struct roster *roster,
+                   const struct roster_node *self, struct report *report)
+{
+    const struct roster_node *members[ROSTER_MEMBERS];
+    struct port_try list[2 * ROSTER_MEMBERS];
+    size_t count = 0;
+
+    for (size_t i = roster_members(roster, members); i > 0; i--) {
+        if (members[i - 1] == self)
+            continue;
+        list[count++] =
+            (struct port_try){.node = members[i - 1], .port = PORT_ETCD_CLIENTS};
+        if (roster_is_member(roster, &self->key))
+            list[count++] =
+                (struct port_try){.node = members[i - 1], .port = PORT_ETCD_MEMBERS};
+    }
+    reach_try(reach, list, count);
+    for (size_t i = 0; i < count; i++)
+        if (list[i].result != TRY_OPEN)
+            report_note(report, &list[i].node->key, list[i].port,
+                        list[i].result == TRY_REFUSED);
+}
+
+uint16_t look_at_version(struct reach *reach, const struct roster_node *node)
+{
+    json_t *answer = look_ask(reach, node, "/version", NULL);
+    const char *text = json_string_value(json_object_get(answer, "etcdcluster"));
+    const uint16_t version = text != NULL ? sight_version(text) : 0;
+
+    json_decref(answer);
+    return version;
+}
+
+/* A read sees all that was written before it began. 0 if there is no answer. */
+static uint64_t read_revision(struct reach *reach, const struct roster_node *node)
+{
+    json_t *answer = look_ask(reach, node, "/v3/kv/range", "{\"key\":\"AA==\"}");
+    const uint64_t revision = sight_number(json_object_get(answer, "header"), "revision");
+
+    json_decref(answer);
+    return revision;
+}
+
+bool look_is_lower(struct reach *reach, const struct members_look *look,
+                   const struct roster *roster, const struct roster_node *self)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        uint64_t other, own;
+
+        if (&roster->node[i] == self || look->of[i].leader == 0 || look->of[i].learner)
+            continue;
+        other = read_revision(reach, &roster->node[i]);
+        own = read_revision(reach, self);
+        if (own > 0 && own < other)
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,169 @@
+#include "server/call/command.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/call/error.h"
+#include "server/call/interpolate.h"
+
+static bool is_within(int64_t number, int64_t most)
+{
+    return number >= -most && number <= most;
+}
+
+static enum err not_sayable(struct call *call, const char *text, size_t len,
+                            const char *expected)
+{
+    const struct agi_text cited = {text, len};
+
+    if (why_is_wanted(call))
+        why_set(call, "'%.*s' cannot be said: expected %s", CITED(&cited), expected);
+    return ERR_MALFORMED;
+}
+
+static enum err build_say(struct call *call, const struct script_step *step,
+                          int64_t unix_s, struct agi_command *c)
+{
+    char text[AGI_COMMAND_OLD_MAX];
+    bool gap = false;
+    int64_t number;
+    size_t len;
+
+    if (!text_expand(call, &step->text, unix_s, text, sizeof text, &len, &gap)) {
+        agi_puts(c, "SAY "); /* For the reason. */
+        return ERR_TOO_LONG;
+    }
+    if (step->verb == SCRIPT_SAY_NUMBER) {
+        if (!agi_number(text, len, &number))
+            return not_sayable(call, text, len, "a whole number");
+        call->saying_billions =
+            !is_within(number, AGI_SAY_EVERYWHERE) && is_within(number, call->say_most);
+        agi_say_number(c, number, step->gender, call->say_most);
+        return agi_command_end(c);
+    }
+    if (!agi_digits_sayable(text, len))
+        return not_sayable(call, text, len, "digits, also * and # behind the first");
+    agi_puts(c, "SAY DIGITS ");
+    agi_put(c, text, len);
+    agi_puts(c, " \"\"");
+    return agi_command_end(c);
+}
+
+/* How many bytes of the text fit into this room once they are escaped. */
+static size_t escaped_fit(const struct agi_text *text, size_t room)
+{
+    size_t len = 0;
+
+    for (; len < text->len; len++) {
+        size_t size = text->at[len] == '"' || text->at[len] == '\\' ? 2 : 1;
+        if (size > room)
+            return text_cut(text->at, text->len, len);
+        room -= size;
+    }
+    return len;
+}
+
+/* Cut a text for the console, so that the rest of its command fits behind it. The first piece is the next one. */
+static void cut_verbose(const struct call *call, const struct agi_command *c,
+                        const struct script_piece *piece, size_t count,
+                        struct agi_text *text)
+{
+    size_t used = c->len;
+
+    for (size_t i = 0; i < count; i++)
+        used += piece[i].from == SCRIPT_TEXT ? piece[i].len : 0;
+    text->len =
+        escaped_fit(text, used < call->command_max ? call->command_max - used : 0);
+}
+
+static enum err build_command(struct call *call, const struct script_step *step,
+                              int64_t unix_s, struct agi_command *c)
+{
+    if (step->command.count == 0)
+        return build_say(call, step, unix_s, c);
+    for (size_t i = 0; i < step->command.count; i++) {
+        const struct script_piece *piece = &step->command.piece[i];
+        char scratch[SCRATCH_SIZE];
+        struct agi_text t = text_of_piece(call, piece, unix_s, scratch);
+        if (piece->from == SCRIPT_TEXT) {
+            agi_put(c, t.at, t.len);
+            continue;
+        }
+        if (step->verb == SCRIPT_VERBOSE)
+            cut_verbose(call, c, piece + 1, step->command.count - i - 1, &t);
+        agi_put_escaped(c, t.at, t.len);
+    }
+    return c->err; /* The newline is in the last piece. */
+}
+
+void command_free(struct call *call)
+{
+    free(call->long_line);
+    call->long_line = NULL;
+}
+
+/* Most commands hold no variable, and are sent from where the script has them; of the
+ * others nearly all fit into the call itself. */
+enum err command_build(struct call *call, const struct script_step *step, int64_t unix_s,
+                       struct agi_text *out)
+{
+    struct agi_command c = agi_command_of(call->out.line, sizeof call->out.line);
+    enum err err;
+
+    if (step->command.count == 1) {
+        *out = (struct agi_text){step->command.piece[0].text, step->command.piece[0].len};
+        return ERR_OK;
+    }
+    err = build_command(call, step, unix_s, &c);
+    if (err == ERR_TOO_LONG) {
+        call->long_line = malloc(call->command_max);
+        if (call->long_line == NULL)
+            return ERR_MEMORY;
+        c = agi_command_of(call->long_line, call->command_max);
+        err = build_command(call, step, unix_s, &c);
+    }
+    *out = (struct agi_text){c.buf, c.len};
+    return err;
+}
+
+bool command_begin(struct call *call, struct agi_command *c)
+{
+    command_free(call);
+    call->long_line = malloc(call->command_max);
+    *c = agi_command_of(call->long_line, call->command_max);
+    return call->long_line != NULL;
+}
+
+/* A call may wait for hours with its last command, so the command is copied into memory of its own size. realloc() would leave a gap
+ * behind each one, just too small for the next. */
+bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
+{
+    char *smaller;
+
+    if (agi_command_end(c) != ERR_OK) {
+        command_free(call);
+        return false;
+    }
+    smaller = malloc(c->len);
+    if (smaller != NULL) {
+        memcpy(smaller, call->long_line, c->len);
+        free(call->long_line);
+        call->long_line = smaller;
+    }
+    *line = (struct agi_text){call->long_line, c->len};
+    return true;
+}
+
+enum err command_tell_why(struct call *call, struct agi_text *line)
+{
+    struct agi_command c;
+
+    if (call->why == NULL || !command_begin(call, &c))
+        return ERR_MEMORY;
+    agi_puts(&c, "VERBOSE \"tally: script ");
+    agi_put_escaped(&c, call->blamed, strlen(call->blamed));
+    agi_puts(&c, ": ");
+    agi_put_escaped(&c, call->why, strlen(call->why));
+    agi_puts(&c, "\" 1");
+    return command_finish(call, &c, line) ? ERR_OK : ERR_TOO_LONG;
+}

@@ -1,0 +1,267 @@
+#include "server/call/interpolate.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/agi/arguments.h"
+#include "common/agi/variables.h"
+#include "common/request/voter.h"
+#include "server/call/error.h"
+
+static char *slot_bytes(const struct call *call)
+{
+    return (char *)(call->slots + call->script->slots);
+}
+
+enum err text_blame_argument(struct call *call, const char *name,
+                             const struct agi_text *value, enum err err)
+{
+    const struct sent sent = sent_find(name, value);
+    char why[SENT_WHY_SIZE];
+
+    if (err == ERR_EXISTS) {
+        why_set(call, "an argument NAME=... is there twice");
+        return ERR_MALFORMED;
+    }
+    sent_explain(&sent, name, value, why);
+    why_set(call, "%s", why);
+    return ERR_MALFORMED;
+}
+
+/* What a slot holds when the script starts. env is NULL for a script that comes later. ERR_MALFORMED: see interpolate.h. */
+static enum err slot_text(struct call *call, const struct script_slot *slot,
+                          const struct agi_env *env, struct agi_text *out)
+{
+    enum err err = ERR_OK;
+
+    *out = (struct agi_text){0};
+    if (env == NULL)
+        return ERR_OK;
+    if (slot->kind == SCRIPT_SLOT_ENV)
+        *out = env->value[slot->index];
+    if (slot->kind == SCRIPT_SLOT_ARG && slot->index < env->args)
+        *out = argument_trim(env->arg[slot->index]);
+    if (slot->kind == SCRIPT_SLOT_OPTION)
+        err = argument_value(env, slot->name, out);
+    return err == ERR_OK ? ERR_OK : text_blame_argument(call, slot->name, out, err);
+}
+
+/* A value is empty because the caller has no number, or because the dialplan has a mistake. */
+static bool lacks_number(const struct agi_env *env)
+{
+    const struct agi_text *number = &env->value[AGI_CALLERID];
+    const struct voter_text text = {
+        .at = number->at, .len = number->len, .from = VOTER_FROM_CALLER};
+    struct voter_names names;
+
+    return voter_read(VOTER_ONCE, "", 0, &text, &names) == VOTER_NOBODY;
+}
+
+static bool is_callers(const struct script_slot *slot, const struct agi_env *env,
+                       const struct agi_text *text)
+{
+    if (slot->kind == SCRIPT_SLOT_ENV || slot->kind == SCRIPT_SLOT_INTO ||
+        slot->kind == SCRIPT_SLOT_NOTE)
+        return true;
+    if (env == NULL || text->at == NULL)
+        return false;
+    return text->len > 0 ? argument_is_callers(env, text) : lacks_number(env);
+}
+
+static bool is_number(const struct script_slot *slot, const struct agi_env *env,
+                      const struct agi_text *text)
+{
+    const struct agi_text *number = env != NULL ? &env->value[AGI_CALLERID] : NULL;
+
+    if (slot->kind == SCRIPT_SLOT_ENV)
+        return slot->index == AGI_CALLERID;
+    return number != NULL && text->at != NULL && number->at != NULL && text->len > 0 &&
+           text->len == number->len && memcmp(text->at, number->at, text->len) == 0;
+}
+
+enum err text_keep_variables(struct call *call, const struct agi_env *env)
+{
+    struct agi_text text[SCRIPT_SLOTS_MAX];
+    const struct script *script = call->script;
+    size_t bytes = 0;
+    uint32_t at = 0;
+
+    for (size_t i = 0; i < script->slots; i++) {
+        enum err err = slot_text(call, &script->slot[i], env, &text[i]);
+
+        if (err != ERR_OK)
+            return err;
+        bytes += text[i].len + script->slot[i].max;
+    }
+    free(call->slots);
+    call->slots = NULL;
+    if (script->slots == 0)
+        return ERR_OK;
+    call->slots = malloc(script->slots * sizeof *call->slots + bytes);
+    if (call->slots == NULL)
+        return ERR_MEMORY;
+    for (size_t i = 0; i < script->slots; i++) {
+        call->slots[i] = (struct slot){
+            .at = at,
+            .len = (uint32_t)text[i].len,
+            .given = script->slot[i].kind != SCRIPT_SLOT_OPTION || text[i].at != NULL,
+            .callers = is_callers(&script->slot[i], env, &text[i]),
+            .number = is_number(&script->slot[i], env, &text[i])};
+        if (text[i].at != NULL)
+            memcpy(slot_bytes(call) + at, text[i].at, text[i].len);
+        at += (uint32_t)text[i].len + script->slot[i].max;
+    }
+    return ERR_OK;
+}
+
+void text_set_variable(struct call *call, uint16_t slot, const struct agi_text *value)
+{
+    assert(value->len <= call->script->slot[slot].max);
+    call->slots[slot].len = (uint32_t)value->len;
+    if (value->len > 0)
+        memcpy(slot_bytes(call) + call->slots[slot].at, value->at, value->len);
+}
+
+static size_t local_time(const struct call_limits *limits, char code, int64_t unix_s,
+                         char scratch[SCRATCH_SIZE])
+{
+    time_t seconds = (time_t)unix_s;
+    struct tm local;
+
+    if (limits->follow_zone != NULL)
+        limits->follow_zone(limits->zone_owner);
+    if (localtime_r(&seconds, &local) == NULL)
+        return 0;
+    switch (code) {
+    case 'Y':
+        return strftime(scratch, SCRATCH_SIZE, "%Y", &local);
+    case 'm':
+        return strftime(scratch, SCRATCH_SIZE, "%m", &local);
+    case 'd':
+        return strftime(scratch, SCRATCH_SIZE, "%d", &local);
+    case 'H':
+        return strftime(scratch, SCRATCH_SIZE, "%H", &local);
+    default:
+        return strftime(scratch, SCRATCH_SIZE, "%M", &local);
+    }
+}
+
+bool text_put_time(const struct call *call, int64_t unix_s, char *buf, size_t size,
+                   size_t *len)
+{
+    char out[SCRATCH_SIZE];
+    size_t put = 0;
+
+    assert(size <= sizeof out);
+    for (size_t i = 0; i < *len; i++) {
+        char scratch[SCRATCH_SIZE] = {buf[i]};
+        bool time = buf[i] == '%' && i + 1 < *len && script_time_code(buf[i + 1]);
+        size_t bytes = time ? local_time(call->limits, buf[++i], unix_s, scratch) : 1;
+
+        if (bytes > size - put)
+            return false;
+        memcpy(out + put, scratch, bytes);
+        put += bytes;
+    }
+    memcpy(buf, out, put);
+    *len = put;
+    return true;
+}
+
+static size_t number_text(const struct call *call, int64_t number,
+                          char scratch[SCRATCH_SIZE])
+{
+    if (!call->has_number)
+        return 0;
+    return (size_t)snprintf(scratch, SCRATCH_SIZE, "%" PRId64, number);
+}
+
+/* The counter of this call; empty where what it is put together from makes no name. */
+static struct agi_text counter_text(const struct call *call, int64_t unix_s,
+                                    char scratch[SCRATCH_SIZE])
+{
+    bool gap = false;
+    size_t len;
+
+    if (call->counter_len > 0) {
+        len = call->counter_len;
+        memcpy(scratch, call->counter, len);
+    } else if (!text_expand(call, &call->script->counter, unix_s, scratch, SCRATCH_SIZE,
+                            &len, &gap) ||
+               gap) {
+        len = 0;
+    }
+    if (!text_put_time(call, unix_s, scratch, SCRATCH_SIZE, &len))
+        len = 0;
+    return (struct agi_text){scratch, len};
+}
+
+struct agi_text text_of_piece(const struct call *call, const struct script_piece *piece,
+                              int64_t unix_s, char scratch[SCRATCH_SIZE])
+{
+    const char *status;
+
+    switch (piece->from) {
+    case SCRIPT_TEXT:
+        return (struct agi_text){piece->text, piece->len};
+    case SCRIPT_TIME:
+        return (struct agi_text){scratch,
+                                 local_time(call->limits, piece->code, unix_s, scratch)};
+    case SCRIPT_SLOT:
+        return (struct agi_text){slot_bytes(call) + call->slots[piece->slot].at,
+                                 call->slots[piece->slot].len};
+    case SCRIPT_COUNTER:
+        return counter_text(call, unix_s, scratch);
+    case SCRIPT_NUMBER:
+        return (struct agi_text){scratch, number_text(call, call->number, scratch)};
+    case SCRIPT_TOTAL:
+        return (struct agi_text){scratch, number_text(call, call->total, scratch)};
+    case SCRIPT_STATUS:
+        status = call->status != 0 ? status_name(call->status) : "";
+        return (struct agi_text){status, strlen(status)};
+    case SCRIPT_BEFORE:
+        scratch[0] = call->counted_before ? '1' : '0';
+        return (struct agi_text){scratch, call->has_number};
+    case SCRIPT_ERROR:
+        return (struct agi_text){why_text(call), strlen(why_text(call))};
+    case SCRIPT_NODE:
+        break;
+    }
+    return (struct agi_text){call->limits->node_name, strlen(call->limits->node_name)};
+}
+
+bool text_expand(const struct call *call, const struct script_text *text, int64_t unix_s,
+                 char *buf, size_t size, size_t *len, bool *gap)
+{
+    *len = 0;
+    for (size_t i = 0; i < text->count; i++) {
+        char scratch[SCRATCH_SIZE];
+        struct agi_text t = text_of_piece(call, &text->piece[i], unix_s, scratch);
+        size_t fits = t.len < size - *len ? t.len : size - *len;
+        *gap |= t.len == 0;
+        if (fits > 0)
+            memcpy(buf + *len, t.at, fits);
+        *len += fits;
+        if (fits < t.len)
+            return false;
+    }
+    return true;
+}
+
+bool text_is_given(const struct call *call, const struct script_text *text)
+{
+    for (size_t i = 0; i < text->count; i++)
+        if (text->piece[i].from != SCRIPT_SLOT || call->slots[text->piece[i].slot].given)
+            return true;
+    return false;
+}
+
+bool text_is_callers(const struct call *call, const struct script_text *text)
+{
+    return text->count == 1 && text->piece->from == SCRIPT_SLOT &&
+           call->slots[text->piece->slot].callers;
+}

@@ -1,0 +1,110 @@
+#include "server/call/select_script.h"
+
+#include <string.h>
+
+#include "server/call/error.h"
+#include "server/call/interpolate.h"
+#include "server/call/limit.h"
+#include "server/call/misspelled_args.h"
+
+enum err start_refused(struct call *call)
+{
+    call->script = script_refused(call->scripts);
+    call->step = 0;
+    call->on_error = false;
+    call->refused = call->failed = true;
+    call->status = STATUS_ERROR;
+    call->untold = false;
+    call->unlogged = true;
+    return text_keep_variables(call, NULL);
+}
+
+/* True if it is a counter's name once local time stands for %Y and so on. */
+static bool may_be_name(const struct agi_text *text)
+{
+    char name[NAME_MAX_BYTES];
+    size_t len = 0;
+
+    if (text->len > sizeof name)
+        return false;
+    for (size_t i = 0; i < text->len; i++) {
+        bool time =
+            text->at[i] == '%' && i + 1 < text->len && script_time_code(text->at[i + 1]);
+
+        name[len] = text->at[i];
+        if (time) {
+            name[len] = '0';
+            i++;
+        }
+        len++;
+    }
+    return name_valid(name, len);
+}
+
+/* Find the script, and the counter behind its name. False if there is none, or it has no such name. */
+static bool read_path(struct call *call, const struct agi_text *path)
+{
+    const char *slash = path->len > 0 ? memchr(path->at, '/', path->len) : NULL;
+    struct agi_text name = *path, counter = {0};
+
+    if (path->len == 0)
+        name = (struct agi_text){call->limits->default_script,
+                                 strlen(call->limits->default_script)};
+    if (slash != NULL) {
+        name.len = (size_t)(slash - path->at);
+        counter = (struct agi_text){slash + 1, path->len - name.len - 1};
+    }
+    call->script = script_find(call->scripts, name.at, name.len);
+    if (call->script == NULL) {
+        why_set(call, "there is no script '%.*s'", CITED(&name));
+        return false;
+    }
+    if (counter.len > 0 && !may_be_name(&counter)) {
+        why_set(call, "'%.*s' is no counter's name", CITED(&counter));
+        return false;
+    }
+    call->counter_len = (uint8_t)counter.len;
+    if (counter.len > 0)
+        memcpy(call->counter, counter.at, counter.len);
+    return true;
+}
+
+/* Take what the script uses of the environment. Errors: ERR_MALFORMED, blamed; ERR_MEMORY. */
+static enum err take_variables(struct call *call, const struct agi_env *env)
+{
+    struct misspelt misspelt;
+    struct agi_text by;
+    enum err err = text_keep_variables(call, env);
+
+    if (err == ERR_OK)
+        err = said_read_arguments(call, env);
+    if (err == ERR_OK && !places_begin(call, env))
+        err = ERR_MEMORY;
+    if (err != ERR_OK)
+        return err;
+    if (misspelt_find(env, call->script, call->counter_len > 0, &misspelt)) {
+        why_set(call, "'%.*s' is no argument: did you mean %s=?",
+                CITED(&misspelt.argument), misspelt.meant);
+        return ERR_MALFORMED;
+    }
+    if (misspelt_ignores_by(env, call->script, &by)) {
+        why_set(call, "by=%.*s has no effect, because this script counts by 1",
+                CITED(&by));
+        call->unlogged = true;
+    }
+    return ERR_OK;
+}
+
+enum err start_script(struct call *call, const struct agi_env *env)
+{
+    enum err err = ERR_MALFORMED;
+
+    call->command_max = (uint16_t)agi_command_max(&env->value[AGI_VERSION]);
+    call->say_most = agi_say_most(&env->value[AGI_LANGUAGE]);
+    if (env->forged)
+        why_set(call,
+                "its AGI environment is out of order: a newline in one of its values");
+    else if (read_path(call, &env->value[AGI_NETWORK_SCRIPT]))
+        err = take_variables(call, env);
+    return err == ERR_MALFORMED ? start_refused(call) : err;
+}

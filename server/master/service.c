@@ -1,0 +1,147 @@
+#include "server/master/service.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-daemon.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+
+/* What is not heard there changes nothing here. */
+static void told(int result)
+{
+    if (result < 0)
+        log_warn("cannot tell the service manager: %s", strerror(-result));
+}
+
+/* The line that systemd shows. */
+static struct {
+    char well[4096]; /* while the node serves; room for all addresses */
+    enum served_reason reason;
+} status;
+
+void service_ready(const char *where, const char *note)
+{
+    const char *between = note[0] != '\0' ? ". " : "";
+
+    snprintf(status.well, sizeof status.well, "%s%s%s%s",
+             where != NULL ? "Serving FastAGI on " : "A witness, which takes no calls",
+             where != NULL ? where : "", between, note);
+    status.reason = SERVED_YES;
+    told(sd_notifyf(0, "READY=1\nSTATUS=%s", status.well));
+}
+
+void service_served(const struct served *served)
+{
+    if (served->reason == status.reason)
+        return;
+    status.reason = served->reason;
+    if (served->reason == SERVED_YES)
+        told(sd_notifyf(0, "STATUS=%s", status.well));
+    else
+        told(sd_notifyf(0, "STATUS=NOT OK: %s. What to do: %s", served->what,
+                        served->todo));
+}
+
+bool service_listens(void)
+{
+    return getenv("NOTIFY_SOCKET") != NULL;
+}
+
+void service_reloading(void)
+{
+    told(sd_notifyf(0, "RELOADING=1\nMONOTONIC_USEC=%" PRIu64, clock_mono_us()));
+}
+
+void service_stopping(void)
+{
+    const struct served_facts facts = {.stopping = true};
+    struct served served;
+
+    served_judge(&facts, &served);
+    told(sd_notifyf(0, "STOPPING=1\nSTATUS=%s", served.what));
+}
+
+uint64_t service_watchdog_ms(void)
+{
+    uint64_t us = 0;
+    int result = sd_watchdog_enabled(0, &us);
+
+    if (result < 0)
+        log_warn("WATCHDOG_USEC is not what systemd sets: %s", strerror(-result));
+    return result > 0 ? us / 1000 : 0;
+}
+
+void service_alive(uint64_t more_ms)
+{
+    if (more_ms > 0)
+        told(sd_notifyf(0, "WATCHDOG=1\nEXTEND_TIMEOUT_USEC=%" PRIu64, more_ms * 1000));
+    else
+        told(sd_notify(0, "WATCHDOG=1"));
+}
+
+/* ---- from one master to the next ---- */
+
+/* The name of the sockets in the manager's store. Masters of all versions use it, and so does the unit. */
+#define SOCKETS "calls"
+
+enum { DROP_WAIT_US = 1000000 };
+
+bool service_keeps(void)
+{
+    const char *keep = getenv("TALLY_KEEP");
+
+    return service_listens() && keep != NULL && strcmp(keep, "1") == 0;
+}
+
+static void remove_sockets(void)
+{
+    told(sd_notify(0, "FDSTOREREMOVE=1\nFDNAME=" SOCKETS));
+}
+
+size_t service_take_sockets(int fds[CONF_LISTEN_MAX])
+{
+    char **names = NULL;
+    int given = service_keeps() ? sd_listen_fds_with_names(1, &names) : 0;
+    size_t count = 0;
+
+    if (given < 0)
+        log_warn("cannot take sockets from the service manager: %s", strerror(-given));
+    for (int i = 0; i < given; i++) {
+        if (strcmp(names[i], SOCKETS) == 0 && count < CONF_LISTEN_MAX)
+            fds[count++] = SD_LISTEN_FDS_START + i;
+        else
+            close(SD_LISTEN_FDS_START + i);
+        free(names[i]);
+    }
+    free(names);
+    if (count > 0)
+        remove_sockets();
+    return count;
+}
+
+void service_keep_sockets(const struct listeners *listeners)
+{
+    int fds[CONF_LISTEN_MAX];
+    unsigned count = 0;
+
+    if (!service_keeps())
+        return;
+    for (size_t i = 0; i < listeners->count; i++)
+        if (listeners->all[i].use == LISTEN_CALLS && !listeners->all[i].left)
+            fds[count++] = listeners->all[i].fd;
+    remove_sockets();
+    if (count > 0)
+        told(sd_pid_notify_with_fds(0, 0, "FDSTORE=1\nFDNAME=" SOCKETS, fds, count));
+}
+
+void service_drop_sockets(void)
+{
+    if (!service_keeps())
+        return;
+    remove_sockets();
+    told(sd_notify_barrier(0, DROP_WAIT_US));
+}

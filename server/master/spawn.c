@@ -1,0 +1,265 @@
+#include "server/master/spawn.h"
+
+#include <bsd/unistd.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "replica/control/control.h"
+#include "replica/state/state.h"
+#include "replica/warden/warden.h"
+#include "server/master/service.h"
+#include "server/metrics/metrics.h"
+#include "server/process/sandbox.h"
+#include "server/web/web.h"
+#include "server/worker/worker.h"
+
+/* Where a title is shorter than argv[0] was, libbsd
+ * puts a '.' at argv[0]'s end, so that the kernel would take what follows for title; it
+ * shows the dot. */
+void spawn_title(const struct master *m, const char *text)
+{
+    setproctitle("%s", text);
+    if (strlen(m->argv0) < m->argv0_len)
+        m->argv0[m->argv0_len] = '\0';
+}
+
+/* What every child does first. It keeps the sockets for `use`. The master's successor needs ports and lock, so
+ * children end with the master. Only workers may outlive it: they give up their sockets then, and have no lock. */
+static void child_begin(const struct master *m, const struct slot *slot,
+                        enum listen_use use)
+{
+    int at_death = use == LISTEN_CALLS && service_keeps() ? WORKER_ORPHAN : SIGKILL;
+
+    if (prctl(PR_SET_PDEATHSIG, at_death) != 0 || getppid() != m->pid)
+        _exit(EXIT_FAILED);
+    log_set_role(slot->role);
+    spawn_title(m, slot->role);
+    /* A terminal sends these to all of its processes, and what they mean is the master's
+     * to say. */
+    signal(SIGINT, SIG_IGN);
+    signal(SIGHUP, SIG_IGN);
+    signal(SIGPIPE, SIG_IGN);
+    close(m->signals_fd);
+    adopted_close(m->adopted);
+    close(m->ready_fd[0]);
+    if (m->settings_fd >= 0)
+        close(m->settings_fd);
+    listeners_close_others(&m->listeners, use);
+    if (sandbox_no_new_rights() != ERR_OK)
+        _exit(EXIT_FAILED);
+}
+
+static void read_calls(const void *arg, struct control_calls *calls)
+{
+    const struct figures *figures = arg;
+    const struct figures_master *master = figures_of_master(figures);
+    struct figures_worker sum;
+
+    figures_sum(figures, &sum);
+    *calls = (struct control_calls){
+        .open = sum.open,
+        .stopping = master->stopping > 0,
+        .workers = master->workers,
+        .taking = sum.taking,
+        .busy = sum.busy,
+        .lacking = sum.lacking,
+        .taken = sum.taken,
+        .refused = sum.refused,
+        .failed = sum.ended[CALL_END_TIME] + sum.ended[CALL_END_ERROR] +
+                  sum.ended[CALL_END_NOT_AGI] + sum.ended[CALL_END_TOO_LONG] + sum.cut,
+        .resends = sum.resends,
+        .workers_started = figures_read(&master->workers_started),
+        .states_started = figures_read(&master->states_started),
+        .counts = sum.counts,
+        .answers = sum.answers,
+        .refused_ms = sum.refused_ms};
+    memcpy(&calls->refused_from, sum.refused_from, sizeof calls->refused_from);
+    figures_look_at_old(figures, &calls->old);
+}
+
+/* settings_fd: its end of the way on which new settings come. */
+static int state_child(const struct master *m, int settings_fd)
+{
+    const struct control_calls_source calls = {read_calls, m->figures};
+    sigset_t none;
+
+    close(m->ready_fd[1]);
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    return state_main(m->conf, settings_fd, m->gauges, m->board, m->page_board,
+                      m->warden_board, &calls);
+}
+
+static int metrics_child(const struct master *m)
+{
+    const struct metrics_start start = {.conf = m->conf,
+                                        .figures = m->figures,
+                                        .gauges = m->gauges,
+                                        .board = m->board,
+                                        .listen_fd =
+                                            listeners_fd(&m->listeners, LISTEN_METRICS)};
+
+    close(m->lock_fd);
+    close(m->ready_fd[1]);
+    return metrics_main(&start);
+}
+
+static int web_child(const struct master *m)
+{
+    const struct web_start start = {.conf = m->conf,
+                                    .figures = m->figures,
+                                    .board = m->board,
+                                    .page_board = m->page_board,
+                                    .rates = m->rates,
+                                    .listen_fd = listeners_fd(&m->listeners, LISTEN_WEB)};
+
+    close(m->lock_fd);
+    close(m->ready_fd[1]);
+    return web_main(&start);
+}
+
+static int worker_child(const struct master *m, const struct slot *slot, unsigned place)
+{
+    const struct worker_start start = {.conf = m->conf,
+                                       .scripts = m->scripts,
+                                       .listeners = &m->listeners,
+                                       .figures = figures_place(m->figures, place),
+                                       .zone = m->zone,
+                                       .number = slot->number,
+                                       .ready_fd = m->ready_fd[1]};
+
+    close(m->lock_fd);
+    return worker_main(&start);
+}
+
+static unsigned place_take(struct master *m)
+{
+    unsigned place = 0;
+
+    while (m->place_taken[place])
+        place++; /* There are more places than processes. */
+    m->place_taken[place] = true;
+    return place;
+}
+
+void spawn_leave(struct master *m, unsigned place)
+{
+    figures_leave(figures_place(m->figures, place));
+    m->place_taken[place] = false;
+}
+
+/* Fork what the slot says. Where that fails, the slot waits like after a crash. */
+static pid_t fork_slot(struct slot *slot)
+{
+    pid_t pid = fork();
+
+    if (pid < 0) {
+        err_errno("fork", slot->role);
+        slot->start_ms = clock_mono_ms() + BACKOFF_MAX_MS;
+    }
+    return pid;
+}
+
+static void started(const struct master *m, const struct slot *slot,
+                    struct process *process, pid_t pid, unsigned place)
+{
+    *process = (struct process){.pid = pid,
+                                .started_ms = clock_mono_ms(),
+                                .place = place,
+                                .generation = m->generation};
+    log_debug("%s is pid %d", slot->role, (int)pid);
+}
+
+void spawn_worker(struct master *m, struct slot *slot, struct process *process)
+{
+    unsigned place = place_take(m);
+    pid_t pid = fork_slot(slot);
+
+    if (pid == 0) {
+        child_begin(m, slot, LISTEN_CALLS);
+        exit(worker_child(m, slot, place));
+    }
+    if (pid > 0) {
+        started(m, slot, process, pid, place);
+        figures_add(&figures_master(m->figures)->workers_started, 1);
+    } else {
+        m->place_taken[place] = false;
+    }
+}
+
+static void spawn_site(struct master *m, struct site *site,
+                       int (*child)(const struct master *m), _Atomic uint64_t *begun)
+{
+    struct slot *slot = &site->slot;
+    pid_t pid = fork_slot(slot);
+
+    if (pid == 0) {
+        child_begin(m, slot, site->use);
+        exit(child(m));
+    }
+    if (pid < 0)
+        return;
+    started(m, slot, &slot->now, pid, 0);
+    figures_add(begun, 1);
+}
+
+void spawn_metrics(struct master *m)
+{
+    spawn_site(m, &m->metrics, metrics_child,
+               &figures_master(m->figures)->metrics_started);
+}
+
+void spawn_web(struct master *m)
+{
+    spawn_site(m, &m->web, web_child, &figures_master(m->figures)->webs_started);
+}
+
+void spawn_warden(struct master *m)
+{
+    pid_t pid = fork_slot(&m->warden);
+
+    if (pid == 0) {
+        child_begin(m, &m->warden, LISTEN_NOBODY);
+        close(m->lock_fd);
+        close(m->ready_fd[1]);
+        exit(warden_main(m->conf, m->warden_board));
+    }
+    if (pid > 0)
+        started(m, &m->warden, &m->warden.now, pid, 0);
+}
+
+/* With a new way for new settings: what its predecessor left in the old one is not for it. */
+void spawn_state(struct master *m)
+{
+    struct slot *slot = &m->state;
+    int ends[2];
+    pid_t pid;
+
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) !=
+        0) {
+        err_errno("make", "a socket pair");
+        slot->start_ms = clock_mono_ms() + BACKOFF_MAX_MS;
+        return;
+    }
+    pid = fork_slot(slot);
+    if (pid == 0) {
+        close(ends[0]);
+        child_begin(m, slot, LISTEN_NOBODY);
+        exit(state_child(m, ends[1]));
+    }
+    close(ends[1]);
+    if (m->settings_fd >= 0)
+        close(m->settings_fd);
+    m->settings_fd = ends[0];
+    if (pid < 0)
+        return;
+    started(m, slot, &slot->now, pid, 0);
+    if (!m->renewing) /* That figure is for crashes. */
+        figures_add(&figures_master(m->figures)->states_started, 1);
+}

@@ -1,0 +1,179 @@
+#include "server/metrics/metrics.h"
+
+#include <assert.h>
+#include <microhttpd.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "server/metrics/text.h"
+#include "server/process/sandbox.h"
+
+enum {
+    DATA_BYTES = 16 * 1024 * 1024
+}; /* that serving takes beyond the start, generously */
+
+/* ---- HTTP ---- */
+
+/* text is taken over. */
+static enum MHD_Result answer(struct MHD_Connection *connection, unsigned code,
+                              const char *type, char *text)
+{
+    struct MHD_Response *response;
+    enum MHD_Result queued;
+
+    if (text == NULL)
+        return MHD_NO; /* The connection is closed. */
+    response = MHD_create_response_from_buffer(strlen(text), text, MHD_RESPMEM_MUST_FREE);
+    if (response == NULL) {
+        free(text);
+        return MHD_NO;
+    }
+    (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, type);
+    if (code == MHD_HTTP_METHOD_NOT_ALLOWED)
+        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    queued = MHD_queue_response(connection, code, response);
+    MHD_destroy_response(response);
+    return queued;
+}
+
+static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
+                                  const char *url, const char *method,
+                                  const char *version, const char *upload, size_t *len,
+                                  void **seen)
+{
+    static const char plain[] = "text/plain; charset=utf-8";
+    const struct metrics_start *start = arg;
+    struct served served;
+
+    (void)version;
+    (void)upload;
+    (void)len;
+    (void)seen;
+    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 &&
+        strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
+        return answer(connection, MHD_HTTP_METHOD_NOT_ALLOWED, plain,
+                      strdup("only GET and HEAD\n"));
+    board_served(start->board, clock_mono_ms(), &served);
+    if (strcmp(url, "/metrics") == 0)
+        return answer(
+            connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
+            metrics_text(start->conf->node_name, start->figures, start->gauges, &served));
+    if (strcmp(url, "/healthz") == 0)
+        return answer(connection,
+                      served.reason == SERVED_YES ? MHD_HTTP_OK
+                                                  : MHD_HTTP_SERVICE_UNAVAILABLE,
+                      plain, metrics_health(&served));
+    return answer(connection, MHD_HTTP_NOT_FOUND, plain,
+                  strdup("there are /metrics and /healthz\n"));
+}
+
+/* What clients do wrong is theirs to know. */
+__attribute__((format(printf, 2, 0))) static void on_error(void *arg, const char *format,
+                                                           va_list args)
+{
+    char line[200];
+
+    (void)arg;
+    vsnprintf(line, sizeof line, format, args);
+    line[strcspn(line, "\n")] = '\0';
+    log_debug("%s", line);
+}
+
+/* ---- connections ---- */
+
+/* One connection. It carries one request, for on_request() answers before the library has looked for a body, and after
+ * such an answer the library closes (0.9.75, MHD_queue_response()). */
+struct place {
+    uint64_t number; /* the first connection's is 1; 0: this place is free */
+    int fd;
+};
+
+/* The thread of libmicrohttpd is the only one that uses it. */
+struct places {
+    uint64_t came; /* connections so far */
+    struct place place[METRICS_CONNECTIONS];
+};
+
+/* Returns the connection's place. If it is the last one, the oldest connection has to end: a client that sends its
+ * request at once has its answer long before, and one that sends a byte now and then would keep its place for ever. So
+ * there is always room for a newcomer, whatever the others do. */
+static struct place *take_place(struct places *places, int fd)
+{
+    struct place *mine = NULL, *oldest = NULL;
+    bool full = true;
+
+    for (size_t i = 0; i < METRICS_CONNECTIONS; i++) {
+        struct place *place = &places->place[i];
+
+        if (place->number == 0 && mine == NULL)
+            mine = place;
+        else if (place->number == 0)
+            full = false;
+        else if (oldest == NULL || place->number < oldest->number)
+            oldest = place;
+    }
+    assert(mine != NULL); /* MHD_OPTION_CONNECTION_LIMIT */
+    *mine = (struct place){++places->came, fd};
+    if (full && oldest != NULL)
+        shutdown(oldest->fd, SHUT_RDWR); /* The library hears of it, and closes. */
+    return mine;
+}
+
+static void on_connection(void *arg, struct MHD_Connection *connection, void **place,
+                          enum MHD_ConnectionNotificationCode what)
+{
+    if (what == MHD_CONNECTION_NOTIFY_STARTED)
+        *place = take_place(
+            arg, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+                     ->connect_fd);
+    else /* Its descriptor is still open. */
+        ((struct place *)*place)->number = 0;
+}
+
+/* ---- the process ---- */
+
+/* MHD_stop_daemon() alone would call shutdown() on the listening socket. The master and the next metrics process have
+ * the same socket, and nobody could connect to it any more. */
+static void stop_serving(struct MHD_Daemon *daemon)
+{
+    (void)MHD_quiesce_daemon(daemon);
+    MHD_stop_daemon(daemon);
+}
+
+int metrics_main(const struct metrics_start *start)
+{
+    struct places places = {0};
+    struct MHD_Daemon *daemon;
+    sigset_t term;
+    int number;
+
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    if (sandbox_drop_rights() != ERR_OK)
+        return 1;
+    daemon = MHD_start_daemon(
+        MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, NULL, NULL,
+        on_request, (void *)(uintptr_t)start, MHD_OPTION_EXTERNAL_LOGGER, on_error, NULL,
+        MHD_OPTION_LISTEN_SOCKET, start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
+        (unsigned)METRICS_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned)METRICS_IDLE_S, MHD_OPTION_NOTIFY_CONNECTION, on_connection, &places,
+        MHD_OPTION_END);
+    if (daemon == NULL) {
+        log_error("cannot serve figures on %s", start->conf->metrics.listen.text);
+        return 1;
+    }
+    if (sandbox_enter(DATA_BYTES) != ERR_OK) {
+        stop_serving(daemon);
+        return 1;
+    }
+    log_info("figures on http://%s/metrics", start->conf->metrics.listen.text);
+    sigwait(&term, &number);
+    stop_serving(daemon);
+    return 0;
+}

@@ -1,0 +1,15 @@
+# Writes the files of server/web/assets/ as C: cmake -DFOLDER=server/web/assets -DOUT=web_files.c -P files.cmake
+set(names page.html page.css page.js screen.html screen.css screen.js)
+set(paths / /page.css /page.js * /screen.css /screen.js)
+set(types text/html text/css text/javascript text/html text/css text/javascript)
+set(arrays "")
+set(rows "")
+foreach(name path type IN ZIP_LISTS names paths types)
+    file(READ ${FOLDER}/${name} bytes HEX)
+    string(REGEX REPLACE "(..)" "0x\\1," bytes "${bytes}")
+    string(REPLACE . _ array ${name})
+    string(APPEND arrays "static const unsigned char ${array}[] = {${bytes}};\n")
+    string(APPEND rows "    {\"${path}\", \"${type}; charset=utf-8\", ${array}, sizeof ${array}},\n")
+endforeach()
+file(WRITE ${OUT} "#include \"server/web/files.h\"\n\n${arrays}\nconst struct web_file web_files[] = {\n${rows}};\n"
+    "const size_t web_files_count = sizeof web_files / sizeof web_files[0];\n")

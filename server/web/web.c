@@ -1,0 +1,299 @@
+#include "server/web/web.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <jansson.h>
+#include <microhttpd.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "server/process/sandbox.h"
+#include "server/web/connections.h"
+#include "server/web/files.h"
+#include "server/web/overview_json.h"
+#include "server/web/pages.h"
+#include "server/web/response.h"
+
+enum {
+    LOOK_MS = 1000,
+    /* After so long, the same is sent again: a page notices a lost connection by its silence. */
+    REPEAT_MS = 10000,
+    IDLE_S = 10,                   /* then a connection without a stream is closed */
+    CONNECTION_BYTES = 16 * 1024,  /* of memory for a request */
+    DATA_BYTES = 64 * 1024 * 1024, /* that serving takes beyond the start, generously */
+    FILES_MAX = 8,
+    ENDING = 64, /* connections that are ended and not yet closed */
+    DESCRIPTORS = WEB_CONNECTIONS + ENDING + 32,
+    NICE = 10, /* calls go first */
+};
+
+struct web {
+    const struct web_start *start;
+    bool on_loopback;
+    struct MHD_Daemon *daemon;
+    struct guests *guests;
+    struct web_pages *pages;
+    struct MHD_Response *file[FILES_MAX];
+    struct MHD_Response *now; /* the last text; NULL: there was none yet */
+    char *text;               /* the same */
+    uint64_t looked_ms, sent_ms;
+    char policy[WEB_POLICY_MAX];
+    char board[BOARD_MAX];
+};
+
+/* ---- answers ---- */
+
+static enum MHD_Result refuse(const struct web *w, struct MHD_Connection *connection,
+                              unsigned code, const char *why)
+{
+    struct MHD_Response *response =
+        web_answer(w->policy, why, strlen(why), "text/plain; charset=utf-8", "no-store");
+    enum MHD_Result queued;
+
+    if (response == NULL)
+        return MHD_NO; /* The connection is closed. */
+    if (code == MHD_HTTP_METHOD_NOT_ALLOWED)
+        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    if (code == MHD_HTTP_SERVICE_UNAVAILABLE)
+        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "10");
+    queued = MHD_queue_response(connection, code, response);
+    MHD_destroy_response(response);
+    return queued;
+}
+
+static enum MHD_Result stream(struct web *w, struct MHD_Connection *connection)
+{
+    struct MHD_Response *response = guests_stream(w->guests, connection);
+    enum MHD_Result queued;
+
+    if (response == NULL)
+        return refuse(w, connection, MHD_HTTP_SERVICE_UNAVAILABLE,
+                      "too many viewers: try again later\n");
+    web_answer_headers(response, w->policy, "text/event-stream",
+                       "no-store, no-transform");
+    /* nginx holds back what it has not been told to pass on at once. */
+    (void)MHD_add_response_header(response, "X-Accel-Buffering", "no");
+    queued = MHD_queue_response(connection, MHD_HTTP_OK, response);
+    MHD_destroy_response(response);
+    return queued;
+}
+
+/* True if the connection can serve the next request, too. The library closes it if the answer comes before it has looked for a
+ * body, which nobody here wants to read. */
+static bool may_stay(const struct web *w, struct MHD_Connection *connection)
+{
+    return !guests_are_many(w->guests) &&
+           MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
+                                       MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL &&
+           MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
+                                       MHD_HTTP_HEADER_TRANSFER_ENCODING) == NULL;
+}
+
+#define PROXY_HINT                                                           \
+    "A proxy that shows them under a path such as /votes/ has to take this " \
+    "path away. In nginx: a / at the end of proxy_pass\n"
+
+static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
+                                  const char *url, const char *method,
+                                  const char *version, const char *upload, size_t *len,
+                                  void **seen)
+{
+    struct web *w = arg;
+    bool get = strcmp(method, MHD_HTTP_METHOD_GET) == 0;
+    bool overview = w->start->conf->web_overview;
+    enum MHD_Result queued;
+    const char *host =
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_HOST);
+
+    (void)version;
+    (void)upload;
+    *len = 0;
+    if (*seen == NULL && may_stay(w, connection)) {
+        *seen = w; /* The library calls again. */
+        return MHD_YES;
+    }
+    if (!get && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
+        return refuse(w, connection, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD\n");
+    if (!web_host_allowed(host, w->on_loopback, w->start->conf->web_hosts)) {
+        char why[WEB_REFUSAL_MAX];
+
+        web_host_refusal(host, why);
+        return refuse(w, connection, MHD_HTTP_MISDIRECTED_REQUEST, why);
+    }
+    if (web_pages_answer(w->pages, connection, url, clock_mono_ms(), &queued))
+        return queued;
+    if (!overview && strcmp(url, "/") == 0)
+        return web_pages_lead(w->pages, connection);
+    if (overview && strcmp(url, "/api/now") == 0 && w->now != NULL)
+        return MHD_queue_response(connection, MHD_HTTP_OK, w->now);
+    if (overview && strcmp(url, "/api/events") == 0 && get)
+        return stream(w, connection);
+    for (size_t i = 0; i < web_files_count; i++)
+        if (strcmp(url, web_files[i].path) == 0)
+            return MHD_queue_response(connection, MHD_HTTP_OK, w->file[i]);
+    return refuse(w, connection, MHD_HTTP_NOT_FOUND,
+                  overview ? "there are /, /api/now and /api/events\n" PROXY_HINT
+                           : "there is no such page\n" PROXY_HINT);
+}
+
+/* ---- what is shown ---- */
+
+static char *text_now(struct web *w, uint64_t now_ms)
+{
+    struct served served;
+    struct web_facts facts = {.board = w->board,
+                              .served = &served,
+                              .rates = w->start->rates,
+                              .now_ms = clock_wall_ms()};
+    struct figures_worker sum;
+
+    figures_sum(w->start->figures, &sum);
+    rates_note(w->start->rates, now_ms, figures_read(&sum.taken));
+    /* Without a state process, what its last one showed stays. */
+    facts.running = board_look(w->start->board, w->board);
+    board_served(w->start->board, now_ms, &served);
+    facts.open = figures_read(&sum.open);
+    return web_text(&facts);
+}
+
+static void send_event(struct web *w, uint64_t now_ms)
+{
+    char *event;
+    int len = asprintf(&event, "data: %s\n\n", w->text);
+
+    if (len < 0)
+        return;
+    guests_send(w->guests, event, (size_t)len);
+    free(event);
+    w->sent_ms = now_ms;
+}
+
+static void look(struct web *w, uint64_t now_ms)
+{
+    char *text = text_now(w, now_ms);
+    struct MHD_Response *now;
+
+    guests_end_slow(w->guests, now_ms);
+    if (text == NULL)
+        return;
+    if (w->text != NULL && strcmp(text, w->text) == 0) {
+        free(text);
+        if (now_ms - w->sent_ms >= REPEAT_MS)
+            send_event(w, now_ms);
+        return;
+    }
+    free(w->text);
+    w->text = text;
+    now = web_answer(w->policy, text, strlen(text), "application/json", "no-store");
+    if (now != NULL) {
+        if (w->now != NULL)
+            MHD_destroy_response(w->now);
+        w->now = now;
+    }
+    send_event(w, now_ms);
+}
+
+/* ---- the process ---- */
+
+static bool on_loopback(const struct conf_listen *at)
+{
+    const struct sockaddr_in *four = (const struct sockaddr_in *)&at->addr;
+    const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)&at->addr;
+
+    if (at->addr.ss_family == AF_INET)
+        return ntohl(four->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&six->sin6_addr);
+}
+
+static bool open_files(struct web *w)
+{
+    for (size_t i = 0; i < web_files_count && i < FILES_MAX; i++) {
+        const struct web_file *file = &web_files[i];
+
+        w->file[i] =
+            web_answer(w->policy, file->bytes, file->len, file->type, "no-cache");
+        if (w->file[i] == NULL)
+            return false;
+    }
+    return true;
+}
+
+static bool open_server(struct web *w)
+{
+    w->guests = guests_new(WEB_VIEWERS, WEB_CONNECTIONS);
+    w->pages = web_pages_new(w->start->conf, w->start->board, w->start->page_board);
+    if (w->guests == NULL || w->pages == NULL || !open_files(w))
+        return false;
+    w->daemon = MHD_start_daemon(
+        MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, w,
+        MHD_OPTION_LISTEN_SOCKET, w->start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
+        (unsigned)(WEB_CONNECTIONS + ENDING), MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
+        MHD_OPTION_NOTIFY_CONNECTION, guests_notify, w->guests, MHD_OPTION_END);
+    return w->daemon != NULL;
+}
+
+/* Returns when a SIGTERM has come. The process then ends without MHD_stop_daemon(), which would end the socket that its
+ * successor listens on. */
+static void serve(struct web *w, int term_fd)
+{
+    struct pollfd fds[] = {
+        {.fd = MHD_get_daemon_info(w->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd,
+         .events = POLLIN},
+        {.fd = term_fd, .events = POLLIN}};
+
+    while (fds[1].revents == 0) {
+        uint64_t now_ms = clock_mono_ms(), due_ms = w->looked_ms + LOOK_MS;
+        MHD_UNSIGNED_LONG_LONG wait_ms;
+
+        if (w->looked_ms == 0 || now_ms >= due_ms) {
+            w->looked_ms = now_ms;
+            due_ms = now_ms + LOOK_MS;
+            look(w, now_ms);
+        }
+        (void)MHD_run(w->daemon);
+        if (MHD_get_timeout(w->daemon, &wait_ms) != MHD_YES || wait_ms > due_ms - now_ms)
+            wait_ms = due_ms - now_ms;
+        if (poll(fds, 2, (int)wait_ms) < 0 && errno != EINTR) {
+            err_errno("wait for", "viewers");
+            return;
+        }
+    }
+}
+
+int web_main(const struct web_start *start)
+{
+    static struct web web;
+    sigset_t term;
+    int term_fd;
+
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    web.start = start;
+    web.on_loopback = on_loopback(&start->conf->web.listen);
+    web_policy(start->conf->web_embed, false, web.policy);
+    json_object_seed(0); /* It reads a file. */
+    if (sandbox_drop_rights() != ERR_OK)
+        return 1;
+    (void)sandbox_descriptors(DESCRIPTORS);
+    if (setpriority(PRIO_PROCESS, 0, NICE) != 0)
+        err_errno("lower", "the priority");
+    term_fd = signalfd(-1, &term, SFD_CLOEXEC);
+    if (term_fd < 0 || !open_server(&web)) {
+        log_error("cannot serve the page on %s", start->conf->web.listen.text);
+        return 1;
+    }
+    if (sandbox_enter(DATA_BYTES) != ERR_OK)
+        return 1;
+    log_info("the page is at http://%s/", start->conf->web.listen.text);
+    serve(&web, term_fd);
+    return 0;
+}

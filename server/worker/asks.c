@@ -1,0 +1,320 @@
+#include "server/worker/asks.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/request/verb.h"
+
+/* Without memory uthash would end the process; here the table stays as it was and the
+ * caller finds the item not to be in it. */
+#define HASH_NONFATAL_OOM 1
+#include <uthash.h>
+#include <utlist.h>
+
+struct ask {
+    bool queued; /* it is to be sent; else it is under way */
+    bool sent;   /* at least once */
+    void *owner; /* NULL once forgotten */
+    uint64_t given_up_ms;
+    /* Where it stands: in the list of all, by age, which is also by given_up_ms; and in the queue or among those under way. */
+    struct ask *older, *younger;
+    struct ask *prev, *next;
+    UT_hash_handle hh;
+    struct msg_ask ask;
+    char texts[]; /* of, text and old of the question */
+};
+
+struct asks {
+    asks_answered *answered;
+    unsigned answer_ms;
+    uint64_t held_ms;
+    uint64_t question; /* the number of the next one */
+    size_t open, queue_len;
+    size_t calls; /* of the worker, when it last sent */
+    uint64_t resends;
+    struct ask *by_number; /* a table of all */
+    struct ask *by_age;
+    struct ask *queue, *under_way;
+    uint64_t sent_ms; /* when a message was last sent */
+
+    bool connected;
+    struct position heard;
+};
+
+struct asks *asks_new(unsigned answer_ms, uint64_t first, asks_answered *answered)
+{
+    struct asks *asks = calloc(1, sizeof *asks);
+
+    if (asks == NULL)
+        return NULL;
+    asks->answer_ms = answer_ms;
+    asks->question = first;
+    asks->answered = answered;
+    return asks;
+}
+
+void asks_free(struct asks *asks)
+{
+    struct ask *ask, *next;
+
+    if (asks == NULL)
+        return;
+    HASH_CLEAR(hh, asks->by_number);
+    DL_FOREACH_SAFE2(asks->by_age, ask, next, younger)
+    {
+        free(ask);
+    }
+    free(asks);
+}
+
+/* ---- questions ---- */
+
+/* Returns where the next text goes. */
+static char *copy_text(struct msg_text *text, char *to)
+{
+    if (text->len > 0)
+        memcpy(to, text->bytes, text->len);
+    text->bytes = to;
+    return to + text->len;
+}
+
+static void enqueue(struct asks *asks, struct ask *ask)
+{
+    ask->queued = true;
+    DL_APPEND(asks->queue, ask);
+    asks->queue_len++;
+}
+
+static void dequeue(struct asks *asks, struct ask *ask)
+{
+    ask->queued = false;
+    DL_DELETE(asks->queue, ask);
+    asks->queue_len--;
+}
+
+struct ask *asks_ask(struct asks *asks, const struct msg_ask *asked, void *owner,
+                     uint64_t now_ms)
+{
+    size_t texts = (size_t)asked->of.len + asked->text.len + asked->old.len;
+    struct ask *ask = calloc(1, sizeof *ask + texts);
+
+    if (ask == NULL)
+        return NULL;
+    ask->ask = *asked;
+    ask->ask.question = asks->question;
+    HASH_ADD(hh, asks->by_number, ask.question, sizeof ask->ask.question, ask);
+    if (ask->hh.tbl == NULL) {
+        free(ask);
+        return NULL;
+    }
+    asks->question++;
+    copy_text(&ask->ask.old,
+              copy_text(&ask->ask.text, copy_text(&ask->ask.of, ask->texts)));
+    ask->owner = owner;
+    ask->given_up_ms = now_ms + asks->answer_ms;
+    DL_APPEND2(asks->by_age, ask, older, younger);
+    asks->open++;
+    enqueue(asks, ask);
+    return ask;
+}
+
+/* Out of all lists, and freed. */
+static void ask_remove(struct asks *asks, struct ask *ask)
+{
+    if (ask->queued)
+        dequeue(asks, ask);
+    else
+        DL_DELETE(asks->under_way, ask);
+    HASH_DELETE(hh, asks->by_number, ask);
+    DL_DELETE2(asks->by_age, ask, older, younger);
+    asks->open--;
+    free(ask);
+}
+
+void asks_forget(struct asks *asks, struct ask *ask)
+{
+    if (verb_writes(ask->ask.verb))
+        ask->owner = NULL;
+    else
+        ask_remove(asks, ask);
+}
+
+/* ---- the connection ---- */
+
+/* The state process says where its log stands. What was under way is to be sent again, ahead of all else. */
+static void welcome(struct asks *asks, const struct position *heard)
+{
+    struct ask *newer = asks->queue, *ask;
+
+    asks->connected = true;
+    asks->heard = *heard;
+    DL_FOREACH(asks->under_way, ask)
+    {
+        ask->queued = true;
+        asks->queue_len++;
+    }
+    asks->queue = asks->under_way;
+    asks->under_way = NULL;
+    DL_CONCAT(asks->queue, newer);
+}
+
+bool asks_connected(const struct asks *asks)
+{
+    return asks->connected;
+}
+
+void asks_disconnected(struct asks *asks)
+{
+    asks->connected = false;
+}
+
+/* ---- what is sent ---- */
+
+/* When the questions in the queue go: see ASKS_GATHER_MS. */
+static uint64_t gathers_until_ms(const struct asks *asks)
+{
+    size_t silent = asks->calls > asks->open ? asks->calls - asks->open : 0;
+
+    return silent > asks->queue_len && !asks->queue->sent ? asks->sent_ms + ASKS_GATHER_MS
+                                                          : 0;
+}
+
+/* What is counted already may be the count of a question that was sent before. */
+static void ask_write(struct asks *asks, struct ask *ask, struct writer *w)
+{
+    ask->ask.resent = ask->sent;
+    asks->resends += ask->sent;
+    if (!ask->sent)
+        ask->ask.heard = asks->heard;
+    ask->sent = true;
+    msg_put_ask(w, &ask->ask);
+}
+
+bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_ms)
+{
+    unsigned items = 0;
+
+    asks->calls = calls;
+    if (!asks->connected || asks->queue == NULL || now_ms < gathers_until_ms(asks))
+        return false;
+    msg_begin(w, MSG_ASK);
+    for (; asks->queue != NULL && items < MSG_ITEMS_MAX; items++) {
+        struct ask *ask = asks->queue;
+
+        dequeue(asks, ask);
+        DL_APPEND(asks->under_way, ask);
+        ask_write(asks, ask, w);
+    }
+    msg_end(w, items);
+    asks->sent_ms = now_ms;
+    return true;
+}
+
+/* ---- what is answered ---- */
+
+/* The ask is removed before its owner is told, because the owner may ask again. */
+static void answered(struct asks *asks, struct ask *ask, const struct msg_answer *answer)
+{
+    void *owner = ask->owner;
+
+    ask_remove(asks, ask);
+    if (owner != NULL)
+        asks->answered(owner, answer);
+}
+
+static void take_answer(struct asks *asks, const struct msg_answer *answer)
+{
+    struct ask *ask;
+
+    HASH_FIND(hh, asks->by_number, &answer->question, sizeof answer->question, ask);
+    if (ask != NULL)
+        answered(asks, ask, answer);
+}
+
+static enum err take_item(struct asks *asks, enum msg_type type, struct reader *r)
+{
+    struct msg_answer answer;
+    struct position heard;
+    enum err err;
+
+    switch (type) {
+    case MSG_POSITION:
+        err = msg_read_position(r, &heard);
+        if (err == ERR_OK)
+            asks->heard = heard;
+        return err;
+    case MSG_WELCOME:
+        err = msg_read_welcome(r, &heard);
+        if (err == ERR_OK)
+            welcome(asks, &heard);
+        return err;
+    case MSG_ANSWER:
+        err = msg_read_answer(r, &answer);
+        if (err == ERR_OK)
+            take_answer(asks, &answer);
+        return err;
+    case MSG_HELLO:
+    case MSG_ASK:
+        break;
+    }
+    return ERR_MALFORMED;
+}
+
+enum err asks_answer(struct asks *asks, const void *bytes, size_t len)
+{
+    struct reader r = reader_of(bytes, len);
+    enum err err = ERR_OK;
+
+    do {
+        enum msg_type type;
+        unsigned items = 0;
+
+        err = msg_read_header(&r, &type, &items);
+        for (unsigned i = 0; err == ERR_OK && i < items; i++)
+            err = take_item(asks, type, &r);
+    } while (err == ERR_OK && r.left > 0);
+    return err;
+}
+
+void asks_expire(struct asks *asks, uint64_t now_ms)
+{
+    while (asks->by_age != NULL && asks_expiry_ms(asks) <= now_ms) {
+        struct ask *ask = asks->by_age;
+        bool may_be_written = verb_writes(ask->ask.verb) && ask->sent;
+        const struct msg_answer none = {.status = may_be_written ? STATUS_UNKNOWN
+                                                                 : STATUS_UNAVAILABLE};
+
+        answered(asks, ask, &none);
+    }
+}
+
+void asks_hold(struct asks *asks, uint64_t until_ms)
+{
+    asks->held_ms = until_ms;
+}
+
+uint64_t asks_expiry_ms(const struct asks *asks)
+{
+    uint64_t first = asks->by_age != NULL ? asks->by_age->given_up_ms : UINT64_MAX;
+
+    return first > asks->held_ms ? first : asks->held_ms;
+}
+
+uint64_t asks_due_ms(const struct asks *asks)
+{
+    uint64_t expiry = asks_expiry_ms(asks), next = UINT64_MAX;
+
+    if (asks->connected && asks->queue != NULL)
+        next = gathers_until_ms(asks);
+    return expiry < next ? expiry : next;
+}
+
+size_t asks_open(const struct asks *asks)
+{
+    return asks->open;
+}
+
+uint64_t asks_resends(const struct asks *asks)
+{
+    return asks->resends;
+}

@@ -1,0 +1,57 @@
+#include "server/worker/handover_msg.h"
+
+#include <assert.h>
+#include <string.h>
+
+enum { DAY_S = 24 * 3600 };
+
+static_assert(8 + 4 + 8 + 1 + TETHER_VERSION_MAX <= TETHER_MAX, "a report fits");
+
+void tether_put_report(struct writer *w, const struct tether_report *report)
+{
+    size_t len = strlen(report->version);
+
+    write_u64(w, report->started_ms);
+    write_u32(w, report->calls);
+    write_u64(w, report->oldest_ms);
+    write_u8(w, (uint8_t)len);
+    write_bytes(w, report->version, len);
+}
+
+void tether_put_beat(struct writer *w, const struct tether_beat *beat)
+{
+    write_u8(w, (uint8_t)beat->state);
+    write_u64(w, (uint64_t)beat->zone.unix_s);
+    write_u32(w, (uint32_t)beat->zone.east_s);
+}
+
+enum err tether_read_report(struct reader *r, struct tether_report *report)
+{
+    size_t len;
+
+    report->started_ms = read_u64(r);
+    report->calls = read_u32(r);
+    report->oldest_ms = read_u64(r);
+    len = read_u8(r);
+    if (len > TETHER_VERSION_MAX)
+        return ERR_MALFORMED;
+    read_copy(r, report->version, len);
+    report->version[len] = '\0';
+    for (size_t i = 0; i < len; i++)
+        if (report->version[i] <= ' ' || report->version[i] > '~')
+            return ERR_MALFORMED;
+    return r->bad ? ERR_MALFORMED : ERR_OK;
+}
+
+enum err tether_read_beat(struct reader *r, struct tether_beat *beat)
+{
+    uint8_t state = read_u8(r);
+
+    beat->zone.unix_s = (int64_t)read_u64(r);
+    beat->zone.east_s = (int32_t)read_u32(r);
+    if (r->bad || state > TETHER_SERVES || beat->zone.east_s < -2 * DAY_S ||
+        beat->zone.east_s > 2 * DAY_S)
+        return ERR_MALFORMED;
+    beat->state = (enum tether_state)state;
+    return ERR_OK;
+}

@@ -1,0 +1,209 @@
+/* tests/bench/bench_export.c: how long tallyctl takes to export one day of a month. A state directory of its own under build/ gets the log of a
+ * node that was called once a second for 31 days. Its signatures are none, since to make 2.7 million of them takes a minute.
+ *
+ *   bench_export TALLYCTL [SECONDS]
+ *
+ *   SECONDS   between two calls: 1 unless told otherwise
+ * Prints one line of JSON: for a day at the beginning, in the middle and at the end, how many lines it had and how long that took. */
+#include <errno.h>
+#include <inttypes.h>
+#include <semaphore.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/log.h"
+#include "replica/node/node.h"
+
+enum { DAYS = 31 };
+
+static const uint64_t day_s = UINT64_C(24) * 3600;
+
+static sem_t made;
+
+static void check(enum err err, const char *what)
+{
+    if (err == ERR_OK)
+        return;
+    fprintf(stderr, "bench_export: %s: %s\n", what, err_name(err));
+    exit(1);
+}
+
+static double seconds(void)
+{
+    struct timespec t;
+
+    clock_gettime(CLOCK_MONOTONIC, &t);
+    return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
+}
+
+/* ---- the node ---- */
+
+static void no_sign(uint8_t signature[SIGNATURE_BYTES], const struct hash *hash,
+                    const struct key_pair *key)
+{
+    (void)key;
+    for (size_t i = 0; i < SIGNATURE_BYTES; i++)
+        signature[i] = hash->byte[i % HASH_BYTES];
+}
+
+static enum err no_sync(struct disk_file *file)
+{
+    (void)file;
+    return ERR_OK;
+}
+
+static void notify(void *arg)
+{
+    (void)arg;
+    sem_post(&made);
+}
+
+static void ignore_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+{
+    (void)arg;
+    (void)ticket;
+    if (rep->status != STATUS_FINAL)
+        check(ERR_REFUSED, status_name(rep->status));
+}
+
+static void settle(struct node *node, struct node_time now)
+{
+    uint64_t next_ms;
+
+    check(node_maintain(node, now, &next_ms), "maintain");
+    while (node_busy(node)) {
+        if (!node_has_slice(node))
+            sem_wait(&made);
+        check(node_maintain(node, now, &next_ms), "maintain");
+    }
+}
+
+static void call(struct node *node, struct node_time now, uint64_t number)
+{
+    struct msg_ask req = {
+        .verb = VERB_COUNT, .amount = 1, .tag_len = 11, .heard = node_position(node)};
+
+    randombytes_buf(&req.id, sizeof req.id);
+    req.name_len =
+        (uint8_t)snprintf(req.name, sizeof req.name, "line-%" PRIu64, number % 16);
+    memcpy(req.tag, "03012345678", req.tag_len);
+    check(node_count(node, &req, 1, now), "count");
+    check(node_commit(node, now), "commit");
+    settle(node, now);
+}
+
+static void fill(struct disk *disk, const struct key_pair *key, uint64_t begin_ms,
+                 uint64_t every_s)
+{
+    static struct crypto crypto;
+    struct node_config config = {.disk = disk,
+                                 .segment_bytes = UINT64_C(16) << 20,
+                                 .checkpoint_bytes = UINT64_C(64) << 20,
+                                 .checkpoint_ms = UINT64_C(3600) * 1000,
+                                 .keep = {.bytes = 1 << 30, .ms = UINT64_MAX},
+                                 .reply = ignore_reply};
+    struct node_time now = {begin_ms, begin_ms};
+    struct node *node;
+
+    crypto = crypto_real;
+    crypto.sign = no_sign;
+    config.core = (struct core_config){.crypto = &crypto,
+                                       .key = *key,
+                                       .node_name = "bench",
+                                       .items_max = 1000,
+                                       .requests = 1024};
+    randombytes_buf(&config.core.cluster, sizeof config.core.cluster);
+    randombytes_buf(&config.core.stream, sizeof config.core.stream);
+    check(node_open(&config, now, &node), "open");
+    settle(node, now);
+    for (uint64_t s = 0; s < DAYS * day_s; s += every_s) {
+        now.mono_ms = now.wall_ms = begin_ms + s * 1000;
+        call(node, now, s);
+    }
+    node_close(node);
+}
+
+/* ---- its state directory ---- */
+
+static void write_file(const char *name, const char *text)
+{
+    FILE *file = fopen(name, "w");
+
+    if (file == NULL || fputs(text, file) < 0 || fclose(file) != 0 ||
+        chmod(name, 0600) != 0)
+        check(err_errno("write", name), "make the folder");
+}
+
+static void make_state(uint64_t begin_ms, uint64_t every_s)
+{
+    struct key_pair key;
+    char hex[2 * crypto_sign_SEEDBYTES + 1], text[96];
+    struct disk_ops ops;
+    struct disk *disk;
+
+    crypto_sign_keypair(key.public.byte, key.secret);
+    sodium_bin2hex(hex, sizeof hex, key.secret, crypto_sign_SEEDBYTES);
+    snprintf(text, sizeof text, "tally-key-1 %s\n", hex);
+    write_file("node.key", text);
+    write_file("FORMAT", "tally state 1\n");
+    if (mkdir("log", 0700) != 0)
+        check(err_errno("make", "log"), "make the folder");
+    check(disk_posix_open("log", notify, NULL, &disk), "open the folder");
+    ops = *disk->ops;
+    ops.sync = no_sync;
+    disk->ops = &ops;
+    fill(disk, &key, begin_ms, every_s);
+    disk_posix_close(disk);
+}
+
+/* ---- measuring ---- */
+
+static void measure(const char *tallyctl, const char *name, uint64_t from_ms)
+{
+    char command[1024];
+    double begun = seconds();
+    uint64_t lines = 0;
+    FILE *out;
+
+    snprintf(command, sizeof command,
+             "%s -d . export --since @%" PRIu64 " --until @%" PRIu64, tallyctl,
+             from_ms / 1000, from_ms / 1000 + day_s);
+    out = popen(command, "r");
+    for (int c; out != NULL && (c = getc_unlocked(out)) != EOF;)
+        lines += c == '\n';
+    if (out == NULL || pclose(out) != 0)
+        check(ERR_IO, command);
+    printf(", \"%s\": {\"lines\": %" PRIu64 ", \"seconds\": %.2f}", name, lines - 1,
+           seconds() - begun);
+}
+
+int main(int argc, char **argv)
+{
+    uint64_t every_s = argc > 2 ? strtoull(argv[2], NULL, 10) : 1, day_ms = day_s * 1000,
+             begin_ms = ((uint64_t)time(NULL) - DAYS * day_s) * 1000;
+    char path[] = "build/bench-past.XXXXXX", command[64], *tallyctl;
+
+    if (argc < 2 || every_s == 0 || (tallyctl = realpath(argv[1], NULL)) == NULL) {
+        fputs("usage: bench_export TALLYCTL [SECONDS]\n", stderr);
+        return 2;
+    }
+    log_init("bench", LOG_LEVEL_WARN);
+    mkdir("build", 0777);
+    if (sodium_init() < 0 || sem_init(&made, 0, 0) != 0 || mkdtemp(path) == NULL ||
+        chdir(path) != 0)
+        return 1;
+    make_state(begin_ms, every_s);
+    printf("{\"counts\": %" PRIu64, DAYS * day_s / every_s);
+    measure(tallyctl, "first", begin_ms + day_ms);
+    measure(tallyctl, "middle", begin_ms + DAYS / 2 * day_ms);
+    measure(tallyctl, "last", begin_ms + (DAYS - 1) * day_ms);
+    puts("}");
+    free(tallyctl);
+    snprintf(command, sizeof command, "rm -r %s", path);
+    return chdir("../..") == 0 && system(command) == 0 ? 0 : 1;
+}

@@ -1,0 +1,35 @@
+/* tests/fuzz/fuzz_handover_msg.c: any bytes as a message between an old worker and a master. What is taken has one encoding: written
+ * again, it is the beginning of these bytes. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/worker/handover_msg.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void expect_same(const struct writer *w, const uint8_t *data, size_t size)
+{
+    if (w->full || w->len > size || memcmp(w->start, data, w->len) != 0)
+        abort();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    uint8_t bytes[TETHER_MAX];
+    struct reader r = reader_of(data, size);
+    struct writer w = writer_of(bytes, sizeof bytes);
+    struct tether_report report;
+    struct tether_beat beat;
+
+    if (tether_read_report(&r, &report) == ERR_OK) {
+        tether_put_report(&w, &report);
+        expect_same(&w, data, size);
+    }
+    r = reader_of(data, size);
+    w = writer_of(bytes, sizeof bytes);
+    if (tether_read_beat(&r, &beat) == ERR_OK) {
+        tether_put_beat(&w, &beat);
+        expect_same(&w, data, size);
+    }
+    return 0;
+}

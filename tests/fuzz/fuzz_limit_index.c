@@ -1,0 +1,114 @@
+/* tests/fuzz/fuzz_limit_index.c: any entries that a peer may sign for limits, with any keys and texts. The index has one share for each key
+ * that is a share's, in the order of ranks, and the same after a checkpoint. */
+#include <assert.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/core/entries/limit_index.h"
+#include "replica/core/internal.h"
+#include "tests/lib/history.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* Few names, keys and ids, so that ops meet; or bytes as they come. */
+static void read_key(struct reader *r, uint8_t how, struct op *op, struct share_key *key)
+{
+    const struct msg_ask ask = {.id = op->id,
+                                .name_len = 1,
+                                .name = {(char)('a' + (how & 1))},
+                                .of = {"k", (how >> 1) & 1}};
+
+    *key = share_key_of(&ask, (how & 4) != 0 ? SHARE_COUNT : SHARE_PLACE);
+    op->key_len = (how & 8) != 0 ? read_u8(r) : key->len;
+    op->key = (how & 8) != 0 ? (const char *)read_bytes(r, op->key_len) : key->bytes;
+}
+
+static void apply_one(struct core *core, struct reader *r, uint64_t number)
+{
+    const uint8_t how = read_u8(r);
+    const struct origin from = {.at = {history_id(how >> 6), number}};
+    const struct id stream = history_id(read_u8(r) % 4);
+    struct op op = {.component = COMPONENT_LIMITS,
+                    .format = FORMAT_ENTRIES,
+                    .kind = (how & 16) != 0 ? OP_DROP : OP_PUT,
+                    .id = history_id(read_u8(r) % 4)};
+    struct share_key key;
+
+    read_key(r, how, &op, &key);
+    op.before = read_u8(r);
+    op.value = read_u8(r);
+    op.text_len = op.kind == OP_DROP ? ID_BYTES : read_u8(r);
+    op.text =
+        (const char *)(op.kind == OP_DROP ? stream.byte : read_bytes(r, op.text_len));
+    if (!r->bad && limits_component.check(&op) == ERR_OK &&
+        !limits_component.apply(core, &op, &from))
+        abort();
+}
+
+static size_t count_shares(const struct keyed *state)
+{
+    size_t count = 0;
+
+    for (const struct limit *limit = shares_of(state)->limits; limit != NULL;
+         limit = limit->hh.next) {
+        size_t summed = 0, listed = 0;
+
+        for (const struct share_sum *sum = limit->sums; sum != NULL; sum = sum->next)
+            summed += sum->shares;
+        for (const struct share *share = limit->shares; share != NULL;
+             share = share->above, listed++) {
+            const struct share_key key = share_key(share);
+
+            assert(share->above == NULL || share->above->rank >= share->rank);
+            assert(shares_find(shares_of(state), &key) == share &&
+                   keyed_get(state, key.bytes, key.len).bytes != NULL);
+        }
+        assert(listed > 0 && listed == summed);
+        count += listed;
+    }
+    return count;
+}
+
+static void check_checkpoint(const struct core *core, struct keyed *state)
+{
+    const size_t size = shares_store.encoded_max(state);
+    uint8_t *bytes = malloc(size);
+    void *copy = shares_store.create(0, core_crypto(core)->hash);
+    struct writer w = writer_of(bytes, size);
+    struct reader r;
+
+    if (bytes == NULL || copy == NULL)
+        abort();
+    shares_store.encode(state, &w);
+    r = reader_of(bytes, w.len);
+    if (shares_store.decode_begin(copy, &r, 1) == ERR_OK &&
+        shares_store.decode_step(copy, &r, SIZE_MAX) == ERR_OK)
+        assert(count_shares(copy) == count_shares(state));
+    while (!shares_store.clear(copy, 2))
+        continue;
+    shares_store.destroy(copy);
+    free(bytes);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const bool ready = sodium_init() >= 0;
+    const struct core_config config = history_config(1, 101);
+    struct core *core = ready ? core_new(&config) : NULL;
+    struct reader r = reader_of(data, size);
+    struct listed at = {.key = "", .key_len = 0};
+    struct core_limit limits[4];
+
+    if (core == NULL)
+        abort();
+    for (uint64_t number = 1; !r.bad && r.left > 0; number++)
+        apply_one(core, &r, number);
+    count_shares(core_held_by(core, COMPONENT_LIMITS));
+    while (limits_component.next(core, at.key, at.key_len, &at))
+        assert(at.amount >= 0 && at.max >= 0);
+    core_limits(core, limits, sizeof limits / sizeof *limits);
+    check_checkpoint(core, core_held_by(core, COMPONENT_LIMITS));
+    core_free(core);
+    return 0;
+}

@@ -1,0 +1,94 @@
+/* tests/fuzz/fuzz_member_status.c: any bytes as what etcd tells the warden, and the step that follows from it. The first two bytes are the
+ * warden's own state. The rest is a version, or a JSON array of etcd's status and its list of members. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/warden/plan.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+/* The third node replaces the second, at the same address. */
+static const struct roster roster = {
+    .era = 1,
+    .count = 5,
+    .node = {{.key = {{1}}, .address = "a:1"},
+             {.key = {{2}}, .address = "b:1", .removed = true},
+             {.key = {{3}}, .address = "b:1"},
+             {.key = {{4}}, .address = "c:1"},
+             {.key = {{5}}, .address = "d:1"}}};
+
+static struct plan_view view_of(unsigned bits, const struct member_sight *sight)
+{
+    static const size_t live[] = {0, 2, 3, 4};
+    const uint64_t lasted_ms = (bits >> 12) * UINT64_C(2000);
+
+    return (struct plan_view){.roster = &roster,
+                              .self = &roster.node[live[bits & 3]],
+                              .runs = bits >> 2 & 1,
+                              .has_data = bits >> 3 & 1,
+                              .founds = bits >> 4 & 1,
+                              .stale = bits >> 5 & 1,
+                              .lower = bits >> 6 & 1,
+                              .all_work = bits >> 7 & 1,
+                              .ways_open = bits >> 8 & 1,
+                              .failures = (bits >> 9 & 1) * PLAN_FAILURES,
+                              .leads = (bits >> 10 & 1) && sight->count > 0,
+                              .stale_ms = lasted_ms,
+                              .learner_away_ms = lasted_ms,
+                              .leader = sight->count > 0 ? sight : NULL};
+}
+
+/* True if the step can be taken from this state. */
+static bool fits(const struct plan_view *v, const struct step *step)
+{
+    const struct member *own = v->leader != NULL ? sight_find(v->leader, v->self) : NULL;
+    const bool empty = !v->runs && !v->has_data;
+
+    switch (step->kind) {
+    case STEP_FOUND:
+        return empty && v->founds;
+    case STEP_ADD:
+        return empty && own == NULL && roster_is_member(&roster, &v->self->key);
+    case STEP_JOIN:
+        return empty && own != NULL && own->learner;
+    case STEP_RESUME:
+        return !v->runs && v->has_data;
+    case STEP_RESTART:
+        return v->runs && v->stale;
+    case STEP_WIPE:
+        return v->leader != NULL && own == NULL;
+    case STEP_LEAVE:
+        return own != NULL && own->id == step->member;
+    case STEP_REMOVE:
+    case STEP_PROMOTE:
+    case STEP_COMPACT:
+        return v->runs && v->leads;
+    case STEP_REST:
+        break;
+    }
+    return true;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    struct reader r = reader_of(data, size);
+    const unsigned bits = read_u16(&r);
+    char *text = r.bad ? NULL : strndup((const char *)r.at, r.left);
+    struct member_sight sight;
+    struct plan_view view;
+    struct step step;
+    json_t *answers;
+
+    if (text == NULL)
+        return 0;
+    answers = json_loads(text, 0, NULL);
+    sight_read(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
+    view = view_of(bits, &sight);
+    step = plan_next(&view);
+    if (sight_version(text) > 9999 || sight.count > SIGHT_MEMBERS_MAX ||
+        !fits(&view, &step))
+        abort();
+    json_decref(answers);
+    free(text);
+    return 0;
+}

@@ -1,0 +1,204 @@
+/* tests/fuzz/fuzz_membership.c: any bytes as each file, message and word of replica/membership/. What is taken can be written, and reads the
+ * same then. Up to three lists with form feeds between them are merged: order and repetition do not matter. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/membership/membership.h"
+#include "tests/fuzz/weak_crypto.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void expect(bool holds)
+{
+    if (!holds)
+        abort();
+}
+
+/* It is good until the next call. */
+static struct writer room(size_t size)
+{
+    static uint8_t bytes[INVITATIONS_TEXT_MAX];
+
+    expect(size <= sizeof bytes);
+    return writer_of(bytes, size);
+}
+
+static bool same_node(const struct roster_node *a, const struct roster_node *b)
+{
+    return roster_same_key(&a->key, &b->key) &&
+           roster_same_key(&a->inviter, &b->inviter) && a->order == b->order &&
+           a->removed == b->removed && strcmp(a->name, b->name) == 0 &&
+           strcmp(a->address, b->address) == 0;
+}
+
+static void expect_same_list(const struct roster *a, const struct roster *b)
+{
+    expect(a->era == b->era && a->count == b->count);
+    for (size_t i = 0; i < a->count; i++)
+        expect(same_node(&a->node[i], &b->node[i]));
+}
+
+/* ---- lists of nodes ---- */
+
+static void use_node(const struct roster *roster, const struct roster_node *node)
+{
+    char name[ROSTER_NAME_SIZE], url[ROSTER_URL_SIZE];
+
+    expect(roster_find(roster, &node->key) == node);
+    expect(!node->removed || !roster_is_member(roster, &node->key));
+    roster_name(roster, node, name);
+    roster_url(node->address, PORT_ETCD_MEMBERS, url);
+    expect(name[0] != '\0' && roster_port(url, PORT_PEERS) <= UINT16_MAX);
+}
+
+static void try_roster(const uint8_t *data, size_t size)
+{
+    struct writer w = room(ROSTER_TEXT_MAX);
+    struct public_key self, self_again;
+    struct roster roster, again;
+
+    if (roster_read(data, size, &roster, &self) != ERR_OK)
+        return;
+    for (size_t i = 0; i < roster.count; i++)
+        use_node(&roster, &roster.node[i]);
+    roster_write(&roster, &self, &w);
+    expect(!w.full && roster_read(w.start, w.len, &again, &self_again) == ERR_OK);
+    expect(roster_same_key(&self, &self_again));
+    expect_same_list(&roster, &again);
+    expect(!roster_merge(&again, &roster));
+}
+
+static void try_merges(const uint8_t *data, size_t size)
+{
+    static struct roster list[3], forward, backward;
+    size_t count = 0, nodes = 0;
+
+    while (count < 3 && size > 0) {
+        const uint8_t *feed = memchr(data, '\f', size);
+        const size_t len = feed != NULL ? (size_t)(feed - data) : size;
+
+        if (roster_read(data, len, &list[count], NULL) != ERR_OK)
+            return;
+        nodes += list[count++].count;
+        data += len + (feed != NULL);
+        size -= len + (feed != NULL);
+    }
+    /* Nodes fall out of a list that is full. */
+    if (count < 2 || nodes > ROSTER_MAX)
+        return;
+    forward = list[0];
+    backward = list[count - 1];
+    for (size_t i = 1; i < count; i++) {
+        roster_merge(&forward, &list[i]);
+        roster_merge(&backward, &list[count - 1 - i]);
+    }
+    expect_same_list(&forward, &backward);
+    for (size_t i = 0; i < count; i++) {
+        expect(!roster_merge(&forward, &list[i]) && forward.era >= list[i].era);
+        for (const struct roster_node *n = list[i].node; n < list[i].node + list[i].count;
+             n++)
+            expect(roster_find(&forward, &n->key) != NULL &&
+                   !(n->removed && roster_is_live(&forward, &n->key)));
+    }
+}
+
+/* ---- invitations ---- */
+
+static void try_invitations(const uint8_t *data, size_t size)
+{
+    static struct invitations list, again;
+    struct writer w = room(INVITATIONS_TEXT_MAX);
+
+    if (invitations_read(data, size, &list) != ERR_OK)
+        return;
+    invitations_write(&list, &w);
+    expect(!w.full && invitations_read(w.start, w.len, &again) == ERR_OK);
+    expect(list.count == again.count);
+    for (size_t i = 0; i < list.count; i++) {
+        const struct invitation *a = &list.all[i], *b = &again.all[i];
+
+        expect(roster_same_key(&a->key, &b->key) && a->made_s == b->made_s &&
+               a->used_s == b->used_s && strcmp(a->address, b->address) == 0 &&
+               same_node(&a->user, &b->user));
+    }
+}
+
+static void try_word(const uint8_t *data, size_t size)
+{
+    char *typed = strndup((const char *)data, size), text[INVITATION_WORD_SIZE];
+    struct invitation_word word, again;
+
+    if (typed != NULL && invitation_read_word(typed, &word) == ERR_OK) {
+        invitation_write_word(&word, text);
+        expect(invitation_read_word(text, &again) == ERR_OK);
+        expect(roster_same_key(&word.inviter, &again.inviter) &&
+               memcmp(word.secret, again.secret, sizeof word.secret) == 0);
+        /* The port may have been typed with zeros before it. */
+        expect(roster_port(word.address, PORT_PEERS) ==
+               roster_port(again.address, PORT_PEERS));
+        expect(strncmp(word.address, again.address,
+                       (size_t)(strrchr(word.address, ':') + 1 - word.address)) == 0);
+    }
+    free(typed);
+}
+
+/* ---- messages ---- */
+
+static void try_application(const uint8_t *data, size_t size)
+{
+    static const struct key_pair key;
+    struct writer w = room(APPLICATION_MAX);
+    struct application application;
+
+    if (application_read(data, size, &weak_crypto, &key.public, &application) != ERR_OK)
+        return;
+    application_write(&application, &weak_crypto, &key, &key.public, &w);
+    expect(!w.full && w.len == size &&
+           memcmp(w.start, data, size - SIGNATURE_BYTES) == 0);
+}
+
+static void try_admission(const uint8_t *data, size_t size)
+{
+    struct writer w = room(ADMISSION_MAX);
+    struct admission a, again;
+
+    if (admission_read(data, size, &a) != ERR_OK)
+        return;
+    admission_write(&a, &w);
+    expect(!w.full && admission_read(w.start, w.len, &again) == ERR_OK);
+    expect(a.verdict == again.verdict && a.time_s == again.time_s &&
+           strcmp(a.name, again.name) == 0 && strcmp(a.address, again.address) == 0);
+    if (a.verdict == ADMISSION_GRANTED)
+        expect_same_list(&a.roster, &again.roster);
+}
+
+static void try_report(const uint8_t *data, size_t size)
+{
+    struct writer w = room(NODES_MESSAGE_MAX);
+    struct roster roster, roster_again;
+    struct report a, b;
+
+    if (report_read(data, size, &a, &roster) != ERR_OK)
+        return;
+    expect(report_state_name(a.state)[0] != '\0');
+    report_note(&a, &roster.node[0].key, PORT_ETCD_CLIENTS, true);
+    report_write(&a, &roster, &w);
+    expect(!w.full && report_read(w.start, w.len, &b, &roster_again) == ERR_OK);
+    expect(a.state == b.state && a.final == b.final && a.era == b.era &&
+           a.version == b.version && a.needs == b.needs && a.voters == b.voters &&
+           a.knock_count == b.knock_count &&
+           memcmp(a.knocks, b.knocks, a.knock_count * sizeof *a.knocks) == 0);
+    expect_same_list(&roster, &roster_again);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    try_roster(data, size);
+    try_merges(data, size);
+    try_invitations(data, size);
+    try_word(data, size);
+    try_application(data, size);
+    try_admission(data, size);
+    try_report(data, size);
+    return 0;
+}

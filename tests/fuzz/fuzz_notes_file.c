@@ -1,0 +1,53 @@
+/* tests/fuzz/fuzz_notes_file.c: any bytes as a file for tallyctl notes --import. Each row's texts end where they say and are in the row, or it
+ * says what is wrong; lines only go up. */
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/ctl/cmd/notes/notes_file.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check_text(const struct piece *text)
+{
+    if (text->at[text->len] != '\0')
+        abort();
+}
+
+static void read_all(const char *name, const char *text, size_t size)
+{
+    static struct note_row row;
+    struct note_rows rows;
+    unsigned line = 0;
+
+    if (note_rows_begin(&rows, name, text, size) != NULL)
+        return;
+    while (note_rows_next(&rows, &row)) {
+        if (row.line <= line)
+            abort();
+        line = row.line;
+        if (row.wrong != NULL)
+            continue;
+        check_text(&row.name);
+        check_text(&row.of);
+        check_text(&row.value);
+        check_text(&row.until);
+        if (row.value.len == 0)
+            abort();
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *text =
+        malloc(size > 0 ? size : 1); /* no byte more: a read behind the end is seen */
+
+    if (text == NULL)
+        abort();
+    if (size > 0)
+        memcpy(text, data, size);
+    read_all(NULL, text, size);
+    read_all("cf", text, size);
+    free(text);
+    return 0;
+}

@@ -1,0 +1,48 @@
+/* tests/fuzz/fuzz_totals_file.c: any bytes as a file for tallyctl import. Each row has a valid name and total, is a sum, or says in UTF-8 what
+ * is wrong; lines only go up. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/text/lenient.h"
+#include "replica/ctl/cmd/import/totals_file.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void check(const struct totals_row *row)
+{
+    if (row->wrong[0] == '\0') {
+        if (!(name_valid(row->name, strlen(row->name)) ||
+              (row->sum && row->name[0] == '\0')) ||
+            row->total < 0)
+            abort();
+        return;
+    }
+    if (row->name[0] != '\0' || !typed_is_utf8(row->wrong))
+        abort();
+    for (const char *at = row->wrong; *at != '\0'; at++)
+        if ((unsigned char)*at < ' ' || *at == 0x7f)
+            abort();
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    char *text =
+        malloc(size > 0 ? size : 1); /* no byte more: a read behind the end is seen */
+    struct totals t;
+    struct totals_row row;
+    unsigned line = 0;
+
+    if (text == NULL)
+        abort();
+    if (size > 0)
+        memcpy(text, data, size);
+    totals_begin(&t, text, size);
+    while (totals_next(&t, &row)) {
+        if (row.line <= line)
+            abort();
+        line = row.line;
+        check(&row);
+    }
+    free(text);
+    return 0;
+}

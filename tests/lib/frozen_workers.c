@@ -1,0 +1,157 @@
+#include "tests/lib/frozen_workers.h"
+
+#include <stdlib.h>
+
+/* ---- version 6 ---- */
+
+static void put_text_6(struct writer *w, struct msg_text text)
+{
+    write_u8(w, text.len);
+    write_bytes(w, text.bytes, text.len);
+}
+
+static void put_ask_6(struct writer *w, const struct msg_ask *a)
+{
+    const bool flags[] = {a->shared,     a->waits,   a->late_provisional,
+                          a->late_fails, a->resent,  a->votes,
+                          a->held,       a->compares};
+    unsigned bits = 0;
+
+    for (unsigned i = 0; i < sizeof flags / sizeof *flags; i++)
+        bits |= (unsigned)flags[i] << i;
+    write_u8(w, a->verb);
+    write_bytes(w, &a->id, 16);
+    write_u64(w, a->question);
+    write_u16(w, (uint16_t)bits);
+    write_u32(w, (uint32_t)a->amount);
+    write_u64(w, (uint64_t)a->max);
+    write_u64(w, a->for_ms);
+    put_text_6(w, (struct msg_text){a->name, a->name_len});
+    put_text_6(w, a->of);
+    put_text_6(w, a->tag_len > 0 ? (struct msg_text){a->tag, a->tag_len} : a->text);
+    put_text_6(w, a->old);
+    write_bytes(w, &a->heard.stream, 16);
+    write_u64(w, a->heard.number);
+    write_u32(w, a->wait_ms);
+    write_bytes(w, &a->voter, 16);
+    write_u8(w, a->spellings);
+    write_bytes(w, a->spelling, (size_t)16 * a->spellings);
+}
+
+static struct position read_position_6(struct reader *r)
+{
+    struct position position;
+
+    read_copy(r, &position.stream, 16);
+    position.number = read_u64(r);
+    return position;
+}
+
+static bool read_answer_6(struct reader *r, struct msg_answer *a)
+{
+    static const enum status statuses[] = {STATUS_FINAL,       STATUS_PROVISIONAL,
+                                           STATUS_UNAVAILABLE, STATUS_UNKNOWN,
+                                           STATUS_DENIED,      STATUS_ERROR};
+    uint8_t status, flags;
+
+    read_copy(r, &a->id, 16);
+    a->question = read_u64(r);
+    status = read_u8(r);
+    flags = read_u8(r);
+    a->number = (int64_t)read_u64(r);
+    a->total = (int64_t)read_u64(r);
+    a->text.len = read_u8(r);
+    a->text.bytes = (const char *)read_bytes(r, a->text.len);
+    if (r->bad || status < 1 || status > 6 || flags > 7)
+        return false;
+    a->status = statuses[status - 1];
+    a->repeat = (flags & 1) != 0;
+    a->closed = (flags & 2) != 0;
+    a->joined = (flags & 4) != 0;
+    return true;
+}
+
+static void send_6(struct reader *r, struct writer *out)
+{
+    enum msg_type type;
+    struct msg_ask ask;
+    unsigned items;
+
+    if (msg_read_header(r, &type, &items) != ERR_OK)
+        abort();
+    write_u16(out, type == MSG_HELLO ? 1 : 4);
+    write_u16(out, (uint16_t)items);
+    if (type == MSG_HELLO)
+        write_u16(out, 6);
+    for (unsigned i = 0; i < items && type != MSG_HELLO; i++) {
+        if (msg_read_ask(r, &ask) != ERR_OK)
+            abort();
+        put_ask_6(out, &ask);
+    }
+}
+
+static bool receive_item_6(enum msg_type type, struct reader *r, struct writer *out)
+{
+    struct msg_answer answer = {.question = 0};
+    struct position position;
+
+    if (type == MSG_ANSWER) {
+        if (!read_answer_6(r, &answer))
+            return false;
+        msg_put_answer(out, &answer);
+        return true;
+    }
+    if (type == MSG_WELCOME && read_u16(r) != 6)
+        return false;
+    position = read_position_6(r);
+    if (type == MSG_WELCOME)
+        msg_put_welcome(out, MSG_VERSION, &position);
+    else
+        msg_put_position(out, &position);
+    return !r->bad;
+}
+
+static bool receive_6(struct reader *r, struct writer *out)
+{
+    const unsigned number = read_u16(r), items = read_u16(r);
+    const enum msg_type type = number == 2   ? MSG_WELCOME
+                               : number == 3 ? MSG_POSITION
+                                             : MSG_ANSWER;
+    struct writer message = writer_of(out->start + out->len, out->size - out->len);
+
+    if (r->bad || (number != 2 && number != 3 && number != 5) || items > 1024)
+        return false;
+    msg_begin(&message, type);
+    for (unsigned i = 0; i < items; i++)
+        if (!receive_item_6(type, r, &message))
+            return false;
+    msg_end(&message, items);
+    out->len += message.len;
+    return !message.full;
+}
+
+/* ---- all versions ---- */
+
+/* Each takes one message. */
+static const struct {
+    void (*send)(struct reader *r, struct writer *out);
+    bool (*receive)(struct reader *r, struct writer *out);
+} versions[SPOKEN_NEWEST + 1] = {[6] = {send_6, receive_6}};
+
+void spoken_send(unsigned version, const void *bytes, size_t len, struct writer *out)
+{
+    struct reader r = reader_of(bytes, len);
+
+    versions[version].send(&r, out);
+}
+
+bool spoken_receive(unsigned version, const void *bytes, size_t len, struct writer *out)
+{
+    struct reader r = reader_of(bytes, len);
+
+    do {
+        if (!versions[version].receive(&r, out))
+            return false;
+    } while (r.left > 0);
+    return true;
+}

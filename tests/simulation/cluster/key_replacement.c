@@ -1,0 +1,42 @@
+#include "tests/simulation/cluster/key_replacement.h"
+
+#include <string.h>
+
+#include "common/base/id.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/models/votes.h"
+
+/* True if the person would be counted. Such a vote is left in the block that gathers, which nobody writes. respelled: his number now
+ * has another spelling, and the one under which he is known is among the older ones. */
+static bool may_vote(struct core *core, unsigned person, bool respelled)
+{
+    struct msg_ask req = {.amount = 1, .votes = true, .name_len = 4, .name = "heir"};
+    char key[TAG_MAX_BYTES];
+    struct msg_answer rep;
+    uint8_t len = ballots_tag(person, key);
+
+    req.id.byte[0] = (uint8_t)person;
+    req.id.byte[1] = (uint8_t)(person >> 8);
+    req.id.byte[2] = 1;
+    req.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
+    if (respelled) {
+        req.spelling[req.spellings++] = req.voter;
+        key[len++] = '+';
+        req.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
+    }
+    return core_count(core, &req, 0, BLOCK_MAX, &rep) != CORE_ANSWERED;
+}
+
+void heir_check(struct core *core, struct core *heir, const struct key_pair *former)
+{
+    core_inherit_voters(heir, former);
+    for (unsigned person = 0; person < PERSONS; person++) {
+        if (may_vote(core, person, false))
+            continue;
+        if (may_vote(core, person, true))
+            broken("person %u may vote again by another spelling of his number", person);
+        if (may_vote(heir, person, false))
+            broken("person %u may vote again at a node that goes on for another one",
+                   person);
+    }
+}

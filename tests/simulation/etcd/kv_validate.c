@@ -1,0 +1,68 @@
+#include "tests/simulation/etcd/kv_validate.h"
+
+#include "tests/simulation/etcd/mvcc.h"
+
+bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix)
+{
+    return bytes.len >= prefix.len &&
+           bytes_equal((struct kv_bytes){bytes.bytes, prefix.len}, prefix);
+}
+
+static size_t bytes_of(const struct kv_txn *txn)
+{
+    const struct kv_op *lists[] = {txn->then, txn->otherwise};
+    const size_t counts[] = {txn->then_count, txn->otherwise_count};
+    size_t sum = 0;
+
+    for (size_t i = 0; i < txn->compare_count; i++)
+        sum += txn->compares[i].key.len + txn->compares[i].value.len;
+    for (size_t list = 0; list < 2; list++)
+        for (size_t i = 0; i < counts[list]; i++)
+            sum += lists[list][i].key.len + lists[list][i].value.len +
+                   lists[list][i].after.len;
+    return sum;
+}
+
+static bool is_of_one_key(const struct kv_op *op)
+{
+    return op->kind == KV_PUT || op->kind == KV_GET;
+}
+
+/* Does another op of the list put the same key, or delete it? */
+static bool collides(const struct kv_op *put, const struct kv_op *ops, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (&ops[i] == put)
+            continue;
+        if (ops[i].kind == KV_PUT && bytes_equal(ops[i].key, put->key))
+            return true;
+        if (ops[i].kind == KV_DELETE_ALL && kv_begins_with(put->key, ops[i].key))
+            return true;
+    }
+    return false;
+}
+
+static bool are_allowed(const struct kv_op *ops, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (is_of_one_key(&ops[i]) && ops[i].key.len == 0)
+            return false;
+        if (ops[i].kind == KV_PUT && collides(&ops[i], ops, count))
+            return false;
+    }
+    return true;
+}
+
+enum kv_outcome kv_check_form(const struct kv_txn *txn)
+{
+    if (txn->compare_count > KV_OPS_MAX || txn->then_count > KV_OPS_MAX ||
+        txn->otherwise_count > KV_OPS_MAX || bytes_of(txn) > KV_BYTES_MAX)
+        return KV_TOO_MANY;
+    for (size_t i = 0; i < txn->compare_count; i++)
+        if (txn->compares[i].key.len == 0)
+            return KV_REFUSED;
+    return are_allowed(txn->then, txn->then_count) &&
+                   are_allowed(txn->otherwise, txn->otherwise_count)
+               ? KV_ANSWERED
+               : KV_REFUSED;
+}

@@ -1,0 +1,29 @@
+#include "tests/simulation/etcd/revisions.h"
+
+#include <assert.h>
+
+void revisions_fall(struct revisions *r, uint64_t now, uint64_t lost)
+{
+    uint64_t lower = r->count > 0 ? r->step[r->count - 1].lower : 0;
+
+    assert(r->count < REVISIONS_STEPS);
+    r->step[r->count].after = now;
+    r->step[r->count++].lower = lower + lost;
+}
+
+uint64_t revisions_of_member(const struct revisions *r, uint64_t revision)
+{
+    for (size_t i = r != NULL ? r->count : 0; i-- > 0;)
+        if (revision >= r->step[i].after)
+            return revision - r->step[i].lower;
+    return revision;
+}
+
+/* The member's revision when it fell stands for all changes that it has forgotten, and so for the last one. */
+uint64_t revisions_of_store(const struct revisions *r, uint64_t revision)
+{
+    for (size_t i = r != NULL ? r->count : 0; i-- > 0;)
+        if (revision + r->step[i].lower >= r->step[i].after)
+            return revision + r->step[i].lower;
+    return revision;
+}

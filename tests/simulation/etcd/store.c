@@ -1,0 +1,443 @@
+#include "tests/simulation/etcd/store.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/simulation/etcd/kv_validate.h"
+#include "tests/simulation/etcd/mvcc.h"
+#include "tests/simulation/must_alloc.h"
+
+/* etcd refuses a longer one. */
+static const uint64_t ttl_max_s = 9000000000;
+
+struct lease {
+    uint64_t id, ttl_ms, ends_ms;
+};
+
+struct store {
+    uint64_t cluster, revision, term, now_ms;
+    uint64_t compacted; /* the oldest revision that can be read */
+    struct versions keys;
+    struct lease *leases;
+    size_t lease_count, lease_size;
+    uint64_t last_lease; /* no id comes twice, not even after a restore */
+    uint64_t members[STORE_MEMBERS_MAX], last_member; /* the same for their ids */
+    size_t member_count;
+
+    const struct revisions *as; /* the numbers of the member that answers */
+    /* The last answer. */
+    struct kv_answer answer;
+    struct kv_result results[KV_OPS_MAX];
+    struct kv_pair *pairs; /* of all results, one after another */
+    size_t pair_count, pair_size;
+};
+
+/* ---- ranges ---- */
+
+/* The first key from here on, itself included, that begins with the prefix and exists at the revision; NULL: none does. */
+static const struct key *existing(const struct key *key, struct kv_bytes prefix,
+                                  uint64_t revision)
+{
+    while (key != NULL && kv_begins_with(key->name, prefix)) {
+        if (versions_at(key, revision) != NULL)
+            return key;
+        key = versions_next(key);
+    }
+    return NULL;
+}
+
+/* ---- may the request be done? ---- */
+
+static struct lease *find_lease(const struct store *s, uint64_t id)
+{
+    for (size_t i = 0; i < s->lease_count; i++)
+        if (s->leases[i].id == id)
+            return &s->leases[i];
+    return NULL;
+}
+
+/* Only the list that is going to be done has to pass. Leases are looked at first. */
+static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
+                                 size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (ops[i].kind == KV_PUT && ops[i].lease != 0 &&
+            find_lease(s, ops[i].lease) == NULL)
+            return KV_LEASE_GONE;
+    for (size_t i = 0; i < count; i++) {
+        if ((ops[i].kind != KV_GET && ops[i].kind != KV_GET_ALL) || ops[i].revision == 0)
+            continue;
+        if (revisions_of_store(s->as, ops[i].revision) > s->revision)
+            return KV_REFUSED;
+        if (revisions_of_store(s->as, ops[i].revision) < s->compacted)
+            return KV_COMPACTED;
+    }
+    return KV_ANSWERED;
+}
+
+/* ---- transactions ---- */
+
+static bool holds(struct store *s, const struct kv_compare *compare)
+{
+    const struct version *now = versions_find(&s->keys, compare->key, UINT64_MAX);
+
+    if (compare->test == KV_VALUE_IS)
+        return now != NULL && bytes_equal(now->value, compare->value);
+    return (now != NULL ? now->number : 0) == compare->version;
+}
+
+static void add_pair(struct store *s, struct kv_bytes key, const struct version *version)
+{
+    if (s->pair_count == s->pair_size) {
+        s->pair_size = s->pair_size == 0 ? 16 : 2 * s->pair_size;
+        s->pairs = must(realloc(s->pairs, s->pair_size * sizeof *s->pairs));
+    }
+    s->pairs[s->pair_count++] =
+        (struct kv_pair){.key = key,
+                         .value = version->value,
+                         .created = revisions_of_member(s->as, version->created),
+                         .changed = revisions_of_member(s->as, version->changed),
+                         .version = version->number};
+}
+
+static void get(struct store *s, const struct kv_op *op, uint64_t revision,
+                struct kv_result *result)
+{
+    const struct key *key = versions_first(&s->keys, op->key);
+    const struct version *version;
+
+    if (key == NULL || !bytes_equal(key->name, op->key))
+        return;
+    version = versions_at(key, revision);
+    if (version == NULL)
+        return;
+    add_pair(s, key->name, version);
+    result->count = 1;
+}
+
+static void get_all(struct store *s, const struct kv_op *op, uint64_t revision,
+                    struct kv_result *result)
+{
+    bool begins_later = bytes_order(op->after, op->key) >= 0 && op->after.len > 0;
+    const struct key *key = versions_first(&s->keys, begins_later ? op->after : op->key);
+
+    if (begins_later && key != NULL && bytes_equal(key->name, op->after))
+        key = versions_next(key);
+    for (key = existing(key, op->key, revision); key != NULL;
+         key = existing(versions_next(key), op->key, revision)) {
+        if (op->limit > 0 && result->count == op->limit) {
+            result->more = true;
+            return;
+        }
+        add_pair(s, key->name, versions_at(key, revision));
+        result->count++;
+    }
+}
+
+/* Returns true if there was one. */
+static bool delete_all(struct store *s, struct kv_bytes prefix, uint64_t revision)
+{
+    const struct key *key =
+        existing(versions_first(&s->keys, prefix), prefix, UINT64_MAX);
+    bool any = key != NULL;
+
+    for (; key != NULL; key = existing(versions_next(key), prefix, UINT64_MAX))
+        versions_delete(key, revision);
+    return any;
+}
+
+/* Returns true if the op changed something. */
+static bool do_op(struct store *s, const struct kv_op *op, struct kv_result *result)
+{
+    uint64_t as_of =
+        op->revision != 0 ? revisions_of_store(s->as, op->revision) : UINT64_MAX;
+
+    *result = (struct kv_result){0};
+    switch (op->kind) {
+    case KV_PUT:
+        versions_put(&s->keys, op->key, op->value, op->lease, s->revision + 1);
+        return true;
+    case KV_DELETE_ALL:
+        return delete_all(s, op->key, s->revision + 1);
+    case KV_GET:
+        get(s, op, as_of, result);
+        break;
+    case KV_GET_ALL:
+        get_all(s, op, as_of, result);
+        break;
+    }
+    return false;
+}
+
+static void do_ops(struct store *s, const struct kv_op *ops, size_t count)
+{
+    size_t first = 0;
+    bool changed = false;
+
+    s->pair_count = 0;
+    for (size_t i = 0; i < count; i++)
+        changed = do_op(s, &ops[i], &s->results[i]) || changed;
+    s->revision += changed;
+    for (size_t i = 0; i < count; i++) { /* Only now do the pairs no longer move. */
+        if (s->results[i].count > 0)
+            s->results[i].pairs = &s->pairs[first];
+        first += s->results[i].count;
+    }
+    s->answer.results = s->results;
+    s->answer.result_count = count;
+}
+
+static enum kv_outcome transact(struct store *s, const struct kv_txn *txn)
+{
+    enum kv_outcome outcome = kv_check_form(txn);
+    bool held = true;
+    const struct kv_op *ops;
+    size_t count;
+
+    if (outcome != KV_ANSWERED)
+        return outcome;
+    for (size_t i = 0; i < txn->compare_count && held; i++)
+        held = holds(s, &txn->compares[i]);
+    ops = held ? txn->then : txn->otherwise;
+    count = held ? txn->then_count : txn->otherwise_count;
+    outcome = check_ops(s, ops, count);
+    if (outcome != KV_ANSWERED)
+        return outcome;
+    s->answer.held = held;
+    do_ops(s, ops, count);
+    return KV_ANSWERED;
+}
+
+/* ---- leases ---- */
+
+static enum kv_outcome grant(struct store *s, uint64_t ttl_s)
+{
+    if (ttl_s > ttl_max_s)
+        return KV_REFUSED;
+    if (ttl_s < STORE_TTL_MIN_S)
+        ttl_s = STORE_TTL_MIN_S;
+    if (s->lease_count == s->lease_size) {
+        s->lease_size = s->lease_size == 0 ? 4 : 2 * s->lease_size;
+        s->leases = must(realloc(s->leases, s->lease_size * sizeof *s->leases));
+    }
+    s->answer.lease = ++s->last_lease;
+    s->leases[s->lease_count++] = (struct lease){
+        .id = s->last_lease, .ttl_ms = ttl_s * 1000, .ends_ms = s->now_ms + ttl_s * 1000};
+    return KV_ANSWERED;
+}
+
+static void renew_leases(struct store *s)
+{
+    for (size_t i = 0; i < s->lease_count; i++)
+        s->leases[i].ends_ms = s->now_ms + s->leases[i].ttl_ms;
+}
+
+/* The one that ended first; NULL: none has. */
+static struct lease *ended(const struct store *s)
+{
+    struct lease *first = NULL;
+
+    for (size_t i = 0; i < s->lease_count; i++)
+        if (s->leases[i].ends_ms <= s->now_ms &&
+            (first == NULL || s->leases[i].ends_ms < first->ends_ms))
+            first = &s->leases[i];
+    return first;
+}
+
+static void end_lease(struct store *s, struct lease *lease)
+{
+    const struct kv_bytes all = {0};
+    bool any = false;
+
+    for (const struct key *key = existing(versions_first(&s->keys, all), all, UINT64_MAX);
+         key != NULL; key = existing(versions_next(key), all, UINT64_MAX)) {
+        if (versions_at(key, UINT64_MAX)->lease != lease->id)
+            continue;
+        versions_delete(key, s->revision + 1);
+        any = true;
+    }
+    s->revision += any;
+    s->lease_count--;
+    memmove(lease, lease + 1,
+            (size_t)(s->leases + s->lease_count - lease) * sizeof *lease);
+}
+
+void store_set_time(struct store *s, uint64_t now_ms)
+{
+    struct lease *lease;
+
+    assert(now_ms >= s->now_ms);
+    s->now_ms = now_ms;
+    while ((lease = ended(s)) != NULL)
+        end_lease(s, lease);
+}
+
+/* ---- members ---- */
+
+static void renew_members(struct store *s)
+{
+    for (size_t i = 0; i < s->member_count; i++)
+        s->members[i] = ++s->last_member;
+}
+
+void store_set_members(struct store *s, const uint64_t *ids, size_t count)
+{
+    assert(count >= 1 && count <= STORE_MEMBERS_MAX);
+    memmove(s->members, ids, count * sizeof *ids);
+    s->member_count = count;
+    for (size_t i = 0; i < count; i++)
+        if (s->last_member < ids[i])
+            s->last_member = ids[i];
+}
+
+void store_remove_member(struct store *s, size_t index)
+{
+    assert(index < s->member_count && s->member_count > 1);
+    s->member_count--;
+    memmove(s->members + index, s->members + index + 1,
+            (s->member_count - index) * sizeof *s->members);
+}
+
+void store_add_member(struct store *s)
+{
+    assert(s->member_count < STORE_MEMBERS_MAX);
+    s->members[s->member_count++] = ++s->last_member;
+}
+
+size_t store_members(const struct store *s)
+{
+    return s->member_count;
+}
+
+/* ---- the store ---- */
+
+static enum kv_outcome answer_to(struct store *s, const struct kv_request *request)
+{
+    switch (request->kind) {
+    case KV_TXN:
+        return transact(s, &request->txn);
+    case KV_GRANT:
+        return grant(s, request->ttl_s);
+    case KV_MEMBERS:
+        s->answer.members = s->members;
+        s->answer.member_count = s->member_count;
+        break;
+    }
+    return KV_ANSWERED;
+}
+
+const struct kv_answer *store_ask(struct store *s, const struct kv_request *request)
+{
+    return store_ask_member(s, NULL, request);
+}
+
+const struct kv_answer *store_ask_member(struct store *s, const struct revisions *as,
+                                         const struct kv_request *request)
+{
+    enum kv_outcome outcome;
+
+    s->as = as;
+    s->answer = (struct kv_answer){.by_store = true};
+    outcome = answer_to(s, request);
+    s->answer.outcome = outcome;
+    if (outcome == KV_ANSWERED) {
+        s->answer.cluster = s->cluster;
+        s->answer.revision =
+            request->kind == KV_MEMBERS ? 0 : revisions_of_member(as, s->revision);
+        s->answer.term = s->term;
+    }
+    return &s->answer;
+}
+
+bool store_compact(struct store *s, uint64_t revision)
+{
+    if (revision <= s->compacted || revision > s->revision)
+        return false;
+    s->compacted = revision;
+    versions_compact(&s->keys, revision);
+    return true;
+}
+
+void store_lose(struct store *s, uint64_t changes)
+{
+    s->revision += changes;
+    store_compact(s, s->revision);
+}
+
+void store_next_term(struct store *s, uint64_t now_ms)
+{
+    assert(now_ms >= s->now_ms);
+    s->now_ms = now_ms;
+    s->term++;
+    renew_leases(s);
+}
+
+struct store *store_new(uint64_t cluster)
+{
+    struct store *s = must(calloc(1, sizeof *s));
+
+    s->member_count = STORE_MEMBERS;
+    store_empty(s, cluster);
+    return s;
+}
+
+void store_empty(struct store *s, uint64_t cluster)
+{
+    versions_clear(&s->keys);
+    s->lease_count = 0;
+    s->cluster = cluster;
+    s->revision = STORE_FIRST_REVISION;
+    s->compacted = 0;
+    s->term = STORE_FIRST_TERM;
+    renew_members(s);
+}
+
+void store_restore(struct store *s, const struct store *copy, uint64_t cluster)
+{
+    store_empty(s, cluster);
+    versions_copy(&s->keys, &copy->keys);
+    s->revision = copy->revision;
+    s->compacted = copy->compacted;
+    if (copy->lease_count > 0) {
+        s->leases = must(realloc(s->leases, copy->lease_count * sizeof *s->leases));
+        memcpy(s->leases, copy->leases, copy->lease_count * sizeof *s->leases);
+        s->lease_size = s->lease_count = copy->lease_count;
+    }
+    if (s->last_lease < copy->last_lease)
+        s->last_lease = copy->last_lease;
+    renew_leases(s);
+}
+
+void store_force(struct store *s, const struct store *copy)
+{
+    const uint64_t member = s->members[0], term = s->term;
+
+    store_restore(s, copy, s->cluster);
+    store_set_members(s, &member, 1);
+    s->term = term + 1;
+}
+
+struct store *store_copy(const struct store *s)
+{
+    struct store *copy = store_new(s->cluster);
+
+    copy->now_ms = s->now_ms;
+    store_restore(copy, s, s->cluster);
+    return copy;
+}
+
+void store_free(struct store *s)
+{
+    if (s == NULL)
+        return;
+    versions_clear(&s->keys);
+    free(s->leases);
+    free(s->pairs);
+    free(s);
+}
+
+uint64_t store_revision(const struct store *s)
+{
+    return s->revision;
+}

@@ -1,0 +1,287 @@
+/* tests/simulation/joins/admin_actions.c: invitations, applications and removals (joins.h). */
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/simulation/broken.h"
+#include "tests/simulation/fastcrypto.h"
+#include "tests/simulation/joins/joins.h"
+#include "tests/simulation/must_alloc.h"
+#include "tests/simulation/trace.h"
+
+enum { VISIT_ROUNDS = 5 }; /* HELLOs in both directions take three */
+
+static const struct id own_cluster = {{1}}, other_cluster = {{2}};
+
+/* ---- a connection to the peers' port ---- */
+
+struct connection {
+    struct joins *world;
+    struct link *link;
+    struct joins_reply reply;
+};
+
+static void take_answer(void *arg, const uint8_t *bytes, size_t len)
+{
+    static uint8_t opened[ADMISSION_MAX + LINK_OVERHEAD];
+    struct connection *c = arg;
+    struct link_message message;
+    struct id fresh;
+
+    c->reply.any = true;
+    if (c->reply.message.type != 0)
+        return;
+    memcpy(opened, bytes, len);
+    rng_bytes(&c->world->rng, &fresh, sizeof fresh);
+    if (link_open(c->link, opened, len, &fresh, c->world->now_ms, &message) == LINK_TAKEN)
+        c->reply.message = message;
+}
+
+struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
+                               const char *host, const struct writer *application)
+{
+    uint8_t bytes[LINK_OVERHEAD + APPLICATION_MAX];
+    struct connection c = {.world = to->world};
+    struct visit visit = {.bytes = bytes,
+                          .host = host,
+                          .cluster = own_cluster,
+                          .now = joins_time(to),
+                          .answer = take_answer,
+                          .arg = &c};
+    struct id ids[2];
+
+    trace_actor(to->actor);
+    rng_bytes(&to->world->rng, ids, sizeof ids);
+    c.link = must(link_new(&crypto_fast, key, &to->key.public, &ids[0], &ids[1]));
+    for (int i = 0; i < VISIT_ROUNDS && c.reply.message.type == 0; i++) {
+        if (link_wants_hello(c.link))
+            visit.len = link_seal_hello(c.link, bytes);
+        else if (link_up(c.link) && application != NULL)
+            visit.len =
+                link_seal(c.link, LINK_JOIN, application->start, application->len, bytes);
+        else
+            break;
+        guests_take(&to->guests, &visit);
+    }
+    link_free(c.link);
+    joins_follow(to);
+    return c.reply;
+}
+
+/* ---- drawing ---- */
+
+static bool may_invite(const struct machine *m)
+{
+    return joins_is_node(m) || (m->runs && m->number == 0 && m->roster_len == 0);
+}
+
+static bool is_new(const struct machine *m)
+{
+    return m->runs && m->number != 0 && m->roster_len == 0;
+}
+
+/* Returns NULL if no machine fits. */
+static struct machine *draw(struct joins *w, bool (*fits)(const struct machine *m))
+{
+    struct machine *drawn = NULL;
+    uint64_t count = 0;
+
+    for (struct machine *m = w->machine; m < joins_end(w); m++)
+        if (fits(m) && rng_chance(&w->rng, 1, ++count))
+            drawn = m;
+    return drawn;
+}
+
+/* ---- joining ---- */
+
+/* Returns NULL if none was made. */
+static struct joins_invitation *invite(struct joins *w, struct machine *m)
+{
+    struct joins_invitation *i = &w->invitation[w->invitation_count];
+    enum err err;
+
+    if (m == NULL || w->invitation_count == JOINS_INVITATIONS)
+        return NULL;
+    *i = (struct joins_invitation){.inviter = m, .made_s = joins_time(m).wall_s};
+    rng_bytes(&w->rng, &i->key, sizeof i->key);
+    err = council_invite(&m->council, &i->key.public, 1, m->address, i->made_s);
+    trace_actor(m->actor);
+    trace(TRACE_INVITES, w->invitation_count, err);
+    joins_check_invitations(m);
+    joins_follow(m);
+    w->invitation_count += err == ERR_OK;
+    return err == ERR_OK ? i : NULL;
+}
+
+/* Returns false if no answer came. */
+static bool send_application(const struct joins_try *try, const struct key_pair *signer,
+                             struct admission *admission)
+{
+    struct machine *inviter = try->invitation->inviter;
+    struct key_pair key = try->invitation->key;
+    uint8_t bytes[APPLICATION_MAX];
+    struct writer w = writer_of(bytes, sizeof bytes);
+    struct joins_reply reply;
+
+    if (try->cheat == CHEAT_STRANGER)
+        rng_bytes(&inviter->world->rng, &key, sizeof key);
+    application_write(&try->application, &crypto_fast, signer, &key.public, &w);
+    reply = joins_visit(inviter, &key, try->from->host, &w);
+    joins_check_invitations(inviter);
+    if (try->cheat == CHEAT_STRANGER && reply.any)
+        broken("machine %u answers a stranger", inviter->number);
+    if (reply.message.type != LINK_ANSWER && try->cheat < CHEAT_FORGED)
+        broken("machine %u does not answer an application", inviter->number);
+    if (reply.message.type != LINK_ANSWER)
+        return false;
+    if (admission_read(reply.message.payload, reply.message.len, admission) != ERR_OK)
+        broken("the answer of machine %u cannot be read", inviter->number);
+    joins_check_admission(try, admission);
+    return true;
+}
+
+/* A copy applies with the key of a machine that was let in. It never runs as a node. */
+static const struct key_pair *draw_key(struct machine *m, enum joins_cheat cheat)
+{
+    const struct machine *other =
+        &m->world->machine[rng_below(&m->world->rng, JOINS_MACHINES)];
+
+    if (cheat != CHEAT_COPY)
+        return &m->key;
+    return other->roster_len > 0 ? &other->key : &m->world->machine[0].key;
+}
+
+static void apply(struct machine *m, struct joins_invitation *invitation,
+                  enum joins_cheat cheat)
+{
+    struct joins *w = m->world;
+    struct machine *inviter = invitation->inviter;
+    struct key_pair signer = *draw_key(m, cheat);
+    struct joins_try try = {.invitation = invitation,
+                            .application = {.key = signer.public, .port = ROSTER_PORT},
+                            .cheat = cheat,
+                            .from = m};
+    struct admission admission;
+    unsigned verdict;
+
+    if (!joins_reach(m, inviter))
+        return;
+    snprintf(try.application.name, sizeof try.application.name, "%s", m->name);
+    memcpy(try.application.reached, inviter->address, sizeof inviter->address);
+    if (cheat == CHEAT_FOREIGN || rng_chance(&w->rng, 1, 4))
+        try.application.cluster = cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
+    if (cheat == CHEAT_FORGED)
+        rng_bytes(&w->rng, &signer, sizeof signer);
+    trace_actor(m->actor);
+    trace(TRACE_APPLIES, (uint64_t)(invitation - w->invitation), cheat);
+    verdict = send_application(&try, &signer, &admission) ? admission.verdict : 0;
+    trace(TRACE_JUDGES, verdict, 0);
+    w->figure[JOINS_VERDICTS + verdict]++;
+    if (verdict != ADMISSION_GRANTED || cheat != CHEAT_NONE)
+        return;
+    m->admitted = true;
+    if (joins_strikes(w, JOINS_break_off, 3))
+        return;
+    if (m->roster_len == 0) {
+        joins_enter(m, &admission.roster);
+    } else {
+        (void)council_merge(&m->council, &admission.roster, joins_time(m).mono_ms);
+        joins_follow(m);
+    }
+}
+
+/* Some invitations lie unused, for apply_again(). */
+static void join(struct joins *w, struct machine *inviter)
+{
+    struct machine *m = draw(w, is_new);
+    struct joins_invitation *invitation = m != NULL ? invite(w, inviter) : NULL;
+
+    if (invitation == NULL)
+        return;
+    if (joins_strikes(w, JOINS_cheat, 3))
+        apply(m, invitation,
+              (enum joins_cheat)rng_between(&w->rng, CHEAT_COPY, CHEAT_STRANGER));
+    if (rng_chance(&w->rng, 4, 5))
+        apply(m, invitation, CHEAT_NONE);
+}
+
+/* Mostly the machine that used the invitation types the line again. */
+static void apply_again(struct joins *w)
+{
+    struct joins_invitation *i = &w->invitation[rng_below(&w->rng, w->invitation_count)];
+    struct machine *m =
+        i->used && rng_chance(&w->rng, 1, 2) ? joins_find(w, &i->user) : draw(w, is_new);
+
+    if (m != NULL && m != i->inviter && (is_new(m) || joins_is_node(m)))
+        apply(m, i, CHEAT_NONE);
+}
+
+/* ---- removing ---- */
+
+static void remove_set(struct machine *m, unsigned set)
+{
+    struct public_key keys[JOINS_MACHINES];
+    size_t count = 0;
+    enum err err;
+
+    for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
+        if ((set & other->bit) != 0 && other != m)
+            keys[count++] = other->key.public;
+    if (count == 0)
+        return;
+    trace_actor(m->actor);
+    trace(TRACE_REMOVES, set & ~m->bit, 0);
+    err = council_remove(&m->council, keys, count, joins_time(m).mono_ms);
+    joins_check_invitations(m);
+    joins_follow(m);
+    if (err == ERR_OK && (m->live & set & ~m->bit) != 0)
+        broken("machine %u has removed a node, and still lists it", m->number);
+}
+
+/* It may also hit a machine that is only awaited, or is unknown there. */
+static void remove_some(struct joins *w)
+{
+    struct machine *m = draw(w, joins_is_node);
+    unsigned set = 1U << rng_below(&w->rng, JOINS_MACHINES);
+
+    if (m == NULL)
+        return;
+    if (rng_chance(&w->rng, 1, 4))
+        set |= m->wanted;
+    remove_set(m, set);
+}
+
+void joins_people_turn(struct joins *w)
+{
+    /* The first three nodes come soon, so that most of the history has an etcd of three. */
+    if (rng_chance(&w->rng, 1, w->figure[JOINS_ENTRIES] < 2 ? 6 : 70)) {
+        struct machine *inviter = draw(w, may_invite);
+
+        join(w, inviter);
+        if (rng_chance(&w->rng, 1, 2))
+            join(w, rng_chance(&w->rng, 1, 3) ? inviter : draw(w, may_invite));
+    }
+    if (w->invitation_count > 0 && joins_strikes(w, JOINS_reuse, 25))
+        apply_again(w);
+    if (!joins_strikes(w, JOINS_remove, 100))
+        return;
+    remove_some(w);
+    if (rng_chance(&w->rng, 1, 2))
+        remove_some(w);
+    if (rng_chance(&w->rng, 1, 2))
+        join(w, draw(w, may_invite));
+}
+
+/* A node that has removed this one is left alone: it has to say so by itself. */
+void joins_people_tidy(struct joins *w)
+{
+    for (struct machine *m = w->machine; m < joins_end(w); m++) {
+        unsigned silent = 0;
+
+        for (struct machine *other = w->machine; other < joins_end(w); other++)
+            if (other->dead || ((other->removed & m->bit) == 0 &&
+                                (!joins_is_node(other) || (other->live & m->bit) == 0)))
+                silent |= other->bit;
+        if (joins_is_node(m))
+            remove_set(m, silent & m->live);
+    }
+}

@@ -1,0 +1,198 @@
+/* tests/simulation/joins/check.c: what is promised of joins, lists of nodes and eras (joins.h). */
+#include <string.h>
+
+#include "tests/simulation/broken.h"
+#include "tests/simulation/joins/joins.h"
+
+/* ---- lists ---- */
+
+void joins_check_next(struct machine *m, const struct roster *next)
+{
+    const struct roster *now = &m->council.roster;
+
+    if (next->era < now->era)
+        broken("machine %u goes back to an earlier era", m->number);
+    for (const struct roster_node *n = now->node; n < now->node + now->count; n++) {
+        if (roster_find(next, &n->key) == NULL)
+            broken("machine %u forgets the node %s", m->number, n->name);
+        if (n->removed && roster_is_live(next, &n->key))
+            broken("machine %u takes the removed node %s back", m->number, n->name);
+    }
+    for (const struct roster_node *n = next->node; n < next->node + next->count; n++) {
+        const struct machine *listed = joins_find(m->world, &n->key);
+
+        if (listed == NULL || !listed->admitted)
+            broken("machine %u lists %s, which nobody has let in", m->number, n->name);
+    }
+}
+
+static void check_names(const struct machine *m)
+{
+    const struct roster *roster = &m->council.roster;
+    char names[JOINS_MACHINES][ROSTER_NAME_SIZE];
+    size_t count = 0;
+
+    for (size_t i = 0; i < roster->count; i++) {
+        if (roster->node[i].removed)
+            continue;
+        roster_name(roster, &roster->node[i], names[count]);
+        for (size_t k = 0; k < count; k++)
+            if (strcmp(names[k], names[count]) == 0)
+                broken("machine %u shows two nodes as %s", m->number, names[k]);
+        count++;
+    }
+}
+
+static bool is_saved(const struct writer *w, const char *text, size_t len)
+{
+    return w->len == len && memcmp(w->start, text, len) == 0;
+}
+
+void joins_check_roster(const struct machine *m)
+{
+    char text[ROSTER_TEXT_MAX];
+    struct writer w = writer_of(text, sizeof text);
+
+    if (m->council.roster.count > 0)
+        roster_write(&m->council.roster, &m->key.public, &w);
+    if (!is_saved(&w, m->roster_text, m->roster_len))
+        broken("machine %u uses another list of nodes than its disk has", m->number);
+    check_names(m);
+}
+
+void joins_check_invitations(const struct machine *m)
+{
+    char text[INVITATIONS_TEXT_MAX];
+    struct writer w = writer_of(text, sizeof text);
+
+    if (m->council.invitations.count > 0)
+        invitations_write(&m->council.invitations, &w);
+    if (!is_saved(&w, m->invitations_text, m->invitations_len))
+        broken("machine %u uses other invitations than its disk has", m->number);
+}
+
+/* ---- applications ---- */
+
+static bool is_past(const struct joins_invitation *i)
+{
+    return joins_time(i->inviter).wall_s >= i->made_s + INVITATION_GOOD_S;
+}
+
+static void check_granted(const struct joins_try *try, const struct roster *roster)
+{
+    struct joins_invitation *i = try->invitation;
+    const struct public_key *key = &try->application.key;
+    const struct roster_node *known = roster_find(&i->inviter->council.roster, key);
+    const unsigned number = i->inviter->number;
+
+    if (try->cheat == CHEAT_FOREIGN)
+        broken("machine %u lets in the log of another cluster", number);
+    if (!roster_is_live(roster, key))
+        broken("machine %u grants a list that lacks the new node", number);
+    /* A node may ask for the list again, from its own address. */
+    if (known != NULL && strcmp(known->address, try->from->address) == 0)
+        return;
+    if (known != NULL)
+        broken("machine %u lets in a copy of %s", number, known->name);
+    if (is_past(i))
+        broken("machine %u takes an invitation after its hour", number);
+    if (i->used && !roster_same_key(&i->user, key))
+        broken("machine %u lets in two machines with one invitation", number);
+    i->used = true;
+    i->user = *key;
+}
+
+void joins_check_admission(const struct joins_try *try, const struct admission *admission)
+{
+    const struct joins_invitation *i = try->invitation;
+    const enum admission_verdict verdict = admission->verdict;
+
+    if (try->cheat == CHEAT_FORGED)
+        broken("machine %u believes a forged proof", i->inviter->number);
+    if (verdict == ADMISSION_GRANTED)
+        check_granted(try, &admission->roster);
+    if ((verdict == ADMISSION_USED && !i->used) ||
+        (verdict == ADMISSION_ENDED && !i->used && !is_past(i) &&
+         !council_is_out(&i->inviter->council)) ||
+        (verdict == ADMISSION_FOREIGN && try->cheat != CHEAT_FOREIGN) ||
+        (verdict == ADMISSION_FAILED &&
+         i->inviter->disk_fails_ms <= i->inviter->world->now_ms) ||
+        verdict == ADMISSION_FULL)
+        broken("machine %u refuses with verdict %d, which is not true",
+               i->inviter->number, (int)verdict);
+}
+
+/* ---- eras ---- */
+
+/* True if each report of `other` that m may still go by says that etcd works, and that m could be a member. */
+static bool is_known_to_work(const struct machine *m, const struct machine *other)
+{
+    return other->works_ms != 0 && other->data != NULL &&
+           m->world->now_ms - other->works_ms > JOINS_LATE_MS + COUNCIL_HEARD_MS &&
+           other->data->era == m->council.roster.era && !other->data->full &&
+           other->data->version <= m->version;
+}
+
+void joins_check_era(const struct machine *m)
+{
+    if (!joins_is_node(m))
+        broken("machine %u is removed, and begins an era", m->number);
+    for (struct machine *other = m->world->machine; other < joins_end(m->world);
+         other++) {
+        const uint64_t heard_ms = m->heard_ms[other->number];
+
+        if ((m->live & other->bit) == 0)
+            continue;
+        if (other != m &&
+            (heard_ms == 0 || m->world->now_ms - heard_ms >= COUNCIL_HEARD_MS))
+            broken("machine %u begins an era, and does not hear machine %u", m->number,
+                   other->number);
+        if (is_known_to_work(m, other))
+            broken("machine %u begins an era, though etcd works at machine %u", m->number,
+                   other->number);
+    }
+}
+
+/* ---- after the faults ---- */
+
+/* The text of a list, without the line that names its owner. */
+static bool have_same_list(const struct machine *a, const struct machine *b)
+{
+    const char *self = strstr(a->roster_text, "self ");
+    const size_t from = (size_t)(strchr(self, '\n') - a->roster_text);
+
+    return a->council.roster.era == b->council.roster.era &&
+           a->roster_len == b->roster_len &&
+           memcmp(a->roster_text + from, b->roster_text + from, a->roster_len - from) ==
+               0;
+}
+
+static const char *find_amiss(const struct machine *m, const struct machine *other)
+{
+    if (other->runs && (other->removed & m->bit) != 0)
+        return "does not know that it is removed";
+    if (!joins_is_node(other))
+        return "lists a node that is gone";
+    if (!have_same_list(m, other))
+        return "has another list than one of its nodes";
+    if ((m->wanted & other->bit) != 0 && (other->works_ms == 0 || other->data->full))
+        return "wants a member of etcd that does not work";
+    return NULL;
+}
+
+/* Nodes that remove each other while they are cut apart can part for good. Each part has to be well then. */
+const char *joins_unsettled(const struct joins *w, unsigned *number)
+{
+    for (*number = 0; *number < JOINS_MACHINES; ++*number) {
+        const struct machine *m = &w->machine[*number];
+
+        for (unsigned i = 0; i < JOINS_MACHINES && joins_is_node(m); i++) {
+            const char *amiss =
+                (m->live & 1U << i) != 0 ? find_amiss(m, &w->machine[i]) : NULL;
+
+            if (amiss != NULL)
+                return amiss;
+        }
+    }
+    return NULL;
+}

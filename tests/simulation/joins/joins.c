@@ -1,0 +1,521 @@
+/* tests/simulation/joins/joins.c: the history, the machines and the network (joins.h). */
+#include "tests/simulation/joins/joins.h"
+
+#include <assert.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/log.h"
+#include "replica/membership/etcd_bootstrap.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/fastcrypto.h"
+#include "tests/simulation/must_alloc.h"
+#include "tests/simulation/trace.h"
+
+enum {
+    TURN_MS = 250,
+    FIRST_WALL_S = 1800000000,
+    TIDY_MS = 20000, /* between two looks of a person, after the faults */
+    /* After the faults, all has to be well within so long. STEWARD_IDLE_MS would hide a cause that the steward misses. */
+    SETTLE_MS = 3 * 60 * 1000,
+    STAYS_MS = JOINS_LATE_MS + 1000, /* and it has to stay so for so long */
+};
+static_assert((int)SETTLE_MS < (int)STEWARD_IDLE_MS, "see above");
+static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
+
+#define JOINS_FAULT_NAME(name, text) {#name, text},
+static const struct fault_name fault_names[] = {JOINS_FAULTS(JOINS_FAULT_NAME)};
+
+/* council_config.random has no argument. */
+static struct rng secrets;
+
+/* ---- looking ---- */
+
+bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t of)
+{
+    const bool strikes = w->has[fault] && rng_chance(&w->rng, 1, of);
+
+    w->figure[JOINS_STRUCK + fault] += strikes;
+    return strikes;
+}
+
+struct council_time joins_time(const struct machine *m)
+{
+    const struct joins *w = m->world;
+
+    return (struct council_time){.mono_ms = 1 + w->now_ms - m->boot_ms,
+                                 .wall_s = FIRST_WALL_S + w->now_ms / 1000 +
+                                           w->skipped_s - m->behind_s};
+}
+
+static bool way_is_open(const struct machine *from, const struct machine *to)
+{
+    return from->cut_ms[to->number] <= from->world->now_ms;
+}
+
+bool joins_reach(const struct machine *a, const struct machine *b)
+{
+    return a->runs && b->runs && way_is_open(a, b) && way_is_open(b, a);
+}
+
+bool joins_is_node(const struct machine *m)
+{
+    return m->runs && (m->live & m->bit) != 0;
+}
+
+struct machine *joins_find(struct joins *w, const struct public_key *key)
+{
+    for (struct machine *m = w->machine; m < joins_end(w); m++)
+        if (roster_same_key(&m->key.public, key))
+            return m;
+    return NULL;
+}
+
+/* ---- what a council is given ---- */
+
+static bool disk_fails(const struct machine *m)
+{
+    return m->world->now_ms < m->disk_fails_ms;
+}
+
+static void write_roster(struct machine *m, const struct roster *roster)
+{
+    struct writer text = writer_of(m->roster_text, sizeof m->roster_text);
+
+    roster_write(roster, &m->key.public, &text);
+    m->roster_len = text.len;
+    trace(TRACE_LIST_SAVED, roster->count, roster->era);
+}
+
+static enum err save_roster(void *arg, const struct roster *roster)
+{
+    joins_check_next(arg, roster);
+    if (disk_fails(arg))
+        return ERR_FULL;
+    write_roster(arg, roster);
+    return ERR_OK;
+}
+
+static enum err save_invitations(void *arg, const struct invitations *list)
+{
+    struct machine *m = arg;
+    struct writer text = writer_of(m->invitations_text, sizeof m->invitations_text);
+
+    if (disk_fails(m))
+        return ERR_FULL;
+    invitations_write(list, &text);
+    m->invitations_len = text.len;
+    return ERR_OK;
+}
+
+static enum err found(void *arg, uint64_t era)
+{
+    struct machine *m = arg;
+
+    joins_check_era(m);
+    if (disk_fails(m))
+        return ERR_FULL;
+    m->founds = era;
+    m->world->figure[JOINS_ERAS]++;
+    return ERR_OK;
+}
+
+static void send_list(void *arg, const struct public_key *key, const uint8_t *bytes,
+                      size_t len)
+{
+    struct machine *m = arg;
+    struct joins *w = m->world;
+    struct machine *to = joins_find(w, key);
+
+    if (!to->runs || !way_is_open(m, to) || joins_strikes(w, JOINS_lose, 5))
+        return;
+    for (int copies = 1 + joins_strikes(w, JOINS_repeat, 10);
+         copies > 0 && w->flight_count < JOINS_FLIGHTS; copies--) {
+        const bool late = copies > 1 || joins_strikes(w, JOINS_late, 5);
+
+        w->flight[w->flight_count++] = (struct joins_flight){
+            .from = m,
+            .to = to,
+            .due_ms = w->now_ms + (late ? rng_wide(&w->rng, TURN_MS, JOINS_LATE_MS) : 0),
+            .bytes = memcpy(must(malloc(len)), bytes, len),
+            .len = len};
+    }
+}
+
+static void draw_secret(void *to, size_t len)
+{
+    rng_bytes(&secrets, to, len);
+}
+
+/* ---- a machine ---- */
+
+static void read_sets(struct machine *m)
+{
+    const struct roster *roster = &m->council.roster;
+    const struct roster_node *members[ROSTER_MEMBERS];
+    struct conf_peer peers[CONF_MEMBERS_MAX];
+    struct public_key key;
+
+    m->followed = m->council.changes;
+    m->live = m->removed = m->peers = m->wanted = 0;
+    for (const struct roster_node *n = roster->node; n < roster->node + roster->count;
+         n++)
+        *(n->removed ? &m->removed : &m->live) |= joins_find(m->world, &n->key)->bit;
+    for (size_t i = roster_members(roster, members); i > 0; i--)
+        m->wanted |= joins_find(m->world, &members[i - 1]->key)->bit;
+    for (size_t i = council_peers(&m->council, peers); i > 0; i--) {
+        memcpy(key.byte, peers[i - 1].key, sizeof key.byte);
+        if (!peers[i - 1].gone)
+            m->peers |= joins_find(m->world, &key)->bit;
+    }
+}
+
+void joins_follow(struct machine *m)
+{
+    if (m->followed == m->council.changes)
+        return;
+    joins_check_roster(m);
+    read_sets(m);
+}
+
+static void start(struct machine *m)
+{
+    struct council *c = &m->council;
+
+    trace_actor(m->actor);
+    trace(TRACE_BOOTS, 0, 0);
+    guests_clear(&m->guests);
+    memset(c, 0, sizeof *c);
+    memset(m->heard_ms, 0, sizeof m->heard_ms);
+    c->config = (struct council_config){.own = m->key.public,
+                                        .save_roster = save_roster,
+                                        .save_invitations = save_invitations,
+                                        .found = found,
+                                        .send = send_list,
+                                        .random = draw_secret,
+                                        .arg = m};
+    snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
+    m->guests = (struct guests){.council = c, .crypto = &crypto_fast, .key = &m->key};
+    if ((m->roster_len > 0 &&
+         roster_read(m->roster_text, m->roster_len, &c->roster, NULL) != ERR_OK) ||
+        (m->invitations_len > 0 &&
+         invitations_read(m->invitations_text, m->invitations_len, &c->invitations) !=
+             ERR_OK))
+        broken("machine %u cannot read what it has saved", m->number);
+    m->runs = true;
+    m->boot_ms = m->world->now_ms;
+    joins_check_roster(m);
+    joins_check_invitations(m);
+    read_sets(m);
+}
+
+void joins_enter(struct machine *m, const struct roster *roster)
+{
+    trace_actor(m->actor);
+    joins_check_next(m, roster);
+    write_roster(m, roster);
+    m->world->figure[JOINS_ENTRIES]++;
+    start(m);
+}
+
+static void stop(struct machine *m, uint64_t for_ms)
+{
+    trace(TRACE_HALTS, m->dead ? 0 : for_ms, m->dead);
+    m->runs = false;
+    m->works_ms = 0;
+    m->start_ms = m->world->now_ms + for_ms;
+}
+
+static void take_turn(struct machine *m)
+{
+    struct report report;
+
+    if (!m->runs && !m->dead && m->start_ms <= m->world->now_ms)
+        start(m);
+    if (!m->runs || m->council.roster.count == 0)
+        return;
+    trace_actor(m->actor);
+    report = joins_etcd_turn(m);
+    council_turn(&m->council, &report, joins_time(m).mono_ms);
+    /* The steward tries again if the disk has failed. */
+    (void)steward_turn(&m->council, joins_time(m).mono_ms);
+    joins_follow(m);
+}
+
+/* ---- the network ---- */
+
+static bool lingers(const struct machine *m, const struct machine *other)
+{
+    for (size_t i = 0; i < m->council.heard_count; i++)
+        if (roster_same_key(&m->council.heard[i].key, &other->key.public))
+            return m->council.heard[i].linger_ms != 0;
+    return false;
+}
+
+/* True if this LINK_NODES has the machine as removed. */
+static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
+{
+    struct report report;
+    struct roster roster;
+
+    return report_read(bytes, len, &report, &roster) == ERR_OK &&
+           roster_find(&roster, &m->key.public) != NULL &&
+           !roster_is_live(&roster, &m->key.public);
+}
+
+static void take_list(struct machine *m, const struct machine *from, const uint8_t *bytes,
+                      size_t len)
+{
+    const uint64_t changes = m->council.changes;
+    /* Of two nodes that remove each other at once, the one with the greater key listens. */
+    const bool listens = (m->live & from->bit) != 0 ||
+                         (lingers(m, from) && memcmp(&m->key.public, &from->key.public,
+                                                     PUBLIC_KEY_BYTES) > 0);
+    const bool goes = listens && removes(bytes, len, m);
+    enum err err;
+
+    trace_actor(m->actor);
+    err = council_take(&m->council, &from->key.public, bytes, len, joins_time(m).mono_ms);
+    if (err != ERR_OK && !disk_fails(m))
+        broken("machine %u cannot take the list of machine %u", m->number, from->number);
+    if (goes && !council_is_out(&m->council))
+        broken("machine %u hears that it is removed, and goes on", m->number);
+    if ((m->live & from->bit) == 0 && !goes && m->council.changes != changes)
+        broken("machine %u is removed, and has changed the list of machine %u",
+               from->number, m->number);
+    m->heard_ms[from->number] = m->world->now_ms;
+    joins_follow(m);
+}
+
+/* A machine that is no peer of the receiver gets no further than its HELLO. */
+static void knock(struct machine *from, struct machine *to)
+{
+    const bool known = ((to->live | to->removed) & from->bit) != 0;
+    const struct joins_reply reply = joins_visit(to, &from->key, from->host, NULL);
+
+    if (reply.any && !known)
+        broken("machine %u answers machine %u, which is not in its list", to->number,
+               from->number);
+    if (reply.message.type != LINK_NODES || joins_strikes(to->world, JOINS_lose, 5))
+        return;
+    to->world->figure[JOINS_FAREWELLS]++;
+    take_list(from, to, reply.message.payload, reply.message.len);
+}
+
+static void deliver(struct joins *w)
+{
+    size_t kept = 0;
+
+    /* Nothing is sent meanwhile: only council_turn() sends. */
+    for (const struct joins_flight *f = w->flight; f < w->flight + w->flight_count; f++) {
+        if (f->due_ms > w->now_ms) {
+            w->flight[kept++] = *f;
+            continue;
+        }
+        w->figure[JOINS_MESSAGES]++;
+        if (f->to->runs && (f->to->peers & f->from->bit) != 0)
+            take_list(f->to, f->from, f->bytes, f->len);
+        else if (joins_reach(f->from, f->to) && (f->from->peers & f->to->bit) != 0)
+            knock(f->from, f->to);
+        free(f->bytes);
+    }
+    w->flight_count = kept;
+}
+
+/* ---- faults ---- */
+
+static void cut(struct machine *m, uint64_t for_ms)
+{
+    struct joins *w = m->world;
+    const bool all = rng_chance(&w->rng, 1, 2);
+
+    for (struct machine *other = w->machine; other < joins_end(w); other++) {
+        if (other == m || (!all && rng_chance(&w->rng, 2, 3)))
+            continue;
+        trace(TRACE_WAY_CUT, m->number, other->number);
+        m->cut_ms[other->number] = w->now_ms + for_ms;
+        if (all)
+            other->cut_ms[m->number] = w->now_ms + for_ms;
+    }
+}
+
+static void move_clock(struct machine *m)
+{
+    struct joins *w = m->world;
+
+    if (rng_chance(&w->rng, 1, 2))
+        w->skipped_s += rng_between(&w->rng, 1, INVITATION_GOOD_S + INVITATION_GRACE_S);
+    else
+        m->behind_s = rng_below(&w->rng, 200);
+    trace(TRACE_CLOCK, joins_time(m).wall_s, 0);
+}
+
+static void strike(struct joins *w)
+{
+    struct machine *m = &w->machine[rng_below(&w->rng, JOINS_MACHINES)];
+    const uint64_t for_ms = rng_wide(&w->rng, TURN_MS, 40000);
+
+    if (!m->runs || !m->admitted)
+        return;
+    trace_actor(m->actor);
+    if (joins_strikes(w, JOINS_cut, 40))
+        cut(m, for_ms);
+    if (joins_strikes(w, JOINS_clock, 80))
+        move_clock(m);
+    if (joins_strikes(w, JOINS_disk, 50)) {
+        trace(TRACE_FULL, for_ms, 0);
+        m->disk_fails_ms = w->now_ms + for_ms;
+    }
+    if (m->data != NULL && joins_strikes(w, JOINS_full, 200))
+        m->data->full = true;
+    if (m->data != NULL && joins_strikes(w, JOINS_wipe, 60)) {
+        trace(TRACE_MEMBER_WIPED, 0, 0);
+        m->data = NULL;
+    }
+    if (joins_strikes(w, JOINS_upgrade, 100))
+        m->version = 305;
+    m->dead = m->live != 0 && joins_strikes(w, JOINS_die, 250);
+    if (m->dead || joins_strikes(w, JOINS_crash, 40))
+        stop(m, for_ms);
+}
+
+/* ---- the history ---- */
+
+static void make_machine(struct joins *w, unsigned number)
+{
+    static const char *const names[] = {"debian", "debian", "debian-2", "tally"};
+    struct machine *m = &w->machine[number];
+    /* Now and then a machine has the address of an earlier one, and can only replace it. */
+    const unsigned host = number > 3 && rng_chance(&w->rng, 1, 6) ? number - 4 : number;
+
+    m->world = w;
+    m->number = number;
+    m->bit = 1U << number;
+    m->name = names[rng_below(&w->rng, sizeof names / sizeof *names)];
+    m->version = rng_chance(&w->rng, 1, 3) ? 304 : 305;
+    m->admitted = number == 0;
+    draw_secret(&m->key, sizeof m->key);
+    snprintf(m->actor, sizeof m->actor, "m%u", number % JOINS_MACHINES);
+    snprintf(m->host, sizeof m->host, "192.0.2.%u", host + 1);
+    roster_address(m->host, ROSTER_PORT, m->address);
+}
+
+static void turn(struct joins *w)
+{
+    w->now_ms += TURN_MS;
+    deliver(w);
+    for (struct machine *m = w->machine; m < joins_end(w); m++)
+        take_turn(m);
+}
+
+static void end_faults(struct joins *w)
+{
+    trace_actor("");
+    trace(TRACE_CALM, 0, 0);
+    memset(w->has, 0, sizeof w->has);
+    for (struct machine *m = w->machine; m < joins_end(w); m++) {
+        m->start_ms = m->disk_fails_ms = 0;
+        memset(m->cut_ms, 0, sizeof m->cut_ms);
+    }
+}
+
+/* The last events before the failure show where each machine is stuck. */
+static void describe(const struct joins *w)
+{
+    for (const struct machine *m = w->machine; m < joins_end(w); m++) {
+        trace_actor(m->actor);
+        if (joins_is_node(m))
+            log_info("era %" PRIu64
+                     ", live %#x, wanted %#x; etcd %u, voters %#x, it knows of %u",
+                     m->council.roster.era, m->live, m->wanted, m->version,
+                     m->data != NULL ? m->data->voters : 0, m->voters);
+    }
+}
+
+static void settle(struct joins *w)
+{
+    const uint64_t calm_ms = w->now_ms;
+    uint64_t amiss_ms = calm_ms, limit_ms = SETTLE_MS;
+
+    while (w->now_ms - amiss_ms < STAYS_MS) {
+        const char *amiss;
+        unsigned number;
+
+        turn(w);
+        if ((w->now_ms - calm_ms) % TIDY_MS == 0)
+            joins_people_tidy(w);
+        amiss = joins_unsettled(w, &number);
+        if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_misleads(w))
+            limit_ms += STEWARD_IDLE_MS;
+        if (amiss != NULL && w->now_ms - calm_ms > limit_ms) {
+            describe(w);
+            broken("long after the last fault, machine %u %s", number, amiss);
+        }
+        if (amiss != NULL)
+            amiss_ms = w->now_ms;
+    }
+    w->figure[JOINS_SETTLE_MS] = amiss_ms - calm_ms;
+    w->figure[JOINS_HISTORIES] = 1;
+    trace(TRACE_EQUAL, amiss_ms - calm_ms, 0);
+}
+
+static void run(const struct sim_options *options, struct sim_result *result)
+{
+    struct joins *w = must(calloc(1, sizeof *w));
+
+    memset(result, 0, sizeof *result);
+    w->figure = result->figure;
+    mutants_set(options->mutant);
+    trace_begin(options->seed, &w->now_ms, options->verbose);
+    rng_seed(&w->rng, options->seed, 0);
+    rng_seed(&secrets, options->seed, 1);
+    for (unsigned i = 0; i < JOINS_FAULT_COUNT; i++)
+        w->has[i] = rng_chance(&w->rng, 2, 3) && (options->without & 1U << i) == 0;
+    for (unsigned i = 0; i < JOINS_MACHINES; i++)
+        make_machine(w, i);
+    while (w->now_ms < options->length_ms) {
+        turn(w);
+        joins_people_turn(w);
+        strike(w);
+    }
+    end_faults(w);
+    settle(w);
+    result->hash = trace_hash();
+    result->simulated_ms = w->now_ms;
+    for (size_t i = 0; i < w->flight_count; i++)
+        free(w->flight[i].bytes);
+    for (struct machine *m = w->machine; m < joins_end(w); m++)
+        guests_clear(&m->guests);
+    free(w);
+}
+
+static void print(const struct sim_result *sum)
+{
+    static const char *const verdicts[ADMISSION_FAILED + 1] = {
+        "no answer", "granted", "used",    "ended", "copy",
+        "removed",   "foreign", "address", "full",  "failed"};
+    const uint64_t *f = sum->figure;
+
+    printf("nodes        %" PRIu64 " entered, %" PRIu64 " farewells, %" PRIu64
+           " eras, %" PRIu64 " lists sent\n",
+           f[JOINS_ENTRIES], f[JOINS_FAREWELLS], f[JOINS_ERAS], f[JOINS_MESSAGES]);
+    printf("applications");
+    for (unsigned i = 0; i <= ADMISSION_FAILED; i++)
+        printf("%s %s %" PRIu64, i > 0 ? "," : "", verdicts[i], f[JOINS_VERDICTS + i]);
+    printf("\nfaults      ");
+    for (unsigned i = 0; i < JOINS_FAULT_COUNT; i++)
+        printf("%s %s %" PRIu64, i > 0 ? "," : "", fault_names[i].name,
+               f[JOINS_STRUCK + i]);
+    printf("\nsettled      %" PRIu64 " ms after the last fault, on average\n",
+           f[JOINS_HISTORIES] > 0 ? f[JOINS_SETTLE_MS] / f[JOINS_HISTORIES] : 0);
+}
+
+const struct kind kind_joins = {.option = " --joins",
+                                .length_ms = UINT64_C(60) * 1000,
+                                .seconds_max = 60,
+                                .faults = fault_names,
+                                .fault_count = JOINS_FAULT_COUNT,
+                                .mutants = &mutants_of_joins,
+                                .run = run,
+                                .print = print};

@@ -1,0 +1,90 @@
+#include "tests/simulation/models/generic_component.h"
+
+#include <string.h>
+
+#include "tests/simulation/broken.h"
+#include "tests/simulation/cluster/standalone.h"
+#include "tests/simulation/trace.h"
+
+/* Few of them, so that nodes often mean the same. */
+static struct msg_text draw_word(struct rng *rng)
+{
+    static const char *const words[] = {"a", "b", "c", "ab", "long-one"};
+    const char *word = words[rng_below(rng, sizeof words / sizeof *words)];
+
+    return (struct msg_text){word, (uint8_t)strlen(word)};
+}
+
+static bool offers(const struct verb_row *verb, enum verb_option option)
+{
+    return verb_takes(verb, EVERYWHERE, option);
+}
+
+static struct msg_ask draw_question(const struct component *component, struct rng *rng)
+{
+    const struct msg_text name = draw_word(rng);
+    const struct verb_row *verb;
+    struct msg_ask ask = {.name_len = name.len};
+    size_t count = 0;
+
+    while (component->verbs[count] != NULL)
+        count++;
+    verb = component->verbs[rng_below(rng, count)];
+    ask.verb = verb->number;
+    memcpy(ask.name, name.bytes, name.len);
+    rng_bytes(rng, &ask.id, sizeof ask.id);
+    if (verb->has_value)
+        ask.text = draw_word(rng);
+    if (offers(verb, OPTION_OF))
+        ask.of = draw_word(rng);
+    if (offers(verb, OPTION_BY))
+        ask.amount = (int32_t)rng_wide(rng, 1, 5);
+    if (offers(verb, OPTION_MAX))
+        ask.max = (int64_t)rng_wide(rng, 1, 100);
+    if (offers(verb, OPTION_FOR) && rng_chance(rng, 1, 2))
+        ask.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
+    ask.compares = offers(verb, OPTION_IF) && rng_chance(rng, 1, 2);
+    if (ask.compares)
+        ask.old = draw_word(rng);
+    return ask;
+}
+
+bool sim_further_verb(uint8_t verb)
+{
+    return sim_further_component(verb / VERBS_OF(1));
+}
+
+void sim_further_answered(struct member *m, const struct msg_ask *ask,
+                          const struct msg_answer *answer)
+{
+    if (!id_equal(&answer->id, &ask->id))
+        broken("an answer has another id than its question");
+    if (answer->status == STATUS_ERROR)
+        broken("a good question of verb %u is refused", ask->verb);
+    m->cluster->figures->further += status_has_number(answer->status);
+}
+
+static void call(struct cluster *c, const struct component *component, struct rng *rng)
+{
+    struct member *m = c->member[rng_below(rng, c->plan.nodes)];
+    const struct msg_ask ask = draw_question(component, rng);
+    struct msg_answer answer;
+
+    if (m->node == c->plan.witness || alone_is_unknown(m))
+        return;
+    trace_actor(m->name);
+    if (!core_looks(ask.verb)) {
+        load_ask(m, &ask);
+    } else if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
+        core_set_wall(node_core(m->process), member_time(m).wall_ms);
+        node_get(m->process, &ask, &answer);
+        sim_further_answered(m, &ask, &answer);
+    }
+}
+
+void sim_further_call(struct cluster *c, struct rng *rng)
+{
+    for (unsigned i = 1; i < COMPONENT_END; i++)
+        if (sim_further_component((uint8_t)i) && components[i]->verbs[0] != NULL)
+            call(c, components[i], rng);
+}

@@ -1,0 +1,543 @@
+#include "tests/simulation/models/notes.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/simulation/broken.h"
+#include "tests/simulation/cluster/standalone.h"
+#include "tests/simulation/idmap.h"
+#include "tests/simulation/models/generic_component.h"
+#include "tests/simulation/must_alloc.h"
+#include "tests/simulation/trace.h"
+
+/* Keys below PLAIN are written again and again. Each of the others is a voucher: the first caller who asks for it gets it. */
+enum {
+    PLAIN = 5,
+    VOUCHERS = 400,
+    KEYS = PLAIN + VOUCHERS,
+    VOUCHER_MS = 20 * 1000, /* a new one comes about as often */
+    VALUE_MAX = 24,
+    AGREE_MS = 500,
+    SETTLED_MS = 10 * 1000, /* after so long, a write that has lost is dropped */
+};
+
+/* A block that drops an entry. */
+struct dropping {
+    struct archived *block;
+    bool blind; /* its node did not hold all that others had written under the key */
+    struct dropping *next;
+};
+
+struct put {
+    struct archived *block;
+    struct id id;
+    uint64_t when_ms, ends_ms, stamp_ms;
+    uint64_t saw_ms; /* the highest rank that its node saw */
+    bool claims;
+    uint8_t len;
+    char value[VALUE_MAX];
+    uint32_t passed; /* nodes that held it while another one stood above it: bits */
+    struct dropping *drops;
+};
+
+struct key {
+    struct put *puts;
+    size_t count, size;
+    int64_t winner; /* of a voucher, the put of who heard FINAL; -1 */
+};
+
+/* A value that is on its way: questions point to it. */
+struct value {
+    struct value *next;
+    uint8_t len;
+    char text[VALUE_MAX];
+};
+
+struct sim_notes {
+    struct cluster *cluster;
+    struct rng rng;
+    struct key key[KEYS];
+    struct value *values;
+    unsigned written;
+};
+
+/* ---- what is written ---- */
+
+static unsigned key_number(const char *key, size_t len)
+{
+    unsigned number = 0;
+
+    if (len != 4 || key[0] != 'n')
+        broken("a note stands in a block that nobody asked for");
+    for (size_t i = 1; i < len; i++)
+        number = 10 * number + (unsigned)(key[i] - '0');
+    return number;
+}
+
+static struct put *find(struct key *key, const struct id *id, const struct id *stream,
+                        const struct archive *a, uint64_t number)
+{
+    for (size_t i = key->count; i > 0; i--) {
+        struct put *put = &key->puts[i - 1];
+
+        if (id_equal(&put->id, id) &&
+            (stream == NULL ||
+             (put->block->number == number &&
+              id_equal(&archive_stream(a, put->block->stream)->id, stream))))
+            return put;
+    }
+    return NULL;
+}
+
+static void add_drop(struct key *key, const struct archive *a, struct archived *block,
+                     const struct op *op, const struct held *seen)
+{
+    struct dropping *drop = must(malloc(sizeof *drop));
+    struct id stream;
+    struct put *put;
+
+    memcpy(stream.byte, op->text, ID_BYTES);
+    put = find(key, &op->id, &stream, a, (uint64_t)op->value);
+    if (put == NULL)
+        broken("a note is written over that nobody wrote");
+    *drop = (struct dropping){.block = block, .next = put->drops};
+    for (size_t i = 0; i < key->count; i++)
+        drop->blind = drop->blind || !held_has(a, seen, key->puts[i].block);
+    put->drops = drop;
+}
+
+/* True if the entry is part of what such a node holds. */
+static bool is_there(const struct archive *a, const struct held *held,
+                     const struct put *put)
+{
+    if (!held_has(a, held, put->block))
+        return false;
+    for (const struct dropping *d = put->drops; d != NULL; d = d->next)
+        if (held_has(a, held, d->block))
+            return false;
+    return true;
+}
+
+static void add_put(struct key *key, const struct archive *a, struct archived *block,
+                    const struct op *op, const struct held *seen, uint64_t stamp_ms)
+{
+    struct put *put;
+    uint64_t saw_ms = 0;
+
+    for (size_t i = 0; i < key->count; i++)
+        if (is_there(a, seen, &key->puts[i]) && key->puts[i].when_ms > saw_ms)
+            saw_ms = key->puts[i].when_ms;
+    if (saw_ms >= (uint64_t)op->before)
+        broken("a note does not rank above all that its node saw");
+    if (key->count == key->size) {
+        key->size = key->size == 0 ? 8 : 2 * key->size;
+        key->puts = must(realloc(key->puts, key->size * sizeof *key->puts));
+    }
+    put = &key->puts[key->count++];
+    *put = (struct put){.block = block,
+                        .id = op->id,
+                        .when_ms = (uint64_t)op->before,
+                        .ends_ms = (uint64_t)op->value,
+                        .stamp_ms = stamp_ms,
+                        .saw_ms = saw_ms,
+                        .claims = op->kind == OP_CLAIM,
+                        .len = op->text_len};
+    memcpy(put->value, op->text, op->text_len);
+}
+
+static void on_entry(void *arg, struct archived *block, const struct op *op,
+                     const struct held *seen, uint64_t stamp_ms)
+{
+    struct sim_notes *n = arg;
+    const struct archive *a = n->cluster->archive;
+    struct key *key = &n->key[key_number(op->key, op->key_len)];
+
+    if (op->kind == OP_DROP)
+        add_drop(key, a, block, op, seen);
+    else
+        add_put(key, a, block, op, seen, stamp_ms);
+}
+
+/* ---- what holds ---- */
+
+static int order(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* Above 0 if x holds where both are. */
+static int compare(const struct archive *a, const struct put *x, const struct put *y)
+{
+    const int by[] = {
+        order(x->when_ms, y->when_ms),
+        order(!x->claims, !y->claims),
+        x->claims && y->claims ? order(y->stamp_ms, x->stamp_ms) : 0,
+        memcmp(x->id.byte, y->id.byte, ID_BYTES),
+        memcmp(archive_stream(a, x->block->stream)->id.byte,
+               archive_stream(a, y->block->stream)->id.byte, ID_BYTES),
+        order(x->block->number, y->block->number),
+    };
+
+    for (size_t i = 0; i < sizeof by / sizeof *by; i++)
+        if (by[i] != 0)
+            return by[i];
+    return 0;
+}
+
+static struct put *holder(const struct archive *a, const struct held *held,
+                          struct key *key)
+{
+    struct put *first = NULL;
+
+    for (size_t i = 0; i < key->count; i++)
+        if (is_there(a, held, &key->puts[i]) &&
+            (first == NULL || compare(a, &key->puts[i], first) > 0))
+            first = &key->puts[i];
+    return first;
+}
+
+/* Did a node end what stood above the entry, and did not know of that? */
+static bool was_uncovered(const struct member *m, const struct key *key,
+                          const struct put *put)
+{
+    const struct archive *a = m->cluster->archive;
+
+    for (size_t i = 0; i < key->count; i++)
+        for (const struct dropping *d = key->puts[i].drops; d != NULL; d = d->next)
+            if (d->blind && held_has(a, &m->ledger.seen, d->block) &&
+                compare(a, &key->puts[i], put) > 0)
+                return true;
+    return false;
+}
+
+/* What was written over does not come back: what did not hold while others did never holds later. */
+static void check_past(const struct member *m, struct key *key, const struct put *holds)
+{
+    const struct archive *a = m->cluster->archive;
+    const uint32_t bit = UINT32_C(1) << m->index;
+
+    if (holds != NULL && (holds->passed & bit) != 0 && !m->amnesia &&
+        !was_uncovered(m, key, holds))
+        broken("a note that was written over has come back");
+    for (size_t i = 0; i < key->count; i++)
+        if (&key->puts[i] != holds && is_there(a, &m->ledger.seen, &key->puts[i]))
+            key->puts[i].passed |= bit;
+}
+
+static void check_read(struct member *m, unsigned number, const struct msg_text *text)
+{
+    struct key *key = &m->cluster->notes->key[number];
+    const struct put *put = holder(m->cluster->archive, &m->ledger.seen, key);
+    const bool is_empty =
+        put == NULL || (put->ends_ms != 0 && put->ends_ms <= member_time(m).wall_ms);
+    const size_t len = is_empty ? 0 : put->len;
+
+    if (text->len != len || (len > 0 && memcmp(text->bytes, put->value, len) != 0))
+        broken("note %u is read as \"%.*s\", and \"%.*s\" was written last", number,
+               text->len, text->bytes, (int)len, len > 0 ? put->value : "");
+    check_past(m, key, put);
+}
+
+/* ---- what is said ---- */
+
+/* Every node that the member knows of has held it. */
+static void check_held(const struct member *m, const struct key *key, const struct id *id)
+{
+    const struct cluster *c = m->cluster;
+
+    for (unsigned i = 0; i < c->plan.nodes; i++) {
+        bool held = i == m->node || !m->listed[i];
+
+        for (size_t p = 0; p < key->count && !held; p++)
+            held = id_equal(&key->puts[p].id, id) &&
+                   (key->puts[p].block->nodes >> i & 1) != 0;
+        if (!held)
+            broken("a note is said to be FINAL, and node %u never held it", i);
+    }
+}
+
+/* True if no disk has it any more. A clone of this machine does not count: the two never hear of each other. */
+static bool is_lost(const struct member *m, const struct put *put)
+{
+    const struct cluster *c = m->cluster;
+
+    for (size_t i = 0; i < MEMBERS_MAX; i++)
+        if (c->member[i] != NULL &&
+            (c->member[i] == m || c->member[i]->node != m->node) &&
+            held_has(c->archive, &c->member[i]->ledger.held, put->block))
+            return false;
+    return true;
+}
+
+/* Of two machines with one key, one may agree, and the other one not know of it. */
+static bool is_any_copied(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->plan.nodes; i++)
+        if (c->copied[i])
+            return true;
+    return false;
+}
+
+static bool was_dropped_by(const struct put *put, const struct archived *block)
+{
+    for (const struct dropping *d = put->drops; d != NULL; d = d->next)
+        if (d->block == block)
+            return true;
+    return false;
+}
+
+/* Who hears FINAL, and reads his own value, has written what all nodes read, or have written over. */
+static void check_everywhere(const struct member *m, struct key *key,
+                             const struct put *mine)
+{
+    const struct cluster *c = m->cluster;
+    const struct put *holds = holder(c->archive, &m->ledger.seen, key);
+
+    if (m->amnesia || holds == NULL || holds != mine || is_any_copied(c))
+        return;
+    for (unsigned i = 0; i < c->plan.nodes; i++) {
+        const struct member *other = c->member[i];
+        const struct put *read;
+
+        if (!member_runs(other) || other->amnesia || !m->listed[i])
+            continue;
+        read = holder(c->archive, &other->ledger.seen, key);
+        /* By clocks that differ, what is over may seem to be newer. */
+        if (read != NULL && read->drops != NULL && c->plan.has[CLUSTER_clock])
+            continue;
+        if (read != NULL && read != mine &&
+            is_there(c->archive, &other->ledger.seen, mine) &&
+            !was_dropped_by(mine, read->block))
+            broken("a note is said to be FINAL, and node %u reads another", i);
+    }
+}
+
+static void check_winner(struct member *m, struct key *key, const struct msg_ask *ask)
+{
+    const struct put *mine = find(key, &ask->id, NULL, NULL, 0),
+                     *winner = key->winner >= 0 ? &key->puts[key->winner] : NULL;
+
+    if (winner != NULL && !id_equal(&winner->id, &ask->id) && !is_lost(m, winner) &&
+        !m->amnesia && /* A node that has lost its disk may give it once more. */
+        !is_any_copied(m->cluster))
+        broken("two have the same voucher, and both heard FINAL");
+    key->winner = mine - key->puts;
+}
+
+/* Who wrote over a certain value has not written over one that came after it. */
+static void check_compared(const struct member *m, const struct key *key,
+                           const struct put *mine)
+{
+    for (size_t i = 0; i < key->count; i++) {
+        const struct put *put = &key->puts[i];
+
+        if (put != mine && !put->claims && put->when_ms > mine->saw_ms &&
+            is_there(m->cluster->archive, &m->ledger.seen, put))
+            broken("a note takes the place of one that its writer did not mean");
+    }
+}
+
+/* A loser is dropped before he is answered if the clock jumps, or if his node stands still for long. */
+static bool may_be_dropped(const struct member *m, const struct put *mine)
+{
+    return m->cluster->plan.has[CLUSTER_clock] ||
+           (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
+}
+
+void sim_notes_answered(struct member *m, const struct msg_ask *ask,
+                        const struct msg_answer *answer)
+{
+    struct cluster *c = m->cluster;
+    const unsigned number = key_number(ask->name, ask->name_len);
+    struct key *key = &c->notes->key[number];
+    const struct put *mine = find(key, &ask->id, NULL, NULL, 0);
+
+    if (!id_equal(&answer->id, &ask->id))
+        broken("an answer has another id than its question");
+    if (answer->status == STATUS_ERROR)
+        broken("a good note is refused");
+    if (status_has_number(answer->status) || answer->status == STATUS_DENIED)
+        check_read(m, number, &answer->text);
+    if (answer->status == STATUS_DENIED && number >= PLAIN && mine != NULL &&
+        holder(c->archive, &m->ledger.seen, key) == mine)
+        broken("a voucher is refused to the caller who has it");
+    if (answer->status == STATUS_UNKNOWN && number >= PLAIN && c->plan.copies <= 1 &&
+        !may_be_dropped(m, mine))
+        broken("a node does not know who has a voucher");
+    if (answer->status != STATUS_FINAL || mine == NULL)
+        return;
+    c->figures->notes_final++;
+    check_held(m, key, &ask->id);
+    check_everywhere(m, key, mine);
+    if (ask->compares && mine->saw_ms > 0)
+        check_compared(m, key, mine);
+    if (number >= PLAIN)
+        check_winner(m, key, ask);
+}
+
+uint64_t sim_notes_wait_ms(void)
+{
+    return AGREE_MS;
+}
+
+/* ---- callers ---- */
+
+/* Of vouchers, one of those that came last. */
+static unsigned draw_key(struct sim_notes *n)
+{
+    const uint64_t newest = n->cluster->now_ms / VOUCHER_MS;
+
+    if (rng_chance(&n->rng, 1, 2))
+        return (unsigned)rng_below(&n->rng, PLAIN);
+    return PLAIN + (unsigned)((newest + rng_below(&n->rng, 2)) % VOUCHERS);
+}
+
+static struct msg_text new_value(struct sim_notes *n)
+{
+    struct value *value = must(calloc(1, sizeof *value));
+
+    value->next = n->values;
+    n->values = value;
+    value->len = (uint8_t)snprintf(value->text, sizeof value->text, "w%u", n->written++);
+    return (struct msg_text){value->text, value->len};
+}
+
+static struct msg_text keep(struct sim_notes *n, const struct msg_text *text)
+{
+    struct value *value = must(calloc(1, sizeof *value));
+
+    value->next = n->values;
+    n->values = value;
+    value->len = text->len;
+    memcpy(value->text, text->len > 0 ? text->bytes : "", text->len);
+    return (struct msg_text){value->text, value->len};
+}
+
+static void draw_write(struct sim_notes *n, unsigned number, const struct msg_text *now,
+                       struct msg_ask *ask)
+{
+    ask->verb = VERB_REMEMBER;
+    ask->text = new_value(n);
+    if (number >= PLAIN) {
+        ask->compares = true;
+        return;
+    }
+    if (rng_chance(&n->rng, 1, 5))
+        ask->verb = VERB_FORGET;
+    else if (rng_chance(&n->rng, 1, 3))
+        ask->for_ms = rng_wide(&n->rng, 1000, UINT64_C(120) * 1000);
+    if (now != NULL && ask->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
+        ask->compares = true;
+        ask->old = keep(n, now);
+    }
+}
+
+static void call(struct sim_notes *n, unsigned number)
+{
+    struct cluster *c = n->cluster;
+    struct member *m = c->member[rng_below(&n->rng, c->plan.nodes)];
+    struct msg_ask ask = {.verb = VERB_RECALL, .name_len = 4};
+    struct msg_answer answer = {.status = 0};
+    char name[16];
+
+    if (m->node == c->plan.witness || alone_is_unknown(m))
+        return;
+    trace_actor(m->name);
+    snprintf(name, sizeof name, "n%03u", number);
+    memcpy(ask.name, name, ask.name_len);
+    rng_bytes(&n->rng, &ask.id, sizeof ask.id);
+    if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
+        core_set_wall(node_core(m->process), member_time(m).wall_ms);
+        node_get(m->process, &ask, &answer);
+        if (status_has_number(answer.status))
+            check_read(m, number, &answer.text);
+    }
+    c->figures->notes++;
+    if (rng_chance(&n->rng, 1, 3))
+        return;
+    draw_write(n, number, status_has_number(answer.status) ? &answer.text : NULL, &ask);
+    load_ask(m, &ask);
+}
+
+void sim_notes_draw_max(struct cluster *c, struct msg_ask *count)
+{
+    if (c->notes != NULL && count->amount > 0 && !count->votes &&
+        rng_chance(&c->notes->rng, 1, 2))
+        count->max = (int64_t)rng_wide(&c->notes->rng, 1, 10000);
+}
+
+/* Now and then many want the same at the same moment. */
+void sim_notes_call(struct cluster *c)
+{
+    struct sim_notes *n = c->notes;
+    const unsigned number = draw_key(n);
+
+    for (uint64_t i = rng_chance(&n->rng, 1, 4) ? 5 : 1; i > 0; i--)
+        call(n, number);
+    sim_further_call(c, &n->rng);
+}
+
+/* ---- begin and end ---- */
+
+void sim_notes_plan(struct cluster *c)
+{
+    /* With lists of peers that differ, nobody knows who "all" are. Of a stream that forks, a drop may wait for ever (entries.h). Bursts
+     * of counts take time that notes need. */
+    static const enum cluster_fault others[] = {
+        CLUSTER_reload, CLUSTER_alone, CLUSTER_resume, CLUSTER_burst, CLUSTER_crowd};
+    struct cluster_plan *p = &c->plan;
+
+    p->notes = c->options->kind == &kind_notes;
+    if (!p->notes && c->options->kind != &kind_limits)
+        return;
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        p->has[others[i]] = false;
+    p->unlisted = false;
+    /* A copy of a machine frees the places of calls that only the machine itself has. */
+    p->has[CLUSTER_clone] = p->has[CLUSTER_clone] && p->notes;
+}
+
+struct sim_notes *sim_notes_new(struct cluster *c)
+{
+    struct sim_notes *n;
+
+    if (!c->plan.notes)
+        return NULL;
+    n = must(calloc(1, sizeof *n));
+    n->cluster = c;
+    rng_seed(&n->rng, c->options->seed, 24);
+    for (size_t i = 0; i < KEYS; i++)
+        n->key[i].winner = -1;
+    archive_on_entry(c->archive, on_entry, n);
+    return n;
+}
+
+static void key_clear(struct key *key)
+{
+    for (size_t i = 0; i < key->count; i++) {
+        while (key->puts[i].drops != NULL) {
+            struct dropping *next = key->puts[i].drops->next;
+
+            free(key->puts[i].drops);
+            key->puts[i].drops = next;
+        }
+    }
+    free(key->puts);
+}
+
+void sim_notes_free(struct sim_notes *n)
+{
+    if (n == NULL)
+        return;
+    for (size_t i = 0; i < KEYS; i++)
+        key_clear(&n->key[i]);
+    while (n->values != NULL) {
+        struct value *next = n->values->next;
+
+        free(n->values);
+        n->values = next;
+    }
+    free(n);
+}

@@ -1,0 +1,54 @@
+#include <string.h>
+
+#include "replica/core/final.h"
+#include "replica/core/final/registers.h"
+#include "tests/simulation/broken.h"
+#include "tests/simulation/cluster/cluster.h"
+#include "tests/simulation/cluster/etcd_faults.h"
+#include "tests/simulation/etcd/store.h"
+#include "tests/simulation/models/votes.h"
+
+/* What etcd is told of later has a lease. */
+static const uint64_t leases_end_ms = UINT64_C(26) * 3600 * 1000;
+
+/* Nodes that wait for people may ask etcd for nothing, or not know that the vote is forgotten. */
+static bool all_know(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->plan.nodes; i++)
+        if (check_stuck(c->member[i]) != NODE_GOES_ON ||
+            !ballots_forgotten(archive_ballots(c->archive), c->archive,
+                               &c->member[i]->ledger.held))
+            return false;
+    return true;
+}
+
+void forgotten_check(struct cluster *c)
+{
+    const struct id voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, "", 0);
+    const uint8_t *vote = voter.byte + ID_BYTES - ID_VOTE_BYTES;
+    struct registers_place place;
+    char prefix[REGISTER_ID_KEY_MAX];
+    struct writer w = writer_of(prefix, sizeof prefix);
+    struct kv_op get = {.kind = KV_GET_ALL};
+    const struct kv_request request = {.txn = {.then = &get, .then_count = 1}};
+    const struct kv_result *found;
+    struct store *later;
+
+    if (c->etcd == NULL || !all_know(c))
+        return;
+    place =
+        registers_place("/tally", (uint32_t)core_epoch(node_core(c->member[0]->process)));
+    registers_id_key(&place, NULL, &w);
+    get.key = (struct kv_bytes){prefix, w.len};
+    later = store_copy(sim_etcd_store(c->etcd));
+    store_set_time(later, c->now_ms + leases_end_ms);
+    found = store_ask(later, &request)->results;
+    for (size_t i = 0; i < found->count; i++) {
+        const struct kv_bytes *key = &found->pairs[i].key;
+
+        if (memcmp((const uint8_t *)key->bytes + key->len - ID_VOTE_BYTES, vote,
+                   ID_VOTE_BYTES) == 0)
+            broken("etcd still has a voter, and the vote is forgotten");
+    }
+    store_free(later);
+}

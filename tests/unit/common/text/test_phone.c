@@ -1,0 +1,126 @@
+/* tests/unit/common/text/test_phone.c: one phone has one number, however networks and people write it. */
+#include "common/text/phone.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+
+/* number: NULL if the text is no phone's; "" if it is hidden. */
+static void expect_number(unsigned country, const char *text, const char *number)
+{
+    char read[PHONE_SIZE] = "";
+    enum phone_kind kind = phone_read(text, strlen(text), country, read);
+
+    cr_expect_eq(kind,
+                 number == NULL    ? PHONE_NONE
+                 : *number == '\0' ? PHONE_HIDDEN
+                                   : PHONE_NUMBER,
+                 "%s: kind %d", text, (int)kind);
+    if (kind == PHONE_NUMBER && number != NULL)
+        cr_expect_str_eq(read, number, "%s", text);
+}
+
+Test(phone, has_one_number_with_a_plus_with_00_and_with_neither)
+{
+    static const char *const same[] = {
+        "+49301234567",
+        "0049301234567",
+        "49301234567",
+        "+49 30 1234567",
+        "+49-30-1234567",
+        "+49 (30) 1234567",
+        "+4930/1234567",
+        "+49 (0)30 1234567",
+        "0049 (0) 30 1234567",
+        "+49.30.123.45.67",
+        "+49\302\24030\342\200\2571234567",       /* with blanks that do not break, */
+        "\342\200\252+49 30 1234567\342\200\254", /* as some address books copy it, */
+        "+49 30 123\342\200\2234567" /* and with a dash */};
+
+    for (size_t i = 0; i < sizeof same / sizeof *same; i++)
+        expect_number(0, same[i], "49301234567");
+}
+
+/* Trunks send national numbers with the country's prefix or without it. */
+Test(phone, has_one_number_with_and_without_the_code_of_its_country)
+{
+    static const struct {
+        unsigned country;
+        const char *text, *number;
+    } cases[] = {
+        {49, "030 1234567", "49301234567"},    {49, "+49 030 1234567", "49301234567"},
+        {49, "49301234567", "49301234567"},    {49, "33123456789", "33123456789"},
+        {1, "(212) 555-0123", "12125550123"},  {1, "12125550123", "12125550123"},
+        {1, "01149301234567", "49301234567"},  {7, "8 495 123-45-67", "74951234567"},
+        {7, "4951234567", "74951234567"},      {7, "81049301234567", "49301234567"},
+        {36, "06 20 123 4567", "36201234567"}, {39, "06 12345678", "390612345678"},
+        {39, "347 1234567", "393471234567"},   {39, "393471234567", "393471234567"},
+        {39, "3934567890", "393934567890"},    {34, "912 345 678", "34912345678"},
+        {47, "400 00 000", "4740000000"},      {33, "612345678", "33612345678"},
+        {44, "07700 900123", "447700900123"},  {61, "0011 49 30 1234567", "49301234567"},
+        {86, "13812345678", "8613812345678"},  {91, "9944421125", "919944421125"},
+        {420, "601 234 567", "420601234567"},  {0, "030 1234567", "0301234567"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        expect_number(cases[i].country, cases[i].text, cases[i].number);
+}
+
+Test(phone, is_hidden_behind_zeros_and_words_that_are_typed_on_its_keys)
+{
+    static const char *const hidden[] = {"0",          "00",         "0000000000",
+                                         "+0000000",   "+490000000", "+10000000000",
+                                         "+266696687", "+7378742833"};
+
+    for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
+        expect_number(0, hidden[i], "");
+    expect_number(1, "000 000 0000", "");
+    expect_number(1, "7378742833", "17378742833");   /* a phone in Texas */
+    expect_number(351, "266696687", "351266696687"); /* and one in Portugal */
+}
+
+Test(phone, of_the_house_and_other_names_stay_as_they_are)
+{
+    static const char *const others[] = {"",
+                                         "100",
+                                         "+100",
+                                         "0100",
+                                         "anna",
+                                         "12-34",
+                                         "+",
+                                         "1766349112.17",
+                                         "100@pbx",
+                                         "-",
+                                         "+49 30 1234567 ext. 12",
+                                         "1234567890123456",
+                                         "+49 30 1234567;ext=1"};
+
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        expect_number(49, others[i], NULL);
+}
+
+Test(phone, has_the_same_number_in_each_way_in_which_it_is_spelled)
+{
+    static const struct {
+        unsigned country;
+        const char *number;
+    } cases[] = {{0, "49301234567"},   {49, "49301234567"}, {49, "33123456789"},
+                 {1, "12125550123"},   {7, "74951234567"},  {36, "36201234567"},
+                 {39, "390612345678"}, {47, "4740000000"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE];
+        size_t count = phone_spell(cases[i].number, cases[i].country, spelling);
+
+        cr_expect_geq(count, 2);
+        for (size_t j = 0; j < count; j++)
+            expect_number(cases[i].country, spelling[j], cases[i].number);
+    }
+}
+
+Test(phone, codes_of_countries_are_known)
+{
+    cr_expect(phone_country_exists(1) && phone_country_exists(49) &&
+              phone_country_exists(998));
+    cr_expect_not(phone_country_exists(0) || phone_country_exists(490) ||
+                  phone_country_exists(999));
+}

@@ -1,0 +1,288 @@
+/* tests/unit/replica/core/final/test_registers.c: the keys and values in etcd that give a counter's numbers, byte for byte. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/core/final/registers.h"
+#include "tests/lib/history.h"
+
+static const struct public_key one = {{0x11, 0x12, 0x13}}, two = {{0x21, 0x22, 0x23}};
+
+/* ---- keys ---- */
+
+static uint8_t bytes[1024];
+
+static void expect_key(const struct writer *w, const char *text, size_t text_len,
+                       const struct public_key *node)
+{
+    size_t node_len = node != NULL ? REGISTER_NODE_BYTES : 0;
+
+    cr_assert_not(w->full);
+    cr_assert_eq(w->len, text_len + node_len);
+    cr_expect_arr_eq(w->start, text, text_len);
+    if (node != NULL)
+        cr_expect_arr_eq(w->start + text_len, node->byte, node_len);
+}
+
+#define TEXT(literal) literal, sizeof(literal) - 1
+
+Test(registers, each_key_begins_with_the_prefix_and_the_cluster_s_name)
+{
+    const struct registers_place place = registers_place("/tally", 0xab12);
+    struct writer w = writer_of(bytes, sizeof bytes);
+
+    registers_epoch_key(&place, &w);
+    expect_key(&w, TEXT("/tally/0000ab12/epoch"), NULL);
+    w = writer_of(bytes, sizeof bytes);
+    registers_here_key(&place, &one, &w);
+    expect_key(&w, TEXT("/tally/0000ab12/here/"), &one);
+    w = writer_of(bytes, sizeof bytes);
+    registers_key(&place, "hits", 4, NULL, &w);
+    expect_key(&w, TEXT("/tally/0000ab12/n/hits\0"), NULL);
+    w = writer_of(bytes, sizeof bytes);
+    registers_key(&place, "hits", 4, &one, &w);
+    expect_key(&w, TEXT("/tally/0000ab12/n/hits\0"), &one);
+}
+
+Test(registers, no_key_is_longer_than_its_maximum)
+{
+    char prefix[REGISTER_PREFIX_MAX + 1], counter[NAME_MAX_BYTES];
+    struct writer w = writer_of(bytes, REGISTER_KEY_MAX);
+    struct registers_place place;
+
+    memset(prefix, '/', sizeof prefix - 1);
+    prefix[sizeof prefix - 1] = '\0';
+    memset(counter, 'c', sizeof counter);
+    place = registers_place(prefix, UINT32_MAX);
+    registers_key(&place, counter, sizeof counter, &one, &w);
+    cr_expect_not(w.full);
+    cr_expect_arr_eq(bytes + REGISTER_PREFIX_MAX, "/ffffffff/n/c", 13);
+}
+
+/* ---- values ---- */
+
+static struct reg a_register(uint64_t epoch, int64_t sum)
+{
+    return (struct reg){.epoch = epoch,
+                        .sum = sum,
+                        .amount = 2,
+                        .until = {history_id(9), 300},
+                        .hash = {{0xaa, 0xbb}}};
+}
+
+Test(registers, a_value_is_read_as_it_was_written)
+{
+    const struct reg largest = {.epoch = UINT64_MAX,
+                                .sum = INT64_MIN,
+                                .amount = INT64_MIN,
+                                .until = {history_id(1), UINT64_MAX}};
+    const struct reg reg = a_register(5, -7);
+    struct writer w = writer_of(bytes, REGISTER_VALUE_MAX);
+    struct reg read;
+
+    registers_put(&reg, &w);
+    cr_assert_eq(registers_get(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
+    cr_expect_eq(read.epoch, 5);
+    cr_expect_eq(read.sum, -7);
+    cr_expect_eq(read.amount, 2);
+    cr_expect(id_equal(&read.until.stream, &reg.until.stream));
+    cr_expect_eq(read.until.number, 300);
+    cr_expect(hash_equal(&read.hash, &reg.hash));
+    w = writer_of(bytes, REGISTER_VALUE_MAX);
+    registers_put(&largest, &w);
+    cr_expect_not(w.full);
+    cr_expect_eq(w.len, REGISTER_VALUE_MAX);
+}
+
+Test(registers, a_start_is_read_as_it_was_written)
+{
+    const struct reg_start start = {.epoch = 5, .start = -300};
+    struct writer w = writer_of(bytes, REGISTER_VALUE_MAX);
+    struct reg_start read;
+
+    registers_put_start(&start, &w);
+    cr_assert_eq(registers_get_start(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
+    cr_expect_eq(read.epoch, 5);
+    cr_expect_eq(read.start, -300);
+}
+
+static enum err get(size_t len)
+{
+    struct reg reg;
+
+    return registers_get(&(struct kv_bytes){bytes, len}, &reg);
+}
+
+static enum err get_start(size_t len)
+{
+    struct reg_start start;
+
+    return registers_get_start(&(struct kv_bytes){bytes, len}, &start);
+}
+
+/* Cut, continued, and of a later version. */
+static void expect_one_encoding(enum err (*read)(size_t), size_t len)
+{
+    bytes[len] = 0;
+    for (size_t other = 0; other <= len + 1; other++)
+        cr_expect_eq(read(other), other == len ? ERR_OK : ERR_MALFORMED, "%zu", other);
+    bytes[0]++;
+    cr_expect_eq(read(len), ERR_MALFORMED);
+}
+
+Test(registers, a_value_has_one_encoding)
+{
+    const struct reg reg = a_register(5, 7);
+    const struct reg_start start = {.epoch = 5, .start = 7};
+    struct writer w = writer_of(bytes, sizeof bytes);
+
+    registers_put(&reg, &w);
+    expect_one_encoding(get, w.len);
+    w = writer_of(bytes, sizeof bytes);
+    registers_put_start(&start, &w);
+    expect_one_encoding(get_start, w.len);
+}
+
+/* ---- all keys of a counter ---- */
+
+/* What etcd finds, in the order of the keys. */
+struct found {
+    uint8_t bytes[4096];
+    size_t used, count;
+    struct kv_pair pairs[8];
+};
+
+static struct writer room(struct found *f)
+{
+    return writer_of(f->bytes + f->used, sizeof f->bytes - f->used);
+}
+
+static struct kv_bytes written(struct found *f, const struct writer *w)
+{
+    cr_assert_not(w->full);
+    f->used += w->len;
+    return (struct kv_bytes){w->start, w->len};
+}
+
+static struct kv_bytes counter_key(struct found *f, const struct public_key *node)
+{
+    const struct registers_place place = registers_place("/tally", 1);
+    struct writer w = room(f);
+
+    registers_key(&place, "hits", 4, node, &w);
+    return written(f, &w);
+}
+
+static void add_start(struct found *f, uint64_t changed, uint64_t epoch, int64_t value)
+{
+    const struct reg_start start = {epoch, value};
+    struct kv_pair *pair = &f->pairs[f->count++];
+    struct writer w;
+
+    pair->changed = changed;
+    pair->version = 1;
+    pair->key = counter_key(f, NULL);
+    w = room(f);
+    registers_put_start(&start, &w);
+    pair->value = written(f, &w);
+}
+
+static void add_register(struct found *f, uint64_t changed, const struct public_key *node,
+                         uint64_t epoch, int64_t sum)
+{
+    const struct reg reg = a_register(epoch, sum);
+    struct kv_pair *pair = &f->pairs[f->count++];
+    struct writer w;
+
+    pair->changed = changed;
+    pair->version = 2;
+    pair->key = counter_key(f, node);
+    w = room(f);
+    registers_put(&reg, &w);
+    pair->value = written(f, &w);
+}
+
+static enum err sum_of(const struct found *f, struct registers_sum *sum)
+{
+    const struct kv_result result = {.pairs = f->pairs, .count = f->count};
+
+    return registers_sum(&result, &one, sum);
+}
+
+Test(registers, start_and_registers_together_are_the_total)
+{
+    struct found f = {.count = 0};
+    struct registers_sum sum;
+
+    add_start(&f, 10, 5, 100);
+    add_register(&f, 12, &one, 5, 20);
+    add_register(&f, 11, &two, 5, 3);
+    cr_assert_eq(sum_of(&f, &sum), ERR_OK);
+    cr_expect(sum.started);
+    cr_expect_eq(sum.start_version, 1);
+    cr_expect_eq(sum.total, 123);
+    cr_expect(sum.known);
+    cr_expect_eq(sum.own.sum, 20);
+    cr_expect_eq(sum.own_changed, 12);
+    cr_expect_eq(sum.own_version, 2);
+    cr_expect_eq(sum.newest, 12);
+    cr_expect_eq(sum.newest_other, 11);
+}
+
+Test(registers, those_of_another_epoch_than_the_start_add_nothing)
+{
+    struct found f = {.count = 0};
+    struct registers_sum sum;
+
+    add_start(&f, 10, 5, 100);
+    add_register(&f, 8, &one, 4, 20);
+    add_register(&f, 11, &two, 5, 3);
+    cr_assert_eq(sum_of(&f, &sum), ERR_OK);
+    cr_expect_eq(sum.total, 103);
+    cr_expect(sum.known, "it is there all the same");
+    cr_expect_eq(sum.own.epoch, 4);
+}
+
+Test(registers, a_counter_without_keys_is_not_started)
+{
+    struct found f = {.count = 0};
+    struct registers_sum sum;
+
+    cr_assert_eq(sum_of(&f, &sum), ERR_OK);
+    cr_expect_not(sum.started);
+    cr_expect_not(sum.known);
+    cr_expect_eq(sum.newest, 0);
+    add_register(&f, 12, &two, 5, 20);
+    cr_assert_eq(sum_of(&f, &sum), ERR_OK);
+    cr_expect_not(sum.started);
+    cr_expect_eq(sum.total, 0, "nothing says where its numbers begin");
+    cr_expect_eq(sum.newest_other, 12);
+}
+
+Test(registers, a_node_s_name_that_ends_like_a_key_is_no_start)
+{
+    const struct public_key zeros = {{0}};
+    struct found f = {.count = 0};
+    struct registers_sum sum;
+
+    add_register(&f, 12, &zeros, 5, 20);
+    cr_assert_eq(sum_of(&f, &sum), ERR_OK);
+    cr_expect_not(sum.started);
+}
+
+Test(registers, what_no_node_writes_is_malformed)
+{
+    struct found f = {.count = 0};
+    struct registers_sum sum;
+
+    add_start(&f, 10, 5, 100);
+    add_register(&f, 12, &one, 5, 20);
+    f.pairs[1].value.len--;
+    cr_expect_eq(sum_of(&f, &sum), ERR_MALFORMED);
+    f.pairs[1].value.len++;
+    f.pairs[0].value.len++;
+    cr_expect_eq(sum_of(&f, &sum), ERR_MALFORMED);
+    f.pairs[0].value.len--;
+    f.pairs[1].key.len = 0;
+    cr_expect_eq(sum_of(&f, &sum), ERR_MALFORMED);
+}

@@ -1,0 +1,272 @@
+/* tests/unit/replica/core/votes/test_voters.c: of all counts of a voter one holds, the same one wherever the same is known. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/core/votes/voters.h"
+#include "tests/lib/history.h"
+
+enum { ITEMS = 3, WHOLE = 1 << 20 };
+
+static const char *const names[ITEMS] = {"song-1", "song-2", "song-33"};
+static int64_t totals[ITEMS];
+
+/* What can become known of votes. */
+enum what { COUNTED, OUT, NUMBERED };
+struct step {
+    enum what what;
+    struct vote vote;
+};
+
+static struct voters *made(void)
+{
+    struct voters *v = voters_new(crypto_real.hash);
+
+    cr_assert_not_null(v);
+    return v;
+}
+
+static int64_t *total_of(const struct vote *vote)
+{
+    for (size_t i = 0; i < ITEMS; i++)
+        if (strlen(names[i]) == vote->key_len &&
+            memcmp(names[i], vote->key, vote->key_len) == 0)
+            return &totals[i];
+    cr_assert_fail("%.*s", vote->key_len, vote->key);
+    return NULL;
+}
+
+/* As the core does with what a change says. */
+static void settle(const struct vote_change *change)
+{
+    if (change->less.key != NULL)
+        *total_of(&change->less) -= change->less.value;
+    if (change->more.key != NULL)
+        *total_of(&change->more) += change->more.value;
+}
+
+static void take(struct voters *v, const struct step *step)
+{
+    const struct vote *vote = &step->vote;
+    const struct first first = {.known = true, .number = 7};
+    struct vote_change change;
+
+    if (step->what == COUNTED) {
+        *total_of(vote) += vote->value;
+        cr_assert(voters_add(v, vote, &change));
+    } else if (step->what == OUT)
+        cr_assert(voters_out(v, &vote->voter, vote->origin, &first, &change));
+    else
+        cr_assert(voters_number(v, &vote->voter, vote->origin, vote->number, &change));
+    settle(&change);
+}
+
+static struct vote vote(uint64_t voter, uint64_t origin, size_t item, uint64_t stamp_ms)
+{
+    return (struct vote){.voter = history_id(voter),
+                         .origin = origin,
+                         .key = names[item],
+                         .key_len = (uint8_t)strlen(names[item]),
+                         .number = (int64_t)(100 * origin + voter),
+                         .value = 1,
+                         .stamp_ms = stamp_ms};
+}
+
+static void reset_totals(void)
+{
+    for (size_t i = 0; i < ITEMS; i++)
+        totals[i] = 0;
+}
+
+static struct writer encoded(struct voters *v, size_t votes)
+{
+    size_t size = voters_encoded_max(v);
+    struct writer w = writer_of(malloc(size), size);
+
+    voters_snapshot_begin(v);
+    while (!voters_snapshot_step(v, &w, votes))
+        continue;
+    cr_assert(!w.full);
+    return w;
+}
+
+static void expect_same(struct voters *a, struct voters *b)
+{
+    struct writer one = encoded(a, 1), other = encoded(b, WHOLE);
+    struct hash of_a, of_b;
+
+    voters_digest(a, &of_a);
+    voters_digest(b, &of_b);
+    cr_expect(hash_equal(&of_a, &of_b));
+    cr_expect_eq(one.len, other.len);
+    cr_expect(one.len == other.len && memcmp(one.start, other.start, one.len) == 0);
+    free(one.start);
+    free(other.start);
+}
+
+static int64_t all_totals(void)
+{
+    int64_t sum = 0;
+
+    for (size_t i = 0; i < ITEMS; i++)
+        sum += totals[i];
+    return sum;
+}
+
+Test(voters, the_first_of_two_counts_holds_and_only_it_is_in_a_total)
+{
+    const struct step late = {COUNTED, vote(1, 7, 1, 2000)},
+                      early = {COUNTED, vote(1, 8, 0, 1000)};
+    struct voters *v = made();
+    struct vote held;
+
+    reset_totals();
+    cr_expect_not(voters_find(v, &late.vote.voter, &held));
+    take(v, &late);
+    cr_expect_eq(totals[1], 1);
+    take(v, &early);
+    cr_assert(voters_find(v, &late.vote.voter, &held));
+    cr_expect_eq(held.number, early.vote.number);
+    cr_expect_eq(total_of(&held), &totals[0]);
+    cr_expect_eq(totals[0], 1);
+    cr_expect_eq(totals[1], 0);
+    voters_free(v);
+}
+
+Test(voters, the_one_that_etcd_knows_holds_though_it_came_later)
+{
+    const struct step steps[] = {{COUNTED, vote(1, 7, 0, 1000)},
+                                 {COUNTED, vote(1, 8, 1, 2000)},
+                                 {OUT, vote(1, 7, 0, 0)},
+                                 {NUMBERED, vote(1, 8, 1, 0)}};
+    struct voters *v = made();
+    struct vote held;
+
+    reset_totals();
+    for (size_t i = 0; i < 4; i++)
+        take(v, &steps[i]);
+    cr_assert(voters_find(v, &steps[0].vote.voter, &held));
+    cr_expect_eq(held.origin, 8);
+    cr_expect(held.final);
+    cr_expect_eq(totals[0], 0);
+    cr_expect_eq(totals[1], 1);
+    voters_free(v);
+}
+
+/* Any number of streams may have counted a voter; each says what it knows in any order. */
+Test(voters, whatever_the_order_in_which_it_is_known_the_same_holds)
+{
+    enum { VOTERS = 40, ORIGINS = 3, STEPS = VOTERS * ORIGINS * 2, ROUNDS = 50 };
+    struct step steps[STEPS];
+    struct voters *first = NULL;
+    int64_t of_first[ITEMS];
+    size_t n = 0;
+
+    srandom(1);
+    for (uint64_t i = 0; i < VOTERS; i++)
+        for (uint64_t o = 0; o < ORIGINS; o++) {
+            const struct vote one =
+                vote(i, o, (size_t)random() % ITEMS, 1000 + (uint64_t)random() % 3);
+
+            steps[n++] = (struct step){COUNTED, one};
+            if (i % 3 == 1)
+                steps[n++] = (struct step){o == i % ORIGINS ? NUMBERED : OUT, one};
+        }
+    for (int round = 0; round < ROUNDS; round++) {
+        struct voters *v = made();
+
+        reset_totals();
+        for (size_t i = n; i > 1; i--) {
+            size_t other = (size_t)random() % i;
+            struct step step = steps[i - 1];
+
+            steps[i - 1] = steps[other];
+            steps[other] = step;
+        }
+        for (size_t i = 0; i < n; i++)
+            take(v, &steps[i]);
+        cr_assert_eq(all_totals(), VOTERS);
+        if (first == NULL) {
+            first = v;
+            for (size_t i = 0; i < ITEMS; i++)
+                of_first[i] = totals[i];
+            continue;
+        }
+        expect_same(first, v);
+        for (size_t i = 0; i < ITEMS; i++)
+            cr_assert_eq(totals[i], of_first[i]);
+        voters_free(v);
+    }
+    voters_free(first);
+}
+
+Test(voters, what_is_encoded_is_read_back_and_a_snapshot_is_of_its_moment)
+{
+    enum { VOTERS = 5000, MORE = 1000 };
+    struct voters *v = made(), *back = made(), *then = made();
+    struct writer w;
+    struct reader r;
+    enum err err;
+
+    for (uint64_t i = 0; i < VOTERS; i++) {
+        const struct step step = {COUNTED, vote(i, i % 5, i % ITEMS, i)};
+
+        take(v, &step);
+        take(then, &step);
+    }
+    w = writer_of(malloc(voters_encoded_max(v)), voters_encoded_max(v));
+    voters_snapshot_begin(v);
+    for (uint64_t i = 0; !voters_snapshot_step(v, &w, 10); i++)
+        take(v, &(struct step){COUNTED, vote(VOTERS + i % MORE, i / MORE, 0, 1)});
+    r = reader_of(w.start, w.len);
+    cr_assert_eq(voters_decode_begin(back, &r), ERR_OK);
+    while ((err = voters_decode_step(back, &r, 100)) == ERR_AGAIN)
+        continue;
+    cr_assert_eq(err, ERR_OK);
+    cr_expect(reader_done(&r));
+    cr_expect_eq(voters_count(back), VOTERS);
+    expect_same(then, back);
+    cr_expect_gt(voters_count(v), VOTERS);
+    free(w.start);
+    voters_free(v);
+    voters_free(back);
+    voters_free(then);
+}
+
+/* Every byte changed, and every length. */
+Test(voters, what_is_damaged_is_refused_or_means_something_else)
+{
+    struct voters *v = made();
+    struct writer w;
+
+    for (uint64_t i = 0; i < 3; i++)
+        take(v, &(struct step){COUNTED, vote(i, i, i, 1)});
+    take(v, &(struct step){OUT, vote(9, 9, 0, 1)});
+    w = encoded(v, WHOLE);
+    for (size_t i = 0; i < 2 * w.len; i++) {
+        struct voters *back = made();
+        struct reader r = reader_of(w.start, i < w.len ? i : w.len);
+        enum err err;
+
+        if (i >= w.len)
+            w.start[i - w.len] ^= 0x55;
+        err = voters_decode_begin(back, &r);
+        if (err == ERR_OK)
+            err = voters_decode_step(back, &r, WHOLE);
+        if (i < w.len)
+            cr_expect_eq(err, ERR_MALFORMED, "of %zu bytes", i);
+        else {
+            if (err == ERR_OK && reader_done(&r)) {
+                struct hash a, b;
+
+                voters_digest(v, &a);
+                voters_digest(back, &b);
+                cr_expect_not(hash_equal(&a, &b), "byte %zu", i - w.len);
+            }
+            w.start[i - w.len] ^= 0x55;
+        }
+        voters_free(back);
+    }
+    free(w.start);
+    voters_free(v);
+}

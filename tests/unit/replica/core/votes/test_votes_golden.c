@@ -1,0 +1,174 @@
+/* tests/unit/replica/core/votes/test_votes_golden.c: what was stored of a vote is read for ever, and is written with the same bytes. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/core/checkpoint.h"
+#include "replica/core/peers.h"
+#include "replica/core/votes/store.h"
+#include "tests/lib/golden.h"
+#include "tests/lib/node_pair.h"
+#include "tests/lib/snapshot.h"
+
+enum { VOTER = 5000, LOG_MAX = 256 * 1024, FORGOTTEN = 9000 };
+
+TestSuite(votes_golden, .init = begin_numbers_of_old, .fini = end);
+
+/* A voter whom both nodes count at once, so that etcd decides; and one more. */
+static void vote(void)
+{
+    call_to_vote(&a, 1, VOTER, "song-1");
+    now_ms += 10;
+    call_to_vote(&b, 2, VOTER, "song-2");
+    ask_all(&b);
+    pass(STEP_MS);
+    call_to_vote(&a, 3, VOTER + 1, "song-1");
+    pass(STEP_MS);
+}
+
+static void forget(void)
+{
+    const struct core_closing wanted = {
+        .id = history_id(FORGOTTEN), .forget = true, .name_len = 5, .name = "final"};
+    enum status status;
+
+    cr_assert_eq(core_close(a.core, &wanted, BLOCK_MAX, &status), CORE_WAITS);
+    commit(&a);
+}
+
+/* Each block behind its length. */
+static struct writer log_of(const struct node *node)
+{
+    uint8_t *bytes = malloc(LOG_MAX);
+    struct writer w = writer_of(bytes, LOG_MAX);
+
+    cr_assert_not_null(bytes);
+    for (size_t i = 0; i < node->log.count; i++) {
+        write_u32(&w, (uint32_t)node->log.blocks[i].len);
+        write_bytes(&w, node->log.blocks[i].bytes, node->log.blocks[i].len);
+    }
+    cr_assert_not(w.full);
+    return w;
+}
+
+static void expect_golden(const char *name, struct writer w)
+{
+    cr_expect_eq(golden_differs(TESTS_DIR, name, w.start, w.len), -1, "%s", name);
+    free(w.start);
+}
+
+static struct writer state_of(const struct node *node)
+{
+    size_t max = core_encoded_max(node->core);
+    struct writer w = writer_of(malloc(max), max);
+
+    cr_assert_not_null(w.start);
+    w.len = snapshot_put(node->core, &w); /* without what only this node remembers */
+    return w;
+}
+
+static unsigned kinds; /* of ops that read_log() has seen: a bit each */
+
+static void note_kinds(const uint8_t *bytes, size_t len)
+{
+    struct block_cursor cursor;
+    struct block block;
+    struct op op;
+
+    cr_assert_eq(block_decode(bytes, len, &crypto_real, &block), ERR_OK);
+    cursor = block_ops(&block);
+    while (block_next_op(&cursor, &op))
+        kinds |= 1u << op.kind;
+}
+
+static void read_log(const char *name)
+{
+    size_t len;
+    uint8_t *golden = golden_read(TESTS_DIR, name, &len);
+    struct reader r = reader_of(golden, len);
+
+    core_free(a.core);
+    a.core = new_core(&a, 77);
+    while (r.left > 0) {
+        uint32_t size = read_u32(&r);
+        const uint8_t *bytes = read_bytes(&r, size);
+
+        note_kinds(bytes, size);
+        cr_assert_eq(core_replay(a.core, bytes, size), ERR_OK);
+    }
+    core_open(a.core);
+    free(golden);
+}
+
+static void expect_totals(int64_t first, int64_t second)
+{
+    static const char *const names[] = {"song-1", "song-2"};
+    const int64_t totals[] = {first, second};
+
+    for (size_t i = 0; i < 2; i++) {
+        struct msg_ask req = {.name_len = 6};
+        struct msg_answer rep;
+
+        memcpy(req.name, names[i], 6);
+        core_get(a.core, &req, &rep);
+        cr_expect_eq(rep.total, totals[i], "%s", names[i]);
+    }
+}
+
+Test(votes_golden, the_same_votes_make_the_same_bytes_as_ever)
+{
+    cr_assert_eq(BLOCK_FORMAT, 5, "a new format needs new golden files, beside these");
+    cr_assert_eq(voting_store.version, 1, "so does a new version of a component");
+    vote();
+    expect_golden("votes-4-state", state_of(&a));
+    expect_golden("votes-4-log", log_of(&a));
+    forget();
+    expect_golden("votes-4-forgotten-state", state_of(&a));
+    expect_golden("votes-4-forgotten-log", log_of(&a));
+}
+
+Test(votes_golden, a_stored_log_still_knows_who_voted)
+{
+    read_log("votes-4-log");
+    expect_totals(1, 1);
+    call_to_vote(&a, 10, VOTER, "song-1");
+    cr_expect(heard[10].repeat);
+    cr_expect_eq(heard[10].number, 1);
+    expect_totals(1, 1);
+}
+
+Test(votes_golden, a_stored_log_still_ends_the_vote)
+{
+    read_log("votes-4-forgotten-log");
+    for (unsigned kind = OP_VOTE; kind <= OP_VOID; kind++)
+        cr_expect(kinds & 1u << kind, "the log has an op of kind %u", kind);
+    expect_totals(1, 1);
+    call_to_vote(&a, 10, VOTER + 2, "song-1");
+    expect_heard(10, STATUS_DENIED, 0);
+}
+
+Test(votes_golden, a_stored_state_is_the_one_of_its_log)
+{
+    static const char *const names[][2] = {
+        {"votes-4-log", "votes-4-state"},
+        {"votes-4-forgotten-log", "votes-4-forgotten-state"}};
+
+    for (size_t i = 0; i < 2; i++) {
+        struct hash of_log, of_state;
+        struct reader r;
+        uint8_t *golden;
+        size_t len;
+
+        read_log(names[i][0]);
+        core_digest(a.core, &of_log);
+        core_free(a.core);
+        a.core = new_core(&a, 78);
+        golden = golden_read(TESTS_DIR, names[i][1], &len);
+        r = reader_of(golden, len);
+        cr_assert_eq(core_decode_state(a.core, &r, SIZE_MAX), ERR_OK);
+        cr_expect(reader_done(&r));
+        core_digest(a.core, &of_state);
+        cr_expect(hash_equal(&of_log, &of_state), "%s", names[i][1]);
+        free(golden);
+    }
+}

@@ -1,0 +1,154 @@
+/* tests/unit/replica/ctl/cmd/etcd/test_ctl_etcd.c: the settings for etcd that tallyctl makes of tally.conf. That a real etcd works with them is
+ * tests/servers/test_etcd_settings.py's to show. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "replica/ctl/cmd/etcd/settings.h"
+
+static struct conf conf;
+static struct conf_error error;
+
+/* For the arrays of struct conf. */
+#define SET(field, text) snprintf(field, sizeof(field), "%s", text)
+
+static void add_node(const char *name, const char *address)
+{
+    struct conf_peer *peer = &conf.peers[conf.peer_count++];
+
+    SET(peer->name, name);
+    SET(peer->address, address);
+    peer->gone = strcmp(address, "none") == 0;
+}
+
+static void add_endpoint(const char *url)
+{
+    conf.etcd.line = 20;
+    SET(conf.etcd.endpoints[conf.etcd.endpoint_count++].url, url);
+}
+
+static void make_three_machines(void)
+{
+    memset(&conf, 0, sizeof conf);
+    SET(conf.path, "/etc/tally/tally.conf");
+    SET(conf.node_name, "tally-1");
+    SET(conf.peer_listen, "0.0.0.0:4574");
+    add_node("tally-1", "192.0.2.1:4574");
+    add_node("tally-2", "192.0.2.2:4574");
+    add_node("tally-3", "192.0.2.3:4574");
+}
+
+static void make_cluster(void)
+{
+    make_three_machines();
+    add_endpoint("http://192.0.2.1:2379");
+    add_endpoint("http://192.0.2.2:2379");
+    add_endpoint("http://192.0.2.3:2379");
+}
+
+static void expect_line(const char *node, const char *line)
+{
+    char *text = etcd_settings(&conf, node, &error), whole[512];
+
+    cr_assert_not_null(text, "%s", error.text);
+    snprintf(whole, sizeof whole, "\n%s\n", line);
+    cr_expect_not_null(strstr(text, whole), "%s is not in\n%s", line, text);
+    free(text);
+}
+
+static void expect_refused(const char *node, const char *message)
+{
+    cr_expect_null(etcd_settings(&conf, node, &error));
+    cr_expect_str_eq(error.text, message);
+}
+
+Test(ctl_etcd, each_member_has_its_own_addresses_and_the_same_list, .init = make_cluster)
+{
+    static const char list[] =
+        "ETCD_INITIAL_CLUSTER=tally-1=http://192.0.2.1:2380,"
+        "tally-2=http://192.0.2.2:2380,tally-3=http://192.0.2.3:2380";
+
+    expect_line("tally-1", list);
+    expect_line("tally-2", list);
+    expect_line("tally-2", "ETCD_NAME=tally-2");
+    expect_line("tally-2", "ETCD_LISTEN_CLIENT_URLS=http://192.0.2.2:2379");
+    expect_line("tally-2", "ETCD_ADVERTISE_CLIENT_URLS=http://192.0.2.2:2379");
+    expect_line("tally-2", "ETCD_LISTEN_PEER_URLS=http://192.0.2.2:2380");
+    expect_line("tally-2", "ETCD_INITIAL_ADVERTISE_PEER_URLS=http://192.0.2.2:2380");
+    expect_line("tally-2", "ETCD_AUTO_COMPACTION_RETENTION=24h");
+    expect_line("tally-2", "ETCD_QUOTA_BACKEND_BYTES=8589934592");
+    cr_expect_null(etcd_settings_stray(&conf));
+}
+
+Test(ctl_etcd, etcd_binds_all_addresses_where_the_endpoint_is_a_name,
+     .init = make_three_machines)
+{
+    SET(conf.peers[0].address, "Tally-1.example.net:4574");
+    SET(conf.peers[1].address, "[2001:db8::2]:4574");
+    add_endpoint("http://tally-1.example.net:2379");
+    add_endpoint("http://[2001:db8::2]:2379");
+    expect_line("tally-1", "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379");
+    expect_line("tally-1", "ETCD_ADVERTISE_CLIENT_URLS=http://tally-1.example.net:2379");
+    expect_line("tally-2", "ETCD_LISTEN_PEER_URLS=http://[2001:db8::2]:2380");
+}
+
+Test(ctl_etcd, nodes_of_one_machine_have_its_endpoints_in_their_order,
+     .init = make_three_machines)
+{
+    add_node("b", "192.0.2.1:4575");
+    add_endpoint("http://192.0.2.1:65535");
+    add_endpoint("http://192.0.2.1:1000");
+    expect_line("tally-1", "ETCD_LISTEN_PEER_URLS=http://192.0.2.1:65534");
+    expect_line("b", "ETCD_LISTEN_PEER_URLS=http://192.0.2.1:1001");
+}
+
+Test(ctl_etcd, a_node_that_does_not_list_itself_is_where_it_listens, .init = make_cluster)
+{
+    SET(conf.node_name, "self");
+    SET(conf.peer_listen, "192.0.2.9:4574");
+    add_endpoint("http://192.0.2.9:2379");
+    expect_line("self", "ETCD_ADVERTISE_CLIENT_URLS=http://192.0.2.9:2379");
+    SET(conf.peer_listen, "[::]:4574");
+    expect_refused("self",
+                   "/etc/tally/tally.conf: there is no [peer self] with an address: "
+                   "expected one of: tally-1, tally-2, tally-3");
+}
+
+Test(ctl_etcd, an_encrypted_member_has_files_of_its_own, .init = make_three_machines)
+{
+    char *text;
+
+    add_endpoint("https://192.0.2.1:2379");
+    expect_line("tally-1", "ETCD_LISTEN_PEER_URLS=https://192.0.2.1:2380");
+    expect_line("tally-1", "ETCD_PEER_CLIENT_CERT_AUTH=true");
+    text = etcd_settings(&conf, "tally-1", &error);
+    cr_expect_null(strstr(text, "ETCD_CLIENT_CERT_AUTH"));
+    free(text);
+    SET(conf.etcd.cert, "/etc/tally/node.crt");
+    expect_line("tally-1", "ETCD_CLIENT_CERT_AUTH=true");
+}
+
+Test(ctl_etcd, what_tally_conf_lacks_is_named, .init = make_three_machines)
+{
+    expect_refused(
+        "tally-1",
+        "/etc/tally/tally.conf: there is no section [etcd]: add it, with "
+        "endpoint = http://ADDRESS:2379 for each of three nodes, beside "
+        "which etcd is to run. A cluster that tallyctl cluster has made needs none of this");
+    add_endpoint("http://192.0.2.1:2379");
+    add_endpoint("http://192.0.2.7:2379");
+    expect_refused("tally-2",
+                   "/etc/tally/tally.conf:20: tally-2 is at 192.0.2.2, and no "
+                   "endpoint in [etcd] is: if etcd is to run there, add endpoint = "
+                   "http://192.0.2.2:2379");
+    add_node("witness", "192.0.2.1:4575");
+    expect_refused("witness",
+                   "/etc/tally/tally.conf: the etcd on the machine of witness is "
+                   "that of tally-1: run: tallyctl etcd tally-1");
+    add_node("tally-4", "none");
+    expect_refused("tally-4",
+                   "/etc/tally/tally.conf: there is no [peer tally-4] with an "
+                   "address: expected one of: tally-1, tally-2, tally-3, witness");
+    cr_expect_eq(etcd_settings_stray(&conf), &conf.etcd.endpoints[1]);
+}

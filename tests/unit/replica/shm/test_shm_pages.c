@@ -1,0 +1,81 @@
+/* What the state process shows of the counters that [page NAME] names. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "replica/shm/pages.h"
+#include "tests/lib/cluster.h"
+
+static const struct tm noon = {
+    .tm_year = 126, .tm_mon = 11, .tm_mday = 24, .tm_hour = 12};
+
+static struct conf_page_patterns patterns(size_t count, const char *const *names)
+{
+    struct conf_page_patterns made = {.id = 7, .count = count};
+
+    for (size_t i = 0; i < count; i++)
+        snprintf(made.pattern[i], sizeof made.pattern[i], "%s", names[i]);
+    return made;
+}
+
+/* "0:vote 0, 1:song-1 2, " */
+static void text_of(const struct page_totals *totals, char text[1024])
+{
+    size_t len = 0;
+
+    text[0] = '\0';
+    for (size_t i = 0; i < totals->count; i++)
+        len += (size_t)snprintf(text + len, 1024 - len, "%u:%s %lld, ",
+                                totals->total[i].pattern, totals->total[i].name,
+                                (long long)totals->total[i].total);
+}
+
+Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
+{
+    static const char *const counted[] = {"song-10",         "song-2",          "song-2",
+                                          "served-20261224", "served-20261223", "secret"};
+    static const char *const named[] = {"vote", "song-*", "served-%Y%m%d", "song-2"};
+    static struct page_totals totals;
+    struct conf_page_patterns wanted = patterns(4, named);
+    struct cluster *c = cluster_new(1, 1);
+    struct page_board *board = page_board_map();
+    uint64_t version;
+    char text[1024];
+
+    cr_assert_not_null(board);
+    cr_expect_not(page_board_look(board, &totals), "nothing was published");
+    for (size_t i = 0; i < sizeof counted / sizeof *counted; i++)
+        cluster_count(c, 0, counted[i]);
+    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_assert(page_board_look(board, &totals));
+    text_of(&totals, text);
+    cr_expect_str_eq(
+        text, "0:vote 0, 1:song-2 2, 1:song-10 1, 2:served-20261224 1, 3:song-2 2, ");
+    cr_expect_eq(totals.id, 7);
+    version = page_board_version(board);
+    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_expect_neq(page_board_version(board), version);
+    cluster_free(c);
+}
+
+Test(page_board, what_is_beyond_its_room_is_left_out)
+{
+    static struct page_totals totals;
+    struct conf_page_patterns wanted = {.count = 12};
+    struct cluster *c = cluster_new(1, 1);
+    struct page_board *board = page_board_map();
+
+    for (unsigned i = 0; i < 100; i++) {
+        char name[16];
+
+        snprintf(name, sizeof name, "c-%u", i);
+        cluster_count(c, 0, name);
+    }
+    for (size_t i = 0; i < wanted.count; i++)
+        strcpy(wanted.pattern[i], "c-*");
+    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_assert(page_board_look(board, &totals));
+    cr_expect_eq(totals.count, PAGE_BOARD_TOTALS_MAX);
+    cr_expect_eq(totals.total[PAGE_BOARD_TOTALS_MAX - 1].pattern, 9);
+    cluster_free(c);
+}

@@ -1,0 +1,280 @@
+/* tests/unit/replica/state/test_worker_versions.c: workers outlive an upgrade, so the state process speaks each version from MSG_OLDEST on. Here the
+ * recorded bytes of each version's worker go through the real socket to a real node, and that worker's frozen code reads the
+ * answers. */
+#include "tests/lib/frozen_workers.h"
+
+#include <criterion/criterion.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/ipc/dial.h"
+#include "common/ipc/ipc.h"
+#include "replica/node/node_time.h"
+#include "replica/state/completion.h"
+#include "replica/state/workers.h"
+#include "tests/lib/golden.h"
+#include "tests/lib/temp_dir.h"
+#include "tests/unit/node_folder.h"
+
+enum { SOON_MS = 10000, ROOM = 4096 };
+
+/* An array takes no string in parentheses: NOLINTNEXTLINE(bugprone-macro-parentheses) */
+#define NAME(text) .name = text, .name_len = sizeof(text) - 1
+#define TEXT(text)             \
+    {                          \
+        text, sizeof(text) - 1 \
+    }
+
+/* What a worker asks, one after another, and what it has to hear. The bytes are in tests/golden/worker-VERSION-NAME.hex. */
+static const struct exchange {
+    const char *name;
+    struct msg_ask ask;
+    struct msg_answer answer;
+} exchanges[] = {
+    {"count",
+     {.verb = VERB_COUNT,
+      .id = {{1}},
+      NAME("hits"),
+      .amount = 3,
+      .tag = "anna",
+      .tag_len = 4,
+      .shared = true,
+      .waits = true,
+      .wait_ms = 500,
+      .late_fails = true},
+     {.status = STATUS_FINAL, .number = 3, .total = 3}},
+    {"repeat",
+     {.verb = VERB_COUNT,
+      .id = {{1}},
+      NAME("hits"),
+      .amount = 3,
+      .shared = true,
+      .late_provisional = true},
+     {.status = STATUS_FINAL, .number = 3, .total = 3, .repeat = true}},
+    {"max",
+     {.verb = VERB_COUNT, .id = {{2}}, NAME("hits"), .amount = 1, .max = 3},
+     {.status = STATUS_DENIED}},
+    {"vote",
+     {.verb = VERB_COUNT,
+      .id = {{3}},
+      NAME("song"),
+      .amount = 1,
+      .votes = true,
+      .voter = {{9}},
+      .spellings = 1,
+      .spelling = {{{8}}}},
+     {.status = STATUS_FINAL, .number = 1, .total = 1}},
+    {"get",
+     {.verb = VERB_GET, .id = {{4}}, NAME("hits")},
+     {.status = STATUS_FINAL, .total = 3}},
+    {"remember",
+     {.verb = VERB_REMEMBER,
+      .id = {{5}},
+      NAME("agent"),
+      .of = TEXT("anna"),
+      .text = TEXT("201"),
+      .for_ms = 3600000},
+     {.status = STATUS_FINAL}},
+    {"compare",
+     {.verb = VERB_REMEMBER,
+      .id = {{6}},
+      NAME("agent"),
+      .of = TEXT("anna"),
+      .text = TEXT("202"),
+      .compares = true,
+      .old = TEXT("201")},
+     {.status = STATUS_FINAL}},
+    {"recall",
+     {.verb = VERB_RECALL, .id = {{7}}, NAME("agent"), .of = TEXT("anna")},
+     {.status = STATUS_FINAL, .text = TEXT("202")}},
+    {"forget",
+     {.verb = VERB_FORGET, .id = {{8}}, NAME("agent"), .of = TEXT("anna")},
+     {.status = STATUS_FINAL}},
+    {"limit",
+     {.verb = VERB_LIMIT,
+      .id = {{10}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/7")},
+     {.status = STATUS_FINAL}},
+    {"keep", {.verb = VERB_KEEP, .id = {{10}}}, {.status = STATUS_FINAL}},
+    {"full",
+     {.verb = VERB_LIMIT,
+      .id = {{11}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/8")},
+     {.status = STATUS_DENIED}},
+    {"free", {.verb = VERB_FREE, .id = {{10}}}, {.status = STATUS_FINAL}},
+    {"freed",
+     {.verb = VERB_LIMIT,
+      .id = {{12}},
+      NAME("trunk"),
+      .amount = 1,
+      .max = 1,
+      .text = TEXT("PJSIP/9")},
+     {.status = STATUS_FINAL}},
+};
+
+static struct node_folder folder;
+static char sockets[TEMP_DIR_MAX];
+static struct workers *workers;
+static struct dial worker;
+
+static void begin(void)
+{
+    log_init("test", LOG_LEVEL_NONE);
+    temp_dir_enter(sockets);
+    cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
+}
+
+static void end(void)
+{
+    temp_dir_remove(sockets);
+}
+
+TestSuite(spoken, .init = begin, .fini = end);
+
+static void start_node(void)
+{
+    node_folder_open(&folder);
+    node_folder_stop(&folder);
+    folder.config.reply = ticket_reply;
+    folder.config.random = randombytes_buf;
+    node_folder_start(&folder);
+    cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);
+    cr_assert_eq(dial_init(&worker, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX),
+                 ERR_OK);
+}
+
+static void stop_node(void)
+{
+    dial_free(&worker);
+    node_folder_stop(&folder);
+    node_folder_remove(&folder);
+}
+
+/* Send the bytes, and let the state process do its turns. What it answers is good until the next message. */
+static struct reader exchange(const void *sent, size_t sent_len)
+{
+    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint8_t *bytes;
+    size_t len;
+
+    cr_assert_eq(dial_connect(&worker, end_ms), ERR_OK);
+    cr_assert_eq(dial_send(&worker, sent, sent_len, end_ms), ERR_OK);
+    do {
+        cr_assert_lt(clock_mono_ms(), end_ms, "no answer");
+        cr_assert_eq(workers_take(workers, true), ERR_OK);
+        cr_assert_eq(workers_ask(workers), ERR_OK);
+        cr_assert_eq(node_commit(folder.node, node_time_now()), ERR_OK);
+        workers_send(workers);
+    } while (dial_receive(&worker, &bytes, &len, clock_mono_ms() + 1) != ERR_OK);
+    return reader_of(bytes, len);
+}
+
+/* today: a message of today's worker. That version's worker sends it, and reads the answer, which is returned in today's form. */
+static struct reader converse(unsigned version, const char *what,
+                              const struct writer *today)
+{
+    static uint8_t sent_bytes[ROOM], heard_bytes[ROOM];
+    struct writer sent = writer_of(sent_bytes, ROOM),
+                  heard = writer_of(heard_bytes, ROOM);
+    struct reader answer;
+    char name[64];
+
+    spoken_send(version, today->start, today->len, &sent);
+    snprintf(name, sizeof name, "worker-%u-%s", version, what);
+    cr_assert_eq(golden_differs(TESTS_DIR, name, sent.start, sent.len), -1, "%s", name);
+    answer = exchange(sent.start, sent.len);
+    cr_assert(spoken_receive(version, answer.at, answer.left, &heard), "%s", name);
+    return reader_of(heard.start, heard.len);
+}
+
+static void expect_header(struct reader *r, enum msg_type expected)
+{
+    enum msg_type type;
+    unsigned items;
+
+    cr_assert_eq(msg_read_header(r, &type, &items), ERR_OK);
+    cr_assert(type == expected && items == 1);
+}
+
+static void greet(unsigned version)
+{
+    uint8_t bytes[ROOM];
+    struct writer w = writer_of(bytes, ROOM);
+    struct position position;
+    struct reader r;
+
+    msg_begin(&w, MSG_HELLO);
+    msg_put_hello(&w);
+    msg_end(&w, 1);
+    r = converse(version, "hello", &w);
+    expect_header(&r, MSG_WELCOME);
+    cr_assert_eq(msg_read_welcome(&r, &position), ERR_OK);
+}
+
+static void ask(unsigned version, const struct exchange *e, uint64_t question)
+{
+    uint8_t bytes[ROOM];
+    struct writer w = writer_of(bytes, ROOM);
+    struct msg_ask asked = e->ask;
+    struct position position;
+    struct msg_answer got;
+    struct reader r;
+
+    asked.question = question;
+    msg_begin(&w, MSG_ASK);
+    msg_put_ask(&w, &asked);
+    msg_end(&w, 1);
+    r = converse(version, e->name, &w);
+    expect_header(&r, MSG_POSITION);
+    cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
+    cr_expect(position.number > 0 && position.number <= node_position(folder.node).number,
+              "%s", e->name);
+    expect_header(&r, MSG_ANSWER);
+    cr_assert_eq(msg_read_answer(&r, &got), ERR_OK);
+    cr_expect_eq(got.question, question, "%s", e->name);
+    cr_expect_eq(got.status, e->answer.status, "%s: %s", e->name,
+                 status_name(got.status));
+    cr_expect_eq(got.repeat, e->answer.repeat, "%s", e->name);
+    if (e->answer.total != 0)
+        cr_expect(got.number == e->answer.number && got.total == e->answer.total, "%s",
+                  e->name);
+    if (e->answer.text.len > 0)
+        cr_expect(got.text.len == e->answer.text.len &&
+                      memcmp(got.text.bytes, e->answer.text.bytes, got.text.len) == 0,
+                  "%s", e->name);
+}
+
+Test(spoken, a_worker_of_each_kept_version_is_welcomed_and_all_its_verbs_are_answered)
+{
+    for (unsigned version = SPOKEN_OLDEST; version <= SPOKEN_NEWEST; version++) {
+        start_node();
+        greet(version);
+        for (size_t i = 0; i < sizeof exchanges / sizeof *exchanges; i++)
+            ask(version, &exchanges[i], 100 + i);
+        stop_node();
+    }
+}
+
+Test(spoken, a_worker_of_a_version_that_is_not_kept_is_told_another_one)
+{
+    static const uint8_t others[] = {MSG_OLDEST - 1, MSG_VERSION + 1};
+
+    start_node();
+    for (size_t i = 0; i < sizeof others; i++) {
+        const uint8_t hello[] = {MSG_HELLO, 0, 1, 0, others[i], 0};
+        struct reader r = exchange(hello, sizeof hello);
+
+        expect_header(&r, MSG_WELCOME);
+        cr_expect_eq(read_u16(&r), MSG_VERSION);
+    }
+    stop_node();
+}

@@ -1,0 +1,126 @@
+/* tests/unit/replica/state/test_workers.c: what workers are answered while the node takes no counts, and after their connection broke. */
+#include "replica/state/workers.h"
+
+#include <criterion/criterion.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "common/ipc/dial.h"
+#include "common/ipc/ipc.h"
+#include "replica/state/completion.h"
+#include "tests/lib/temp_dir.h"
+#include "tests/unit/node_folder.h"
+
+enum { SOON_MS = 10000, AT_ONCE_MS = 1 };
+
+static struct node_folder folder;
+static char sockets[TEMP_DIR_MAX];
+static struct workers *workers;
+static struct dial worker, other;
+
+static void begin(void)
+{
+    log_init("test", LOG_LEVEL_NONE);
+    node_folder_open(&folder);
+    node_folder_stop(&folder);
+    folder.config.reply = ticket_reply;
+    node_folder_start(&folder);
+    temp_dir_enter(sockets);
+    cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
+    cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);
+    cr_assert_eq(dial_init(&worker, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX),
+                 ERR_OK);
+    cr_assert_eq(dial_init(&other, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX), ERR_OK);
+}
+
+static void end(void)
+{
+    dial_free(&worker);
+    dial_free(&other);
+    temp_dir_remove(sockets);
+    node_folder_stop(&folder);
+    node_folder_remove(&folder);
+}
+
+TestSuite(workers, .init = begin, .fini = end);
+
+/* Ask, and let the loop take it: its connection takes a turn of its own. */
+static void ask(struct dial *from, enum verb verb, uint64_t question, bool resent,
+                bool ready)
+{
+    const struct msg_ask ask = {.verb = (uint8_t)verb,
+                                .id = {{1}},
+                                .question = question,
+                                .resent = resent,
+                                .amount = verb == VERB_COUNT,
+                                .max = verb == VERB_COUNT ? -1 : 0,
+                                .name_len = 4,
+                                .name = "hits"};
+    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    uint8_t bytes[MSG_HEADER_SIZE + MSG_ITEM_MAX];
+    struct writer w = writer_of(bytes, sizeof bytes);
+
+    msg_begin(&w, MSG_ASK);
+    msg_put_ask(&w, &ask);
+    msg_end(&w, 1);
+    cr_assert_eq(dial_connect(from, end_ms), ERR_OK);
+    cr_assert_eq(dial_send(from, w.start, w.len, end_ms), ERR_OK);
+    for (int i = 0; i < 3; i++)
+        cr_assert_eq(workers_take(workers, ready), ERR_OK);
+}
+
+/* The answer that has come; its question is 0 if there is none. */
+static struct msg_answer hear(struct dial *at, unsigned within_ms)
+{
+    struct msg_answer answer = {.question = 0};
+    struct position position;
+    const uint8_t *bytes;
+    enum msg_type type;
+    struct reader r;
+    unsigned items;
+    size_t len;
+
+    if (dial_receive(at, &bytes, &len, clock_mono_ms() + within_ms) != ERR_OK)
+        return answer;
+    r = reader_of(bytes, len);
+    cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
+    cr_assert_eq(type, MSG_POSITION);
+    cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
+    cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
+    cr_assert(type == MSG_ANSWER && items == 1);
+    cr_assert_eq(msg_read_answer(&r, &answer), ERR_OK);
+    return answer;
+}
+
+static void commit(void)
+{
+    cr_assert_eq(
+        node_commit(folder.node, (struct node_time){folder.now_ms, folder.now_ms}),
+        ERR_OK);
+    workers_send(workers);
+}
+
+Test(workers, while_the_node_takes_no_counts_they_are_kept_and_gets_are_answered)
+{
+    ask(&worker, VERB_COUNT, 1, false, false);
+    cr_expect(workers_keep(workers));
+    ask(&worker, VERB_GET, 2, false, false);
+    cr_expect_eq(hear(&worker, SOON_MS).question, 2);
+    cr_assert_eq(workers_ask(workers), ERR_OK);
+    cr_expect_not(workers_keep(workers));
+    commit();
+    cr_expect_eq(hear(&worker, SOON_MS).number, 1);
+}
+
+Test(workers,
+     a_count_that_waits_when_its_connection_ends_is_answered_once_over_the_next_one)
+{
+    ask(&worker, VERB_COUNT, 1, false, true);
+    dial_close(&worker);
+    ask(&other, VERB_COUNT, 1, true, true);
+    commit();
+    cr_expect_eq(hear(&other, SOON_MS).number, 1);
+    cr_expect_eq(hear(&other, AT_ONCE_MS).question, 0, "it was asked once");
+}

@@ -1,0 +1,246 @@
+/* tests/unit/replica/warden/test_warden_plan.c: each rule of plan_next(). Node N has the key N, and its member of etcd has the id N. */
+#include <criterion/criterion.h>
+#include <stdio.h>
+
+#include "replica/warden/plan.h"
+
+static struct roster roster;
+static struct member_sight leader;
+static struct plan_view view;
+
+/* A letter for each of the four nodes: v has a vote, l is a learner, a was added as one and has not started, - is no member. */
+static void set_members(const char *kinds)
+{
+    leader = (struct member_sight){.id = 1, .leader = 1};
+    for (size_t i = 0; kinds[i] != '\0'; i++) {
+        struct member *member = &leader.members[leader.count];
+
+        if (kinds[i] == '-')
+            continue;
+        leader.count++;
+        member->id = i + 1;
+        member->learner = kinds[i] != 'v';
+        roster_url(roster.node[i].address, PORT_ETCD_MEMBERS, member->url);
+        if (kinds[i] != 'a')
+            sight_name_of(&roster.node[i].key, member->name);
+    }
+}
+
+/* All is well, and node 1 leads. The view is that of node `self`, whose member runs if it has started. */
+static void begin(unsigned self, const char *kinds)
+{
+    const bool runs = kinds[self - 1] == 'v' || kinds[self - 1] == 'l';
+
+    roster = (struct roster){.era = 1, .count = 4};
+    for (uint8_t i = 0; i < 4; i++) {
+        roster.node[i].key.byte[0] = (uint8_t)(i + 1);
+        snprintf(roster.node[i].address, ROSTER_ADDRESS_SIZE, "192.0.2.%d:4574", i + 1);
+    }
+    set_members(kinds);
+    view = (struct plan_view){.roster = &roster,
+                              .self = &roster.node[self - 1],
+                              .runs = runs,
+                              .has_data = runs,
+                              .all_work = true,
+                              .ways_open = true,
+                              .leader = &leader,
+                              .leads = self == 1 && runs};
+}
+
+#define EXPECT(step, id)                             \
+    do {                                             \
+        cr_assert_eq(plan_next(&view).kind, (step)); \
+        cr_assert_eq(plan_next(&view).member, (id)); \
+    } while (0)
+
+Test(plan, nobody_does_anything_while_all_is_well)
+{
+    for (unsigned self = 1; self <= 4; self++) {
+        begin(self, "vvv-");
+        EXPECT(STEP_REST, 0);
+    }
+}
+
+/* ---- a member that does not run ---- */
+
+Test(plan, only_the_founder_starts_without_a_leader_and_without_data)
+{
+    begin(1, "----");
+    view.leader = NULL;
+    EXPECT(STEP_REST, 0);
+    view.founds = true;
+    EXPECT(STEP_FOUND, 0);
+    view.has_data = true;
+    EXPECT(STEP_RESUME, 0);
+}
+
+Test(plan, a_node_adds_its_member_if_it_reaches_the_leader_and_nobody_else_learns)
+{
+    begin(2, "v---");
+    EXPECT(STEP_ADD, 0);
+    view.ways_open = false;
+    EXPECT(STEP_REST, 0);
+    begin(2, "v-l-");
+    EXPECT(STEP_REST, 0);
+    begin(2, "va--");
+    EXPECT(STEP_JOIN, 0);
+}
+
+Test(plan, a_member_that_has_lost_its_data_leaves_first)
+{
+    begin(2, "vvv-");
+    view.runs = view.has_data = false;
+    EXPECT(STEP_LEAVE, 2);
+    set_members("vlv-");
+    EXPECT(STEP_LEAVE, 2);
+}
+
+Test(plan, data_that_does_not_start_is_given_up_only_if_the_others_work)
+{
+    begin(2, "vvv-");
+    view.runs = false;
+    view.failures = PLAN_FAILURES - 1;
+    EXPECT(STEP_RESUME, 0);
+    view.failures++;
+    EXPECT(STEP_LEAVE, 2);
+    view.leader = NULL;
+    EXPECT(STEP_RESUME, 0);
+}
+
+Test(plan, a_member_that_the_leader_no_longer_lists_is_wiped)
+{
+    begin(2, "vvv-");
+    set_members("v-v-");
+    EXPECT(STEP_WIPE, 0);
+    view.runs = false;
+    EXPECT(STEP_WIPE, 0);
+}
+
+/* ---- the leader ---- */
+
+Test(plan, the_leader_promotes_a_learner_that_has_started_but_restarts_first)
+{
+    begin(1, "va--");
+    EXPECT(STEP_REST, 0);
+    set_members("vl--");
+    EXPECT(STEP_PROMOTE, 2);
+    view.stale = true;
+    EXPECT(STEP_RESTART, 0);
+    cr_assert_not(plan_next(&view).in_turn);
+    begin(3, "vlv-");
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, the_leader_removes_the_member_of_a_removed_node)
+{
+    begin(1, "vvv-");
+    roster.node[2].removed = true;
+    view.all_work = false;
+    EXPECT(STEP_REMOVE, 3);
+    view.self = &roster.node[1];
+    view.leads = false;
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, a_new_machine_at_the_address_of_a_removed_one_keeps_its_learner)
+{
+    begin(1, "vv--");
+    roster.node[2].removed = true;
+    snprintf(roster.node[3].address, ROSTER_ADDRESS_SIZE, "192.0.2.3:4574");
+    set_members("vv-a");
+    EXPECT(STEP_REST, 0);
+    set_members("vvv-");
+    EXPECT(STEP_REMOVE, 3);
+}
+
+Test(plan, a_leader_whose_list_is_late_keeps_a_member_that_it_does_not_know)
+{
+    begin(1, "vvvv");
+    roster.count = 3;
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, a_learner_that_is_away_or_slow_is_removed)
+{
+    begin(1, "va--");
+    view.learner_away_ms = PLAN_LEARNER_AWAY_MS - 1;
+    view.learner_ms = PLAN_LEARNER_MS - 1;
+    EXPECT(STEP_REST, 0);
+    view.learner_away_ms++;
+    EXPECT(STEP_REMOVE, 2);
+    view.learner_away_ms = 0;
+    view.learner_ms++;
+    EXPECT(STEP_REMOVE, 2);
+}
+
+Test(plan, a_fourth_member_is_removed_only_when_three_others_vote_and_work)
+{
+    begin(1, "vvvv");
+    EXPECT(STEP_REMOVE, 4);
+    view.all_work = false;
+    EXPECT(STEP_REST, 0);
+    begin(1, "vvav");
+    EXPECT(STEP_REST, 0);
+}
+
+/* ---- a member that runs ---- */
+
+Test(plan, a_stale_member_restarts_in_turn_and_waits_a_while_for_one_that_is_down)
+{
+    begin(2, "vvv-");
+    view.stale = true;
+    EXPECT(STEP_RESTART, 0);
+    cr_assert(plan_next(&view).in_turn);
+    view.all_work = false;
+    view.stale_ms = PLAN_PATIENCE_MS - 1;
+    EXPECT(STEP_REST, 0);
+    view.stale_ms++;
+    EXPECT(STEP_RESTART, 0);
+}
+
+Test(plan, a_stale_member_without_a_leader_waits_a_while_and_needs_no_turn)
+{
+    begin(2, "vvv-");
+    view.stale = true;
+    view.leader = NULL;
+    view.stale_ms = PLAN_LEADERLESS_MS - 1;
+    EXPECT(STEP_REST, 0);
+    view.stale_ms++;
+    EXPECT(STEP_RESTART, 0);
+    cr_assert_not(plan_next(&view).in_turn);
+}
+
+Test(plan, a_member_with_lower_revisions_leaves_only_if_two_others_work)
+{
+    begin(2, "vvv-");
+    view.lower = true;
+    EXPECT(STEP_LEAVE, 2);
+    cr_assert(plan_next(&view).in_turn);
+    set_members("vv--");
+    EXPECT(STEP_REST, 0);
+    set_members("vvv-");
+    view.all_work = false;
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, a_node_whose_member_cannot_start_changes_nothing_for_it_may_be_a_copy)
+{
+    begin(2, "vvv-");
+    view.runs = view.has_data = false;
+    EXPECT(STEP_LEAVE, 2);
+    view.blocked = true;
+    EXPECT(STEP_REST, 0);
+}
+
+Test(plan, the_leader_cuts_the_history_of_a_large_database_and_not_too_often)
+{
+    begin(1, "vvv-");
+    leader.revision = PLAN_HISTORY + 1;
+    leader.bytes = PLAN_LARGE_BYTES - 1;
+    view.compacted_ms = PLAN_COMPACT_MS;
+    EXPECT(STEP_REST, 0);
+    leader.bytes++;
+    EXPECT(STEP_COMPACT, 0);
+    view.compacted_ms--;
+    EXPECT(STEP_REST, 0);
+}

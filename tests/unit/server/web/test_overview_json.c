@@ -1,0 +1,154 @@
+/* What the page in the browser is told, and who may ask. */
+#include <criterion/criterion.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "server/web/overview_json.h"
+
+static json_t *told(const char *board, bool running, const struct rates *rates)
+{
+    const struct served served = {.reason = running ? SERVED_YES : SERVED_AWAY};
+    struct web_facts facts = {.board = board,
+                              .running = running,
+                              .served = &served,
+                              .open = 3,
+                              .rates = rates,
+                              .now_ms = 1700000000000};
+    char *text = web_text(&facts);
+    json_t *json;
+
+    cr_assert_not_null(text);
+    json = json_loads(text, 0, NULL);
+    cr_assert_not_null(json, "%s", text);
+    free(text);
+    return json;
+}
+
+static const char *text_in(const json_t *json, const char *name)
+{
+    return json_string_value(json_object_get(json, name));
+}
+
+static const char board[] =
+    "{\"status\": {\"node\": \"a\", \"numbers\": \"FINAL\", \"key\": \"no-business\"},"
+    "\"peers\": {\"peers\": []}, \"disk\": null, \"more\": false,"
+    "\"counters\": [{\"name\": \"song-1\", \"total\": 7, \"retired\": true}]}";
+
+Test(web_text, it_has_the_totals_and_the_verdict_and_nothing_private)
+{
+    json_t *json = told(board, true, rates_map());
+    json_t *counter = json_array_get(json_object_get(json, "counters"), 0);
+
+    cr_expect_str_eq(text_in(json, "node"), "a");
+    cr_expect_str_eq(text_in(json, "verdict"), "ok");
+    cr_expect_str_eq(text_in(counter, "name"), "song-1");
+    cr_expect_eq(json_integer_value(json_object_get(counter, "total")), 7);
+    cr_expect_eq(json_object_size(counter), 2);
+    cr_expect_null(json_object_get(json, "key"));
+    json_decref(json);
+}
+
+Test(web_text,
+     while_the_state_process_is_away_the_last_totals_stay_and_the_verdict_is_not_ok)
+{
+    json_t *json = told(board, false, rates_map());
+
+    cr_expect_str_eq(text_in(json, "verdict"), "not ok");
+    cr_expect_eq(json_array_size(json_object_get(json, "counters")), 1);
+    cr_expect_eq(json_array_size(json_object_get(json, "problems")), 1);
+    json_decref(json);
+    json = told("", false, rates_map());
+    cr_expect_str_eq(text_in(json, "verdict"), "not ok");
+    cr_expect_eq(json_array_size(json_object_get(json, "counters")), 0);
+    json_decref(json);
+}
+
+Test(web_text, calls_come_by_the_minute_and_as_the_average_of_ten)
+{
+    struct rates *rates = rates_map();
+    json_t *json, *hour, *day;
+
+    for (uint64_t i = 0; i < 15; i++)
+        rates_note(rates, i * 60000, (i + 1) * (i + 1));
+    json = told(board, true, rates);
+    hour = json_object_get(json_object_get(json, "calls"), "hour");
+    day = json_object_get(json_object_get(json, "calls"), "day");
+    cr_expect_eq(json_array_size(hour), 60);
+    cr_expect_eq(json_integer_value(json_array_get(hour, 59)), 15 * 15 - 14 * 14);
+    cr_expect(json_is_null(json_array_get(hour, 0)));
+    cr_expect_eq(json_array_size(day), 144);
+    cr_expect_eq(json_number_value(json_array_get(day, 143)), 20);
+    cr_expect(json_is_null(json_array_get(day, 141)));
+    json_decref(json);
+}
+
+Test(web_text, on_loopback_only_addresses_and_localhost_are_answered)
+{
+    static const char *const good[] = {"127.0.0.1:8080", "127.0.0.1",  "localhost",
+                                       "LOCALHOST:80",   "[::1]:8080", "[::1]"};
+    static const char *const bad[] = {"evil.example",
+                                      "localhost.evil.example:8080",
+                                      "127.0.0.1.evil.example",
+                                      "",
+                                      ":8080",
+                                      "[::1",
+                                      "[::1.evil.example]:8080",
+                                      "::1",
+                                      NULL};
+
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++)
+        cr_expect(web_host_allowed(good[i], true, ""), "%s", good[i]);
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        cr_expect_not(web_host_allowed(bad[i], true, "votes.example"), "%s",
+                      bad[i] ? bad[i] : "none");
+    cr_expect(web_host_allowed("studio.example:8080", false, ""));
+}
+
+Test(web_text, names_that_are_set_are_answered_and_no_part_of_them)
+{
+    static const char names[] = "votes.example.org tally";
+    static const char *const good[] = {"votes.example.org", "VOTES.example.org:443",
+                                       "votes.example.org.:443", "tally"};
+    static const char *const bad[] = {
+        "example.org", "votes", "tally.example.org", "votes.example.org tally", " ", "."};
+
+    for (size_t i = 0; i < sizeof good / sizeof *good; i++)
+        cr_expect(web_host_allowed(good[i], true, names), "%s", good[i]);
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
+        cr_expect_not(web_host_allowed(bad[i], true, names), "%s", bad[i]);
+}
+
+Test(web_text, a_refusal_names_the_setting_and_repeats_nothing_but_a_name)
+{
+    char text[WEB_REFUSAL_MAX], longest[300] = "";
+    const char *const bad[] = {"<b>x</b>", "a\tb", "", longest, "[::1", NULL};
+
+    web_host_refusal("votes.example.org:443", text);
+    cr_expect_not_null(strstr(text, "\n    host = votes.example.org\n"), "%s", text);
+    memset(longest, 'a', sizeof longest - 1);
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        web_host_refusal(bad[i], text);
+        cr_expect_null(strstr(text, "host = "), "%s", text);
+        cr_expect_not_null(strstr(text, "Host: localhost"), "%s", text);
+    }
+    longest[254] = '\0';
+    web_host_refusal(longest, text);
+    cr_expect_eq(text[strlen(text) - 1], '\n', "the longest name fits");
+}
+
+Test(web_text, only_sites_that_are_set_may_show_it_in_a_frame)
+{
+    char text[WEB_POLICY_MAX];
+
+    web_policy("", false, text);
+    cr_expect_not_null(strstr(text, "; frame-ancestors 'none'"));
+    web_policy("", true, text);
+    cr_expect_not_null(strstr(text, "; frame-ancestors 'self'"));
+    web_policy("https://www.example.org *.example.net:8080", false, text);
+    cr_expect_not_null(strstr(
+        text, "; frame-ancestors 'self' https://www.example.org *.example.net:8080"));
+    web_policy("any", false, text);
+    cr_expect_null(strstr(text, "frame-ancestors"), "even a local file may");
+    cr_expect_not_null(strstr(text, "default-src 'none'; script-src 'self';"));
+}

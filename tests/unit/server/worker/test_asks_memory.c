@@ -1,0 +1,26 @@
+/* Questions while there is no memory for the table of them. asks.c itself is included, so that its table can be refused any. */
+#include <criterion/criterion.h>
+#include <stdlib.h>
+
+static int no_memory;
+#define uthash_malloc(size) (no_memory ? NULL : malloc(size))
+#include "server/worker/asks.c" /* NOLINT(bugprone-suspicious-include) */
+
+Test(asks_memory, a_question_that_there_is_no_memory_for_is_refused_and_leaves_nothing)
+{
+    static uint8_t buffer[MSG_MAX];
+    const struct msg_ask req = {
+        .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
+    struct asks *asks = asks_new(10000, 1, NULL);
+    struct writer w = writer_of(buffer, sizeof buffer);
+
+    welcome(asks, &(struct position){0});
+    no_memory = 1;
+    cr_assert_null(asks_ask(asks, &req, NULL, 1000));
+    cr_assert_eq(asks_open(asks), 0);
+    cr_assert_not(asks_next(asks, &w, 1, 1000));
+    no_memory = 0;
+    cr_assert_not_null(asks_ask(asks, &req, NULL, 1000));
+    cr_assert(asks_next(asks, &w, 1, 1000));
+    asks_free(asks);
+}
