@@ -106,13 +106,13 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
 
     c->key = *key;
     c->board = board;
-    c->council.config = (struct council_config){.own = key->public,
-                                                .save_roster = save_roster,
-                                                .save_invitations = save_invitations,
-                                                .found = found,
-                                                .send = send_nodes,
-                                                .random = randombytes_buf,
-                                                .arg = c};
+    c->council.config = (struct membership_config){.own = key->public,
+                                                   .save_roster = save_roster,
+                                                   .save_invitations = save_invitations,
+                                                   .found = found,
+                                                   .send = send_nodes,
+                                                   .random = randombytes_buf,
+                                                   .arg = c};
     snprintf(c->council.config.name, sizeof c->council.config.name, "%s", name);
     c->guests =
         (struct guests){.council = &c->council, .crypto = &crypto_real, .key = &c->key};
@@ -211,7 +211,7 @@ static void certify(struct cluster *c)
 {
     /* Somebody may have deleted the folder. */
     c->certified = c->certified && access(ETCD_ROOTS, F_OK) == 0;
-    if (!c->certified && cluster_runs_etcd(c) && !council_is_out(&c->council))
+    if (!c->certified && cluster_runs_etcd(c) && !membership_is_out(&c->council))
         c->certified =
             told_if_full(files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
 }
@@ -230,11 +230,11 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
         return;
     if (settings->listen[0] == '\0')
         snprintf(settings->listen, sizeof settings->listen, "0.0.0.0:%d", ROSTER_PORT);
-    settings->count = council_peers(&c->council, settings->peers);
+    settings->count = membership_peers(&c->council, settings->peers);
     certify(c);
     if (cluster_runs_etcd(c))
         set_own_etcd(c, &settings->etcd);
-    if (!council_is_out(&c->council))
+    if (!membership_is_out(&c->council))
         return;
     /* A removed node must refuse counts, since no other node would get them. To do so, it asks for more copies than any cluster
      * has. */
@@ -261,7 +261,7 @@ void cluster_take_nodes(void *arg, const struct public_key *from,
     static struct log_limit limit;
     struct cluster *c = arg;
     const enum err err =
-        council_take(&c->council, from, message->payload, message->len, now_ms);
+        membership_take(&c->council, from, message->payload, message->len, now_ms);
     uint64_t suppressed;
 
     if ((err == ERR_MALFORMED || err == ERR_VERSION) &&
@@ -299,7 +299,7 @@ static void see_peers(struct cluster *c, struct report *report, uint64_t now_ms)
             c->unreached_ms[i] = 0;
         else if (c->unreached_ms[i] == 0)
             c->unreached_ms[i] = now_ms;
-        else if (now_ms - c->unreached_ms[i] >= COUNCIL_HEARD_MS)
+        else if (now_ms - c->unreached_ms[i] >= MEMBERSHIP_HEARD_MS)
             report_note(report, &peer.key, PORT_PEERS, false);
     }
     if (connected > c->connected)
@@ -340,7 +340,7 @@ static bool renew_numbers(struct cluster *c, uint64_t now_ms)
 
 static bool is_at_rest(const struct cluster *c, const struct report *report)
 {
-    return report->state == ETCD_OTHER || council_is_out(&c->council) ||
+    return report->state == ETCD_OTHER || membership_is_out(&c->council) ||
            (core_giver(c->core) == GIVER_ETCD &&
             (report->state == ETCD_WORKS || report->state == ETCD_NONE));
 }
@@ -364,7 +364,7 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
     }
     report.final = core_told_status(c->core) == STATUS_FINAL;
     see_peers(c, &report, now_ms);
-    due_ms = council_turn(&c->council, &report, now_ms);
+    due_ms = membership_turn(&c->council, &report, now_ms);
     /* A failure was logged, and the steward tries again later. */
     (void)steward_turn(&c->council, now_ms);
     if (renew_numbers(c, now_ms) || cluster_has_changed(c))

@@ -20,7 +20,7 @@ struct cluster_settings {
 /* The state process has one. control/cluster.c and control/status_nodes.c use its members, too. */
 struct cluster {
     struct key_pair key;
-    struct council council;
+    struct membership council;
     struct guests guests;
     struct cluster_settings written; /* in tally.conf */
     const struct warden_board *board;

@@ -54,7 +54,7 @@ static json_t *refuse_change(const struct cluster *c, uint64_t now_ms)
 
     if (c == NULL || c->enters)
         return refuse_any(c);
-    if (cluster_is_by_hand(c) || council_is_out(&c->council))
+    if (cluster_is_by_hand(c) || membership_is_out(&c->council))
         return control_error(cluster_is_by_hand(c) ? by_hand : is_out);
     roster = &c->council.roster;
     for (size_t i = 0; c->network != NULL && i < network_count(c->network); i++) {
@@ -64,7 +64,7 @@ static json_t *refuse_change(const struct cluster *c, uint64_t now_ms)
         if (roster->count > 1 && roster->node[1].order == 1 && peer.figures.connected &&
             roster_is_live(roster, &peer.key) &&
             roster_find(roster, &peer.key)->order == 1 &&
-            council_heard(&c->council, &peer.key, now_ms) == NULL)
+            membership_heard(&c->council, &peer.key, now_ms) == NULL)
             return say(
                 json_sprintf("%s has not changed over: upgrade Tally there, and run "
                              "there: tallyctl cluster adopt",
@@ -94,7 +94,7 @@ static json_t *do_invite(const struct control_view *view, const json_t *request)
     if (!good)
         return control_error(
             "expected 1 to 16 keys, and this node's address with its port");
-    err = council_invite(&view->about.cluster->council, keys, count, address, now_s);
+    err = membership_invite(&view->about.cluster->council, keys, count, address, now_s);
     if (err == ERR_RANGE)
         return say(
             json_sprintf("no room: a cluster has at most %d nodes, %d with the removed "
@@ -107,8 +107,8 @@ static json_t *do_invite(const struct control_view *view, const json_t *request)
 }
 
 /* A live node, or one that is awaited. *was: a removed node had this name. */
-static bool find_named(const struct council *c, const char *name, struct public_key *key,
-                       bool *was)
+static bool find_named(const struct membership *c, const char *name,
+                       struct public_key *key, bool *was)
 {
     char known[ROSTER_NAME_SIZE];
 
@@ -123,7 +123,7 @@ static bool find_named(const struct council *c, const char *name, struct public_
         const struct invitation *invitation = &c->invitations.all[i];
 
         *key = invitation->user.key;
-        if (council_awaits(c, invitation, clock_wall_ms() / 1000) &&
+        if (membership_awaits(c, invitation, clock_wall_ms() / 1000) &&
             strcmp(invitation->user.name, name) == 0)
             return true;
     }
@@ -157,7 +157,7 @@ static json_t *do_remove(const struct control_view *view, const json_t *request)
                              name != NULL ? name : "without a name"));
         }
     }
-    err = council_remove(&c->council, keys, count, clock_mono_ms());
+    err = membership_remove(&c->council, keys, count, clock_mono_ms());
     return err == ERR_OK ? json_object() : say_unsaved(err);
 }
 
@@ -201,7 +201,7 @@ static json_t *do_adopt(const struct control_view *view, const json_t *request)
     if (!roster_is_live(&roster, &self.key))
         return control_error(
             "tally.conf has no [peer] with this node's key and address: add it");
-    err = council_merge(&c->council, &roster, clock_mono_ms());
+    err = membership_merge(&c->council, &roster, clock_mono_ms());
     return err == ERR_OK ? json_object() : say_unsaved(err);
 }
 
@@ -292,7 +292,7 @@ static json_t *do_enter(const struct control_view *view, const json_t *request)
         if (!share_other_node(&roster, &c->council.roster, &self))
             return control_error(
                 "this node has become part of another cluster meanwhile: see tallyctl cluster");
-        err = council_merge(&c->council, &roster, clock_mono_ms());
+        err = membership_merge(&c->council, &roster, clock_mono_ms());
     } else {
         err = entry_note(&roster, &self, way);
         c->enters = err == ERR_OK;

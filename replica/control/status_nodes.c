@@ -35,7 +35,7 @@ static json_t *json_node(const struct cluster *c, const struct roster_node *node
 {
     const struct roster *roster = &c->council.roster;
     const struct roster_node *inviter = roster_find(roster, &node->inviter);
-    const struct heard *heard = council_heard(&c->council, &node->key, now_ms);
+    const struct heard *heard = membership_heard(&c->council, &node->key, now_ms);
     char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
 
     key_format(&node->key, key, fingerprint);
@@ -102,7 +102,7 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
                 add_closed(c, &roster->node[i], to, now_ms, closed);
     }
     return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b}", "list", list, "closed",
-                     closed, "removed", council_is_out(&c->council), "runs_etcd",
+                     closed, "removed", membership_is_out(&c->council), "runs_etcd",
                      cluster_runs_etcd(c), "says", c->news.says, "unlisted",
                      json_unlisted(c), "to_add", entry_find_to_add(folder, mark));
 }

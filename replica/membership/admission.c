@@ -7,8 +7,8 @@
 #include "replica/membership/membership.h"
 
 /* The node's list. If it has none yet, the one that it begins. */
-static void list_with_self(const struct council *c, const struct invitation *invitation,
-                           struct roster *roster)
+static void list_with_self(const struct membership *c,
+                           const struct invitation *invitation, struct roster *roster)
 {
     struct roster_node self = {
         .key = c->config.own, .inviter = c->config.own, .order = 1};
@@ -21,22 +21,23 @@ static void list_with_self(const struct council *c, const struct invitation *inv
     roster_put(roster, &self);
 }
 
-bool council_awaits(const struct council *c, const struct invitation *invitation,
-                    uint64_t now_s)
+bool membership_awaits(const struct membership *c, const struct invitation *invitation,
+                       uint64_t now_s)
 {
-    return invitation->used_s > 0 && !council_is_out(c) &&
+    return invitation->used_s > 0 && !membership_is_out(c) &&
            invitation_lasts(invitation, now_s, INVITATION_GRACE_S) &&
            roster_find(&c->roster, &invitation->user.key) == NULL;
 }
 
 /* Add the nodes that are awaited. An earlier try of the machine at this address does not count. */
-static void add_awaited(const struct council *c, const char *address, uint64_t now_s,
+static void add_awaited(const struct membership *c, const char *address, uint64_t now_s,
                         struct roster *roster)
 {
     for (size_t i = 0; i < c->invitations.count; i++) {
         const struct invitation *other = &c->invitations.all[i];
 
-        if (council_awaits(c, other, now_s) && strcmp(other->user.address, address) != 0)
+        if (membership_awaits(c, other, now_s) &&
+            strcmp(other->user.address, address) != 0)
             roster_put(roster, &other->user);
     }
 }
@@ -72,7 +73,7 @@ static enum admission_verdict refuse_for(const struct roster_node *node,
     return verdict;
 }
 
-static enum admission_verdict judge_invitation(const struct council *c,
+static enum admission_verdict judge_invitation(const struct membership *c,
                                                const struct invitation *invitation,
                                                const struct roster_node *node,
                                                uint64_t now_s,
@@ -84,7 +85,7 @@ static enum admission_verdict judge_invitation(const struct council *c,
     admission->time_s = invitation->used_s;
     if (invitation->used_s > 0 && !same && !MUTANT(invite_twice))
         return refuse_for(&invitation->user, ADMISSION_USED, admission);
-    return invitation_lasts(invitation, now_s, 0) && !council_is_out(c)
+    return invitation_lasts(invitation, now_s, 0) && !membership_is_out(c)
                ? ADMISSION_GRANTED
                : ADMISSION_ENDED;
 }
@@ -107,13 +108,13 @@ static enum admission_verdict judge_node(const struct roster *all,
                : ADMISSION_GRANTED;
 }
 
-static enum err use(struct council *c, size_t place, const struct invitation *used)
+static enum err use(struct membership *c, size_t place, const struct invitation *used)
 {
     struct invitations next = c->invitations;
     enum err err;
 
     for (struct invitation *i = next.all; i < next.all + next.count; i++)
-        if (council_awaits(c, i, used->used_s) &&
+        if (membership_awaits(c, i, used->used_s) &&
             strcmp(i->user.address, used->user.address) == 0)
             i->made_s = 0; /* An earlier try of the same machine. */
     next.all[place] = *used;
@@ -126,7 +127,7 @@ static enum err use(struct council *c, size_t place, const struct invitation *us
 }
 
 /* `used` is the invitation as it is to be afterwards. The user's name and order are chosen here. */
-static enum admission_verdict judge(struct council *c, size_t place,
+static enum admission_verdict judge(struct membership *c, size_t place,
                                     struct invitation *used, const char *wish,
                                     bool foreign, struct admission *admission)
 {
@@ -158,9 +159,10 @@ static enum admission_verdict judge(struct council *c, size_t place,
     return use(c, place, used) == ERR_OK ? ADMISSION_GRANTED : ADMISSION_FAILED;
 }
 
-void council_admit(struct council *c, const struct public_key *invitation,
-                   const struct application *application, const char *host,
-                   const struct id *cluster, uint64_t now_s, struct admission *admission)
+void membership_admit(struct membership *c, const struct public_key *invitation,
+                      const struct application *application, const char *host,
+                      const struct id *cluster, uint64_t now_s,
+                      struct admission *admission)
 {
     const bool foreign =
         !id_is_zero(&application->cluster) && !id_equal(&application->cluster, cluster);
@@ -184,19 +186,19 @@ void council_admit(struct council *c, const struct public_key *invitation,
     }
 }
 
-enum err council_confirm(struct council *c, const struct public_key *key,
-                         struct council_time now)
+enum err membership_confirm(struct membership *c, const struct public_key *key,
+                            struct membership_time now)
 {
     for (size_t i = 0; i < c->invitations.count; i++) {
         const struct invitation *invitation = &c->invitations.all[i];
         struct roster next;
 
-        if (!council_awaits(c, invitation, now.wall_s) ||
+        if (!membership_awaits(c, invitation, now.wall_s) ||
             !roster_same_key(&invitation->user.key, key))
             continue;
         list_with_self(c, invitation, &next);
         roster_put(&next, &invitation->user);
-        return council_merge(c, &next, now.mono_ms);
+        return membership_merge(c, &next, now.mono_ms);
     }
     return ERR_OK;
 }

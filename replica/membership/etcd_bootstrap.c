@@ -28,12 +28,12 @@ static void add_report(struct survey *s, const struct report *report)
         s->needs = report->needs;
 }
 
-static struct survey survey(const struct council *c, uint64_t now_ms)
+static struct survey survey(const struct membership *c, uint64_t now_ms)
 {
-    struct survey s = {.whole = c->roster.count > 0 && !council_is_out(c)};
+    struct survey s = {.whole = c->roster.count > 0 && !membership_is_out(c)};
 
     for (size_t i = 0; i < c->roster.count; i++) {
-        const struct heard *heard = council_heard(c, &c->roster.node[i].key, now_ms);
+        const struct heard *heard = membership_heard(c, &c->roster.node[i].key, now_ms);
 
         if (c->roster.node[i].removed || (heard == NULL && MUTANT(begin_apart)))
             continue;
@@ -47,14 +47,14 @@ static struct survey survey(const struct council *c, uint64_t now_ms)
 }
 
 /* A member cannot join an etcd of a newer version. So the node with the oldest one begins. NULL: none can. */
-static const struct heard *choose_founder(const struct council *c, uint64_t now_ms)
+static const struct heard *choose_founder(const struct membership *c, uint64_t now_ms)
 {
     const struct roster_node *members[ROSTER_MEMBERS];
     const size_t count = roster_members(&c->roster, members);
     const struct heard *best = NULL;
 
     for (size_t i = 0; i < count; i++) {
-        const struct heard *heard = council_heard(c, &members[i]->key, now_ms);
+        const struct heard *heard = membership_heard(c, &members[i]->key, now_ms);
 
         if (heard == NULL || heard->report.version == 0 ||
             heard->report.state == ETCD_BLOCKED)
@@ -67,7 +67,7 @@ static const struct heard *choose_founder(const struct council *c, uint64_t now_
 }
 
 /* Returns why etcd has to begin anew, or NULL. */
-static const char *find_cause(const struct council *c, const struct survey *s,
+static const char *find_cause(const struct membership *c, const struct survey *s,
                               const struct heard *founder, uint64_t now_ms)
 {
     if (c->roster.era == 0)
@@ -86,7 +86,7 @@ static const char *find_cause(const struct council *c, const struct survey *s,
     return NULL;
 }
 
-static enum err begin_era(struct council *c, const char *cause, uint64_t now_ms)
+static enum err begin_era(struct membership *c, const char *cause, uint64_t now_ms)
 {
     struct roster next = {.count = 0};
     uint32_t random;
@@ -102,7 +102,7 @@ static enum err begin_era(struct council *c, const char *cause, uint64_t now_ms)
     c->founded_ms = now_ms;
     c->anew_ms = c->idle_ms = 0;
     err = c->config.found(c->config.arg, next.era);
-    return err == ERR_OK ? council_merge(c, &next, now_ms) : err;
+    return err == ERR_OK ? membership_merge(c, &next, now_ms) : err;
 }
 
 /* *since_ms is when something became true, or 0 while it is not. */
@@ -111,7 +111,7 @@ static void keep_time(uint64_t *since_ms, bool holds, uint64_t now_ms)
     *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
 }
 
-enum err steward_turn(struct council *c, uint64_t now_ms)
+enum err steward_turn(struct membership *c, uint64_t now_ms)
 {
     const struct survey s = survey(c, now_ms);
     const struct heard *founder = s.whole ? choose_founder(c, now_ms) : NULL;
@@ -129,23 +129,23 @@ enum err steward_turn(struct council *c, uint64_t now_ms)
     return begin_era(c, cause, now_ms);
 }
 
-bool steward_all_use_etcd(const struct council *c, uint64_t now_ms)
+bool steward_all_use_etcd(const struct membership *c, uint64_t now_ms)
 {
     const struct survey s = survey(c, now_ms);
 
     return s.whole && s.works;
 }
 
-bool steward_is_closed(const struct council *c, const struct roster_node *from,
+bool steward_is_closed(const struct membership *c, const struct roster_node *from,
                        const struct roster_node *to, enum roster_port port,
                        uint64_t now_ms)
 {
-    const struct heard *says = council_heard(c, &from->key, now_ms),
-                       *runs = council_heard(c, &to->key, now_ms);
+    const struct heard *says = membership_heard(c, &from->key, now_ms),
+                       *runs = membership_heard(c, &to->key, now_ms);
     struct knock knock;
 
     /* What was said of it while it was down is out of date after a while. */
-    if (says == NULL || runs == NULL || now_ms - runs->since_ms < COUNCIL_HEARD_MS)
+    if (says == NULL || runs == NULL || now_ms - runs->since_ms < MEMBERSHIP_HEARD_MS)
         return false;
     knock = report_knock(&says->report, &to->key);
     return (knock.silent & 1U << port) != 0 ||

@@ -17,15 +17,15 @@ enum {
     STEWARD_IDLE_MS = 10 * 60 * 1000,
 };
 
-/* After council_turn(): begin an era if one is needed, and this node is to do it.
+/* After membership_turn(): begin an era if one is needed, and this node is to do it.
  * Errors: those of found() and save_roster() */
-enum err steward_turn(struct council *c, uint64_t now_ms);
+enum err steward_turn(struct membership *c, uint64_t now_ms);
 
 /* True if all live nodes are heard and use this era's etcd, and a member of it works. FINAL numbers can begin anew then. */
-bool steward_all_use_etcd(const struct council *c, uint64_t now_ms);
+bool steward_all_use_etcd(const struct membership *c, uint64_t now_ms);
 
 /* True if a firewall seems to be in the way: `to` runs, and `from` says that it does not reach this port there. */
-bool steward_is_closed(const struct council *c, const struct roster_node *from,
+bool steward_is_closed(const struct membership *c, const struct roster_node *from,
                        const struct roster_node *to, enum roster_port port,
                        uint64_t now_ms);
 

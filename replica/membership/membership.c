@@ -7,13 +7,13 @@
 
 /* ---- looking ---- */
 
-bool council_is_out(const struct council *c)
+bool membership_is_out(const struct membership *c)
 {
     return c->dismissed ||
            (c->roster.count > 0 && !roster_is_live(&c->roster, &c->config.own));
 }
 
-static const struct heard *find_heard(const struct council *c,
+static const struct heard *find_heard(const struct membership *c,
                                       const struct public_key *key)
 {
     for (size_t i = 0; i < c->heard_count; i++)
@@ -22,15 +22,15 @@ static const struct heard *find_heard(const struct council *c,
     return NULL;
 }
 
-const struct heard *council_heard(const struct council *c, const struct public_key *key,
-                                  uint64_t now_ms)
+const struct heard *membership_heard(const struct membership *c,
+                                     const struct public_key *key, uint64_t now_ms)
 {
     const struct heard *heard = find_heard(c, key);
 
-    return heard != NULL && now_ms - heard->last_ms < COUNCIL_HEARD_MS ? heard : NULL;
+    return heard != NULL && now_ms - heard->last_ms < MEMBERSHIP_HEARD_MS ? heard : NULL;
 }
 
-static bool takes_part(const struct council *c, const struct public_key *key)
+static bool takes_part(const struct membership *c, const struct public_key *key)
 {
     const struct heard *heard = find_heard(c, key);
 
@@ -38,7 +38,8 @@ static bool takes_part(const struct council *c, const struct public_key *key)
 }
 
 /* Joins at two nodes at the same moment can bring more live nodes than a node has room for. The last ones are left out then. */
-size_t council_peers(const struct council *c, struct conf_peer peers[CONF_MEMBERS_MAX])
+size_t membership_peers(const struct membership *c,
+                        struct conf_peer peers[CONF_MEMBERS_MAX])
 {
     size_t count = 0, live = 0;
 
@@ -67,12 +68,12 @@ static bool is_removed(const struct roster *roster, const struct public_key *key
     return roster_find(roster, key) != NULL && !roster_is_live(roster, key);
 }
 
-static void note_change(struct council *c, const struct roster *next,
+static void note_change(struct membership *c, const struct roster *next,
                         const struct roster_node *node, uint64_t now_ms)
 {
     const struct roster_node *known = roster_find(&c->roster, &node->key),
                              *inviter = roster_find(next, &node->inviter);
-    const struct heard *heard = council_heard(c, &node->key, now_ms);
+    const struct heard *heard = membership_heard(c, &node->key, now_ms);
 
     if (known == NULL && !node->removed && inviter != NULL && inviter != node)
         log_info("node %s at %s has joined, invited by %s", node->name, node->address,
@@ -81,10 +82,11 @@ static void note_change(struct council *c, const struct roster *next,
         return;
     log_info("node %s at %s was removed from the cluster", node->name, node->address);
     if (heard != NULL)
-        c->heard[heard - c->heard].linger_ms = now_ms + COUNCIL_LINGER_MS;
+        c->heard[heard - c->heard].linger_ms = now_ms + MEMBERSHIP_LINGER_MS;
 }
 
-enum err council_merge(struct council *c, const struct roster *other, uint64_t now_ms)
+enum err membership_merge(struct membership *c, const struct roster *other,
+                          uint64_t now_ms)
 {
     struct roster next = c->roster;
     enum err err;
@@ -93,7 +95,7 @@ enum err council_merge(struct council *c, const struct roster *other, uint64_t n
         return ERR_OK;
     err = c->config.save_roster(c->config.arg, &next);
     /* The others go on without it, whether or not its disk takes the news. They tell it again. */
-    if (err != ERR_OK && !council_is_out(c) && is_removed(&next, &c->config.own) &&
+    if (err != ERR_OK && !membership_is_out(c) && is_removed(&next, &c->config.own) &&
         !MUTANT(stay_unsaved)) {
         c->dismissed = true;
         c->changes++;
@@ -108,7 +110,7 @@ enum err council_merge(struct council *c, const struct roster *other, uint64_t n
     return ERR_OK;
 }
 
-static size_t open_invitations(const struct council *c, uint64_t now_s)
+static size_t open_invitations(const struct membership *c, uint64_t now_s)
 {
     size_t count = 0;
 
@@ -130,14 +132,14 @@ static void make_room(struct invitations *list, uint64_t now_s)
     memmove(&list->all[i], &list->all[i + 1], (list->count - i) * sizeof *list->all);
 }
 
-enum err council_invite(struct council *c, const struct public_key *keys, size_t count,
-                        const char *address, uint64_t now_s)
+enum err membership_invite(struct membership *c, const struct public_key *keys,
+                           size_t count, const char *address, uint64_t now_s)
 {
     const size_t live = c->roster.count > 0 ? roster_live_count(&c->roster) : 1;
     struct invitations next = c->invitations;
     enum err err;
 
-    if (council_is_out(c))
+    if (membership_is_out(c))
         return ERR_REFUSED;
     if (live + count > ROSTER_LIVE_MAX || c->roster.count + count > ROSTER_MAX ||
         open_invitations(c, now_s) + count > INVITATIONS_MAX)
@@ -155,7 +157,8 @@ enum err council_invite(struct council *c, const struct public_key *keys, size_t
     return ERR_OK;
 }
 
-static enum err withdraw(struct council *c, const struct public_key *keys, size_t count)
+static enum err withdraw(struct membership *c, const struct public_key *keys,
+                         size_t count)
 {
     struct invitations next = c->invitations;
     bool any = false;
@@ -177,8 +180,8 @@ static enum err withdraw(struct council *c, const struct public_key *keys, size_
     return err;
 }
 
-enum err council_remove(struct council *c, const struct public_key *keys, size_t count,
-                        uint64_t now_ms)
+enum err membership_remove(struct membership *c, const struct public_key *keys,
+                           size_t count, uint64_t now_ms)
 {
     struct roster next = c->roster;
     enum err err = withdraw(c, keys, count);
@@ -186,12 +189,12 @@ enum err council_remove(struct council *c, const struct public_key *keys, size_t
     for (size_t i = 0; i < next.count; i++)
         for (size_t k = 0; k < count; k++)
             next.node[i].removed |= roster_same_key(&next.node[i].key, &keys[k]);
-    return err == ERR_OK ? council_merge(c, &next, now_ms) : err;
+    return err == ERR_OK ? membership_merge(c, &next, now_ms) : err;
 }
 
 /* ---- peers ---- */
 
-static void hear(struct council *c, const struct public_key *key,
+static void hear(struct membership *c, const struct public_key *key,
                  const struct report *report, uint64_t now_ms)
 {
     const struct heard *known = find_heard(c, key);
@@ -200,7 +203,7 @@ static void hear(struct council *c, const struct public_key *key,
     if (known == NULL && c->heard_count == ROSTER_MAX)
         return;
     heard = &c->heard[known != NULL ? (size_t)(known - c->heard) : c->heard_count++];
-    if (known == NULL || now_ms - heard->last_ms >= COUNCIL_HEARD_MS) {
+    if (known == NULL || now_ms - heard->last_ms >= MEMBERSHIP_HEARD_MS) {
         heard->since_ms = now_ms;
         c->tell_ms = 0; /* It may not have heard this node either. */
     }
@@ -211,18 +214,18 @@ static void hear(struct council *c, const struct public_key *key,
 
 /* Two nodes have removed each other at the same moment. If neither listened, there would be two clusters. So the one with the
  * greater key takes its own removal, and nothing else. */
-static enum err settle_quarrel(struct council *c, const struct public_key *from,
+static enum err settle_quarrel(struct membership *c, const struct public_key *from,
                                const struct roster *theirs, uint64_t now_ms)
 {
     if (!is_removed(theirs, &c->config.own) ||
         memcmp(&c->config.own, from, sizeof *from) < 0 || MUTANT(quarrel))
         return ERR_OK;
-    return council_remove(c, &c->config.own, 1, now_ms);
+    return membership_remove(c, &c->config.own, 1, now_ms);
 }
 
 /* A node of a cluster that was set up by hand has no list, and takes none: nobody can add a node there from outside. */
-enum err council_take(struct council *c, const struct public_key *from,
-                      const uint8_t *bytes, size_t len, uint64_t now_ms)
+enum err membership_take(struct membership *c, const struct public_key *from,
+                         const uint8_t *bytes, size_t len, uint64_t now_ms)
 {
     struct roster theirs;
     struct report report;
@@ -236,11 +239,11 @@ enum err council_take(struct council *c, const struct public_key *from,
     if (!roster_is_live(&c->roster, from) && !MUTANT(hear_removed))
         return settle_quarrel(c, from, &theirs, now_ms);
     hear(c, from, &report, now_ms);
-    return council_merge(c, &theirs, now_ms);
+    return membership_merge(c, &theirs, now_ms);
 }
 
-void council_write_farewell(const struct council *c, const struct public_key *to,
-                            struct writer *w)
+void membership_write_farewell(const struct membership *c, const struct public_key *to,
+                               struct writer *w)
 {
     const struct roster only = {.count = 1, .node = {*roster_find(&c->roster, to)}};
 
@@ -258,12 +261,12 @@ static bool same_report(const struct report *a, const struct report *b)
     return first.len == second.len && memcmp(bytes[0], bytes[1], first.len) == 0;
 }
 
-static void tell(struct council *c, const struct report *own, uint64_t now_ms)
+static void tell(struct membership *c, const struct report *own, uint64_t now_ms)
 {
     uint8_t bytes[NODES_MESSAGE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    c->tell_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + COUNCIL_TELL_MS;
+    c->tell_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + MEMBERSHIP_TELL_MS;
     if (!takes_part(c, &c->config.own))
         return;
     report_write(own, &c->roster, &w);
@@ -275,7 +278,7 @@ static void tell(struct council *c, const struct report *own, uint64_t now_ms)
     }
 }
 
-uint64_t council_turn(struct council *c, const struct report *own, uint64_t now_ms)
+uint64_t membership_turn(struct membership *c, const struct report *own, uint64_t now_ms)
 {
     const struct heard *before = find_heard(c, &c->config.own);
 

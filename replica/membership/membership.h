@@ -11,13 +11,14 @@
 #include "replica/membership/node_report.h"
 
 enum {
-    COUNCIL_TELL_MS = 2000,  /* between two messages to each peer, if nothing changes */
-    COUNCIL_HEARD_MS = 5000, /* a node counts as running for so long after its last one */
+    MEMBERSHIP_TELL_MS = 2000, /* between two messages to each peer, if nothing changes */
+    MEMBERSHIP_HEARD_MS =
+        5000, /* a node counts as running for so long after its last one */
     /* A node that ran when it was removed stays a peer for so long. It hears of that, stops counting, and sends its last counts. */
-    COUNCIL_LINGER_MS = 5000,
+    MEMBERSHIP_LINGER_MS = 5000,
 };
 
-struct council_config {
+struct membership_config {
     struct public_key own;
     char name[ROSTER_NAME_SIZE]; /* that this node gets if it begins a cluster */
     /* Both write durably, or leave the file as it was and return an error. */
@@ -42,33 +43,34 @@ struct heard {
 };
 
 /* Zero-initialised, and then config, roster and invitations are set. Others only read it. */
-struct council {
-    struct council_config config;
+struct membership {
+    struct membership_config config;
     struct roster roster;
     struct invitations invitations;
     bool dismissed;                 /* this node was removed, and could not save that */
     struct heard heard[ROSTER_MAX]; /* this node's own report, too */
     size_t heard_count;
-    uint64_t changes; /* grows when council_peers() or the list may be another */
+    uint64_t changes; /* grows when membership_peers() or the list may be another */
     uint64_t tell_ms; /* when peers are told next */
     /* Since when etcd has needed a new era, and has not worked; 0: it does not, it does. */
     uint64_t anew_ms, idle_ms;
     uint64_t founded_ms; /* when this node last began one; 0: never */
 };
 
-struct council_time {
+struct membership_time {
     uint64_t mono_ms, wall_s;
 };
 
 /* ---- looking ---- */
 
 /* True if the node has a list, and is not a live node of it. */
-bool council_is_out(const struct council *c);
-/* Returns NULL if the node was not heard within COUNCIL_HEARD_MS. */
-const struct heard *council_heard(const struct council *c, const struct public_key *key,
-                                  uint64_t now_ms);
+bool membership_is_out(const struct membership *c);
+/* Returns NULL if the node was not heard within MEMBERSHIP_HEARD_MS. */
+const struct heard *membership_heard(const struct membership *c,
+                                     const struct public_key *key, uint64_t now_ms);
 /* The other nodes, as [peer NAME] of tally.conf would have them. Returns how many. */
-size_t council_peers(const struct council *c, struct conf_peer peers[CONF_MEMBERS_MAX]);
+size_t membership_peers(const struct membership *c,
+                        struct conf_peer peers[CONF_MEMBERS_MAX]);
 
 /* ---- what people ask for ---- */
 
@@ -76,40 +78,42 @@ size_t council_peers(const struct council *c, struct conf_peer peers[CONF_MEMBER
  * Errors: ERR_REFUSED  this node is out
  *         ERR_RANGE    the cluster would have too many nodes, or too many invitations are open
  *         those of save_invitations() */
-enum err council_invite(struct council *c, const struct public_key *keys, size_t count,
-                        const char *address, uint64_t now_s);
+enum err membership_invite(struct membership *c, const struct public_key *keys,
+                           size_t count, const char *address, uint64_t now_s);
 /* Remove these nodes, all or none. One that has used an invitation and has not connected yet can no longer.
  * Errors: those of save_roster() and save_invitations() */
-enum err council_remove(struct council *c, const struct public_key *keys, size_t count,
-                        uint64_t now_ms);
+enum err membership_remove(struct membership *c, const struct public_key *keys,
+                           size_t count, uint64_t now_ms);
 /* Merge a list into this node's.
  * Errors: those of save_roster() */
-enum err council_merge(struct council *c, const struct roster *other, uint64_t now_ms);
+enum err membership_merge(struct membership *c, const struct roster *other,
+                          uint64_t now_ms);
 
 /* ---- machines that join (admission.c) ---- */
 
 /* Answer an application that came with this invitation's key, from this host. cluster: this node's id, or all zero. */
-void council_admit(struct council *c, const struct public_key *invitation,
-                   const struct application *application, const char *host,
-                   const struct id *cluster, uint64_t now_s, struct admission *admission);
+void membership_admit(struct membership *c, const struct public_key *invitation,
+                      const struct application *application, const char *host,
+                      const struct id *cluster, uint64_t now_s,
+                      struct admission *admission);
 /* True if the invitation's user has yet to connect, and still may. */
-bool council_awaits(const struct council *c, const struct invitation *invitation,
-                    uint64_t now_s);
+bool membership_awaits(const struct membership *c, const struct invitation *invitation,
+                       uint64_t now_s);
 /* A node has spoken with this key. If it is awaited, it is in the list from now on.
  * Errors: those of save_roster() */
-enum err council_confirm(struct council *c, const struct public_key *key,
-                         struct council_time now);
+enum err membership_confirm(struct membership *c, const struct public_key *key,
+                            struct membership_time now);
 
 /* ---- peers ---- */
 
 /* Take LINK_NODES.
  * Errors: ERR_MALFORMED, ERR_VERSION, and those of save_roster() */
-enum err council_take(struct council *c, const struct public_key *from,
-                      const uint8_t *bytes, size_t len, uint64_t now_ms);
+enum err membership_take(struct membership *c, const struct public_key *from,
+                         const uint8_t *bytes, size_t len, uint64_t now_ms);
 /* Write LINK_NODES for a removed node. It has only that node's entry. */
-void council_write_farewell(const struct council *c, const struct public_key *to,
-                            struct writer *w);
+void membership_write_farewell(const struct membership *c, const struct public_key *to,
+                               struct writer *w);
 /* Tell peers what is due. own: this node's report now. Returns when to call again, at the latest. */
-uint64_t council_turn(struct council *c, const struct report *own, uint64_t now_ms);
+uint64_t membership_turn(struct membership *c, const struct report *own, uint64_t now_ms);
 
 #endif

@@ -14,7 +14,7 @@ static bool is_hint_of(const struct visit *visit, const struct public_key *key)
 }
 
 /* Whose message it claims to be. */
-static enum kind find_sender(const struct council *c, const struct visit *visit,
+static enum kind find_sender(const struct membership *c, const struct visit *visit,
                              struct public_key *key)
 {
     for (size_t i = 0; i < c->invitations.count; i++) {
@@ -24,7 +24,7 @@ static enum kind find_sender(const struct council *c, const struct visit *visit,
         if (is_hint_of(visit, key))
             return INVITED;
         *key = invitation->user.key;
-        if (is_hint_of(visit, key) && council_awaits(c, invitation, visit->now.wall_s))
+        if (is_hint_of(visit, key) && membership_awaits(c, invitation, visit->now.wall_s))
             return AWAITED;
     }
     for (size_t i = 0; i < c->roster.count; i++) {
@@ -84,8 +84,8 @@ static bool take_application(struct guests *g, struct link *link,
         application_read(message->payload, message->len, g->crypto, invitation,
                          &application) != ERR_OK)
         return false;
-    council_admit(g->council, invitation, &application, visit->host, &visit->cluster,
-                  visit->now.wall_s, &admission);
+    membership_admit(g->council, invitation, &application, visit->host, &visit->cluster,
+                     visit->now.wall_s, &admission);
     admission_write(&admission, &w);
     answer(link, visit, LINK_ANSWER, &w);
     return true;
@@ -97,7 +97,7 @@ static void say_farewell(const struct guests *g, struct link *link,
     uint8_t bytes[ADMISSION_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    council_write_farewell(g->council, key, &w);
+    membership_write_farewell(g->council, key, &w);
     answer(link, visit, LINK_NODES, &w);
 }
 
@@ -119,7 +119,7 @@ bool guests_take(struct guests *g, const struct visit *visit)
         return false;
     /* If the list cannot be saved, that was logged, and the node greets again. */
     if (kind == AWAITED)
-        return council_confirm(g->council, &key, visit->now) == ERR_OK;
+        return membership_confirm(g->council, &key, visit->now) == ERR_OK;
     greet(link, visit);
     if (kind == REMOVED && verdict != LINK_STALE && link_up(link))
         say_farewell(g, link, &key, visit);

@@ -12,7 +12,7 @@ enum { GUESTS_MAX = 2 * INVITATIONS_MAX + ROSTER_MAX };
 
 /* Zero-initialised, and then the first three members are set. */
 struct guests {
-    struct council *council;
+    struct membership *council;
     const struct crypto *crypto;
     const struct key_pair *key;
     struct link *link[GUESTS_MAX];
@@ -25,7 +25,7 @@ struct visit {
     size_t len;
     const char *host;  /* from where it came */
     struct id cluster; /* this node's id, or all zero */
-    struct council_time now;
+    struct membership_time now;
     /* Send a sealed message back over the same connection. */
     void (*answer)(void *arg, const uint8_t *bytes, size_t len);
     void *arg;

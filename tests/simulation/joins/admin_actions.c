@@ -103,7 +103,7 @@ static struct joins_invitation *invite(struct joins *w, struct machine *m)
         return NULL;
     *i = (struct joins_invitation){.inviter = m, .made_s = joins_time(m).wall_s};
     rng_bytes(&w->rng, &i->key, sizeof i->key);
-    err = council_invite(&m->council, &i->key.public, 1, m->address, i->made_s);
+    err = membership_invite(&m->council, &i->key.public, 1, m->address, i->made_s);
     trace_actor(m->actor);
     trace(TRACE_INVITES, w->invitation_count, err);
     joins_check_invitations(m);
@@ -184,7 +184,7 @@ static void apply(struct machine *m, struct joins_invitation *invitation,
     if (m->roster_len == 0) {
         joins_enter(m, &admission.roster);
     } else {
-        (void)council_merge(&m->council, &admission.roster, joins_time(m).mono_ms);
+        (void)membership_merge(&m->council, &admission.roster, joins_time(m).mono_ms);
         joins_follow(m);
     }
 }
@@ -230,7 +230,7 @@ static void remove_set(struct machine *m, unsigned set)
         return;
     trace_actor(m->actor);
     trace(TRACE_REMOVES, set & ~m->bit, 0);
-    err = council_remove(&m->council, keys, count, joins_time(m).mono_ms);
+    err = membership_remove(&m->council, keys, count, joins_time(m).mono_ms);
     joins_check_invitations(m);
     joins_follow(m);
     if (err == ERR_OK && (m->live & set & ~m->bit) != 0)

@@ -113,7 +113,7 @@ void joins_check_admission(const struct joins_try *try, const struct admission *
         check_granted(try, &admission->roster);
     if ((verdict == ADMISSION_USED && !i->used) ||
         (verdict == ADMISSION_ENDED && !i->used && !is_past(i) &&
-         !council_is_out(&i->inviter->council)) ||
+         !membership_is_out(&i->inviter->council)) ||
         (verdict == ADMISSION_FOREIGN && try->cheat != CHEAT_FOREIGN) ||
         (verdict == ADMISSION_FAILED &&
          i->inviter->disk_fails_ms <= i->inviter->world->now_ms) ||
@@ -128,7 +128,7 @@ void joins_check_admission(const struct joins_try *try, const struct admission *
 static bool is_known_to_work(const struct machine *m, const struct machine *other)
 {
     return other->works_ms != 0 && other->data != NULL &&
-           m->world->now_ms - other->works_ms > JOINS_LATE_MS + COUNCIL_HEARD_MS &&
+           m->world->now_ms - other->works_ms > JOINS_LATE_MS + MEMBERSHIP_HEARD_MS &&
            other->data->era == m->council.roster.era && !other->data->full &&
            other->data->version <= m->version;
 }
@@ -144,7 +144,7 @@ void joins_check_era(const struct machine *m)
         if ((m->live & other->bit) == 0)
             continue;
         if (other != m &&
-            (heard_ms == 0 || m->world->now_ms - heard_ms >= COUNCIL_HEARD_MS))
+            (heard_ms == 0 || m->world->now_ms - heard_ms >= MEMBERSHIP_HEARD_MS))
             broken("machine %u begins an era, and does not hear machine %u", m->number,
                    other->number);
         if (is_known_to_work(m, other))

@@ -27,7 +27,7 @@ static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a 
 #define JOINS_FAULT_NAME(name, text) {#name, text},
 static const struct fault_name fault_names[] = {JOINS_FAULTS(JOINS_FAULT_NAME)};
 
-/* council_config.random has no argument. */
+/* membership_config.random has no argument. */
 static struct rng secrets;
 
 /* ---- looking ---- */
@@ -40,13 +40,13 @@ bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t of)
     return strikes;
 }
 
-struct council_time joins_time(const struct machine *m)
+struct membership_time joins_time(const struct machine *m)
 {
     const struct joins *w = m->world;
 
-    return (struct council_time){.mono_ms = 1 + w->now_ms - m->boot_ms,
-                                 .wall_s = FIRST_WALL_S + w->now_ms / 1000 +
-                                           w->skipped_s - m->behind_s};
+    return (struct membership_time){.mono_ms = 1 + w->now_ms - m->boot_ms,
+                                    .wall_s = FIRST_WALL_S + w->now_ms / 1000 +
+                                              w->skipped_s - m->behind_s};
 }
 
 static bool way_is_open(const struct machine *from, const struct machine *to)
@@ -164,7 +164,7 @@ static void read_sets(struct machine *m)
         *(n->removed ? &m->removed : &m->live) |= joins_find(m->world, &n->key)->bit;
     for (size_t i = roster_members(roster, members); i > 0; i--)
         m->wanted |= joins_find(m->world, &members[i - 1]->key)->bit;
-    for (size_t i = council_peers(&m->council, peers); i > 0; i--) {
+    for (size_t i = membership_peers(&m->council, peers); i > 0; i--) {
         memcpy(key.byte, peers[i - 1].key, sizeof key.byte);
         if (!peers[i - 1].gone)
             m->peers |= joins_find(m->world, &key)->bit;
@@ -181,20 +181,20 @@ void joins_follow(struct machine *m)
 
 static void start(struct machine *m)
 {
-    struct council *c = &m->council;
+    struct membership *c = &m->council;
 
     trace_actor(m->actor);
     trace(TRACE_BOOTS, 0, 0);
     guests_clear(&m->guests);
     memset(c, 0, sizeof *c);
     memset(m->heard_ms, 0, sizeof m->heard_ms);
-    c->config = (struct council_config){.own = m->key.public,
-                                        .save_roster = save_roster,
-                                        .save_invitations = save_invitations,
-                                        .found = found,
-                                        .send = send_list,
-                                        .random = draw_secret,
-                                        .arg = m};
+    c->config = (struct membership_config){.own = m->key.public,
+                                           .save_roster = save_roster,
+                                           .save_invitations = save_invitations,
+                                           .found = found,
+                                           .send = send_list,
+                                           .random = draw_secret,
+                                           .arg = m};
     snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
     m->guests = (struct guests){.council = c, .crypto = &crypto_fast, .key = &m->key};
     if ((m->roster_len > 0 &&
@@ -237,7 +237,7 @@ static void take_turn(struct machine *m)
         return;
     trace_actor(m->actor);
     report = joins_etcd_turn(m);
-    council_turn(&m->council, &report, joins_time(m).mono_ms);
+    membership_turn(&m->council, &report, joins_time(m).mono_ms);
     /* The steward tries again if the disk has failed. */
     (void)steward_turn(&m->council, joins_time(m).mono_ms);
     joins_follow(m);
@@ -276,10 +276,11 @@ static void take_list(struct machine *m, const struct machine *from, const uint8
     enum err err;
 
     trace_actor(m->actor);
-    err = council_take(&m->council, &from->key.public, bytes, len, joins_time(m).mono_ms);
+    err = membership_take(&m->council, &from->key.public, bytes, len,
+                          joins_time(m).mono_ms);
     if (err != ERR_OK && !disk_fails(m))
         broken("machine %u cannot take the list of machine %u", m->number, from->number);
-    if (goes && !council_is_out(&m->council))
+    if (goes && !membership_is_out(&m->council))
         broken("machine %u hears that it is removed, and goes on", m->number);
     if ((m->live & from->bit) == 0 && !goes && m->council.changes != changes)
         broken("machine %u is removed, and has changed the list of machine %u",
@@ -307,7 +308,7 @@ static void deliver(struct joins *w)
 {
     size_t kept = 0;
 
-    /* Nothing is sent meanwhile: only council_turn() sends. */
+    /* Nothing is sent meanwhile: only membership_turn() sends. */
     for (const struct joins_flight *f = w->flight; f < w->flight + w->flight_count; f++) {
         if (f->due_ms > w->now_ms) {
             w->flight[kept++] = *f;

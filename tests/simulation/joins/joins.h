@@ -65,7 +65,7 @@ struct machine {
     uint64_t cut_ms[JOINS_MACHINES];   /* the way to each machine, until then */
     uint64_t heard_ms[JOINS_MACHINES]; /* when this run last took a list of each */
 
-    struct council council;
+    struct membership council;
     struct guests guests;
     uint64_t followed;                     /* council.changes, as of the next four */
     unsigned live, removed, peers, wanted; /* by its list; wanted: as members of etcd */
@@ -127,7 +127,7 @@ static inline const struct machine *joins_end(const struct joins *w)
 
 /* True in one of `of` cases, if the history has this fault. It is counted then. */
 bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t of);
-struct council_time joins_time(const struct machine *m);
+struct membership_time joins_time(const struct machine *m);
 /* True if both run, and neither way between them is cut. */
 bool joins_reach(const struct machine *a, const struct machine *b);
 /* True if it runs, and its own list has it as a live node. */

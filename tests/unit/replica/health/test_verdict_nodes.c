@@ -11,7 +11,7 @@
 enum { NOW_MS = 100000 };
 
 static const struct roster_node from = {.key = {{1}}}, to = {.key = {{2}}};
-static struct council council;
+static struct membership council;
 
 /* Both have been heard for long, and the first one does not reach the second one's port for members. */
 static void knock(bool refused)
@@ -48,11 +48,11 @@ Test(closed, no_firewall_is_blamed_if_a_node_is_down_or_has_just_come_back)
 {
     for (size_t i = 0; i < 2; i++) {
         knock(false);
-        council.heard[i].last_ms = NOW_MS - COUNCIL_HEARD_MS;
+        council.heard[i].last_ms = NOW_MS - MEMBERSHIP_HEARD_MS;
         cr_assert_not(is_closed());
     }
     knock(false);
-    council.heard[1].since_ms = NOW_MS - COUNCIL_HEARD_MS + 1;
+    council.heard[1].since_ms = NOW_MS - MEMBERSHIP_HEARD_MS + 1;
     cr_assert_not(is_closed());
 }
 
