@@ -322,7 +322,7 @@ static size_t live_before(const struct cluster *c)
 static bool renew_numbers(struct cluster *c, uint64_t now_ms)
 {
     if (!giver_row(core_giver(c->core))->doubts ||
-        !steward_all_use_etcd(&c->council, now_ms)) {
+        !etcd_bootstrap_all_use_etcd(&c->council, now_ms)) {
         c->doubt_ms = 0;
         return false;
     }
@@ -366,7 +366,7 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
     see_peers(c, &report, now_ms);
     due_ms = membership_turn(&c->council, &report, now_ms);
     /* A failure was logged, and the steward tries again later. */
-    (void)steward_turn(&c->council, now_ms);
+    (void)etcd_bootstrap_turn(&c->council, now_ms);
     if (renew_numbers(c, now_ms) || cluster_has_changed(c))
         return now_ms;
     return is_at_rest(c, &report) || due_ms < now_ms + LOOK_MS ? due_ms

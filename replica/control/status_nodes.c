@@ -61,7 +61,7 @@ static void add_closed(const struct cluster *c, const struct roster_node *from,
 
     for (size_t i = 0; i < sizeof ports / sizeof *ports; i++)
         if (json_array_size(list) < CLOSED_MAX &&
-            steward_is_closed(&c->council, from, to, ports[i], now_ms))
+            etcd_bootstrap_is_closed(&c->council, from, to, ports[i], now_ms))
             json_array_append_new(
                 list, json_pack("{s:o, s:o, s:i}", "from", json_name(roster, from), "to",
                                 json_name(roster, to), "port",

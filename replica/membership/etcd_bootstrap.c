@@ -81,7 +81,7 @@ static const char *find_cause(const struct membership *c, const struct survey *s
         return NULL;
     if (2 * s->with_vote <= s->voters && !MUTANT(wait_for_lost))
         return "most of its members are removed, or have lost their data";
-    if (c->idle_ms != 0 && now_ms - c->idle_ms >= STEWARD_IDLE_MS)
+    if (c->idle_ms != 0 && now_ms - c->idle_ms >= ETCD_BOOTSTRAP_IDLE_MS)
         return "it has not worked for ten minutes, though all nodes run";
     return NULL;
 }
@@ -111,7 +111,7 @@ static void keep_time(uint64_t *since_ms, bool holds, uint64_t now_ms)
     *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
 }
 
-enum err steward_turn(struct membership *c, uint64_t now_ms)
+enum err etcd_bootstrap_turn(struct membership *c, uint64_t now_ms)
 {
     const struct survey s = survey(c, now_ms);
     const struct heard *founder = s.whole ? choose_founder(c, now_ms) : NULL;
@@ -123,22 +123,23 @@ enum err steward_turn(struct membership *c, uint64_t now_ms)
     if (founder != NULL && roster_same_key(&founder->key, &c->config.own))
         cause = find_cause(c, &s, founder, now_ms);
     keep_time(&c->anew_ms, cause != NULL, now_ms);
-    if (cause == NULL || (c->roster.era > 0 && now_ms - c->anew_ms < STEWARD_SURE_MS) ||
-        (c->founded_ms != 0 && now_ms - c->founded_ms < STEWARD_PAUSE_MS))
+    if (cause == NULL ||
+        (c->roster.era > 0 && now_ms - c->anew_ms < ETCD_BOOTSTRAP_SURE_MS) ||
+        (c->founded_ms != 0 && now_ms - c->founded_ms < ETCD_BOOTSTRAP_PAUSE_MS))
         return ERR_OK;
     return begin_era(c, cause, now_ms);
 }
 
-bool steward_all_use_etcd(const struct membership *c, uint64_t now_ms)
+bool etcd_bootstrap_all_use_etcd(const struct membership *c, uint64_t now_ms)
 {
     const struct survey s = survey(c, now_ms);
 
     return s.whole && s.works;
 }
 
-bool steward_is_closed(const struct membership *c, const struct roster_node *from,
-                       const struct roster_node *to, enum roster_port port,
-                       uint64_t now_ms)
+bool etcd_bootstrap_is_closed(const struct membership *c, const struct roster_node *from,
+                              const struct roster_node *to, enum roster_port port,
+                              uint64_t now_ms)
 {
     const struct heard *says = membership_heard(c, &from->key, now_ms),
                        *runs = membership_heard(c, &to->key, now_ms);

@@ -10,23 +10,23 @@
 
 enum {
     /* A cause must last so long: reports are a little late. */
-    STEWARD_SURE_MS = 3000,
+    ETCD_BOOTSTRAP_SURE_MS = 3000,
     /* Between two eras of one node, if the last one has not helped. */
-    STEWARD_PAUSE_MS = 30000,
+    ETCD_BOOTSTRAP_PAUSE_MS = 30000,
     /* If etcd has not worked for so long without a known cause, it begins anew, too. A member with 8 GiB starts in less. */
-    STEWARD_IDLE_MS = 10 * 60 * 1000,
+    ETCD_BOOTSTRAP_IDLE_MS = 10 * 60 * 1000,
 };
 
 /* After membership_turn(): begin an era if one is needed, and this node is to do it.
  * Errors: those of found() and save_roster() */
-enum err steward_turn(struct membership *c, uint64_t now_ms);
+enum err etcd_bootstrap_turn(struct membership *c, uint64_t now_ms);
 
 /* True if all live nodes are heard and use this era's etcd, and a member of it works. FINAL numbers can begin anew then. */
-bool steward_all_use_etcd(const struct membership *c, uint64_t now_ms);
+bool etcd_bootstrap_all_use_etcd(const struct membership *c, uint64_t now_ms);
 
 /* True if a firewall seems to be in the way: `to` runs, and `from` says that it does not reach this port there. */
-bool steward_is_closed(const struct membership *c, const struct roster_node *from,
-                       const struct roster_node *to, enum roster_port port,
-                       uint64_t now_ms);
+bool etcd_bootstrap_is_closed(const struct membership *c, const struct roster_node *from,
+                              const struct roster_node *to, enum roster_port port,
+                              uint64_t now_ms);
 
 #endif

@@ -17,11 +17,11 @@ enum {
     TURN_MS = 250,
     FIRST_WALL_S = 1800000000,
     TIDY_MS = 20000, /* between two looks of a person, after the faults */
-    /* After the faults, all has to be well within so long. STEWARD_IDLE_MS would hide a cause that the steward misses. */
+    /* After the faults, all has to be well within so long. ETCD_BOOTSTRAP_IDLE_MS would hide a cause that the steward misses. */
     SETTLE_MS = 3 * 60 * 1000,
     STAYS_MS = JOINS_LATE_MS + 1000, /* and it has to stay so for so long */
 };
-static_assert((int)SETTLE_MS < (int)STEWARD_IDLE_MS, "see above");
+static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_IDLE_MS, "see above");
 static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
 
 #define JOINS_FAULT_NAME(name, text) {#name, text},
@@ -239,7 +239,7 @@ static void take_turn(struct machine *m)
     report = joins_etcd_turn(m);
     membership_turn(&m->council, &report, joins_time(m).mono_ms);
     /* The steward tries again if the disk has failed. */
-    (void)steward_turn(&m->council, joins_time(m).mono_ms);
+    (void)etcd_bootstrap_turn(&m->council, joins_time(m).mono_ms);
     joins_follow(m);
 }
 
@@ -448,7 +448,7 @@ static void settle(struct joins *w)
             joins_people_tidy(w);
         amiss = joins_unsettled(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_misleads(w))
-            limit_ms += STEWARD_IDLE_MS;
+            limit_ms += ETCD_BOOTSTRAP_IDLE_MS;
         if (amiss != NULL && w->now_ms - calm_ms > limit_ms) {
             describe(w);
             broken("long after the last fault, machine %u %s", number, amiss);

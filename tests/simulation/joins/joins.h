@@ -158,7 +158,7 @@ void joins_people_tidy(struct joins *w);
 
 /* One turn of the machine's member. Returns what the node reports. */
 struct report joins_etcd_turn(struct machine *m);
-/* True if a node reports voters that are out of date. The steward may then see no cause, and waits for STEWARD_IDLE_MS. */
+/* True if a node reports voters that are out of date. The steward may then see no cause, and waits for ETCD_BOOTSTRAP_IDLE_MS. */
 bool joins_etcd_misleads(const struct joins *w);
 
 /* ---- check.c: these end the history if a promise is broken ---- */

@@ -19,7 +19,7 @@ enum {
     SETTLE_MS = 45000, /* for FINAL numbers and etcd's members, after it has caught up */
     /* What needs a person is told once it has lasted so long. */
     LASTING_MS = 2000,
-    SIGHT_OF_PORTS_MS = 8000, /* steward_is_closed() knows all after so long */
+    SIGHT_OF_PORTS_MS = 8000, /* etcd_bootstrap_is_closed() knows all after so long */
 };
 
 struct join {

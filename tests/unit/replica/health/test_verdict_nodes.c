@@ -24,15 +24,17 @@ static void knock(bool refused)
 
 static bool is_closed(void)
 {
-    return steward_is_closed(&council, &from, &to, PORT_ETCD_MEMBERS, NOW_MS);
+    return etcd_bootstrap_is_closed(&council, &from, &to, PORT_ETCD_MEMBERS, NOW_MS);
 }
 
 Test(closed, a_silent_port_is_closed_in_that_direction_only)
 {
     knock(false);
     cr_assert(is_closed());
-    cr_assert_not(steward_is_closed(&council, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
-    cr_assert_not(steward_is_closed(&council, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
+    cr_assert_not(
+        etcd_bootstrap_is_closed(&council, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
+    cr_assert_not(
+        etcd_bootstrap_is_closed(&council, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
 }
 
 Test(closed, a_port_that_refuses_is_closed_only_if_etcd_works_behind_it)
