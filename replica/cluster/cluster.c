@@ -114,8 +114,8 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
                                                    .random = randombytes_buf,
                                                    .arg = c};
     snprintf(c->council.config.name, sizeof c->council.config.name, "%s", name);
-    c->guests =
-        (struct guests){.council = &c->council, .crypto = &crypto_real, .key = &c->key};
+    c->guests = (struct non_members){
+        .council = &c->council, .crypto = &crypto_real, .key = &c->key};
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         log_warn("the file " INVITATIONS_FILE
                  " in the state directory cannot be read: no "
@@ -281,7 +281,7 @@ bool cluster_take_guest(void *arg, const struct network_guest *guest)
                                 .answer = guest->answer,
                                 .arg = guest->arg};
 
-    return !cluster_is_by_hand(c) && !c->enters && guests_take(&c->guests, &visit);
+    return !cluster_is_by_hand(c) && !c->enters && non_members_take(&c->guests, &visit);
 }
 
 /* ---- the turn ---- */

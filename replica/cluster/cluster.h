@@ -21,7 +21,7 @@ struct cluster_settings {
 struct cluster {
     struct key_pair key;
     struct membership council;
-    struct guests guests;
+    struct non_members guests;
     struct cluster_settings written; /* in tally.conf */
     const struct warden_board *board;
     struct warden_news news;

@@ -36,15 +36,15 @@ static enum kind find_sender(const struct membership *c, const struct visit *vis
 }
 
 /* NULL without memory, or if the key is none. */
-static struct link *link_to(struct guests *g, const struct public_key *key)
+static struct link *link_to(struct non_members *g, const struct public_key *key)
 {
     struct link **place = &g->link[g->next];
     struct id run, challenge;
 
-    for (size_t i = 0; i < GUESTS_MAX; i++)
+    for (size_t i = 0; i < NON_MEMBERS_MAX; i++)
         if (g->link[i] != NULL && link_is_for(g->link[i], key->byte, sizeof key->byte))
             return g->link[i];
-    g->next = (g->next + 1) % GUESTS_MAX;
+    g->next = (g->next + 1) % NON_MEMBERS_MAX;
     if (*place != NULL)
         link_free(*place);
     g->council->config.random(&run, sizeof run);
@@ -70,7 +70,7 @@ static void greet(struct link *link, const struct visit *visit)
         visit->answer(visit->arg, sealed, link_seal_hello(link, sealed));
 }
 
-static bool take_application(struct guests *g, struct link *link,
+static bool take_application(struct non_members *g, struct link *link,
                              const struct public_key *invitation,
                              const struct link_message *message,
                              const struct visit *visit)
@@ -91,7 +91,7 @@ static bool take_application(struct guests *g, struct link *link,
     return true;
 }
 
-static void say_farewell(const struct guests *g, struct link *link,
+static void say_farewell(const struct non_members *g, struct link *link,
                          const struct public_key *key, const struct visit *visit)
 {
     uint8_t bytes[ADMISSION_MAX];
@@ -101,7 +101,7 @@ static void say_farewell(const struct guests *g, struct link *link,
     answer(link, visit, LINK_NODES, &w);
 }
 
-bool guests_take(struct guests *g, const struct visit *visit)
+bool non_members_take(struct non_members *g, const struct visit *visit)
 {
     struct link_message message;
     enum link_verdict verdict;
@@ -128,9 +128,9 @@ bool guests_take(struct guests *g, const struct visit *visit)
     return verdict != LINK_STALE;
 }
 
-void guests_clear(struct guests *g)
+void non_members_clear(struct non_members *g)
 {
-    for (size_t i = 0; i < GUESTS_MAX; i++) {
+    for (size_t i = 0; i < NON_MEMBERS_MAX; i++) {
         if (g->link[i] != NULL)
             link_free(g->link[i]);
         g->link[i] = NULL;

@@ -8,14 +8,14 @@
 #include "replica/link/link.h"
 #include "replica/membership/membership.h"
 
-enum { GUESTS_MAX = 2 * INVITATIONS_MAX + ROSTER_MAX };
+enum { NON_MEMBERS_MAX = 2 * INVITATIONS_MAX + ROSTER_MAX };
 
 /* Zero-initialised, and then the first three members are set. */
-struct guests {
+struct non_members {
     struct membership *council;
     const struct crypto *crypto;
     const struct key_pair *key;
-    struct link *link[GUESTS_MAX];
+    struct link *link[NON_MEMBERS_MAX];
     size_t next; /* the place of the next new link */
 };
 
@@ -32,7 +32,7 @@ struct visit {
 };
 
 /* Returns false if it is a stranger's message, or one that is played back. */
-bool guests_take(struct guests *g, const struct visit *visit);
-void guests_clear(struct guests *g);
+bool non_members_take(struct non_members *g, const struct visit *visit);
+void non_members_clear(struct non_members *g);
 
 #endif

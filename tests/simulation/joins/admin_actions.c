@@ -60,7 +60,7 @@ struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
                 link_seal(c.link, LINK_JOIN, application->start, application->len, bytes);
         else
             break;
-        guests_take(&to->guests, &visit);
+        non_members_take(&to->guests, &visit);
     }
     link_free(c.link);
     joins_follow(to);

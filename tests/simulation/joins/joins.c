@@ -185,7 +185,7 @@ static void start(struct machine *m)
 
     trace_actor(m->actor);
     trace(TRACE_BOOTS, 0, 0);
-    guests_clear(&m->guests);
+    non_members_clear(&m->guests);
     memset(c, 0, sizeof *c);
     memset(m->heard_ms, 0, sizeof m->heard_ms);
     c->config = (struct membership_config){.own = m->key.public,
@@ -196,7 +196,8 @@ static void start(struct machine *m)
                                            .random = draw_secret,
                                            .arg = m};
     snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
-    m->guests = (struct guests){.council = c, .crypto = &crypto_fast, .key = &m->key};
+    m->guests =
+        (struct non_members){.council = c, .crypto = &crypto_fast, .key = &m->key};
     if ((m->roster_len > 0 &&
          roster_read(m->roster_text, m->roster_len, &c->roster, NULL) != ERR_OK) ||
         (m->invitations_len > 0 &&
@@ -487,7 +488,7 @@ static void run(const struct sim_options *options, struct sim_result *result)
     for (size_t i = 0; i < w->flight_count; i++)
         free(w->flight[i].bytes);
     for (struct machine *m = w->machine; m < joins_end(w); m++)
-        guests_clear(&m->guests);
+        non_members_clear(&m->guests);
     free(w);
 }
 

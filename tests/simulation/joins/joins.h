@@ -66,7 +66,7 @@ struct machine {
     uint64_t heard_ms[JOINS_MACHINES]; /* when this run last took a list of each */
 
     struct membership council;
-    struct guests guests;
+    struct non_members guests;
     uint64_t followed;                     /* council.changes, as of the next four */
     unsigned live, removed, peers, wanted; /* by its list; wanted: as members of etcd */
 
