@@ -14,9 +14,9 @@ struct event {
     char text[];
 };
 
-struct guest {
-    struct guests *all;
-    struct guest *older, *newer;
+struct web_connection {
+    struct web_connections *all;
+    struct web_connection *older, *newer;
     struct MHD_Connection *connection;
     int fd;
     bool ends; /* the connection was shut down */
@@ -27,22 +27,22 @@ struct guest {
     uint64_t since_ms; /* when it began */
 };
 
-struct guests {
-    struct guest *oldest, *newest;
+struct web_connections {
+    struct web_connection *oldest, *newest;
     unsigned connections, connections_max; /* those that end are not counted */
     unsigned streams, streams_max;
     struct event *event; /* the newest; NULL: there was none yet */
 };
 
-struct guests *guests_new(unsigned streams, unsigned connections)
+struct web_connections *web_connections_new(unsigned streams, unsigned connections)
 {
-    struct guests *guests = calloc(1, sizeof *guests);
+    struct web_connections *web_connections = calloc(1, sizeof *web_connections);
 
-    if (guests == NULL)
+    if (web_connections == NULL)
         return NULL;
-    guests->streams_max = streams;
-    guests->connections_max = connections;
-    return guests;
+    web_connections->streams_max = streams;
+    web_connections->connections_max = connections;
+    return web_connections;
 }
 
 static void event_leave(struct event *event)
@@ -54,139 +54,145 @@ static void event_leave(struct event *event)
 /* ---- connections ---- */
 
 /* The library hears of it, and closes. */
-static void cut(struct guest *guest)
+static void cut(struct web_connection *web_connection)
 {
-    if (guest->ends)
+    if (web_connection->ends)
         return;
-    guest->ends = true;
-    guest->all->connections--;
-    shutdown(guest->fd, SHUT_RDWR);
+    web_connection->ends = true;
+    web_connection->all->connections--;
+    shutdown(web_connection->fd, SHUT_RDWR);
 }
 
-static void end_oldest(struct guests *guests)
+static void end_oldest(struct web_connections *web_connections)
 {
-    struct guest *guest = guests->oldest;
+    struct web_connection *web_connection = web_connections->oldest;
 
-    while (guest != NULL && (guest->streams || guest->ends))
-        guest = guest->newer;
-    if (guest != NULL)
-        cut(guest);
+    while (web_connection != NULL && (web_connection->streams || web_connection->ends))
+        web_connection = web_connection->newer;
+    if (web_connection != NULL)
+        cut(web_connection);
 }
 
-static struct guest *guest_begin(struct guests *guests, struct MHD_Connection *connection)
+static struct web_connection *guest_begin(struct web_connections *web_connections,
+                                          struct MHD_Connection *connection)
 {
-    const int bytes = GUESTS_SEND_BYTES;
-    struct guest *guest = calloc(1, sizeof *guest);
+    const int bytes = WEB_CONNECTIONS_SEND_BYTES;
+    struct web_connection *web_connection = calloc(1, sizeof *web_connection);
 
-    if (guest == NULL)
+    if (web_connection == NULL)
         return NULL;
-    if (++guests->connections > guests->connections_max)
-        end_oldest(guests);
-    *guest = (struct guest){
-        .all = guests,
-        .older = guests->newest,
+    if (++web_connections->connections > web_connections->connections_max)
+        end_oldest(web_connections);
+    *web_connection = (struct web_connection){
+        .all = web_connections,
+        .older = web_connections->newest,
         .connection = connection,
         .fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
                   ->connect_fd};
-    if (guests->newest != NULL)
-        guests->newest->newer = guest;
+    if (web_connections->newest != NULL)
+        web_connections->newest->newer = web_connection;
     else
-        guests->oldest = guest;
-    guests->newest = guest;
-    if (setsockopt(guest->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
+        web_connections->oldest = web_connection;
+    web_connections->newest = web_connection;
+    if (setsockopt(web_connection->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
         err_errno("bound", "what waits for a viewer");
-    return guest;
+    return web_connection;
 }
 
-static void guest_end(struct guest *guest)
+static void guest_end(struct web_connection *web_connection)
 {
-    struct guests *guests = guest->all;
+    struct web_connections *web_connections = web_connection->all;
 
-    if (guest->older != NULL)
-        guest->older->newer = guest->newer;
+    if (web_connection->older != NULL)
+        web_connection->older->newer = web_connection->newer;
     else
-        guests->oldest = guest->newer;
-    if (guest->newer != NULL)
-        guest->newer->older = guest->older;
+        web_connections->oldest = web_connection->newer;
+    if (web_connection->newer != NULL)
+        web_connection->newer->older = web_connection->older;
     else
-        guests->newest = guest->older;
-    guests->connections -= guest->ends ? 0 : 1;
-    guests->streams -= guest->streams ? 1 : 0;
-    event_leave(guest->event);
-    free(guest);
+        web_connections->newest = web_connection->older;
+    web_connections->connections -= web_connection->ends ? 0 : 1;
+    web_connections->streams -= web_connection->streams ? 1 : 0;
+    event_leave(web_connection->event);
+    free(web_connection);
 }
 
-void guests_notify(void *guests, struct MHD_Connection *connection, void **guest,
-                   enum MHD_ConnectionNotificationCode what)
+void web_connections_notify(void *web_connections, struct MHD_Connection *connection,
+                            void **web_connection,
+                            enum MHD_ConnectionNotificationCode what)
 {
     if (what == MHD_CONNECTION_NOTIFY_STARTED)
-        *guest = guest_begin(guests, connection);
-    else if (*guest != NULL) /* Its descriptor is still open. */
-        guest_end(*guest);
+        *web_connection = guest_begin(web_connections, connection);
+    else if (*web_connection != NULL) /* Its descriptor is still open. */
+        guest_end(*web_connection);
 }
 
-bool guests_are_many(const struct guests *guests)
+bool web_connections_are_many(const struct web_connections *web_connections)
 {
-    return guests->connections > guests->connections_max / 10 * 9;
+    return web_connections->connections > web_connections->connections_max / 10 * 9;
 }
 
 /* ---- streams ---- */
 
-static bool take_newest(struct guest *guest)
+static bool take_newest(struct web_connection *web_connection)
 {
-    struct event *newest = guest->all->event;
+    struct event *newest = web_connection->all->event;
 
-    if (newest == NULL || newest == guest->event)
+    if (newest == NULL || newest == web_connection->event)
         return false;
-    event_leave(guest->event);
+    event_leave(web_connection->event);
     newest->users++;
-    guest->event = newest;
-    guest->sent = 0;
-    guest->since_ms = clock_mono_ms();
+    web_connection->event = newest;
+    web_connection->sent = 0;
+    web_connection->since_ms = clock_mono_ms();
     return true;
 }
 
 /* The library has room for max bytes more. */
 static ssize_t on_room(void *arg, uint64_t position, char *to, size_t max)
 {
-    struct guest *guest = arg;
-    size_t left = guest->event != NULL ? guest->event->len - guest->sent : 0;
+    struct web_connection *web_connection = arg;
+    size_t left = web_connection->event != NULL
+                      ? web_connection->event->len - web_connection->sent
+                      : 0;
 
     (void)position;
-    if (left == 0 && !take_newest(guest)) {
-        guest->waits = true;
-        MHD_suspend_connection(guest->connection);
+    if (left == 0 && !take_newest(web_connection)) {
+        web_connection->waits = true;
+        MHD_suspend_connection(web_connection->connection);
         return 0;
     }
-    left = guest->event->len - guest->sent;
+    left = web_connection->event->len - web_connection->sent;
     if (left > max)
         left = max;
-    memcpy(to, guest->event->text + guest->sent, left);
-    guest->sent += left;
+    memcpy(to, web_connection->event->text + web_connection->sent, left);
+    web_connection->sent += left;
     return (ssize_t)left;
 }
 
-struct MHD_Response *guests_stream(struct guests *guests,
-                                   struct MHD_Connection *connection)
+struct MHD_Response *web_connections_stream(struct web_connections *web_connections,
+                                            struct MHD_Connection *connection)
 {
     enum { BLOCK = 4096 }; /* bytes that the library asks for at a time */
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct guest *guest = info->socket_context;
+    struct web_connection *web_connection = info->socket_context;
     struct MHD_Response *response;
 
-    if (guest == NULL || guest->streams || guests->streams == guests->streams_max)
+    if (web_connection == NULL || web_connection->streams ||
+        web_connections->streams == web_connections->streams_max)
         return NULL;
-    response =
-        MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, on_room, guest, NULL);
+    response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, on_room,
+                                                 web_connection, NULL);
     if (response == NULL)
         return NULL;
-    guest->streams = true;
-    guests->streams++;
+    web_connection->streams = true;
+    web_connections->streams++;
     return response;
 }
 
-void guests_send(struct guests *guests, const char *text, size_t len)
+void web_connections_send(struct web_connections *web_connections, const char *text,
+                          size_t len)
 {
     struct event *event = malloc(sizeof *event + len);
 
@@ -194,20 +200,22 @@ void guests_send(struct guests *guests, const char *text, size_t len)
         return;
     *event = (struct event){.users = 1, .len = len};
     memcpy(event->text, text, len);
-    event_leave(guests->event);
-    guests->event = event;
-    for (struct guest *guest = guests->oldest; guest != NULL; guest = guest->newer) {
-        if (!guest->waits)
+    event_leave(web_connections->event);
+    web_connections->event = event;
+    for (struct web_connection *web_connection = web_connections->oldest;
+         web_connection != NULL; web_connection = web_connection->newer) {
+        if (!web_connection->waits)
             continue;
-        guest->waits = false;
-        MHD_resume_connection(guest->connection);
+        web_connection->waits = false;
+        MHD_resume_connection(web_connection->connection);
     }
 }
 
-void guests_end_slow(struct guests *guests, uint64_t now_ms)
+void web_connections_end_slow(struct web_connections *web_connections, uint64_t now_ms)
 {
-    for (struct guest *guest = guests->oldest; guest != NULL; guest = guest->newer)
-        if (guest->event != NULL && !guest->waits &&
-            now_ms > guest->since_ms + GUESTS_SLOW_MS)
-            cut(guest);
+    for (struct web_connection *web_connection = web_connections->oldest;
+         web_connection != NULL; web_connection = web_connection->newer)
+        if (web_connection->event != NULL && !web_connection->waits &&
+            now_ms > web_connection->since_ms + WEB_CONNECTIONS_SLOW_MS)
+            cut(web_connection);
 }

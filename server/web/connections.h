@@ -9,32 +9,35 @@
 #include <stdint.h>
 
 enum {
-    GUESTS_SLOW_MS = 10000,        /* a viewer has to take an event within this time */
-    GUESTS_SEND_BYTES = 16 * 1024, /* that wait in the kernel for one connection */
+    WEB_CONNECTIONS_SLOW_MS = 10000, /* a viewer has to take an event within this time */
+    WEB_CONNECTIONS_SEND_BYTES =
+        16 * 1024, /* that wait in the kernel for one connection */
 };
 
-struct guests;
+struct web_connections;
 
 /* streams, connections: the most at once. The library needs room for more connections, because those that are ended here
  * stay with it for a moment: if it has none, it stops accepting. NULL without memory. */
-struct guests *guests_new(unsigned streams, unsigned connections);
+struct web_connections *web_connections_new(unsigned streams, unsigned connections);
 
 /* For MHD_OPTION_NOTIFY_CONNECTION, with the guests as its argument. If there are too many, the oldest connection
  * without a stream ends. */
-void guests_notify(void *guests, struct MHD_Connection *connection, void **guest,
-                   enum MHD_ConnectionNotificationCode what);
+void web_connections_notify(void *web_connections, struct MHD_Connection *connection,
+                            void **web_connection,
+                            enum MHD_ConnectionNotificationCode what);
 
 /* True if so many are connected that a connection should end with its answer. */
-bool guests_are_many(const struct guests *guests);
+bool web_connections_are_many(const struct web_connections *web_connections);
 
 /* Begin a stream on this connection. Returns the response to queue, the caller's, or NULL: there are too many streams, or
  * no memory. */
-struct MHD_Response *guests_stream(struct guests *guests,
-                                   struct MHD_Connection *connection);
+struct MHD_Response *web_connections_stream(struct web_connections *web_connections,
+                                            struct MHD_Connection *connection);
 
 /* Send this event to all streams. text is copied. On a lack of memory they get the next one. */
-void guests_send(struct guests *guests, const char *text, size_t len);
+void web_connections_send(struct web_connections *web_connections, const char *text,
+                          size_t len);
 /* End the connections of viewers that are too slow. now_ms: clock_mono_ms(), a moment ago. */
-void guests_end_slow(struct guests *guests, uint64_t now_ms);
+void web_connections_end_slow(struct web_connections *web_connections, uint64_t now_ms);
 
 #endif

@@ -39,7 +39,7 @@ struct web {
     const struct web_start *start;
     bool on_loopback;
     struct MHD_Daemon *daemon;
-    struct guests *guests;
+    struct web_connections *guests;
     struct web_pages *pages;
     struct MHD_Response *file[FILES_MAX];
     struct MHD_Response *now; /* the last text; NULL: there was none yet */
@@ -71,7 +71,7 @@ static enum MHD_Result refuse(const struct web *w, struct MHD_Connection *connec
 
 static enum MHD_Result stream(struct web *w, struct MHD_Connection *connection)
 {
-    struct MHD_Response *response = guests_stream(w->guests, connection);
+    struct MHD_Response *response = web_connections_stream(w->guests, connection);
     enum MHD_Result queued;
 
     if (response == NULL)
@@ -90,7 +90,7 @@ static enum MHD_Result stream(struct web *w, struct MHD_Connection *connection)
  * body, which nobody here wants to read. */
 static bool may_stay(const struct web *w, struct MHD_Connection *connection)
 {
-    return !guests_are_many(w->guests) &&
+    return !web_connections_are_many(w->guests) &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
                                        MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
@@ -171,7 +171,7 @@ static void send_event(struct web *w, uint64_t now_ms)
 
     if (len < 0)
         return;
-    guests_send(w->guests, event, (size_t)len);
+    web_connections_send(w->guests, event, (size_t)len);
     free(event);
     w->sent_ms = now_ms;
 }
@@ -181,7 +181,7 @@ static void look(struct web *w, uint64_t now_ms)
     char *text = text_now(w, now_ms);
     struct MHD_Response *now;
 
-    guests_end_slow(w->guests, now_ms);
+    web_connections_end_slow(w->guests, now_ms);
     if (text == NULL)
         return;
     if (w->text != NULL && strcmp(text, w->text) == 0) {
@@ -228,7 +228,7 @@ static bool open_files(struct web *w)
 
 static bool open_server(struct web *w)
 {
-    w->guests = guests_new(WEB_VIEWERS, WEB_CONNECTIONS);
+    w->guests = web_connections_new(WEB_VIEWERS, WEB_CONNECTIONS);
     w->pages = web_pages_new(w->start->conf, w->start->board, w->start->page_board);
     if (w->guests == NULL || w->pages == NULL || !open_files(w))
         return false;
@@ -237,7 +237,7 @@ static bool open_server(struct web *w)
         MHD_OPTION_LISTEN_SOCKET, w->start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
         (unsigned)(WEB_CONNECTIONS + ENDING), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
-        MHD_OPTION_NOTIFY_CONNECTION, guests_notify, w->guests, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_CONNECTION, web_connections_notify, w->guests, MHD_OPTION_END);
     return w->daemon != NULL;
 }
 
