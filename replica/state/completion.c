@@ -1,14 +1,14 @@
 #include "replica/state/completion.h"
 
-uint64_t ticket_number(struct ticket *ticket)
+uint64_t completion_to_id(struct completion *completion)
 {
-    return (uint64_t)(uintptr_t)ticket;
+    return (uint64_t)(uintptr_t)completion;
 }
 
-void ticket_reply(void *arg, uint64_t number, const struct msg_answer *rep)
+void completion_deliver(void *arg, uint64_t number, const struct msg_answer *rep)
 {
-    struct ticket *ticket = (struct ticket *)(uintptr_t)number;
+    struct completion *completion = (struct completion *)(uintptr_t)number;
 
     (void)arg;
-    ticket->answered(ticket, rep);
+    completion->complete(completion, rep);
 }

@@ -6,13 +6,13 @@
 #include "common/request/msg.h"
 
 /* The first member of whatever waits. */
-struct ticket {
-    void (*answered)(struct ticket *ticket, const struct msg_answer *rep);
+struct completion {
+    void (*complete)(struct completion *completion, const struct msg_answer *rep);
 };
 
 /* For node_count(). Good until its answer has come, which it does once. */
-uint64_t ticket_number(struct ticket *ticket);
+uint64_t completion_to_id(struct completion *completion);
 /* For node_config.reply; arg is not looked at. */
-void ticket_reply(void *arg, uint64_t number, const struct msg_answer *rep);
+void completion_deliver(void *arg, uint64_t number, const struct msg_answer *rep);
 
 #endif

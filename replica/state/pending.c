@@ -20,7 +20,7 @@ enum {
 };
 
 struct question {
-    struct ticket ticket;
+    struct completion ticket;
     struct questions *questions;
     uint64_t worker; /* where the answer goes */
     uint64_t number;
@@ -126,8 +126,8 @@ static void answer(struct questions *q, uint64_t worker, uint64_t number,
         send_outbox(q, box);
 }
 
-/* For ticket_reply(). */
-static void answered(struct ticket *ticket, const struct msg_answer *given)
+/* For completion_deliver(). */
+static void answered(struct completion *ticket, const struct msg_answer *given)
 {
     struct question *question = (struct question *)ticket;
     struct questions *q = question->questions;
@@ -195,7 +195,7 @@ static bool take_new(struct questions *q, uint64_t worker, const struct msg_ask 
     }
     question = question_new(q, worker, ask->question);
     if (question != NULL)
-        return q->config.ask(q->config.arg, ask, ticket_number(&question->ticket));
+        return q->config.ask(q->config.arg, ask, completion_to_id(&question->ticket));
     *err = ERR_MEMORY;
     return false;
 }

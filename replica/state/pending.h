@@ -14,7 +14,7 @@
 struct questions;
 
 struct questions_config {
-    /* Ask the node, and give the answer to ticket_reply() with this ticket: from within, or later. The texts of *ask are good
+    /* Ask the node, and give the answer to completion_deliver() with this ticket: from within, or later. The texts of *ask are good
      * until this returns. False: ask no more now. */
     bool (*ask)(void *arg, const struct msg_ask *ask, uint64_t ticket);
     /* Where the log stands: as node_position(). */

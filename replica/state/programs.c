@@ -16,7 +16,7 @@ enum { TURN_COUNTS = 64 }; /* taken at a time, at most: so that a commit is neve
 
 /* A question without an answer. */
 struct waiting {
-    struct ticket ticket;
+    struct completion ticket;
     struct programs *programs;
     uint64_t
         guest; /* as doors.h numbers them; 0: told already that it cannot be known yet */
@@ -92,7 +92,7 @@ static void forget(struct waiting *w)
         free(p);
 }
 
-static void answered(struct ticket *ticket, const struct msg_answer *rep)
+static void answered(struct completion *ticket, const struct msg_answer *rep)
 {
     struct waiting *w = (struct waiting *)ticket;
 
@@ -128,7 +128,7 @@ static enum err ask(struct waiting *w, struct node_time now)
     w->ask = NULL;
     asked->heard = node_position(p->node);
     limit_number_wait(w, now, asked);
-    err = node_count(p->node, asked, ticket_number(&w->ticket), now);
+    err = node_count(p->node, asked, completion_to_id(&w->ticket), now);
     free(asked);
     return err;
 }

@@ -31,7 +31,7 @@ struct programs_config {
 
 struct programs;
 
-/* The node's answers come through ticket_reply(). Errors: as door_open(). */
+/* The node's answers come through completion_deliver(). Errors: as door_open(). */
 enum err programs_open(const struct programs_config *config, struct programs **programs);
 /* Nobody is told anything any more. What the node has been asked to count, it counts. NULL is fine. */
 void programs_close(struct programs *programs);

@@ -784,7 +784,7 @@ static void configure(struct state *s, struct node_config *config)
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
         .keep = limits_of(s, conf->keep_days, conf->keep_bytes),
-        .reply = ticket_reply,
+        .reply = completion_deliver,
         .random = randombytes_buf};
     config->core.crypto = &crypto_real;
     config->core.items_max = conf->counters;

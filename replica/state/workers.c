@@ -105,7 +105,7 @@ static void keep(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
         const struct msg_answer none = {
             .id = ask->id, .status = ask->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE};
 
-        ticket_reply(NULL, ticket, &none);
+        completion_deliver(NULL, ticket, &none);
         free(copy);
         free(kept);
         return;
@@ -120,7 +120,7 @@ static void get(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
 
     core_set_wall(node_core(w->node), w->now.wall_ms);
     node_get(w->node, ask, &answer);
-    ticket_reply(NULL, ticket, &answer);
+    completion_deliver(NULL, ticket, &answer);
 }
 
 /* For pending.c. A get waits for nothing. */

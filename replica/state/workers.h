@@ -9,7 +9,7 @@ enum { WORKERS_ADDS_MAX = 64 }; /* tallyctl add connects where workers do */
 
 struct workers;
 
-/* The node's answers come through ticket_reply(). Errors: as door_open(). */
+/* The node's answers come through completion_deliver(). Errors: as door_open(). */
 enum err workers_open(struct node *node, struct workers **workers);
 /* As door_fd(). */
 int workers_fd(const struct workers *workers);

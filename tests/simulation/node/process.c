@@ -149,7 +149,7 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
     if (!simdisk_act(s->disk))
         return; /* It died before it could say so. */
     count_answer(s, &c->expected, rep);
-    ticket_reply(NULL, c->ticket, rep);
+    completion_deliver(NULL, c->ticket, rep);
     counting_free(s, c);
 }
 
@@ -519,7 +519,7 @@ static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket)
     node_get(s->process.node, ask, &rep);
     history_got(s->history, ask, &rep);
     trace(TRACE_GET, (uint64_t)rep.total, 0);
-    ticket_reply(NULL, ticket, &rep);
+    completion_deliver(NULL, ticket, &rep);
     return true;
 }
 

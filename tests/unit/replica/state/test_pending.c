@@ -30,7 +30,7 @@ static void reply(unsigned which, enum status status, int64_t total)
     const struct msg_answer answer = {
         .id = asked[which].id, .status = status, .number = total, .total = total};
 
-    ticket_reply(NULL, tickets[which], &answer);
+    completion_deliver(NULL, tickets[which], &answer);
 }
 
 static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket)
@@ -271,7 +271,7 @@ Test(questions, a_limit_of_the_node_is_told_and_the_end_of_a_vote_is_not)
     const struct msg_ask asks[] = {count(1), count(2)};
 
     cr_assert_eq(take(ONE, asks, 2), ERR_OK);
-    ticket_reply(NULL, tickets[0], &closed);
+    completion_deliver(NULL, tickets[0], &closed);
     cr_assert_eq(denials, 0);
     reply(1, STATUS_DENIED, 0);
     cr_assert_eq(denials, 1);

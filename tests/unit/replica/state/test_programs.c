@@ -37,7 +37,7 @@ static void begin(void)
     log_init("test", LOG_LEVEL_NONE);
     node_folder_open(&folder);
     node_folder_stop(&folder);
-    folder.config.reply = ticket_reply;
+    folder.config.reply = completion_deliver;
     node_folder_start(&folder);
     snprintf(path, sizeof path, "%s/socket", folder.path);
     config.node = folder.node;

@@ -144,7 +144,7 @@ static void start_node(void)
 {
     node_folder_open(&folder);
     node_folder_stop(&folder);
-    folder.config.reply = ticket_reply;
+    folder.config.reply = completion_deliver;
     folder.config.random = randombytes_buf;
     node_folder_start(&folder);
     cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);

@@ -25,7 +25,7 @@ static void begin(void)
     log_init("test", LOG_LEVEL_NONE);
     node_folder_open(&folder);
     node_folder_stop(&folder);
-    folder.config.reply = ticket_reply;
+    folder.config.reply = completion_deliver;
     node_folder_start(&folder);
     temp_dir_enter(sockets);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
