@@ -19,9 +19,9 @@ enum {
     HEAD_BYTES = MSG_HEADER_SIZE + MSG_POSITION_SIZE,
 };
 
-struct question {
+struct pending_request {
     struct completion ticket;
-    struct questions *questions;
+    struct pending *pending;
     uint64_t worker; /* where the answer goes */
     uint64_t number;
     UT_hash_handle hh;
@@ -33,26 +33,26 @@ struct outbox {
     struct writer answers;
 };
 
-struct questions {
-    struct questions_config config;
-    struct question *open; /* a table by number */
+struct pending {
+    struct pending_config config;
+    struct pending_request *open; /* a table by number */
     struct outbox outboxes[OUTBOXES];
     unsigned next; /* the outbox that is sent if all are taken */
     uint8_t bytes[OUTBOXES][OUTBOX_BYTES];
 };
 
-struct questions *questions_new(const struct questions_config *config)
+struct pending *pending_new(const struct pending_config *config)
 {
-    struct questions *q = calloc(1, sizeof *q);
+    struct pending *q = calloc(1, sizeof *q);
 
     if (q != NULL)
         q->config = *config;
     return q;
 }
 
-void questions_free(struct questions *q)
+void pending_free(struct pending *q)
 {
-    struct question *question, *next;
+    struct pending_request *question, *next;
 
     if (q == NULL)
         return;
@@ -66,7 +66,7 @@ void questions_free(struct questions *q)
 
 /* ---- answers ---- */
 
-static void send_outbox(struct questions *q, struct outbox *box)
+static void send_outbox(struct pending *q, struct outbox *box)
 {
     struct position position;
     struct writer head;
@@ -83,14 +83,14 @@ static void send_outbox(struct questions *q, struct outbox *box)
     q->config.send(q->config.arg, box->worker, head.start, HEAD_BYTES + box->answers.len);
 }
 
-void questions_send(struct questions *q)
+void pending_flush(struct pending *q)
 {
     for (unsigned i = 0; i < OUTBOXES; i++)
         send_outbox(q, &q->outboxes[i]);
 }
 
 /* Its worker's, with room for an answer. */
-static struct outbox *find_outbox(struct questions *q, uint64_t worker)
+static struct outbox *find_outbox(struct pending *q, uint64_t worker)
 {
     struct outbox *box = NULL;
     unsigned i;
@@ -112,7 +112,7 @@ static struct outbox *find_outbox(struct questions *q, uint64_t worker)
     return box;
 }
 
-static void answer(struct questions *q, uint64_t worker, uint64_t number,
+static void answer(struct pending *q, uint64_t worker, uint64_t number,
                    const struct msg_answer *given)
 {
     struct outbox *box = find_outbox(q, worker);
@@ -129,8 +129,8 @@ static void answer(struct questions *q, uint64_t worker, uint64_t number,
 /* For completion_deliver(). */
 static void answered(struct completion *ticket, const struct msg_answer *given)
 {
-    struct question *question = (struct question *)ticket;
-    struct questions *q = question->questions;
+    struct pending_request *question = (struct pending_request *)ticket;
+    struct pending *q = question->pending;
 
     if (given->status == STATUS_DENIED && !given->closed && q->config.denied != NULL)
         q->config.denied(q->config.arg);
@@ -156,9 +156,10 @@ static bool is_known(const struct msg_ask *ask)
 }
 
 /* NULL if it is asked for the first time, or was answered. */
-static struct question *find_open(const struct questions *q, const struct msg_ask *ask)
+static struct pending_request *find_open(const struct pending *q,
+                                         const struct msg_ask *ask)
 {
-    struct question *question = NULL;
+    struct pending_request *question = NULL;
 
     if (ask->resent)
         HASH_FIND(hh, q->open, &ask->question, sizeof ask->question, question);
@@ -166,15 +167,15 @@ static struct question *find_open(const struct questions *q, const struct msg_as
 }
 
 /* NULL without memory. */
-static struct question *question_new(struct questions *q, uint64_t worker,
-                                     uint64_t number)
+static struct pending_request *question_new(struct pending *q, uint64_t worker,
+                                            uint64_t number)
 {
-    struct question *question = malloc(sizeof *question);
+    struct pending_request *question = malloc(sizeof *question);
 
     if (question == NULL)
         return NULL;
-    *question = (struct question){
-        .ticket = {answered}, .questions = q, .worker = worker, .number = number};
+    *question = (struct pending_request){
+        .ticket = {answered}, .pending = q, .worker = worker, .number = number};
     HASH_ADD(hh, q->open, number, sizeof question->number, question);
     if (question->hh.tbl != NULL)
         return question;
@@ -183,10 +184,10 @@ static struct question *question_new(struct questions *q, uint64_t worker,
 }
 
 /* False: the node wants no more now. */
-static bool take_new(struct questions *q, uint64_t worker, const struct msg_ask *ask,
+static bool take_new(struct pending *q, uint64_t worker, const struct msg_ask *ask,
                      enum err *err)
 {
-    struct question *question;
+    struct pending_request *question;
 
     if (!is_known(ask)) {
         answer(q, worker, ask->question,
@@ -200,14 +201,14 @@ static bool take_new(struct questions *q, uint64_t worker, const struct msg_ask 
     return false;
 }
 
-enum err questions_take(struct questions *q, uint64_t worker, struct reader *r,
-                        unsigned items)
+enum err pending_receive(struct pending *q, uint64_t worker, struct reader *r,
+                         unsigned items)
 {
     enum err err = ERR_OK;
     struct msg_ask ask;
 
     for (unsigned i = 0; i < items; i++) {
-        struct question *question;
+        struct pending_request *question;
 
         err = msg_read_ask(r, &ask);
         if (err != ERR_OK)

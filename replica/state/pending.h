@@ -11,9 +11,9 @@
 #include "common/base/err.h"
 #include "common/request/msg.h"
 
-struct questions;
+struct pending;
 
-struct questions_config {
+struct pending_config {
     /* Ask the node, and give the answer to completion_deliver() with this ticket: from within, or later. The texts of *ask are good
      * until this returns. False: ask no more now. */
     bool (*ask)(void *arg, const struct msg_ask *ask, uint64_t ticket);
@@ -27,17 +27,17 @@ struct questions_config {
 };
 
 /* NULL without memory. */
-struct questions *questions_new(const struct questions_config *config);
+struct pending *pending_new(const struct pending_config *config);
 /* Nothing is answered any more. */
-void questions_free(struct questions *questions);
+void pending_free(struct pending *pending);
 
 /* The items of an ASK. What only a later version knows is answered with STATUS_ERROR. worker: as config.send() takes it.
  * Errors: ERR_MALFORMED  nothing was asked from the first bad item on
  *         ERR_MEMORY     not all of it was asked: the worker has to ask again */
-enum err questions_take(struct questions *questions, uint64_t worker, struct reader *r,
-                        unsigned items);
+enum err pending_receive(struct pending *pending, uint64_t worker, struct reader *r,
+                         unsigned items);
 
 /* Send the answers that have gathered. To be called before anything is waited for, such as a sync, and afterwards. */
-void questions_send(struct questions *questions);
+void pending_flush(struct pending *pending);
 
 #endif

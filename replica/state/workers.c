@@ -33,7 +33,7 @@ struct kept {
 struct workers {
     struct node *node;
     struct door *door;
-    struct questions *questions;
+    struct pending *questions;
     struct kept *kept;
     bool ready; /* the node is, for counts */
     struct node_time now;
@@ -183,7 +183,7 @@ static enum err take_message(struct workers *w, uint64_t worker, const uint8_t *
     enum err err = msg_read_header(&r, &type, &items);
 
     if (err == ERR_OK && type == MSG_ASK)
-        return questions_take(w->questions, worker, &r, items);
+        return pending_receive(w->questions, worker, &r, items);
     if (err == ERR_OK)
         err = type == MSG_HELLO ? msg_read_hello(&r, &version) : ERR_MALFORMED;
     /* A worker whose version is not spoken here learns that from the welcome, and asks nothing. */
@@ -219,7 +219,7 @@ enum err workers_take(struct workers *w, bool ready)
 
 void workers_send(struct workers *w)
 {
-    questions_send(w->questions);
+    pending_flush(w->questions);
 }
 
 /* ---- open ---- */
@@ -255,10 +255,10 @@ enum err workers_open(struct node *node, struct workers **workers)
                                               .guests =
                                                   STATE_WORKERS_MAX + WORKERS_ADDS_MAX};
     struct workers *w = calloc(1, sizeof *w);
-    const struct questions_config asked = {ask, position, send_answers, log_denied, w};
+    const struct pending_config asked = {ask, position, send_answers, log_denied, w};
     enum err err;
 
-    if (w == NULL || (w->questions = questions_new(&asked)) == NULL) {
+    if (w == NULL || (w->questions = pending_new(&asked)) == NULL) {
         free(w);
         return err_errno("open", config.path);
     }
@@ -268,7 +268,7 @@ enum err workers_open(struct node *node, struct workers **workers)
         *workers = w;
         return ERR_OK;
     }
-    questions_free(w->questions);
+    pending_free(w->questions);
     free(w);
     return err;
 }

@@ -263,11 +263,11 @@ static void take_cut(struct sim *s, const struct verdict *v, uint64_t end)
 
 static void recovered(struct sim *s, const struct verdict *v)
 {
-    const struct questions_config config = {
+    const struct pending_config config = {
         .ask = ask, .position = position, .send = send_answers, .arg = s};
     struct node_figures figures;
 
-    s->process.questions = questions_new(&config);
+    s->process.questions = pending_new(&config);
     if (s->process.questions == NULL)
         abort();
 
@@ -352,7 +352,7 @@ static void vanish(struct sim *s, bool power)
     s->process.node = NULL;
     while (s->process.counting != NULL)
         counting_free(s, s->process.counting);
-    questions_free(s->process.questions);
+    pending_free(s->process.questions);
     s->process.questions = NULL;
     for (size_t i = 0; i < s->process.queue_count; i++)
         free(s->process.queue[i]);
@@ -428,7 +428,7 @@ void process_maintain(struct sim *s)
         process_bury(s);
         return;
     }
-    questions_send(s->process.questions);
+    pending_flush(s->process.questions);
     if (s->process.stopping && !node_busy(s->process.node)) {
         stopped(s);
         return;
@@ -532,8 +532,8 @@ static enum err take_message(struct sim *s, const struct message *m)
     if (!simdisk_act(s->disk))
         return ERR_OK;
     if (msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_ASK ||
-        questions_take(s->process.questions, address(m->worker, m->generation), &r,
-                       items) != ERR_OK)
+        pending_receive(s->process.questions, address(m->worker, m->generation), &r,
+                        items) != ERR_OK)
         broken("a worker's message cannot be read");
     return s->process.failed;
 }
@@ -561,7 +561,7 @@ void process_turn(struct sim *s)
         process_bury(s);
         return;
     }
-    questions_send(s->process.questions);
+    pending_flush(s->process.questions);
     s->process.busy_until_ms = s->now_ms + simdisk_took_ms(s->disk);
     if (s->process.queue_count > 0)
         turn_soon(s);

@@ -328,7 +328,7 @@ static void finish(struct sim *s)
     trace(TRACE_END, history_frames(s->history), history_counts(s->history));
     simdisk_kill(s->disk);
     node_close(s->process.node);
-    questions_free(s->process.questions);
+    pending_free(s->process.questions);
 }
 
 static void figures_take(struct sim *s)

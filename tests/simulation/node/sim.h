@@ -148,7 +148,7 @@ struct sim {
         size_t gathered;
         bool turn_due, stopping;
         enum err failed;
-        struct questions *questions;
+        struct pending *questions;
         struct counting *counting;
     } process;
     unsigned starts; /* tries since it last ran */

@@ -8,7 +8,7 @@
 
 enum { ONE = 7, OTHER = 8, ASKED_MAX = 4096, MESSAGES_MAX = 64 };
 
-static struct questions *questions;
+static struct pending *questions;
 
 /* The node: what it was asked, and the tickets to answer. */
 static struct msg_ask asked[ASKED_MAX];
@@ -86,16 +86,16 @@ static void denied(void *arg)
 
 static void begin(void)
 {
-    const struct questions_config config = {
+    const struct pending_config config = {
         .ask = ask, .position = position, .send = take_sent, .denied = denied};
 
-    questions = questions_new(&config);
+    questions = pending_new(&config);
     cr_assert_not_null(questions);
 }
 
 static void end(void)
 {
-    questions_free(questions);
+    pending_free(questions);
 }
 
 TestSuite(questions, .init = begin, .fini = end);
@@ -120,7 +120,7 @@ static enum err take(uint64_t worker, const struct msg_ask *asks, unsigned items
     for (unsigned i = 0; i < items; i++)
         msg_put_ask(&w, &asks[i]);
     r = reader_of(bytes, w.len);
-    return questions_take(questions, worker, &r, items);
+    return pending_receive(questions, worker, &r, items);
 }
 
 static void take_one(uint64_t worker, const struct msg_ask *ask)
@@ -135,7 +135,7 @@ Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
     cr_assert_eq(take(ONE, asks, 3), ERR_OK);
     cr_assert_eq(asked_count, 3);
     reply(1, STATUS_FINAL, 5);
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent_count, 1);
     cr_assert_eq(sent[0].worker, ONE);
     cr_assert_eq(sent[0].items, 1);
@@ -143,7 +143,7 @@ Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
     cr_assert_eq(sent[0].first.total, 5);
     reply(0, STATUS_FINAL, 6);
     reply(2, STATUS_FINAL, 7);
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent_count, 2);
     cr_assert_eq(sent[1].items, 2, "what is answered together goes together");
 }
@@ -158,7 +158,7 @@ Test(questions,
     take_one(OTHER, &ask);
     cr_assert_eq(asked_count, 1);
     reply(0, STATUS_FINAL, 5);
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent_count, 1);
     cr_assert_eq(sent[0].worker, OTHER);
     cr_assert_eq(sent[0].first.question, 1);
@@ -185,11 +185,11 @@ Test(questions, two_with_one_id_are_two)
     take_one(OTHER, &second);
     cr_assert_eq(asked_count, 2);
     reply(1, STATUS_UNKNOWN, 0);
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent[0].worker, OTHER);
     cr_assert_eq(sent[0].first.question, 2);
     reply(0, STATUS_FINAL, 5);
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent[1].worker, ONE);
     cr_assert_eq(sent[1].first.question, 1);
 }
@@ -209,7 +209,7 @@ Test(questions, a_verb_or_an_option_that_is_not_known_here_is_an_error)
     asks[5].for_ms = 1;
     for (unsigned i = 0; i < 6; i++) {
         take_one(ONE, &asks[i]);
-        questions_send(questions);
+        pending_flush(questions);
         cr_assert_eq(sent_count, i + 1);
         cr_expect_eq(sent[i].first.question, i + 1);
         cr_expect_eq(sent[i].first.status, STATUS_ERROR, "%u", i + 1);
@@ -228,10 +228,10 @@ Test(questions, nothing_is_asked_from_a_bad_item_on)
     msg_put_ask(&w, &first);
     msg_put_ask(&w, &second);
     r = reader_of(bytes, w.len - 1);
-    cr_assert_eq(questions_take(questions, ONE, &r, 2), ERR_MALFORMED);
+    cr_assert_eq(pending_receive(questions, ONE, &r, 2), ERR_MALFORMED);
     cr_assert_eq(asked_count, 1);
     r = reader_of(bytes, w.len);
-    cr_assert_eq(questions_take(questions, ONE, &r, 1), ERR_MALFORMED,
+    cr_assert_eq(pending_receive(questions, ONE, &r, 1), ERR_MALFORMED,
                  "more stands there");
 }
 
@@ -245,7 +245,7 @@ Test(questions, more_answers_than_a_message_holds_go_in_several)
         asks[i] = count(i);
     for (int i = 0; i < 3; i++)
         cr_assert_eq(take(ONE, asks, MSG_ITEMS_MAX), ERR_OK);
-    questions_send(questions);
+    pending_flush(questions);
     for (unsigned i = 0; i < sent_count; i++)
         items += sent[i].items;
     cr_assert_eq(items, 3 * MSG_ITEMS_MAX);
@@ -259,7 +259,7 @@ Test(questions, more_workers_than_answers_gather_for_all_get_theirs)
 
         take_one(i, &ask);
     }
-    questions_send(questions);
+    pending_flush(questions);
     cr_assert_eq(sent_count, MESSAGES_MAX);
     for (unsigned i = 0; i < sent_count; i++)
         cr_expect_eq(sent[i].worker, sent[i].first.question);
