@@ -20,7 +20,7 @@ static bool is_true(const json_t *json, const char *name)
 
 /* Asterisk takes a refused connection for the script's end: its caller hears nothing, and its log says SUCCESS. Once any call was
  * taken, those who are refused may be strangers. */
-static void read_refused(const json_t *calls, struct served_facts *facts)
+static void read_refused(const json_t *calls, struct readiness_facts *facts)
 {
     const char *from = json_string_value(json_object_get(calls, "refused_from"));
 
@@ -29,13 +29,13 @@ static void read_refused(const json_t *calls, struct served_facts *facts)
         snprintf(facts->refused_from, sizeof facts->refused_from, "%s", from);
 }
 
-void served_read(const json_t *status, struct served_facts *facts)
+void readiness_read(const json_t *status, struct readiness_facts *facts)
 {
     const json_t *copies = json_object_get(status, "copies");
     const json_t *calls = json_object_get(status, "calls");
     const json_t *workers = json_object_get(calls, "workers");
 
-    *facts = (struct served_facts){
+    *facts = (struct readiness_facts){
         .stopping = is_true(calls, "stopping"),
         .removed = is_true(json_object_get(status, "nodes"), "removed"),
         .full = is_true(status, "full"),
@@ -53,62 +53,62 @@ void served_read(const json_t *status, struct served_facts *facts)
 
 /* ---- the answer ---- */
 
-static enum served_reason reason_of(const struct served_facts *f)
+static enum readiness_reason reason_of(const struct readiness_facts *f)
 {
-    const bool holds[SERVED_REASON_COUNT] = {
-        [SERVED_STOPPING] = f->stopping,
-        [SERVED_AWAY] = f->away,
-        [SERVED_HANGS] = f->hangs,
-        [SERVED_REMOVED] = f->removed,
-        [SERVED_FULL] = f->full,
-        [SERVED_JOINING] = f->joining,
-        [SERVED_COPIES] = f->copies_missing,
-        [SERVED_WORKERS] = f->workers > 0 && f->taking + f->busy + f->lacking == 0,
-        [SERVED_DESCRIPTORS] = f->lacking > 0 && f->taking == 0,
-        [SERVED_REFUSED] = f->refused_from[0] != '\0'};
+    const bool holds[READINESS_REASON_COUNT] = {
+        [READINESS_STOPPING] = f->stopping,
+        [READINESS_AWAY] = f->away,
+        [READINESS_HANGS] = f->hangs,
+        [READINESS_REMOVED] = f->removed,
+        [READINESS_FULL] = f->full,
+        [READINESS_JOINING] = f->joining,
+        [READINESS_COPIES] = f->copies_missing,
+        [READINESS_WORKERS] = f->workers > 0 && f->taking + f->busy + f->lacking == 0,
+        [READINESS_DESCRIPTORS] = f->lacking > 0 && f->taking == 0,
+        [READINESS_REFUSED] = f->refused_from[0] != '\0'};
 
-    for (enum served_reason reason = SERVED_YES + 1; reason < SERVED_REASON_COUNT;
-         reason++)
+    for (enum readiness_reason reason = READINESS_YES + 1;
+         reason < READINESS_REASON_COUNT; reason++)
         if (holds[reason])
             return reason;
-    return SERVED_YES;
+    return READINESS_YES;
 }
 
 /* Texts that do not depend on figures. */
 static const struct {
     const char *what, *todo;
-} fixed[SERVED_REASON_COUNT] = {
-    [SERVED_YES] = {"", ""},
-    [SERVED_STOPPING] =
+} fixed[READINESS_REASON_COUNT] = {
+    [READINESS_YES] = {"", ""},
+    [READINESS_STOPPING] =
         {"the node stops: it takes no more calls; calls in progress go on to "
          "their end",
          "wait for its end. To have it back then, run: systemctl start tally"},
-    [SERVED_AWAY] =
+    [READINESS_AWAY] =
         {"the state process does not run, or is recovering, and nothing is counted",
          "wait. If it takes long, tallyd's log says why: journalctl -u tally"},
-    [SERVED_HANGS] =
+    [READINESS_HANGS] =
         {"the state process hangs, and nothing is counted",
          "look at the disk of the state directory, and at the machine's load"},
-    [SERVED_REMOVED] =
+    [READINESS_REMOVED] =
         {"this node was removed from its cluster, and refuses all counts",
          "stop it: systemctl disable --now tally. To bring it back, get an invitation at "
          "another node, and run here: tallyctl cluster join --drop"},
-    [SERVED_FULL] =
+    [READINESS_FULL] =
         {"the disk is full: new counts are refused, or soon will be",
          "make room on the state directory's file system; counting goes on by "
          "itself. If there is room, tallyd's log says what else hinders it"},
-    [SERVED_WORKERS] =
+    [READINESS_WORKERS] =
         {"no worker runs, so no call is taken",
          "wait a moment. If it stays so, tallyd's log says why workers end: "
          "journalctl -u tally"},
-    [SERVED_DESCRIPTORS] =
+    [READINESS_DESCRIPTORS] =
         {"no call is taken: the workers can open no more files, or have no "
          "memory",
          "tallyd's log says which: raise LimitNOFILE= of the systemd unit or "
          "fs.file-max, or free memory"},
 };
 
-static void explain_joining(const struct served_facts *f, struct served *s)
+static void explain_joining(const struct readiness_facts *f, struct readiness *s)
 {
     snprintf(s->what, sizeof s->what,
              "no number is said yet: this node has to catch up with a peer first");
@@ -119,7 +119,7 @@ static void explain_joining(const struct served_facts *f, struct served *s)
                  : "wait; tallyctl peers tells how far this node is");
 }
 
-static void explain_copies(const struct served_facts *f, struct served *s)
+static void explain_copies(const struct readiness_facts *f, struct readiness *s)
 {
     if (f->nodes < f->copies) {
         snprintf(s->what, sizeof s->what,
@@ -140,7 +140,7 @@ static void explain_copies(const struct served_facts *f, struct served *s)
     }
 }
 
-static void explain_refused(const struct served_facts *f, struct served *s)
+static void explain_refused(const struct readiness_facts *f, struct readiness *s)
 {
     snprintf(
         s->what, sizeof s->what,
@@ -153,31 +153,34 @@ static void explain_refused(const struct served_facts *f, struct served *s)
              f->refused_from);
 }
 
-void served_judge(const struct served_facts *facts, struct served *served)
+void readiness_judge(const struct readiness_facts *facts, struct readiness *readiness)
 {
-    *served = (struct served){.reason = reason_of(facts)};
-    switch (served->reason) {
-    case SERVED_JOINING:
-        explain_joining(facts, served);
+    *readiness = (struct readiness){.reason = reason_of(facts)};
+    switch (readiness->reason) {
+    case READINESS_JOINING:
+        explain_joining(facts, readiness);
         break;
-    case SERVED_COPIES:
-        explain_copies(facts, served);
+    case READINESS_COPIES:
+        explain_copies(facts, readiness);
         break;
-    case SERVED_REFUSED:
-        explain_refused(facts, served);
+    case READINESS_REFUSED:
+        explain_refused(facts, readiness);
         break;
     default:
-        snprintf(served->what, sizeof served->what, "%s", fixed[served->reason].what);
-        snprintf(served->todo, sizeof served->todo, "%s", fixed[served->reason].todo);
+        snprintf(readiness->what, sizeof readiness->what, "%s",
+                 fixed[readiness->reason].what);
+        snprintf(readiness->todo, sizeof readiness->todo, "%s",
+                 fixed[readiness->reason].todo);
         break;
     }
 }
 
-const char *served_name(enum served_reason reason)
+const char *readiness_name(enum readiness_reason reason)
 {
-#define SERVED_NAME(name, text) [SERVED_##name] = (text),
-    static const char *const names[] = {[SERVED_YES] = "", SERVED_REASONS(SERVED_NAME)};
-#undef SERVED_NAME
+#define READINESS_NAME(name, text) [READINESS_##name] = (text),
+    static const char *const names[] = {[READINESS_YES] = "",
+                                        READINESS_REASONS(READINESS_NAME)};
+#undef READINESS_NAME
 
     return names[reason];
 }

@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 /* Each reason and its name in /healthz and tally_not_serving. If several hold, the first one is told. */
-#define SERVED_REASONS(X)                                                      \
+#define READINESS_REASONS(X)                                                   \
     X(STOPPING, "stopping") /* the node takes no more calls */                 \
     X(AWAY, "starting")     /* no state process that has recovered */          \
     X(HANGS, "hanging")     /* it runs, and does nothing */                    \
@@ -21,12 +21,15 @@
     X(WORKERS, "no-worker")       /* no worker takes calls */                  \
     X(DESCRIPTORS, "descriptors") /* or memory: no worker can take one more */ \
     X(REFUSED, "refused")         /* `allow` has none of the callers */
-#define SERVED_REASON(name, text) SERVED_##name,
-enum served_reason { SERVED_YES, SERVED_REASONS(SERVED_REASON) SERVED_REASON_COUNT };
-#undef SERVED_REASON
+#define READINESS_REASON(name, text) READINESS_##name,
+enum readiness_reason {
+    READINESS_YES,
+    READINESS_REASONS(READINESS_REASON) READINESS_REASON_COUNT
+};
+#undef READINESS_REASON
 
 /* All zero: a node that serves. */
-struct served_facts {
+struct readiness_facts {
     bool stopping, away, hangs;
     bool removed, full;
     bool joining, alone; /* alone: no peer is connected */
@@ -39,17 +42,17 @@ struct served_facts {
     char refused_from[46];
 };
 
-struct served {
-    enum served_reason reason;
+struct readiness {
+    enum readiness_reason reason;
     char what[256], todo[256]; /* "" if callers and programs are served */
 };
 
 /* What the answer to `status` (replica/control/control.h) says of a node that runs; one of an earlier version says less. */
-void served_read(const json_t *status, struct served_facts *facts);
+void readiness_read(const json_t *status, struct readiness_facts *facts);
 
-void served_judge(const struct served_facts *facts, struct served *served);
+void readiness_judge(const struct readiness_facts *facts, struct readiness *readiness);
 
-/* As in SERVED_REASONS; "" for SERVED_YES. */
-const char *served_name(enum served_reason reason);
+/* As in READINESS_REASONS; "" for READINESS_YES. */
+const char *readiness_name(enum readiness_reason reason);
 
 #endif

@@ -61,9 +61,9 @@ static void add_found(void *arg, enum verdict_word word, const char *what,
 /* ---- the node itself ---- */
 
 /* What callers and programs notice. */
-static void see_served(struct verdict *v, const struct served *served)
+static void see_served(struct verdict *v, const struct readiness *served)
 {
-    if (served->reason != SERVED_YES)
+    if (served->reason != READINESS_YES)
         add(v, VERDICT_NOT_OK, "%s\n%s", served->what, served->todo);
 }
 
@@ -105,7 +105,7 @@ static void see_settings(struct verdict *v, const json_t *status)
             "run: systemctl reload tally");
 }
 
-/* These may be strangers. If nobody else ever called, served_judge() has told it. */
+/* These may be strangers. If nobody else ever called, readiness_judge() has told it. */
 static void see_refused(struct verdict *v, const json_t *status)
 {
     const json_t *calls = json_object_get(status, "calls");
@@ -489,11 +489,11 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
 {
     struct verdict v = {VERDICT_OK, json_array(), json_array(),
                         json_is_object(json_object_get(status, "nodes"))};
-    struct served_facts facts;
-    struct served served;
+    struct readiness_facts facts;
+    struct readiness served;
 
-    served_read(status, &facts);
-    served_judge(&facts, &served);
+    readiness_read(status, &facts);
+    readiness_judge(&facts, &served);
     see_served(&v, &served);
     see_disk(&v, status, around);
     see_settings(&v, status);
@@ -518,7 +518,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     return v.word;
 }
 
-enum verdict_word verdict_of_unserved(const struct served *served, json_t **problems)
+enum verdict_word verdict_of_unserved(const struct readiness *served, json_t **problems)
 {
     struct verdict v = {VERDICT_OK, json_array(), json_array(), false};
 

@@ -11,7 +11,7 @@
 struct board {
     _Atomic uint64_t sequence; /* 0: nothing was published */
     _Atomic uint64_t lived_ms;
-    struct served_facts facts;
+    struct readiness_facts facts;
     size_t size; /* of the text with its NUL; 0: there was none yet */
     char text[BOARD_MAX];
 };
@@ -154,7 +154,8 @@ static char *text_of(const struct control_view *view, const struct conf_web *web
 }
 
 /* text NULL: the one before stays. */
-static void put(struct board *board, const struct served_facts *facts, const char *text)
+static void put(struct board *board, const struct readiness_facts *facts,
+                const char *text)
 {
     uint64_t sequence = atomic_load_explicit(&board->sequence, memory_order_relaxed);
 
@@ -172,8 +173,8 @@ bool board_publish(struct board *board, struct node *node,
                    const struct control_about *about, const struct conf_web *web)
 {
     struct control_view view = {.about = *about, .core = node_core(node), .node = node};
-    struct served_facts facts;
-    struct served served;
+    struct readiness_facts facts;
+    struct readiness served;
     char *text = NULL;
     json_t *status;
 
@@ -181,18 +182,18 @@ bool board_publish(struct board *board, struct node *node,
     status = ask(&view, json_pack("{s:s}", "do", "status"));
     if (!json_is_true(json_object_get(status, "running"))) { /* Without memory. */
         json_decref(status);
-        served_judge(&board->facts, &served);
-        return served.reason == SERVED_YES;
+        readiness_judge(&board->facts, &served);
+        return served.reason == READINESS_YES;
     }
-    served_read(status, &facts);
+    readiness_read(status, &facts);
     if (web != NULL)
         text = text_of(&view, web, status);
     else
         json_decref(status);
     put(board, &facts, text != NULL && strlen(text) < BOARD_MAX ? text : NULL);
     free(text);
-    served_judge(&facts, &served);
-    return served.reason == SERVED_YES;
+    readiness_judge(&facts, &served);
+    return served.reason == READINESS_YES;
 }
 
 void board_clear(struct board *board)
@@ -201,7 +202,7 @@ void board_clear(struct board *board)
 }
 
 /* Copies the facts, and the text unless that is NULL. Returns false if nothing was published since the state process began. */
-static bool look(const struct board *board, struct served_facts *facts, char *text)
+static bool look(const struct board *board, struct readiness_facts *facts, char *text)
 {
     for (int i = 0; i < TRIES; i++) {
         uint64_t begun = atomic_load_explicit(&board->sequence, memory_order_acquire);
@@ -223,7 +224,7 @@ static bool look(const struct board *board, struct served_facts *facts, char *te
 
 bool board_look(const struct board *board, char text[BOARD_MAX])
 {
-    struct served_facts facts;
+    struct readiness_facts facts;
 
     return look(board, &facts, text);
 }
@@ -233,14 +234,14 @@ void board_live(struct board *board, uint64_t now_ms)
     atomic_store_explicit(&board->lived_ms, now_ms, memory_order_relaxed);
 }
 
-void board_served(const struct board *board, uint64_t now_ms, struct served *served)
+void board_served(const struct board *board, uint64_t now_ms, struct readiness *served)
 {
     uint64_t lived_ms = atomic_load_explicit(&board->lived_ms, memory_order_relaxed);
-    struct served_facts facts;
+    struct readiness_facts facts;
 
     if (!look(board, &facts, NULL))
-        facts = (struct served_facts){.away = true};
+        facts = (struct readiness_facts){.away = true};
     else
         facts.hangs = now_ms >= lived_ms + BOARD_HANGS_MS;
-    served_judge(&facts, served);
+    readiness_judge(&facts, served);
 }

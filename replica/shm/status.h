@@ -50,6 +50,6 @@ bool board_look(const struct board *board, char text[BOARD_MAX]);
 void board_live(struct board *board, uint64_t now_ms);
 
 /* Whether the node serves, as any of its processes sees it. now_ms: clock_mono_ms(). */
-void board_served(const struct board *board, uint64_t now_ms, struct served *served);
+void board_served(const struct board *board, uint64_t now_ms, struct readiness *served);
 
 #endif

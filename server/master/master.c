@@ -183,7 +183,7 @@ static void go_on_ending(struct master *m, uint64_t now)
 /* `systemctl status` shows it. */
 static void tell_served(struct master *m, uint64_t now)
 {
-    struct served served;
+    struct readiness served;
 
     if (!m->ready_said || m->phase != PHASE_RUN) {
         m->served_ms = m->served_ms == UINT64_MAX ? UINT64_MAX : now + SERVED_MS;

@@ -20,7 +20,7 @@ static void told(int result)
 /* The line that systemd shows. */
 static struct {
     char well[4096]; /* while the node serves; room for all addresses */
-    enum served_reason reason;
+    enum readiness_reason reason;
 } status;
 
 void service_ready(const char *where, const char *note)
@@ -30,16 +30,16 @@ void service_ready(const char *where, const char *note)
     snprintf(status.well, sizeof status.well, "%s%s%s%s",
              where != NULL ? "Serving FastAGI on " : "A witness, which takes no calls",
              where != NULL ? where : "", between, note);
-    status.reason = SERVED_YES;
+    status.reason = READINESS_YES;
     told(sd_notifyf(0, "READY=1\nSTATUS=%s", status.well));
 }
 
-void service_served(const struct served *served)
+void service_served(const struct readiness *served)
 {
     if (served->reason == status.reason)
         return;
     status.reason = served->reason;
-    if (served->reason == SERVED_YES)
+    if (served->reason == READINESS_YES)
         told(sd_notifyf(0, "STATUS=%s", status.well));
     else
         told(sd_notifyf(0, "STATUS=NOT OK: %s. What to do: %s", served->what,
@@ -58,10 +58,10 @@ void service_reloading(void)
 
 void service_stopping(void)
 {
-    const struct served_facts facts = {.stopping = true};
-    struct served served;
+    const struct readiness_facts facts = {.stopping = true};
+    struct readiness served;
 
-    served_judge(&facts, &served);
+    readiness_judge(&facts, &served);
     told(sd_notifyf(0, "STOPPING=1\nSTATUS=%s", served.what));
 }
 

@@ -49,7 +49,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
 {
     static const char plain[] = "text/plain; charset=utf-8";
     const struct metrics_start *start = arg;
-    struct served served;
+    struct readiness served;
 
     (void)version;
     (void)upload;
@@ -66,8 +66,8 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
             metrics_text(start->conf->node_name, start->figures, start->gauges, &served));
     if (strcmp(url, "/healthz") == 0)
         return answer(connection,
-                      served.reason == SERVED_YES ? MHD_HTTP_OK
-                                                  : MHD_HTTP_SERVICE_UNAVAILABLE,
+                      served.reason == READINESS_YES ? MHD_HTTP_OK
+                                                     : MHD_HTTP_SERVICE_UNAVAILABLE,
                       plain, metrics_health(&served));
     return answer(connection, MHD_HTTP_NOT_FOUND, plain,
                   strdup("there are /metrics and /healthz\n"));

@@ -202,15 +202,15 @@ static void put_state(FILE *to, const struct gauges_view *v)
 }
 
 /* All reasons are there, so that an alert sees each begin and end. */
-static void put_served(FILE *to, const struct served *served)
+static void put_served(FILE *to, const struct readiness *served)
 {
     one(to, "serving", "gauge",
         "1 if callers and programs are served, as /healthz tells.",
-        served->reason == SERVED_YES);
+        served->reason == READINESS_YES);
     family(to, "not_serving", "gauge", "1 for the reason why nobody is served.");
-    for (enum served_reason reason = SERVED_YES + 1; reason < SERVED_REASON_COUNT;
-         reason++)
-        fprintf(to, "tally_not_serving{reason=\"%s\"} %d\n", served_name(reason),
+    for (enum readiness_reason reason = READINESS_YES + 1;
+         reason < READINESS_REASON_COUNT; reason++)
+        fprintf(to, "tally_not_serving{reason=\"%s\"} %d\n", readiness_name(reason),
                 served->reason == reason);
 }
 
@@ -303,7 +303,7 @@ static void put_etcd(FILE *to, const struct gauges_etcd *etcd,
 }
 
 char *metrics_text(const char *node_name, const struct figures *figures,
-                   const struct gauges *gauges, const struct served *served)
+                   const struct gauges *gauges, const struct readiness *served)
 {
     struct gauges_times times = {.commits = {.sum_us = 0}};
     struct gauges_view view;
@@ -345,13 +345,13 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     return NULL;
 }
 
-char *metrics_health(const struct served *served)
+char *metrics_health(const struct readiness *served)
 {
     char *text = NULL;
 
-    if (served->reason == SERVED_YES)
+    if (served->reason == READINESS_YES)
         return strdup("ok\n");
-    if (asprintf(&text, "%s: %s\n%s\n", served_name(served->reason), served->what,
+    if (asprintf(&text, "%s: %s\n%s\n", readiness_name(served->reason), served->what,
                  served->todo) < 0)
         return NULL;
     return text;

@@ -8,8 +8,8 @@
 
 /* Both return text from malloc(), the caller's, or NULL without memory. */
 char *metrics_text(const char *node_name, const struct figures *figures,
-                   const struct gauges *gauges, const struct served *served);
+                   const struct gauges *gauges, const struct readiness *served);
 /* "ok", or why nobody is served, after its name, and what to do in the second line. */
-char *metrics_health(const struct served *served);
+char *metrics_health(const struct readiness *served);
 
 #endif

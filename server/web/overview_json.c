@@ -66,7 +66,8 @@ static enum verdict_word judge(const json_t *board, const struct web_facts *fact
                                           .size = (uint64_t)member_number(disk, "size"),
                                           .now_ms = facts->now_ms};
 
-    if (facts->served->reason == SERVED_AWAY || facts->served->reason == SERVED_HANGS)
+    if (facts->served->reason == READINESS_AWAY ||
+        facts->served->reason == READINESS_HANGS)
         return verdict_of_unserved(facts->served, problems);
     return verdict_of(json_object_get(board, "status"), json_object_get(board, "peers"),
                       &around, problems);

@@ -17,7 +17,7 @@
 struct web_facts {
     const char *board; /* the last text of replica/shm/status.h; "": there was none yet */
     bool running;      /* it is of a state process that runs */
-    const struct served *served;
+    const struct readiness *served;
     uint64_t open; /* calls now */
     const struct rates *rates;
     uint64_t now_ms; /* wall clock */

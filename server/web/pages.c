@@ -89,10 +89,10 @@ static void note_question(struct web_pages *pages, uint64_t now_ms)
 /* True if the totals are of now. What is listed last in health/readiness.h keeps callers away, and not the counts of other nodes. */
 static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 {
-    struct served served;
+    struct readiness served;
 
     board_served(pages->board, now_ms, &served);
-    return served.reason == SERVED_YES || served.reason >= SERVED_WORKERS;
+    return served.reason == READINESS_YES || served.reason >= READINESS_WORKERS;
 }
 
 /* After a reload, the state process may not yet know the counters of this process. Then what was shown last stays. */

@@ -148,7 +148,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
 
 static char *text_now(struct web *w, uint64_t now_ms)
 {
-    struct served served;
+    struct readiness served;
     struct web_facts facts = {.board = w->board,
                               .served = &served,
                               .rates = w->start->rates,

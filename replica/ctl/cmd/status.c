@@ -317,7 +317,7 @@ static void print_all_json(const struct ctl *ctl, json_t *status, const struct o
 static enum ctl_exit tell_silent(const struct ctl *ctl)
 {
     struct outlook o = {.word = VERDICT_OK};
-    struct served served;
+    struct readiness served;
 
     ctl_node_judge_silence(&served);
     look_around(&o);

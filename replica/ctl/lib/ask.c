@@ -243,16 +243,16 @@ enum err ctl_try(struct ctl_node *node, json_t *request, unsigned wait_ms, json_
 }
 
 /* The socket of a process that hangs is there, and the kernel takes connections for it until its queue is full. */
-void ctl_node_judge_silence(struct served *served)
+void ctl_node_judge_silence(struct readiness *served)
 {
-    struct served_facts facts = {.away = false};
+    struct readiness_facts facts = {.away = false};
     int fd = ipc_connect(IPC_CONTROL_PATH);
 
     facts.hangs = fd >= 0 || errno == EAGAIN;
     facts.away = !facts.hangs;
     if (fd >= 0)
         close(fd);
-    served_judge(&facts, served);
+    readiness_judge(&facts, served);
 }
 
 const char *ctl_node_why(enum err err)

@@ -72,7 +72,7 @@ enum err ctl_read_public_key(struct public_key *key);
 bool ctl_status_key(const json_t *status, struct public_key *key);
 
 /* Of a node that runs and gave no reply: whether its state process hangs or has yet to recover. */
-void ctl_node_judge_silence(struct served *served);
+void ctl_node_judge_silence(struct readiness *served);
 
 /* For people: why a dial failed. Static. */
 const char *ctl_node_why(enum err err);

@@ -3,18 +3,18 @@
 
 void doctor_served(struct doctor *d)
 {
-    struct served_facts facts;
-    struct served served;
+    struct readiness_facts facts;
+    struct readiness served;
 
     if (!d->ctl->node.running)
         return;
     if (d->status != NULL) {
-        served_read(d->status, &facts);
-        served_judge(&facts, &served);
+        readiness_read(d->status, &facts);
+        readiness_judge(&facts, &served);
     } else {
         ctl_node_judge_silence(&served);
     }
-    if (served.reason == SERVED_YES)
+    if (served.reason == READINESS_YES)
         doctor_say(d, "serving", NULL, "callers and programs are served");
     else
         doctor_say(d, "serving", served.todo, "%s", served.what);

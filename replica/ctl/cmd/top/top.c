@@ -116,7 +116,7 @@ static void take_changes(struct top *t, const json_t *status)
 static void miss(struct top *t)
 {
     char why[TOP_TEXT];
-    struct served served;
+    struct readiness served;
 
     snprintf(why, sizeof why, "%s", live_why(&t->live));
     if (t->live.node->running) {

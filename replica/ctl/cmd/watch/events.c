@@ -100,24 +100,24 @@ static void see_flags(const struct events *e, const struct flag *flags, size_t c
 /* ---- whether callers and programs are served ---- */
 
 /* Those of a full disk, a node that joins and missing copies have events of their own in node_flags. */
-static void judge(const json_t *status, struct served *served)
+static void judge(const json_t *status, struct readiness *served)
 {
-    struct served_facts facts;
+    struct readiness_facts facts;
 
-    served_read(status, &facts);
+    readiness_read(status, &facts);
     facts.full = facts.joining = facts.copies_missing = false;
-    served_judge(&facts, served);
+    readiness_judge(&facts, served);
 }
 
 static void see_served(const struct events *e)
 {
-    struct served was, is;
+    struct readiness was, is;
 
     judge(e->before->status, &was);
     judge(e->now->status, &is);
     if (is.reason == was.reason)
         return;
-    if (is.reason != SERVED_YES)
+    if (is.reason != READINESS_YES)
         emit(e, "unserved", EVENT_NOT_OK, NULL, "%s", is.what);
     else
         emit(e, "served", EVENT_GOOD, NULL, "callers and programs are served again");

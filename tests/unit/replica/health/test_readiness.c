@@ -7,48 +7,51 @@
 
 /* Each is an answer to `status`, as far as it matters. */
 static const struct {
-    enum served_reason reason;
+    enum readiness_reason reason;
     const char *status, *what, *todo;
 } states[] = {
-    {SERVED_YES, "{}", "", ""},
-    {SERVED_STOPPING, "{\"calls\": {\"stopping\": true}, \"full\": true}",
+    {READINESS_YES, "{}", "", ""},
+    {READINESS_STOPPING, "{\"calls\": {\"stopping\": true}, \"full\": true}",
      "it takes no more calls", "systemctl start tally"},
-    {SERVED_FULL, "{\"full\": true, \"joining\": true}", "the disk is full", "make room"},
-    {SERVED_JOINING, "{\"joining\": true, \"peers\": {\"connected\": 0}}",
+    {READINESS_FULL, "{\"full\": true, \"joining\": true}", "the disk is full",
+     "make room"},
+    {READINESS_JOINING, "{\"joining\": true, \"peers\": {\"connected\": 0}}",
      "has to catch up", "no peer is connected: start one"},
-    {SERVED_JOINING, "{\"joining\": true, \"peers\": {\"connected\": 1}}",
+    {READINESS_JOINING, "{\"joining\": true, \"peers\": {\"connected\": 1}}",
      "has to catch up", "wait; tallyctl peers"},
-    {SERVED_COPIES, "{\"copies\": {\"wanted\": 2, \"nodes\": 1, \"to_be_had\": false}}",
+    {READINESS_COPIES,
+     "{\"copies\": {\"wanted\": 2, \"nodes\": 1, \"to_be_had\": false}}",
      "copies = 2, and 1 nodes are connected", "start the others again"},
-    {SERVED_COPIES, "{\"copies\": {\"wanted\": 2, \"nodes\": 2, \"to_be_had\": false}}",
+    {READINESS_COPIES,
+     "{\"copies\": {\"wanted\": 2, \"nodes\": 2, \"to_be_had\": false}}",
      "until 2 nodes hold all", "which node is behind"},
-    {SERVED_YES, "{\"copies\": {\"wanted\": 2, \"nodes\": 1, \"to_be_had\": true}}", "",
-     ""},
-    {SERVED_WORKERS,
+    {READINESS_YES, "{\"copies\": {\"wanted\": 2, \"nodes\": 1, \"to_be_had\": true}}",
+     "", ""},
+    {READINESS_WORKERS,
      "{\"calls\": {\"workers\": {\"wanted\": 2, \"taking\": 0, \"busy\": 0, \"lacking\": "
      "0}}}",
      "no worker runs", "tallyd's log"},
-    {SERVED_DESCRIPTORS,
+    {READINESS_DESCRIPTORS,
      "{\"calls\": {\"workers\": {\"wanted\": 2, \"taking\": 0, \"busy\": 1, \"lacking\": "
      "1}}}",
      "can open no more files", "LimitNOFILE="},
-    {SERVED_YES,
+    {READINESS_YES,
      "{\"calls\": {\"workers\": {\"wanted\": 2, \"taking\": 1, \"busy\": 0, \"lacking\": "
      "1}}}",
      "", ""},
-    {SERVED_YES,
+    {READINESS_YES,
      "{\"calls\": {\"workers\": {\"wanted\": 0, \"taking\": 0, \"busy\": 0, \"lacking\": "
      "0}}}",
      "", ""},
-    {SERVED_REFUSED,
+    {READINESS_REFUSED,
      "{\"calls\": {\"taken\": 0, \"refused_ms\": 1000, \"refused_from\": "
      "\"192.0.2.7\"}}",
      "calls from 192.0.2.7 are refused", "allow = 192.0.2.7"},
-    {SERVED_YES,
+    {READINESS_YES,
      "{\"calls\": {\"taken\": 1, \"refused_ms\": 1000, \"refused_from\": "
      "\"192.0.2.7\"}}",
      "", ""},
-    {SERVED_YES,
+    {READINESS_YES,
      "{\"calls\": {\"taken\": 0, \"refused_ms\": 301000, \"refused_from\": "
      "\"192.0.2.7\"}}",
      "", ""},
@@ -58,12 +61,12 @@ Test(served, each_state_in_which_nobody_is_served_is_told_with_its_cure)
 {
     for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
         json_t *status = json_loads(states[i].status, 0, NULL);
-        struct served_facts facts;
-        struct served served;
+        struct readiness_facts facts;
+        struct readiness served;
 
         cr_assert_not_null(status, "%s", states[i].status);
-        served_read(status, &facts);
-        served_judge(&facts, &served);
+        readiness_read(status, &facts);
+        readiness_judge(&facts, &served);
         cr_expect_eq(served.reason, states[i].reason, "%s", states[i].status);
         cr_expect_not_null(strstr(served.what, states[i].what), "%s", served.what);
         cr_expect_not_null(strstr(served.todo, states[i].todo), "%s", served.todo);
@@ -74,36 +77,37 @@ Test(served, each_state_in_which_nobody_is_served_is_told_with_its_cure)
 /* What no state process can say of itself. */
 Test(served, a_state_process_that_is_away_or_hangs_is_told)
 {
-    struct served served;
+    struct readiness served;
 
-    served_judge(&(struct served_facts){.away = true, .full = true}, &served);
-    cr_expect_eq(served.reason, SERVED_AWAY);
-    served_judge(&(struct served_facts){.hangs = true, .full = true}, &served);
-    cr_expect_eq(served.reason, SERVED_HANGS);
+    readiness_judge(&(struct readiness_facts){.away = true, .full = true}, &served);
+    cr_expect_eq(served.reason, READINESS_AWAY);
+    readiness_judge(&(struct readiness_facts){.hangs = true, .full = true}, &served);
+    cr_expect_eq(served.reason, READINESS_HANGS);
 }
 
 /* Monitors and people rely on all of it. */
 Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
 {
-    const struct served_facts facts[SERVED_REASON_COUNT] = {
-        [SERVED_STOPPING] = {.stopping = true},
-        [SERVED_AWAY] = {.away = true},
-        [SERVED_HANGS] = {.hangs = true},
-        [SERVED_REMOVED] = {.removed = true},
-        [SERVED_FULL] = {.full = true},
-        [SERVED_JOINING] = {.joining = true, .alone = true},
-        [SERVED_COPIES] = {.copies_missing = true, .copies = 100, .nodes = 99},
-        [SERVED_WORKERS] = {.workers = 1},
-        [SERVED_DESCRIPTORS] = {.workers = 1, .lacking = 1},
-        [SERVED_REFUSED] = {.refused_from = "1111:2222:3333:4444:5555:6666:7777:8888"}};
+    const struct readiness_facts facts[READINESS_REASON_COUNT] = {
+        [READINESS_STOPPING] = {.stopping = true},
+        [READINESS_AWAY] = {.away = true},
+        [READINESS_HANGS] = {.hangs = true},
+        [READINESS_REMOVED] = {.removed = true},
+        [READINESS_FULL] = {.full = true},
+        [READINESS_JOINING] = {.joining = true, .alone = true},
+        [READINESS_COPIES] = {.copies_missing = true, .copies = 100, .nodes = 99},
+        [READINESS_WORKERS] = {.workers = 1},
+        [READINESS_DESCRIPTORS] = {.workers = 1, .lacking = 1},
+        [READINESS_REFUSED] = {.refused_from =
+                                   "1111:2222:3333:4444:5555:6666:7777:8888"}};
 
-    for (enum served_reason reason = SERVED_YES + 1; reason < SERVED_REASON_COUNT;
-         reason++) {
-        struct served served;
+    for (enum readiness_reason reason = READINESS_YES + 1;
+         reason < READINESS_REASON_COUNT; reason++) {
+        struct readiness served;
 
-        served_judge(&facts[reason], &served);
+        readiness_judge(&facts[reason], &served);
         cr_expect_eq(served.reason, reason);
-        cr_expect_gt(strlen(served_name(reason)), 3);
+        cr_expect_gt(strlen(readiness_name(reason)), 3);
         cr_expect_gt(strlen(served.what), 10);
         cr_expect_gt(strlen(served.todo), 10);
         cr_expect_lt(strlen(served.what), sizeof served.what - 1, "%s", served.what);

@@ -65,19 +65,19 @@ Test(
     const struct control_about about = {.node_name = "n"};
     struct cluster *c = cluster_new(1, 1);
     struct board *board = board_map();
-    struct served served;
+    struct readiness served;
 
     board_served(board, 1000, &served);
-    cr_expect_eq(served.reason, SERVED_AWAY);
+    cr_expect_eq(served.reason, READINESS_AWAY);
     board_live(board, 1000);
     cr_expect(board_publish(board, cluster_node(c, 0), &about, NULL));
     board_served(board, 999 + BOARD_HANGS_MS, &served);
-    cr_expect_eq(served.reason, SERVED_YES, "%s", served.what);
+    cr_expect_eq(served.reason, READINESS_YES, "%s", served.what);
     board_served(board, 1000 + BOARD_HANGS_MS, &served);
-    cr_expect_eq(served.reason, SERVED_HANGS);
+    cr_expect_eq(served.reason, READINESS_HANGS);
     board_clear(board);
     board_served(board, 1000, &served);
-    cr_expect_eq(served.reason, SERVED_AWAY);
+    cr_expect_eq(served.reason, READINESS_AWAY);
     cluster_free(c);
 }
 

@@ -7,7 +7,7 @@
 
 Test(metrics_text, a_label_holds_any_text)
 {
-    const struct served served = {.reason = SERVED_YES};
+    const struct readiness served = {.reason = READINESS_YES};
     char *text = metrics_text("a\"b\\c\nd", figures_map(1), gauges_map(), &served);
 
     cr_assert_not_null(text);

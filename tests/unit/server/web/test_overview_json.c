@@ -8,7 +8,7 @@
 
 static json_t *told(const char *board, bool running, const struct rates *rates)
 {
-    const struct served served = {.reason = running ? SERVED_YES : SERVED_AWAY};
+    const struct readiness served = {.reason = running ? READINESS_YES : READINESS_AWAY};
     struct web_facts facts = {.board = board,
                               .running = running,
                               .served = &served,
