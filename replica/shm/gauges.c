@@ -118,7 +118,7 @@ static void totals_of(struct node *node, const struct conf_web *metrics,
                       struct gauges_totals *totals)
 {
     const struct control_view from = {.core = node_core(node), .node = node};
-    json_t *list = board_counters(&from, metrics, &totals->left_out), *counter;
+    json_t *list = shm_status_counters(&from, metrics, &totals->left_out), *counter;
     size_t i;
 
     totals->count = json_array_size(list);
@@ -170,7 +170,7 @@ void gauges_publish_totals(struct gauges *gauges, struct node *node,
     if (view.totals.left_out && !told)
         log_warn("/metrics shows the first %d counters that counters= in [metrics] of "
                  "tally.conf lists: to see others, list fewer",
-                 BOARD_COUNTERS_MAX);
+                 SHM_STATUS_COUNTERS_MAX);
     put(gauges, &view);
 }
 

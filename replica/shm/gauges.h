@@ -38,7 +38,7 @@ struct gauges_totals {
     struct {
         char name[CONF_COUNTER_MAX + 1];
         int64_t total;
-    } counter[BOARD_COUNTERS_MAX];
+    } counter[SHM_STATUS_COUNTERS_MAX];
     size_t limits;
     struct gauges_limit limit[CONTROL_LIMITS_MAX];
 };

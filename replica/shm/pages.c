@@ -8,17 +8,17 @@
 #include "replica/shm/status.h"
 
 /* The sequence is odd while the writer writes. If the writer dies meanwhile, it stays odd until the next one has written. */
-struct page_board {
+struct shm_pages {
     _Atomic uint64_t sequence; /* 0: nothing was published */
     struct page_totals totals;
 };
 
 enum { TRIES = 1000 };
 
-struct page_board *page_board_map(void)
+struct shm_pages *shm_pages_map(void)
 {
-    struct page_board *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
-                                    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct shm_pages *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
+                                   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     return board != MAP_FAILED ? board : NULL;
 }
@@ -32,7 +32,7 @@ static void add_total(struct page_totals *totals, unsigned pattern, const json_t
 {
     struct page_total *total = &totals->total[totals->count];
 
-    if (totals->count == PAGE_BOARD_TOTALS_MAX)
+    if (totals->count == SHM_PAGES_TOTALS_MAX)
         return;
     totals->count++;
     total->pattern = pattern;
@@ -57,7 +57,7 @@ static void find_totals(struct node *node, const struct conf_page_patterns *patt
 
         if (!conf_page_pattern_at(patterns->pattern[i], local, one.counters[0].pattern))
             continue; /* The configuration has none of these. */
-        list = board_counters(&view, &one, &more);
+        list = shm_status_counters(&view, &one, &more);
         json_array_foreach(list, j, counter)
         {
             add_total(totals, i, counter);
@@ -66,8 +66,8 @@ static void find_totals(struct node *node, const struct conf_page_patterns *patt
     }
 }
 
-void page_board_publish(struct page_board *board, struct node *node,
-                        const struct conf_page_patterns *patterns, const struct tm *local)
+void shm_pages_publish(struct shm_pages *board, struct node *node,
+                       const struct conf_page_patterns *patterns, const struct tm *local)
 {
     static struct page_totals totals;
     uint64_t writing = atomic_load_explicit(&board->sequence, memory_order_relaxed) | 1;
@@ -79,12 +79,12 @@ void page_board_publish(struct page_board *board, struct node *node,
     atomic_store_explicit(&board->sequence, writing + 1, memory_order_release);
 }
 
-uint64_t page_board_version(const struct page_board *board)
+uint64_t shm_pages_version(const struct shm_pages *board)
 {
     return atomic_load_explicit(&board->sequence, memory_order_acquire) / 2;
 }
 
-bool page_board_look(const struct page_board *board, struct page_totals *totals)
+bool shm_pages_read(const struct shm_pages *board, struct page_totals *totals)
 {
     for (int i = 0; i < TRIES; i++) {
         uint64_t begun = atomic_load_explicit(&board->sequence, memory_order_acquire);

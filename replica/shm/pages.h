@@ -12,8 +12,8 @@
 #include "common/text/name.h"
 
 enum {
-    PAGE_BOARD_TOTALS_MAX = 1000, /* of all pages together; what is beyond is left out */
-    PAGE_BOARD_MS = 500,          /* from one look at the counters to the next */
+    SHM_PAGES_TOTALS_MAX = 1000, /* of all pages together; what is beyond is left out */
+    SHM_PAGES_MS = 500,          /* from one look at the counters to the next */
 };
 
 struct page_total {
@@ -26,24 +26,23 @@ struct page_totals {
     uint64_t id; /* of the patterns */
     size_t count;
     /* In the order of the patterns, and those of one pattern in the order that people expect. */
-    struct page_total total[PAGE_BOARD_TOTALS_MAX];
+    struct page_total total[SHM_PAGES_TOTALS_MAX];
 };
 
-struct page_board;
+struct shm_pages;
 struct node;
 
 /* NULL without memory. */
-struct page_board *page_board_map(void);
+struct shm_pages *shm_pages_map(void);
 
 /* The state process. local: the time for patterns with %Y and the like. */
-void page_board_publish(struct page_board *board, struct node *node,
-                        const struct conf_page_patterns *patterns,
-                        const struct tm *local);
+void shm_pages_publish(struct shm_pages *board, struct node *node,
+                       const struct conf_page_patterns *patterns, const struct tm *local);
 
 /* Returns a number that changes whenever there is something new. */
-uint64_t page_board_version(const struct page_board *board);
+uint64_t shm_pages_version(const struct shm_pages *board);
 
 /* Copy the last totals. Returns false if there were none yet. */
-bool page_board_look(const struct page_board *board, struct page_totals *totals);
+bool shm_pages_read(const struct shm_pages *board, struct page_totals *totals);
 
 #endif

@@ -8,22 +8,22 @@
 #include <sys/statvfs.h>
 
 /* The sequence works as in gauges.c. */
-struct board {
+struct shm_status {
     _Atomic uint64_t sequence; /* 0: nothing was published */
     _Atomic uint64_t lived_ms;
     struct readiness_facts facts;
     size_t size; /* of the text with its NUL; 0: there was none yet */
-    char text[BOARD_MAX];
+    char text[SHM_STATUS_MAX];
 };
 
 enum { TRIES = 1000 };
 
-struct board *board_map(void)
+struct shm_status *shm_status_map(void)
 {
-    struct board *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
-                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct shm_status *shm_status = mmap(NULL, sizeof *shm_status, PROT_READ | PROT_WRITE,
+                                         MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-    return board != MAP_FAILED ? board : NULL;
+    return shm_status != MAP_FAILED ? shm_status : NULL;
 }
 
 /* ---- the counters ---- */
@@ -87,7 +87,7 @@ static bool add_pattern(const struct control_view *view, const char *pattern,
 {
     json_t *reply =
         ask(view, json_pack("{s:s, s:s%, s:i}", "do", "counters", "prefix", pattern,
-                            strlen(pattern) - 1, "limit", (int)BOARD_COUNTERS_MAX));
+                            strlen(pattern) - 1, "limit", (int)SHM_STATUS_COUNTERS_MAX));
     bool more = json_is_true(json_object_get(reply, "more"));
     size_t first = json_array_size(list), i;
     json_t *counter;
@@ -96,7 +96,7 @@ static bool add_pattern(const struct control_view *view, const char *pattern,
     {
         if (has(list, name_of(counter)))
             continue;
-        if (json_array_size(list) == BOARD_COUNTERS_MAX) {
+        if (json_array_size(list) == SHM_STATUS_COUNTERS_MAX) {
             more = true;
             break;
         }
@@ -106,8 +106,8 @@ static bool add_pattern(const struct control_view *view, const char *pattern,
     return more;
 }
 
-json_t *board_counters(const struct control_view *view, const struct conf_web *web,
-                       bool *more)
+json_t *shm_status_counters(const struct control_view *view, const struct conf_web *web,
+                            bool *more)
 {
     json_t *list = json_array();
 
@@ -115,7 +115,7 @@ json_t *board_counters(const struct control_view *view, const struct conf_web *w
     for (size_t i = 0; i < web->count; i++) {
         const char *pattern = web->counters[i].pattern;
 
-        if (json_array_size(list) == BOARD_COUNTERS_MAX)
+        if (json_array_size(list) == SHM_STATUS_COUNTERS_MAX)
             *more = true;
         else if (strchr(pattern, '*') != NULL)
             *more = add_pattern(view, pattern, list) || *more;
@@ -143,7 +143,7 @@ static char *text_of(const struct control_view *view, const struct conf_web *web
                      json_t *status)
 {
     bool more;
-    json_t *list = board_counters(view, web, &more);
+    json_t *list = shm_status_counters(view, web, &more);
     json_t *all = json_pack("{s:o, s:o, s:o, s:o, s:b}", "status", status, "peers",
                             ask(view, json_pack("{s:s}", "do", "peers")), "disk", disk(),
                             "counters", list, "more", more);
@@ -154,23 +154,23 @@ static char *text_of(const struct control_view *view, const struct conf_web *web
 }
 
 /* text NULL: the one before stays. */
-static void put(struct board *board, const struct readiness_facts *facts,
+static void put(struct shm_status *shm_status, const struct readiness_facts *facts,
                 const char *text)
 {
-    uint64_t sequence = atomic_load_explicit(&board->sequence, memory_order_relaxed);
+    uint64_t sequence = atomic_load_explicit(&shm_status->sequence, memory_order_relaxed);
 
-    atomic_store_explicit(&board->sequence, sequence + 1, memory_order_relaxed);
+    atomic_store_explicit(&shm_status->sequence, sequence + 1, memory_order_relaxed);
     atomic_thread_fence(memory_order_release);
-    board->facts = *facts;
+    shm_status->facts = *facts;
     if (text != NULL) {
-        board->size = strlen(text) + 1;
-        memcpy(board->text, text, board->size);
+        shm_status->size = strlen(text) + 1;
+        memcpy(shm_status->text, text, shm_status->size);
     }
-    atomic_store_explicit(&board->sequence, sequence + 2, memory_order_release);
+    atomic_store_explicit(&shm_status->sequence, sequence + 2, memory_order_release);
 }
 
-bool board_publish(struct board *board, struct node *node,
-                   const struct control_about *about, const struct conf_web *web)
+bool shm_status_publish(struct shm_status *shm_status, struct node *node,
+                        const struct control_about *about, const struct conf_web *web)
 {
     struct control_view view = {.about = *about, .core = node_core(node), .node = node};
     struct readiness_facts facts;
@@ -182,7 +182,7 @@ bool board_publish(struct board *board, struct node *node,
     status = ask(&view, json_pack("{s:s}", "do", "status"));
     if (!json_is_true(json_object_get(status, "running"))) { /* Without memory. */
         json_decref(status);
-        readiness_judge(&board->facts, &served);
+        readiness_judge(&shm_status->facts, &served);
         return served.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
@@ -190,58 +190,61 @@ bool board_publish(struct board *board, struct node *node,
         text = text_of(&view, web, status);
     else
         json_decref(status);
-    put(board, &facts, text != NULL && strlen(text) < BOARD_MAX ? text : NULL);
+    put(shm_status, &facts, text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
     free(text);
     readiness_judge(&facts, &served);
     return served.reason == READINESS_YES;
 }
 
-void board_clear(struct board *board)
+void shm_status_clear(struct shm_status *shm_status)
 {
-    atomic_store_explicit(&board->sequence, 0, memory_order_release);
+    atomic_store_explicit(&shm_status->sequence, 0, memory_order_release);
 }
 
 /* Copies the facts, and the text unless that is NULL. Returns false if nothing was published since the state process began. */
-static bool look(const struct board *board, struct readiness_facts *facts, char *text)
+static bool look(const struct shm_status *shm_status, struct readiness_facts *facts,
+                 char *text)
 {
     for (int i = 0; i < TRIES; i++) {
-        uint64_t begun = atomic_load_explicit(&board->sequence, memory_order_acquire);
-        size_t size = board->size;
+        uint64_t begun =
+            atomic_load_explicit(&shm_status->sequence, memory_order_acquire);
+        size_t size = shm_status->size;
 
         if (begun == 0)
             return false;
-        if (begun % 2 != 0 || size > BOARD_MAX)
+        if (begun % 2 != 0 || size > SHM_STATUS_MAX)
             continue;
-        *facts = board->facts;
+        *facts = shm_status->facts;
         if (text != NULL)
-            memcpy(text, board->text, size);
+            memcpy(text, shm_status->text, size);
         atomic_thread_fence(memory_order_acquire);
-        if (begun == atomic_load_explicit(&board->sequence, memory_order_relaxed))
+        if (begun == atomic_load_explicit(&shm_status->sequence, memory_order_relaxed))
             return text == NULL || size > 0;
     }
     return false;
 }
 
-bool board_look(const struct board *board, char text[BOARD_MAX])
+bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_MAX])
 {
     struct readiness_facts facts;
 
-    return look(board, &facts, text);
+    return look(shm_status, &facts, text);
 }
 
-void board_live(struct board *board, uint64_t now_ms)
+void shm_status_live(struct shm_status *shm_status, uint64_t now_ms)
 {
-    atomic_store_explicit(&board->lived_ms, now_ms, memory_order_relaxed);
+    atomic_store_explicit(&shm_status->lived_ms, now_ms, memory_order_relaxed);
 }
 
-void board_served(const struct board *board, uint64_t now_ms, struct readiness *served)
+void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
+                       struct readiness *served)
 {
-    uint64_t lived_ms = atomic_load_explicit(&board->lived_ms, memory_order_relaxed);
+    uint64_t lived_ms = atomic_load_explicit(&shm_status->lived_ms, memory_order_relaxed);
     struct readiness_facts facts;
 
-    if (!look(board, &facts, NULL))
+    if (!look(shm_status, &facts, NULL))
         facts = (struct readiness_facts){.away = true};
     else
-        facts.hangs = now_ms >= lived_ms + BOARD_HANGS_MS;
+        facts.hangs = now_ms >= lived_ms + SHM_STATUS_HANGS_MS;
     readiness_judge(&facts, served);
 }

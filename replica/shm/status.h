@@ -14,42 +14,43 @@
 #include "replica/health/readiness.h"
 
 enum {
-    BOARD_COUNTERS_MAX = 100,
-    BOARD_MAX = 64 * 1024, /* bytes of the text */
-    BOARD_MS = 1000,       /* from one text to the next */
-    BOARD_UNSERVED_MS =
+    SHM_STATUS_COUNTERS_MAX = 100,
+    SHM_STATUS_MAX = 64 * 1024, /* bytes of the text */
+    SHM_STATUS_MS = 1000,       /* from one text to the next */
+    SHM_STATUS_UNSERVED_MS =
         100, /* the same while the node does not serve: callers come back as soon as it does */
-    BOARD_ALIVE_MS = 2000,
-    BOARD_HANGS_MS = 3 * BOARD_ALIVE_MS, /* without a sign of life */
+    SHM_STATUS_ALIVE_MS = 2000,
+    SHM_STATUS_HANGS_MS = 3 * SHM_STATUS_ALIVE_MS, /* without a sign of life */
 };
 
-struct board;
+struct shm_status;
 
 /* NULL without memory. */
-struct board *board_map(void);
+struct shm_status *shm_status_map(void);
 
 struct json_t;
 
-/* The counters that [web] or [metrics] lists, in that order: [{"name", "total"}], at most BOARD_COUNTERS_MAX. *more:
+/* The counters that [web] or [metrics] lists, in that order: [{"name", "total"}], at most SHM_STATUS_COUNTERS_MAX. *more:
  * true if there are others. The caller owns the list, which is jansson's. */
-struct json_t *board_counters(const struct control_view *view, const struct conf_web *web,
-                              bool *more);
+struct json_t *shm_status_counters(const struct control_view *view,
+                                   const struct conf_web *web, bool *more);
 
 /* The state process, in the state directory. web: what the page shows; NULL: there is none, and no text. If
  * the text is too long, the one before stays; without memory, all does. Returns
  * true if the node serves. */
-bool board_publish(struct board *board, struct node *node,
-                   const struct control_about *about, const struct conf_web *web);
+bool shm_status_publish(struct shm_status *shm_status, struct node *node,
+                        const struct control_about *about, const struct conf_web *web);
 /* The state process ended. The master's, when no writer lives. */
-void board_clear(struct board *board);
+void shm_status_clear(struct shm_status *shm_status);
 
 /* Copies the last text and its NUL. Returns false if there is none since the state process began. */
-bool board_look(const struct board *board, char text[BOARD_MAX]);
+bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_MAX]);
 
-/* The state process says every BOARD_ALIVE_MS that it does not hang, with the time that clock_mono_ms() has. */
-void board_live(struct board *board, uint64_t now_ms);
+/* The state process says every SHM_STATUS_ALIVE_MS that it does not hang, with the time that clock_mono_ms() has. */
+void shm_status_live(struct shm_status *shm_status, uint64_t now_ms);
 
 /* Whether the node serves, as any of its processes sees it. now_ms: clock_mono_ms(). */
-void board_served(const struct board *board, uint64_t now_ms, struct readiness *served);
+void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
+                       struct readiness *served);
 
 #endif

@@ -66,14 +66,14 @@ struct state {
     struct network *network;    /* NULL: it has listened for no peer so far */
     struct control_about about; /* for programs */
     struct control_calls_source calls;
-    struct gauges *gauges;   /* which /metrics shows */
-    struct conf_web metrics; /* whether somebody does, and the counters that they show */
-    uint64_t shown_ms;       /* when they were last brought up to date; 0: never */
-    uint64_t totals_ms;      /* the same of those counters */
-    struct board *board;     /* for processes that show how the node is */
-    struct conf_web web;     /* what the page in the browser shows */
-    uint64_t board_ms;       /* as shown_ms */
-    struct page_board *page_board;
+    struct gauges *gauges;    /* which /metrics shows */
+    struct conf_web metrics;  /* whether somebody does, and the counters that they show */
+    uint64_t shown_ms;        /* when they were last brought up to date; 0: never */
+    uint64_t totals_ms;       /* the same of those counters */
+    struct shm_status *board; /* for processes that show how the node is */
+    struct conf_web web;      /* what the page in the browser shows */
+    uint64_t board_ms;        /* as shown_ms */
+    struct shm_pages *page_board;
     struct conf_page_patterns pages; /* whose counters are on it */
     uint64_t pages_ms;               /* as shown_ms */
     bool serves;                     /* callers and programs, at that time */
@@ -168,23 +168,23 @@ static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
         return;
     if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
         gauges_publish(s->gauges, s->node, s->network, s->finals);
-    if (is_to_show(&s->totals_ms, BOARD_MS, now_ms, due_ms))
+    if (is_to_show(&s->totals_ms, SHM_STATUS_MS, now_ms, due_ms))
         gauges_publish_totals(s->gauges, s->node, &s->metrics);
 }
 
 /* Whether the node serves, which the other processes tell, and what the page in the browser shows. */
 static void show_board(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 {
-    board_live(s->board, now_ms);
-    *due_ms = now_ms + BOARD_ALIVE_MS;
-    if (!is_to_show(&s->board_ms, s->serves ? BOARD_MS : BOARD_UNSERVED_MS, now_ms,
-                    due_ms))
+    shm_status_live(s->board, now_ms);
+    *due_ms = now_ms + SHM_STATUS_ALIVE_MS;
+    if (!is_to_show(&s->board_ms, s->serves ? SHM_STATUS_MS : SHM_STATUS_UNSERVED_MS,
+                    now_ms, due_ms))
         return;
     s->about.now_ms = now_ms;
-    s->serves = board_publish(s->board, s->node, &s->about,
-                              s->web.listen.len > 0 ? &s->web : NULL);
+    s->serves = shm_status_publish(s->board, s->node, &s->about,
+                                   s->web.listen.len > 0 ? &s->web : NULL);
     if (!s->serves)
-        *due_ms = now_ms + BOARD_UNSERVED_MS;
+        *due_ms = now_ms + SHM_STATUS_UNSERVED_MS;
 }
 
 /* The counters of [page NAME]. A name may have the time in it, so the time zone is looked at again, too. */
@@ -195,11 +195,11 @@ static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 
     *due_ms = UINT64_MAX;
     if (s->pages.count == 0 || s->web.listen.len == 0 ||
-        !is_to_show(&s->pages_ms, PAGE_BOARD_MS, now_ms, due_ms))
+        !is_to_show(&s->pages_ms, SHM_PAGES_MS, now_ms, due_ms))
         return;
     tzset();
     localtime_r(&now, &local);
-    page_board_publish(s->page_board, s->node, &s->pages, &local);
+    shm_pages_publish(s->page_board, s->node, &s->pages, &local);
 }
 
 /* Whether the file is gone for good does not matter: where it comes back the node only waits once more. */
@@ -921,7 +921,7 @@ static void ignore_signals(void)
 }
 
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
-               struct board *board, struct page_board *page_board,
+               struct shm_status *board, struct shm_pages *page_board,
                const struct warden_board *warden_board,
                const struct control_calls_source *calls)
 {

@@ -49,9 +49,9 @@ struct state_settings {
 
 /* In the child, the state directory being the working directory: run until SIGTERM, then return
  * the exit code. conf must live on. settings_fd: where state_settings come, not blocking; it takes it over. gauges, board,
- * page_board: where it shows itself. */
+ * shm_pages: where it shows itself. */
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
-               struct board *board, struct page_board *page_board,
+               struct shm_status *board, struct shm_pages *page_board,
                const struct warden_board *warden_board,
                const struct control_calls_source *calls);
 

@@ -192,7 +192,7 @@ static void tell_served(struct master *m, uint64_t now)
     if (now < m->served_ms)
         return;
     m->served_ms = now + SERVED_MS;
-    board_served(m->board, now, &served);
+    shm_status_served(m->board, now, &served);
     service_served(&served);
 }
 
@@ -328,8 +328,8 @@ static enum err prepare(struct master *m)
     m->conf_path = strdup(conf->path);
     m->figures = figures_map(PLACES);
     m->gauges = gauges_map();
-    m->board = board_map();
-    m->page_board = page_board_map();
+    m->board = shm_status_map();
+    m->page_board = shm_pages_map();
     m->rates = rates_map();
     m->warden_board = warden_board_map();
     m->zone = zone_new();

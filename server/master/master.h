@@ -73,8 +73,8 @@ struct master {
     struct listeners listeners;
     struct figures *figures;
     struct gauges *gauges;
-    struct board *board;
-    struct page_board *page_board;
+    struct shm_status *board;
+    struct shm_pages *page_board;
     struct rates *rates;
     struct zone *zone;
     bool place_taken[PLACES];

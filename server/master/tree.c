@@ -426,7 +426,7 @@ static void state_ended(struct master *m, int status, uint64_t now)
 
     m->state.now.pid = 0;
     gauges_clear(m->gauges);
-    board_clear(m->board);
+    shm_status_clear(m->board);
     how_text(status, how, sizeof how);
     if (m->phase == PHASE_KILLED)
         return;

@@ -22,8 +22,8 @@ struct shown {
 
 struct web_pages {
     const struct conf_pages *conf;
-    const struct board *board;
-    const struct page_board *page_board;
+    const struct shm_status *board;
+    const struct shm_pages *page_board;
     uint64_t id; /* of the counters' patterns */
     struct page_totals totals;
     uint64_t asked, since_ms;
@@ -52,8 +52,8 @@ static bool open_page(struct shown *shown, const struct conf_page *page)
     return shown->page != NULL;
 }
 
-struct web_pages *web_pages_new(const struct conf *conf, const struct board *board,
-                                const struct page_board *page_board)
+struct web_pages *web_pages_new(const struct conf *conf, const struct shm_status *board,
+                                const struct shm_pages *page_board)
 {
     static struct conf_page_patterns patterns;
     struct web_pages *pages = calloc(1, sizeof *pages);
@@ -91,7 +91,7 @@ static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 {
     struct readiness served;
 
-    board_served(pages->board, now_ms, &served);
+    shm_status_served(pages->board, now_ms, &served);
     return served.reason == READINESS_YES || served.reason >= READINESS_WORKERS;
 }
 
@@ -99,7 +99,7 @@ static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 static void renew(struct web_pages *pages, size_t i, uint64_t now_ms)
 {
     struct shown *shown = &pages->shown[i];
-    uint64_t version = page_board_version(pages->page_board);
+    uint64_t version = shm_pages_version(pages->page_board);
     struct page_facts facts = {.totals = &pages->totals, .again_ms = pages->again_ms};
     struct MHD_Response *now = NULL;
     char *text;
@@ -107,7 +107,7 @@ static void renew(struct web_pages *pages, size_t i, uint64_t now_ms)
     if (shown->now != NULL && version == shown->version &&
         now_ms - shown->made_ms < FRESH_MS)
         return;
-    if (!page_board_look(pages->page_board, &pages->totals) ||
+    if (!shm_pages_read(pages->page_board, &pages->totals) ||
         pages->totals.id != pages->id)
         return;
     facts.fresh = is_fresh(pages, now_ms);

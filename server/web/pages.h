@@ -1,5 +1,5 @@
 /* server/web/pages.h: the pages of the sections [page NAME]: /NAME, and /NAME.json, which has their totals. That answer is made
- * when somebody asks and there is something new, so at most once every PAGE_BOARD_MS, for all viewers together. */
+ * when somebody asks and there is something new, so at most once every SHM_PAGES_MS, for all viewers together. */
 #ifndef SERVER_WEB_PAGES_H
 #define SERVER_WEB_PAGES_H
 #include <microhttpd.h>
@@ -13,8 +13,8 @@
 struct web_pages;
 
 /* All of it must live on. NULL without memory. */
-struct web_pages *web_pages_new(const struct conf *conf, const struct board *board,
-                                const struct page_board *page_board);
+struct web_pages *web_pages_new(const struct conf *conf, const struct shm_status *board,
+                                const struct shm_pages *page_board);
 
 /* Answer a request for one of the pages. url: its path. now_ms: clock_mono_ms(). Returns false if it is for no page; else *queued
  * is what libmicrohttpd wants to know. */

@@ -46,7 +46,7 @@ struct web {
     char *text;               /* the same */
     uint64_t looked_ms, sent_ms;
     char policy[WEB_POLICY_MAX];
-    char board[BOARD_MAX];
+    char board[SHM_STATUS_MAX];
 };
 
 /* ---- answers ---- */
@@ -158,8 +158,8 @@ static char *text_now(struct web *w, uint64_t now_ms)
     figures_sum(w->start->figures, &sum);
     rates_note(w->start->rates, now_ms, figures_read(&sum.taken));
     /* Without a state process, what its last one showed stays. */
-    facts.running = board_look(w->start->board, w->board);
-    board_served(w->start->board, now_ms, &served);
+    facts.running = shm_status_read(w->start->board, w->board);
+    shm_status_served(w->start->board, now_ms, &served);
     facts.open = figures_read(&sum.open);
     return web_text(&facts);
 }

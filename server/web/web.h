@@ -21,8 +21,8 @@ enum {
 struct web_start {
     const struct conf *conf;
     const struct figures *figures;
-    const struct board *board;
-    const struct page_board *page_board;
+    const struct shm_status *board;
+    const struct shm_pages *page_board;
     struct rates *rates;
     int listen_fd; /* it takes it over */
 };

@@ -38,23 +38,23 @@ Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
     static struct page_totals totals;
     struct conf_page_patterns wanted = patterns(4, named);
     struct cluster *c = cluster_new(1, 1);
-    struct page_board *board = page_board_map();
+    struct shm_pages *board = shm_pages_map();
     uint64_t version;
     char text[1024];
 
     cr_assert_not_null(board);
-    cr_expect_not(page_board_look(board, &totals), "nothing was published");
+    cr_expect_not(shm_pages_read(board, &totals), "nothing was published");
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++)
         cluster_count(c, 0, counted[i]);
-    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_assert(page_board_look(board, &totals));
+    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_assert(shm_pages_read(board, &totals));
     text_of(&totals, text);
     cr_expect_str_eq(
         text, "0:vote 0, 1:song-2 2, 1:song-10 1, 2:served-20261224 1, 3:song-2 2, ");
     cr_expect_eq(totals.id, 7);
-    version = page_board_version(board);
-    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_expect_neq(page_board_version(board), version);
+    version = shm_pages_version(board);
+    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_expect_neq(shm_pages_version(board), version);
     cluster_free(c);
 }
 
@@ -63,7 +63,7 @@ Test(page_board, what_is_beyond_its_room_is_left_out)
     static struct page_totals totals;
     struct conf_page_patterns wanted = {.count = 12};
     struct cluster *c = cluster_new(1, 1);
-    struct page_board *board = page_board_map();
+    struct shm_pages *board = shm_pages_map();
 
     for (unsigned i = 0; i < 100; i++) {
         char name[16];
@@ -73,9 +73,9 @@ Test(page_board, what_is_beyond_its_room_is_left_out)
     }
     for (size_t i = 0; i < wanted.count; i++)
         strcpy(wanted.pattern[i], "c-*");
-    page_board_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_assert(page_board_look(board, &totals));
-    cr_expect_eq(totals.count, PAGE_BOARD_TOTALS_MAX);
-    cr_expect_eq(totals.total[PAGE_BOARD_TOTALS_MAX - 1].pattern, 9);
+    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
+    cr_assert(shm_pages_read(board, &totals));
+    cr_expect_eq(totals.count, SHM_PAGES_TOTALS_MAX);
+    cr_expect_eq(totals.total[SHM_PAGES_TOTALS_MAX - 1].pattern, 9);
     cluster_free(c);
 }

@@ -11,16 +11,16 @@
 static void shown(struct cluster *c, const struct conf_web *web, char text[4096],
                   bool *more)
 {
-    static char all[BOARD_MAX];
+    static char all[SHM_STATUS_MAX];
     const struct control_about about = {.node_name = "n"};
-    struct board *board = board_map();
+    struct shm_status *board = shm_status_map();
     json_t *json, *counter;
     size_t i;
 
     cr_assert_not_null(board);
-    cr_expect_not(board_look(board, all));
-    board_publish(board, cluster_node(c, 0), &about, web);
-    cr_assert(board_look(board, all));
+    cr_expect_not(shm_status_read(board, all));
+    shm_status_publish(board, cluster_node(c, 0), &about, web);
+    cr_assert(shm_status_read(board, all));
     json = json_loads(all, 0, NULL);
     cr_assert_not_null(json, "%s", all);
     cr_expect(json_is_object(json_object_get(json, "status")));
@@ -33,8 +33,8 @@ static void shown(struct cluster *c, const struct conf_web *web, char text[4096]
     }
     *more = json_is_true(json_object_get(json, "more"));
     json_decref(json);
-    board_clear(board);
-    cr_expect_not(board_look(board, all));
+    shm_status_clear(board);
+    cr_expect_not(shm_status_read(board, all));
 }
 
 Test(board, only_counters_that_are_named_are_shown_in_the_order_that_people_expect)
@@ -64,19 +64,19 @@ Test(
 {
     const struct control_about about = {.node_name = "n"};
     struct cluster *c = cluster_new(1, 1);
-    struct board *board = board_map();
+    struct shm_status *board = shm_status_map();
     struct readiness served;
 
-    board_served(board, 1000, &served);
+    shm_status_served(board, 1000, &served);
     cr_expect_eq(served.reason, READINESS_AWAY);
-    board_live(board, 1000);
-    cr_expect(board_publish(board, cluster_node(c, 0), &about, NULL));
-    board_served(board, 999 + BOARD_HANGS_MS, &served);
+    shm_status_live(board, 1000);
+    cr_expect(shm_status_publish(board, cluster_node(c, 0), &about, NULL));
+    shm_status_served(board, 999 + SHM_STATUS_HANGS_MS, &served);
     cr_expect_eq(served.reason, READINESS_YES, "%s", served.what);
-    board_served(board, 1000 + BOARD_HANGS_MS, &served);
+    shm_status_served(board, 1000 + SHM_STATUS_HANGS_MS, &served);
     cr_expect_eq(served.reason, READINESS_HANGS);
-    board_clear(board);
-    board_served(board, 1000, &served);
+    shm_status_clear(board);
+    shm_status_served(board, 1000, &served);
     cr_expect_eq(served.reason, READINESS_AWAY);
     cluster_free(c);
 }
@@ -89,14 +89,14 @@ Test(board, of_many_counters_as_many_are_shown_as_fit)
     size_t words = 0;
     bool more;
 
-    for (unsigned i = 0; i < BOARD_COUNTERS_MAX + 5; i++) {
+    for (unsigned i = 0; i < SHM_STATUS_COUNTERS_MAX + 5; i++) {
         snprintf(name, sizeof name, "c-%u", i);
         cluster_count(c, 0, name);
     }
     shown(c, &web, text, &more);
     for (const char *at = text; (at = strchr(at, ' ')) != NULL; at++)
         words++;
-    cr_expect_eq(words / 2, BOARD_COUNTERS_MAX);
+    cr_expect_eq(words / 2, SHM_STATUS_COUNTERS_MAX);
     cr_expect(more);
     cluster_free(c);
 }
