@@ -100,7 +100,7 @@ static enum err read_list(struct cluster *c)
 }
 
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_board *board)
+                      const struct warden_status_shm *board)
 {
     const enum err err = files_read_invitations(&c->council.invitations);
 
@@ -359,7 +359,7 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
     if (now_ms >= c->council.tell_ms)
         certify(c);
     if (cluster_runs_etcd(c)) {
-        warden_board_look(c->board, &c->news);
+        warden_status_read(c->board, &c->news);
         report = c->news.report;
     }
     report.final = core_told_status(c->core) == STATUS_FINAL;

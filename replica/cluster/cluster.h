@@ -23,8 +23,8 @@ struct cluster {
     struct membership council;
     struct non_members guests;
     struct cluster_settings written; /* in tally.conf */
-    const struct warden_board *board;
-    struct warden_news news;
+    const struct warden_status_shm *board;
+    struct warden_status news;
     struct core *core;       /* NULL until the node is open */
     struct network *network; /* NULL until it is */
     uint64_t followed;       /* council.changes at the last cluster_settings() */
@@ -40,7 +40,7 @@ struct cluster {
 /* Read the files. name: as tally.conf has it. *c is all zero, and stays where it is.
  * Errors: ERR_MALFORMED  the list cannot be used: logged with what to do */
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_board *board);
+                      const struct warden_status_shm *board);
 /* This node's name: the list's, or else tally.conf's. */
 void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE]);
 

@@ -4,18 +4,20 @@
 #define REPLICA_CLUSTER_WARDEN_STATUS_H
 #include "replica/membership/node_report.h"
 
-struct warden_news {
+struct warden_status {
     struct report report;
     char says[400]; /* for people: why the member does not run; "" */
 };
 
-struct warden_board;
+struct warden_status_shm;
 
 /* NULL without memory. */
-struct warden_board *warden_board_map(void);
+struct warden_status_shm *warden_status_map(void);
 /* One process at a time writes: the warden, or the master if none runs. */
-void warden_board_tell(struct warden_board *board, const struct warden_news *news);
+void warden_status_publish(struct warden_status_shm *board,
+                           const struct warden_status *news);
 /* Leaves *news as it is if the warden is writing just now. */
-void warden_board_look(const struct warden_board *board, struct warden_news *news);
+void warden_status_read(const struct warden_status_shm *board,
+                        struct warden_status *news);
 
 #endif

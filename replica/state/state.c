@@ -59,7 +59,7 @@ struct state {
     struct node *node;
     struct cluster cluster;
     struct cluster_settings in_force;
-    const struct warden_board *warden_board;
+    const struct warden_status_shm *warden_board;
     char name[NODE_NAME_MAX + 1];
     unsigned copies_wait_ms;
     uint8_t told_bits;          /* that the master has heard */
@@ -922,7 +922,7 @@ static void ignore_signals(void)
 
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
                struct shm_status *board, struct shm_pages *page_board,
-               const struct warden_board *warden_board,
+               const struct warden_status_shm *warden_board,
                const struct control_calls_source *calls)
 {
     static struct state state; /* all zero; one per process */

@@ -52,7 +52,7 @@ struct state_settings {
  * shm_pages: where it shows itself. */
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
                struct shm_status *board, struct shm_pages *page_board,
-               const struct warden_board *warden_board,
+               const struct warden_status_shm *warden_board,
                const struct control_calls_source *calls);
 
 /* In the state directory, where no state process runs: the node's public key, made where there is none and

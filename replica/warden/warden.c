@@ -30,7 +30,7 @@ enum {
 /* What lasts from turn to turn, beside struct warden. */
 struct watch {
     struct warden w;
-    struct warden_news news;
+    struct warden_status news;
     struct report ports; /* its knocks: those that failed at the last try */
     uint64_t changed_ms; /* when the list or the member's state changed last */
     uint64_t thorough_ms;
@@ -235,7 +235,7 @@ static void see_all(struct watch *t, uint64_t now_ms)
         t->lower = false;
 }
 
-static void tell(struct watch *t, struct warden_board *board, uint64_t now_ms)
+static void tell(struct watch *t, struct warden_status_shm *board, uint64_t now_ms)
 {
     const struct warden *w = &t->w;
     struct report *report = &t->news.report;
@@ -255,7 +255,7 @@ static void tell(struct watch *t, struct warden_board *board, uint64_t now_ms)
                  w->program.path, w->program.says);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
         snprintf(t->news.says, sizeof t->news.says, "%s", w->says);
-    warden_board_tell(board, &t->news);
+    warden_status_publish(board, &t->news);
 }
 
 /* ---- deciding ---- */
@@ -362,14 +362,15 @@ static void rest(struct watch *t, const struct stat *list)
     }
 }
 
-static void turn(struct watch *t, struct warden_board *board)
+static void turn(struct watch *t, struct warden_status_shm *board)
 {
     struct step step;
 
     reap(&t->w, clock_mono_ms());
     if (!read_files(t)) {
         t->well = t->w.era == UINT64_MAX;
-        warden_board_tell(board, &(struct warden_news){.report.state = ETCD_UNKNOWN});
+        warden_status_publish(board,
+                              &(struct warden_status){.report.state = ETCD_UNKNOWN});
         return;
     }
     see_all(t, clock_mono_ms());
@@ -381,7 +382,7 @@ static void turn(struct watch *t, struct warden_board *board)
     program_bound_log();
 }
 
-int warden_main(const struct conf *conf, struct warden_board *board)
+int warden_main(const struct conf *conf, struct warden_status_shm *board)
 {
     static struct watch watch; /* one per process */
     struct warden *w = &watch.w;

@@ -8,6 +8,6 @@
 
 /* In the child, with the state directory as working directory, and SIGTERM and SIGCHLD blocked: run until SIGTERM, then return
  * the exit code. */
-int warden_main(const struct conf *conf, struct warden_board *board);
+int warden_main(const struct conf *conf, struct warden_status_shm *board);
 
 #endif

@@ -331,7 +331,7 @@ static enum err prepare(struct master *m)
     m->board = shm_status_map();
     m->page_board = shm_pages_map();
     m->rates = rates_map();
-    m->warden_board = warden_board_map();
+    m->warden_board = warden_status_map();
     m->zone = zone_new();
     if (m->conf_path == NULL || m->figures == NULL || m->gauges == NULL ||
         m->board == NULL || m->page_board == NULL || m->rates == NULL ||

@@ -93,7 +93,7 @@ struct master {
     struct slot state, worker[CONF_WORKERS_MAX];
     struct site metrics, web;
     struct slot warden; /* runs this node's member of etcd */
-    struct warden_board *warden_board;
+    struct warden_status_shm *warden_board;
     bool warden_ends;   /* it was asked to */
     uint8_t state_bits; /* as the state process said them last */
     bool
