@@ -16,7 +16,7 @@ enum {
     /* Connections beyond `most`: those that have not reported yet. One that finds no place is closed, and comes again. */
     SPARE = 32,
     /* For old workers to find a new master, generously. */
-    ARRIVAL_MS = 10 * TETHER_RETRY_MS,
+    ARRIVAL_MS = 10 * HANDOVER_MSG_RETRY_MS,
     EVENTS = 64,
 };
 
@@ -24,19 +24,19 @@ struct guest {
     int fd; /* -1: the place is free */
     pid_t pid;
     bool reported;
-    struct tether_report report;
+    struct handover_msg_report report;
 };
 
 struct adopted {
     struct figures *figures;
     int epoll, door;
-    unsigned most, count;    /* count: guests that have reported */
-    uint64_t arrival_ms;     /* until then old workers are still expected; 0: no longer */
-    uint64_t beat_ms;        /* when the next beat is due */
-    uint64_t door_ms;        /* when the door is to be watched again; UINT64_MAX: it is */
-    enum tether_state state; /* as it was told last */
-    int ending;              /* the signal of adopted_end(); 0: none */
-    bool changed;            /* since the guests were shown in the figures */
+    unsigned most, count; /* count: guests that have reported */
+    uint64_t arrival_ms;  /* until then old workers are still expected; 0: no longer */
+    uint64_t beat_ms;     /* when the next beat is due */
+    uint64_t door_ms;     /* when the door is to be watched again; UINT64_MAX: it is */
+    enum handover_msg_state state; /* as it was told last */
+    int ending;                    /* the signal of adopted_end(); 0: none */
+    bool changed;                  /* since the guests were shown in the figures */
     struct guest guest[CONTROL_OLD_WORKERS_MAX + SPARE];
 };
 
@@ -62,7 +62,7 @@ enum err adopted_open(struct figures *figures, unsigned most, uint64_t now_ms,
 
     assert(most <= CONTROL_OLD_WORKERS_MAX);
     if (a == NULL)
-        return err_errno("open", TETHER_PATH);
+        return err_errno("open", HANDOVER_MSG_PATH);
     a->figures = figures;
     a->most = most;
     a->arrival_ms = now_ms + ARRIVAL_MS;
@@ -70,12 +70,12 @@ enum err adopted_open(struct figures *figures, unsigned most, uint64_t now_ms,
     for (size_t i = 0; i < places(a); i++)
         a->guest[i].fd = -1;
     a->epoll = epoll_create1(EPOLL_CLOEXEC);
-    a->door = a->epoll >= 0 ? ipc_listen_packets(TETHER_PATH, 0600) : -1;
+    a->door = a->epoll >= 0 ? ipc_listen_packets(HANDOVER_MSG_PATH, 0600) : -1;
     if (a->door >= 0 && watch(a, EPOLL_CTL_ADD, a->door, NULL, EPOLLIN)) {
         *adopted = a;
         return ERR_OK;
     }
-    err = err_errno("listen at", TETHER_PATH);
+    err = err_errno("listen at", HANDOVER_MSG_PATH);
     adopted_close(a);
     return err;
 }
@@ -149,10 +149,10 @@ static void welcome(struct adopted *a, struct guest *guest)
 
 static void hear(struct adopted *a, struct guest *guest)
 {
-    uint8_t bytes[TETHER_MAX];
+    uint8_t bytes[HANDOVER_MSG_MAX];
     ssize_t len = recv(guest->fd, bytes, sizeof bytes, 0);
     struct reader r = reader_of(bytes, len > 0 ? (size_t)len : 0);
-    struct tether_report report;
+    struct handover_msg_report report;
 
     if (len < 0 && errno == EAGAIN)
         return;
@@ -160,7 +160,7 @@ static void hear(struct adopted *a, struct guest *guest)
         if (guest->reported)
             log_info("an old worker (pid %d) has ended", (int)guest->pid);
         dismiss(a, guest);
-    } else if (tether_read_report(&r, &report) == ERR_OK) {
+    } else if (handover_msg_read_report(&r, &report) == ERR_OK) {
         guest->report = report;
         a->changed = true;
         if (!guest->reported)
@@ -206,25 +206,25 @@ static void let_in(struct adopted *a, uint64_t now_ms)
     } else if (errno != EAGAIN && errno != ECONNABORTED) {
         err_errno("accept", "an old worker");
         if (watch(a, EPOLL_CTL_MOD, a->door, NULL, 0))
-            a->door_ms = now_ms + TETHER_BEAT_MS;
+            a->door_ms = now_ms + HANDOVER_MSG_BEAT_MS;
     }
 }
 
 /* ---- all workers ---- */
 
 /* A worker that reads nothing misses a beat, and the next one says the same. */
-static void beat(struct adopted *a, enum tether_state state, uint64_t now_ms)
+static void beat(struct adopted *a, enum handover_msg_state state, uint64_t now_ms)
 {
-    const struct tether_beat news = {state, zone_look()};
-    uint8_t bytes[TETHER_MAX];
+    const struct handover_msg_beat news = {state, zone_look()};
+    uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    tether_put_beat(&w, &news);
+    handover_msg_put_beat(&w, &news);
     for (size_t i = 0; i < places(a); i++)
         if (a->guest[i].reported)
             (void)send(a->guest[i].fd, w.start, w.len, MSG_NOSIGNAL);
     a->state = state;
-    a->beat_ms = now_ms + TETHER_BEAT_MS;
+    a->beat_ms = now_ms + HANDOVER_MSG_BEAT_MS;
 }
 
 static void show(struct adopted *a)
@@ -250,7 +250,7 @@ static void show(struct adopted *a)
     a->changed = false;
 }
 
-void adopted_turn(struct adopted *a, enum tether_state state, uint64_t now_ms)
+void adopted_turn(struct adopted *a, enum handover_msg_state state, uint64_t now_ms)
 {
     struct epoll_event events[EVENTS];
     bool knocked = false;

@@ -13,7 +13,7 @@
 /* All functions but adopted_open() take NULL for a master that adopts nobody. */
 struct adopted;
 
-/* Listen at TETHER_PATH, in the state directory, whose lock the caller has. The old workers are shown in `figures`. If more
+/* Listen at HANDOVER_MSG_PATH, in the state directory, whose lock the caller has. The old workers are shown in `figures`. If more
  * than `most` come, the one that was started first has to end its calls; most is at most CONTROL_OLD_WORKERS_MAX.
  * Errors: ERR_IO, ERR_MEMORY: logged. */
 enum err adopted_open(struct figures *figures, unsigned most, uint64_t now_ms,
@@ -24,7 +24,8 @@ void adopted_close(struct adopted *adopted);
 /* Readable while adopted_turn() has something to take; -1 for NULL. */
 int adopted_fd(const struct adopted *adopted);
 /* Take new workers, reports and ends, and tell the workers how the state process is. */
-void adopted_turn(struct adopted *adopted, enum tether_state state, uint64_t now_ms);
+void adopted_turn(struct adopted *adopted, enum handover_msg_state state,
+                  uint64_t now_ms);
 /* When adopted_turn() has something to do though nothing arrives; UINT64_MAX: never. */
 uint64_t adopted_due_ms(const struct adopted *adopted);
 

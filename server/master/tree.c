@@ -260,17 +260,17 @@ static uint64_t cpu_us(pid_t pid)
 }
 
 /* Only the first state process counts as recovering: one that failed and began again might do so for ever. */
-enum tether_state tree_state(const struct master *m, uint64_t now)
+enum handover_msg_state tree_state(const struct master *m, uint64_t now)
 {
     const struct process *state = &m->state.now;
 
     if (state->pid == 0)
-        return TETHER_AWAY;
+        return HANDOVER_MSG_AWAY;
     if (state->ready)
-        return TETHER_SERVES;
+        return HANDOVER_MSG_SERVES;
     return m->state.backoff.ends > 0 || now > state->started_ms + RECOVERY_MAX_MS
-               ? TETHER_AWAY
-               : TETHER_RECOVERS;
+               ? HANDOVER_MSG_AWAY
+               : HANDOVER_MSG_RECOVERS;
 }
 
 /* True if the state process is recovering, and got on with it since the last beat. One that hangs takes no CPU time. */
@@ -278,7 +278,7 @@ static bool recovers(struct master *m, uint64_t now)
 {
     uint64_t before = m->recovery_us;
 
-    if (tree_state(m, now) != TETHER_RECOVERS)
+    if (tree_state(m, now) != HANDOVER_MSG_RECOVERS)
         return false;
     m->recovery_us = cpu_us(m->state.now.pid);
     return m->recovery_us > before;

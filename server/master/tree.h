@@ -30,7 +30,7 @@ void tree_watch(struct master *m, uint64_t now);
 uint64_t tree_beat_ms(uint64_t watch_ms);
 
 /* How the state process is, for old workers. */
-enum tether_state tree_state(const struct master *m, uint64_t now);
+enum handover_msg_state tree_state(const struct master *m, uint64_t now);
 
 /* Children that have ended: started again, unless that is what was asked of them. */
 void tree_reap(struct master *m);

@@ -5,9 +5,10 @@
 
 enum { DAY_S = 24 * 3600 };
 
-static_assert(8 + 4 + 8 + 1 + TETHER_VERSION_MAX <= TETHER_MAX, "a report fits");
+static_assert(8 + 4 + 8 + 1 + HANDOVER_MSG_VERSION_MAX <= HANDOVER_MSG_MAX,
+              "a report fits");
 
-void tether_put_report(struct writer *w, const struct tether_report *report)
+void handover_msg_put_report(struct writer *w, const struct handover_msg_report *report)
 {
     size_t len = strlen(report->version);
 
@@ -18,14 +19,14 @@ void tether_put_report(struct writer *w, const struct tether_report *report)
     write_bytes(w, report->version, len);
 }
 
-void tether_put_beat(struct writer *w, const struct tether_beat *beat)
+void handover_msg_put_beat(struct writer *w, const struct handover_msg_beat *beat)
 {
     write_u8(w, (uint8_t)beat->state);
     write_u64(w, (uint64_t)beat->zone.unix_s);
     write_u32(w, (uint32_t)beat->zone.east_s);
 }
 
-enum err tether_read_report(struct reader *r, struct tether_report *report)
+enum err handover_msg_read_report(struct reader *r, struct handover_msg_report *report)
 {
     size_t len;
 
@@ -33,7 +34,7 @@ enum err tether_read_report(struct reader *r, struct tether_report *report)
     report->calls = read_u32(r);
     report->oldest_ms = read_u64(r);
     len = read_u8(r);
-    if (len > TETHER_VERSION_MAX)
+    if (len > HANDOVER_MSG_VERSION_MAX)
         return ERR_MALFORMED;
     read_copy(r, report->version, len);
     report->version[len] = '\0';
@@ -43,15 +44,15 @@ enum err tether_read_report(struct reader *r, struct tether_report *report)
     return r->bad ? ERR_MALFORMED : ERR_OK;
 }
 
-enum err tether_read_beat(struct reader *r, struct tether_beat *beat)
+enum err handover_msg_read_beat(struct reader *r, struct handover_msg_beat *beat)
 {
     uint8_t state = read_u8(r);
 
     beat->zone.unix_s = (int64_t)read_u64(r);
     beat->zone.east_s = (int32_t)read_u32(r);
-    if (r->bad || state > TETHER_SERVES || beat->zone.east_s < -2 * DAY_S ||
+    if (r->bad || state > HANDOVER_MSG_SERVES || beat->zone.east_s < -2 * DAY_S ||
         beat->zone.east_s > 2 * DAY_S)
         return ERR_MALFORMED;
-    beat->state = (enum tether_state)state;
+    beat->state = (enum handover_msg_state)state;
     return ERR_OK;
 }

@@ -1,38 +1,41 @@
 #include "server/worker/handover_wait.h"
 
-static void resume(struct gap *gap, uint64_t now_ms)
+static void resume(struct handover_wait *handover_wait, uint64_t now_ms)
 {
-    if (gap->paused)
-        gap->over_ms += now_ms - gap->since_ms;
-    gap->paused = false;
+    if (handover_wait->paused)
+        handover_wait->over_ms += now_ms - handover_wait->since_ms;
+    handover_wait->paused = false;
 }
 
-void gap_lose_master(struct gap *gap, uint64_t now_ms)
+void handover_wait_lose_master(struct handover_wait *handover_wait, uint64_t now_ms)
 {
-    resume(gap, now_ms);
-    if (!gap->open)
-        gap->over_ms = now_ms + GAP_MS;
-    gap->open = true;
+    resume(handover_wait, now_ms);
+    if (!handover_wait->open)
+        handover_wait->over_ms = now_ms + HANDOVER_WAIT_MS;
+    handover_wait->open = true;
 }
 
-void gap_hear(struct gap *gap, enum tether_state state, uint64_t now_ms)
+void handover_wait_hear(struct handover_wait *handover_wait,
+                        enum handover_msg_state state, uint64_t now_ms)
 {
-    if (!gap->open)
+    if (!handover_wait->open)
         return;
-    resume(gap, now_ms);
-    gap->open = state != TETHER_SERVES;
-    gap->paused = state == TETHER_RECOVERS;
-    gap->since_ms = now_ms;
+    resume(handover_wait, now_ms);
+    handover_wait->open = state != HANDOVER_MSG_SERVES;
+    handover_wait->paused = state == HANDOVER_MSG_RECOVERS;
+    handover_wait->since_ms = now_ms;
 }
 
-uint64_t gap_holds_until_ms(const struct gap *gap)
+uint64_t handover_wait_holds_until_ms(const struct handover_wait *handover_wait)
 {
-    if (!gap->open)
-        return gap->since_ms + gap->answer_ms;
-    return gap->paused ? UINT64_MAX : gap->over_ms;
+    if (!handover_wait->open)
+        return handover_wait->since_ms + handover_wait->answer_ms;
+    return handover_wait->paused ? UINT64_MAX : handover_wait->over_ms;
 }
 
-uint64_t gap_cut_ms(const struct gap *gap)
+uint64_t handover_wait_cut_ms(const struct handover_wait *handover_wait)
 {
-    return gap->open && !gap->paused ? gap->over_ms + gap->drain_ms : UINT64_MAX;
+    return handover_wait->open && !handover_wait->paused
+               ? handover_wait->over_ms + handover_wait->drain_ms
+               : UINT64_MAX;
 }

@@ -111,7 +111,7 @@ struct worker {
     size_t listener_count;
     struct client *client;
     struct watch client_watch;
-    struct orphan orphan;
+    struct handover orphan;
     struct watch master_watch;
     uint64_t resends; /* already in the figures */
     struct timers *timers;
@@ -677,13 +677,13 @@ static void stop(struct worker *w, uint64_t until_ms)
 /* When calls are waited for no longer; UINT64_MAX: never. */
 static uint64_t cut_ms(const struct worker *w)
 {
-    return min_u64(w->stop_ms, gap_cut_ms(&w->orphan.gap));
+    return min_u64(w->stop_ms, handover_wait_cut_ms(&w->orphan.gap));
 }
 
 static void on_signal(struct worker *w, uint32_t number)
 {
     if (number == WORKER_ORPHAN)
-        orphan_begin(&w->orphan, w->now_ms);
+        handover_begin(&w->orphan, w->now_ms);
     if (number == WORKER_RETIRE || number == WORKER_ORPHAN)
         stop(w, UINT64_MAX);
     else if (number == WORKER_CUT)
@@ -743,7 +743,7 @@ static void on_event(struct worker *w, const struct epoll_event *event)
             w->failed = true;
         break;
     case WATCHED_MASTER:
-        orphan_receive(&w->orphan, w->now_ms);
+        handover_receive(&w->orphan, w->now_ms);
         break;
     case WATCHED_REFUSED:
         hear_refused(w);
@@ -782,9 +782,9 @@ static void free_dead(struct worker *w)
 static void go_on_as_orphan(struct worker *w)
 {
     asks_hold(client_asks(w->client),
-              w->now_ms < w->stop_ms ? gap_holds_until_ms(&w->orphan.gap) : 0);
-    orphan_send(&w->orphan, (uint32_t)w->conn_count,
-                w->conns != NULL ? w->conns->taken_ms : 0, w->now_ms);
+              w->now_ms < w->stop_ms ? handover_wait_holds_until_ms(&w->orphan.gap) : 0);
+    handover_send(&w->orphan, (uint32_t)w->conn_count,
+                  w->conns != NULL ? w->conns->taken_ms : 0, w->now_ms);
 }
 
 static void tell_ready(struct worker *w)
@@ -800,7 +800,7 @@ static int timeout_ms(const struct worker *w)
 {
     uint64_t due = min_u64(timers_due_ms(w->timers), client_due_ms(w->client));
 
-    due = min_u64(due, orphan_due_ms(&w->orphan));
+    due = min_u64(due, handover_due_ms(&w->orphan));
     due = min_u64(due, holders_due_ms(&w->holders));
     if (!w->listening && !w->stopping && has_room(w))
         due = min_u64(due, w->listen_again_ms);
@@ -881,7 +881,7 @@ static enum err open_all(struct worker *w)
     w->client_watch = (struct watch){WATCHED_CLIENT, -1};
     w->refused = (struct watch){WATCHED_REFUSED, -1};
     w->master_watch = (struct watch){WATCHED_MASTER, -1};
-    orphan_init(&w->orphan, w->conf, w->epoll, &w->master_watch, clock_mono_ms());
+    handover_init(&w->orphan, w->conf, w->epoll, &w->master_watch, clock_mono_ms());
     err = open_signals(w);
     if (err == ERR_OK)
         err = sandbox_drop_rights();

@@ -15,20 +15,20 @@ static void expect_same(const struct writer *w, const uint8_t *data, size_t size
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    uint8_t bytes[TETHER_MAX];
+    uint8_t bytes[HANDOVER_MSG_MAX];
     struct reader r = reader_of(data, size);
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct tether_report report;
-    struct tether_beat beat;
+    struct handover_msg_report report;
+    struct handover_msg_beat beat;
 
-    if (tether_read_report(&r, &report) == ERR_OK) {
-        tether_put_report(&w, &report);
+    if (handover_msg_read_report(&r, &report) == ERR_OK) {
+        handover_msg_put_report(&w, &report);
         expect_same(&w, data, size);
     }
     r = reader_of(data, size);
     w = writer_of(bytes, sizeof bytes);
-    if (tether_read_beat(&r, &beat) == ERR_OK) {
-        tether_put_beat(&w, &beat);
+    if (handover_msg_read_beat(&r, &beat) == ERR_OK) {
+        handover_msg_put_beat(&w, &beat);
         expect_same(&w, data, size);
     }
     return 0;

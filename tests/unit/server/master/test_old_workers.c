@@ -41,8 +41,8 @@ TestSuite(adopted, .init = begin, .fini = end);
 /* It exits with CUT when it gets that signal. */
 static pid_t start_worker(uint64_t started_ms, uint32_t calls)
 {
-    const struct tether_report report = {started_ms, calls, started_ms + 1, "0.9"};
-    uint8_t bytes[TETHER_MAX];
+    const struct handover_msg_report report = {started_ms, calls, started_ms + 1, "0.9"};
+    uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
     pid_t pid = fork();
     sigset_t cut;
@@ -54,8 +54,8 @@ static pid_t start_worker(uint64_t started_ms, uint32_t calls)
     sigemptyset(&cut);
     sigaddset(&cut, WORKER_CUT);
     sigprocmask(SIG_BLOCK, &cut, NULL);
-    tether_put_report(&w, &report);
-    if (write(ipc_connect_packets(TETHER_PATH), w.start, w.len) < 0)
+    handover_msg_put_report(&w, &report);
+    if (write(ipc_connect_packets(HANDOVER_MSG_PATH), w.start, w.len) < 0)
         _exit(1);
     _exit(sigwaitinfo(&cut, NULL) == WORKER_CUT ? CUT : 1);
 }
@@ -66,7 +66,7 @@ static void turn(uint64_t end_ms)
 
     cr_assert_lt(clock_mono_ms(), end_ms, "it does not happen");
     poll(&news, 1, 10);
-    adopted_turn(adopted, TETHER_SERVES, clock_mono_ms());
+    adopted_turn(adopted, HANDOVER_MSG_SERVES, clock_mono_ms());
     figures_look_at_old(figures, &shown);
 }
 

@@ -5,73 +5,73 @@
 
 enum { ANSWER_MS = 10000, DRAIN_MS = 30000, LOST_MS = 5000, HOUR_MS = 3600000 };
 
-static struct gap lost(void)
+static struct handover_wait lost(void)
 {
-    struct gap gap = {.answer_ms = ANSWER_MS, .drain_ms = DRAIN_MS};
+    struct handover_wait gap = {.answer_ms = ANSWER_MS, .drain_ms = DRAIN_MS};
 
-    cr_assert_eq(gap_cut_ms(&gap), UINT64_MAX, "it has its own master");
-    gap_lose_master(&gap, LOST_MS);
+    cr_assert_eq(handover_wait_cut_ms(&gap), UINT64_MAX, "it has its own master");
+    handover_wait_lose_master(&gap, LOST_MS);
     return gap;
 }
 
 Test(gap, without_a_master_counts_wait_for_a_minute_and_calls_for_drain_time_more)
 {
-    const struct gap gap = lost();
+    const struct handover_wait gap = lost();
 
-    cr_expect_eq(gap_holds_until_ms(&gap), LOST_MS + 60000);
-    cr_expect_eq(gap_cut_ms(&gap), LOST_MS + 60000 + DRAIN_MS);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), LOST_MS + 60000);
+    cr_expect_eq(handover_wait_cut_ms(&gap), LOST_MS + 60000 + DRAIN_MS);
 }
 
 Test(gap, once_a_state_process_serves_answer_time_begins_anew_and_no_call_is_cut)
 {
-    struct gap gap = lost();
+    struct handover_wait gap = lost();
 
-    gap_hear(&gap, TETHER_SERVES, 50000);
-    gap_hear(&gap, TETHER_SERVES, 51000);
-    cr_expect_eq(gap_holds_until_ms(&gap), 50000 + ANSWER_MS);
-    cr_expect_eq(gap_cut_ms(&gap), UINT64_MAX);
+    handover_wait_hear(&gap, HANDOVER_MSG_SERVES, 50000);
+    handover_wait_hear(&gap, HANDOVER_MSG_SERVES, 51000);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), 50000 + ANSWER_MS);
+    cr_expect_eq(handover_wait_cut_ms(&gap), UINT64_MAX);
 }
 
 Test(gap, a_recovery_may_take_hours_and_uses_none_of_the_minute)
 {
-    struct gap gap = lost();
+    struct handover_wait gap = lost();
 
-    gap_hear(&gap, TETHER_RECOVERS, LOST_MS + 1000);
-    gap_hear(&gap, TETHER_RECOVERS, LOST_MS + 2000);
-    cr_expect_eq(gap_holds_until_ms(&gap), UINT64_MAX);
-    cr_expect_eq(gap_cut_ms(&gap), UINT64_MAX);
-    gap_hear(&gap, TETHER_AWAY, LOST_MS + 1000 + HOUR_MS);
-    cr_expect_eq(gap_holds_until_ms(&gap), LOST_MS + 60000 + HOUR_MS);
+    handover_wait_hear(&gap, HANDOVER_MSG_RECOVERS, LOST_MS + 1000);
+    handover_wait_hear(&gap, HANDOVER_MSG_RECOVERS, LOST_MS + 2000);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), UINT64_MAX);
+    cr_expect_eq(handover_wait_cut_ms(&gap), UINT64_MAX);
+    handover_wait_hear(&gap, HANDOVER_MSG_AWAY, LOST_MS + 1000 + HOUR_MS);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), LOST_MS + 60000 + HOUR_MS);
 }
 
 Test(gap, masters_that_fail_again_and_again_add_only_the_time_of_their_recoveries)
 {
-    struct gap gap = lost();
+    struct handover_wait gap = lost();
 
     for (uint64_t i = 1; i <= 10; i++) {
-        gap_hear(&gap, TETHER_RECOVERS, LOST_MS + i * 2000);
-        gap_lose_master(&gap, LOST_MS + i * 2000 + 100);
+        handover_wait_hear(&gap, HANDOVER_MSG_RECOVERS, LOST_MS + i * 2000);
+        handover_wait_lose_master(&gap, LOST_MS + i * 2000 + 100);
     }
-    cr_expect_eq(gap_holds_until_ms(&gap), LOST_MS + 60000 + 10 * 100);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), LOST_MS + 60000 + 10 * 100);
 }
 
 Test(gap, a_master_that_comes_during_drain_time_saves_the_calls)
 {
-    struct gap gap = lost();
+    struct handover_wait gap = lost();
 
-    gap_hear(&gap, TETHER_SERVES, LOST_MS + 70000);
-    cr_expect_eq(gap_cut_ms(&gap), UINT64_MAX);
+    handover_wait_hear(&gap, HANDOVER_MSG_SERVES, LOST_MS + 70000);
+    cr_expect_eq(handover_wait_cut_ms(&gap), UINT64_MAX);
 }
 
 Test(gap,
      a_state_process_that_crashes_later_opens_no_gap_but_the_next_restart_has_a_whole_one)
 {
-    struct gap gap = lost();
+    struct handover_wait gap = lost();
 
-    gap_hear(&gap, TETHER_SERVES, 50000);
-    gap_hear(&gap, TETHER_AWAY, HOUR_MS);
-    cr_expect_eq(gap_holds_until_ms(&gap), 50000 + ANSWER_MS);
-    cr_expect_eq(gap_cut_ms(&gap), UINT64_MAX);
-    gap_lose_master(&gap, HOUR_MS);
-    cr_expect_eq(gap_holds_until_ms(&gap), HOUR_MS + 60000);
+    handover_wait_hear(&gap, HANDOVER_MSG_SERVES, 50000);
+    handover_wait_hear(&gap, HANDOVER_MSG_AWAY, HOUR_MS);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), 50000 + ANSWER_MS);
+    cr_expect_eq(handover_wait_cut_ms(&gap), UINT64_MAX);
+    handover_wait_lose_master(&gap, HOUR_MS);
+    cr_expect_eq(handover_wait_holds_until_ms(&gap), HOUR_MS + 60000);
 }
