@@ -162,11 +162,11 @@ static void go_on_ending(struct master *m, uint64_t now)
     if (now >= leave_ms(m))
         leave(m, now);
     if (m->phase == PHASE_WORKERS_END && !tree_workers_left(m) &&
-        !adopted_any(m->adopted))
+        !old_workers_any(m->adopted))
         tree_end_state(m, now);
     if (m->phase == PHASE_WORKERS_END && now >= m->cut_ms) {
         tree_signal_workers(m, WORKER_CUT);
-        adopted_end(m->adopted, WORKER_CUT);
+        old_workers_end(m->adopted, WORKER_CUT);
         m->cut_ms = UINT64_MAX;
     }
     if ((m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS) &&
@@ -175,7 +175,7 @@ static void go_on_ending(struct master *m, uint64_t now)
                   m->phase == PHASE_STATE_ENDS ? "the state process did not end"
                                                : "workers did not end");
         if (!m->leaves)
-            adopted_end(m->adopted, SIGKILL);
+            old_workers_end(m->adopted, SIGKILL);
         tree_kill(m, EXIT_FAILED);
     }
 }
@@ -206,7 +206,7 @@ static bool turn(struct master *m)
     tree_watch(m, now);
     tell_served(m, now);
     tree_start_due(m, now);
-    adopted_turn(m->adopted, tree_state(m, now), now);
+    old_workers_turn(m->adopted, tree_state(m, now), now);
     if (m->phase == PHASE_RUN)
         tree_replace_one(m, now);
     go_on_ending(m, now);
@@ -225,8 +225,8 @@ static int timeout_ms(const struct master *m)
         return 0;
     if (leave_ms(m) < due)
         due = leave_ms(m);
-    if (adopted_due_ms(m->adopted) < due)
-        due = adopted_due_ms(m->adopted);
+    if (old_workers_due_ms(m->adopted) < due)
+        due = old_workers_due_ms(m->adopted);
     if (m->phase == PHASE_RUN && m->ready_said && m->served_ms < due)
         due = m->served_ms;
     if (m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS)
@@ -259,7 +259,7 @@ static int run(struct master *m)
                             {.fd = m->ready_fd[0], .events = POLLIN},
                             {.events = POLLIN},
                             {.fd = zone_fd(m->zone), .events = POLLIN},
-                            {.fd = adopted_fd(m->adopted), .events = POLLIN}};
+                            {.fd = old_workers_fd(m->adopted), .events = POLLIN}};
 
     while (!turn(m)) {
         /* One that has ended is not looked at until there is another: its end would be news for ever. */
@@ -359,8 +359,8 @@ static enum err prepare(struct master *m)
     if (err == ERR_OK)
         reload_take_list(conf);
     if (err == ERR_OK && service_keeps())
-        err = adopted_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
-                           &m->adopted);
+        err = old_workers_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
+                               &m->adopted);
     return err;
 }
 

@@ -101,8 +101,8 @@ struct master {
     unsigned workers;
     struct process old[OLD_MAX];
     size_t old_count;
-    struct adopted *adopted; /* NULL: workers do not outlive masters here */
-    uint64_t ready_ms;       /* when the node became ready; 0: it has not */
+    struct old_workers *adopted; /* NULL: workers do not outlive masters here */
+    uint64_t ready_ms;           /* when the node became ready; 0: it has not */
     bool leaves; /* the master ends, and its workers go on under the next one */
 
     unsigned generation;

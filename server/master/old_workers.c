@@ -27,7 +27,7 @@ struct guest {
     struct handover_msg_report report;
 };
 
-struct adopted {
+struct old_workers {
     struct figures *figures;
     int epoll, door;
     unsigned most, count; /* count: guests that have reported */
@@ -35,18 +35,18 @@ struct adopted {
     uint64_t beat_ms;     /* when the next beat is due */
     uint64_t door_ms;     /* when the door is to be watched again; UINT64_MAX: it is */
     enum handover_msg_state state; /* as it was told last */
-    int ending;                    /* the signal of adopted_end(); 0: none */
+    int ending;                    /* the signal of old_workers_end(); 0: none */
     bool changed;                  /* since the guests were shown in the figures */
     struct guest guest[CONTROL_OLD_WORKERS_MAX + SPARE];
 };
 
-static size_t places(const struct adopted *a)
+static size_t places(const struct old_workers *a)
 {
     return a->most + SPARE;
 }
 
 /* guest: NULL for the door. */
-static bool watch(const struct adopted *a, int op, int fd, struct guest *guest,
+static bool watch(const struct old_workers *a, int op, int fd, struct guest *guest,
                   uint32_t events)
 {
     struct epoll_event event = {.events = events, .data.ptr = guest};
@@ -54,10 +54,10 @@ static bool watch(const struct adopted *a, int op, int fd, struct guest *guest,
     return epoll_ctl(a->epoll, op, fd, &event) == 0;
 }
 
-enum err adopted_open(struct figures *figures, unsigned most, uint64_t now_ms,
-                      struct adopted **adopted)
+enum err old_workers_open(struct figures *figures, unsigned most, uint64_t now_ms,
+                          struct old_workers **old_workers)
 {
-    struct adopted *a = calloc(1, sizeof *a);
+    struct old_workers *a = calloc(1, sizeof *a);
     enum err err;
 
     assert(most <= CONTROL_OLD_WORKERS_MAX);
@@ -72,15 +72,15 @@ enum err adopted_open(struct figures *figures, unsigned most, uint64_t now_ms,
     a->epoll = epoll_create1(EPOLL_CLOEXEC);
     a->door = a->epoll >= 0 ? ipc_listen_packets(HANDOVER_MSG_PATH, 0600) : -1;
     if (a->door >= 0 && watch(a, EPOLL_CTL_ADD, a->door, NULL, EPOLLIN)) {
-        *adopted = a;
+        *old_workers = a;
         return ERR_OK;
     }
     err = err_errno("listen at", HANDOVER_MSG_PATH);
-    adopted_close(a);
+    old_workers_close(a);
     return err;
 }
 
-void adopted_close(struct adopted *a)
+void old_workers_close(struct old_workers *a)
 {
     if (a == NULL)
         return;
@@ -94,7 +94,7 @@ void adopted_close(struct adopted *a)
     free(a);
 }
 
-int adopted_fd(const struct adopted *a)
+int old_workers_fd(const struct old_workers *a)
 {
     return a != NULL ? a->epoll : -1;
 }
@@ -110,7 +110,7 @@ static void signal_guest(const struct guest *guest, int number)
 }
 
 /* A child that was just forked may still hold the descriptor, so closing it does not take it out of the set. */
-static void dismiss(struct adopted *a, struct guest *guest)
+static void dismiss(struct old_workers *a, struct guest *guest)
 {
     epoll_ctl(a->epoll, EPOLL_CTL_DEL, guest->fd, NULL);
     close(guest->fd);
@@ -120,7 +120,7 @@ static void dismiss(struct adopted *a, struct guest *guest)
 }
 
 /* The state process has places for only so many workers. */
-static void end_oldest(struct adopted *a, struct guest *newcomer)
+static void end_oldest(struct old_workers *a, struct guest *newcomer)
 {
     struct guest *oldest = newcomer;
 
@@ -134,7 +134,7 @@ static void end_oldest(struct adopted *a, struct guest *newcomer)
     dismiss(a, oldest);
 }
 
-static void welcome(struct adopted *a, struct guest *guest)
+static void welcome(struct old_workers *a, struct guest *guest)
 {
     log_info("an old worker (pid %d, version %s) goes on with %u calls", (int)guest->pid,
              guest->report.version, (unsigned)guest->report.calls);
@@ -147,7 +147,7 @@ static void welcome(struct adopted *a, struct guest *guest)
         end_oldest(a, guest);
 }
 
-static void hear(struct adopted *a, struct guest *guest)
+static void hear(struct old_workers *a, struct guest *guest)
 {
     uint8_t bytes[HANDOVER_MSG_MAX];
     ssize_t len = recv(guest->fd, bytes, sizeof bytes, 0);
@@ -173,7 +173,7 @@ static void hear(struct adopted *a, struct guest *guest)
 
 /* ---- the door ---- */
 
-static struct guest *find_place(struct adopted *a)
+static struct guest *find_place(struct old_workers *a)
 {
     for (size_t i = 0; i < places(a); i++)
         if (a->guest[i].fd < 0)
@@ -182,7 +182,7 @@ static struct guest *find_place(struct adopted *a)
 }
 
 /* The pid is 0 for a process of another PID namespace, and kill() would take that for this process's group. */
-static void seat(struct adopted *a, int fd)
+static void seat(struct old_workers *a, int fd)
 {
     struct guest *guest = find_place(a);
     struct ucred peer = {0};
@@ -197,7 +197,7 @@ static void seat(struct adopted *a, int fd)
 }
 
 /* Without a pause after a failure, the master would spin on the queue. */
-static void let_in(struct adopted *a, uint64_t now_ms)
+static void let_in(struct old_workers *a, uint64_t now_ms)
 {
     int fd = accept4(a->door, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
@@ -213,7 +213,7 @@ static void let_in(struct adopted *a, uint64_t now_ms)
 /* ---- all workers ---- */
 
 /* A worker that reads nothing misses a beat, and the next one says the same. */
-static void beat(struct adopted *a, enum handover_msg_state state, uint64_t now_ms)
+static void beat(struct old_workers *a, enum handover_msg_state state, uint64_t now_ms)
 {
     const struct handover_msg_beat news = {state, zone_look()};
     uint8_t bytes[HANDOVER_MSG_MAX];
@@ -227,7 +227,7 @@ static void beat(struct adopted *a, enum handover_msg_state state, uint64_t now_
     a->beat_ms = now_ms + HANDOVER_MSG_BEAT_MS;
 }
 
-static void show(struct adopted *a)
+static void show(struct old_workers *a)
 {
     static struct control_old_workers shown;
 
@@ -250,7 +250,8 @@ static void show(struct adopted *a)
     a->changed = false;
 }
 
-void adopted_turn(struct adopted *a, enum handover_msg_state state, uint64_t now_ms)
+void old_workers_turn(struct old_workers *a, enum handover_msg_state state,
+                      uint64_t now_ms)
 {
     struct epoll_event events[EVENTS];
     bool knocked = false;
@@ -279,7 +280,7 @@ void adopted_turn(struct adopted *a, enum handover_msg_state state, uint64_t now
         show(a);
 }
 
-uint64_t adopted_due_ms(const struct adopted *a)
+uint64_t old_workers_due_ms(const struct old_workers *a)
 {
     uint64_t due;
 
@@ -291,12 +292,12 @@ uint64_t adopted_due_ms(const struct adopted *a)
     return a->count > 0 && a->beat_ms < due ? a->beat_ms : due;
 }
 
-bool adopted_any(const struct adopted *a)
+bool old_workers_any(const struct old_workers *a)
 {
     return a != NULL && (a->count > 0 || a->arrival_ms != 0);
 }
 
-void adopted_end(struct adopted *a, int number)
+void old_workers_end(struct old_workers *a, int number)
 {
     if (a == NULL)
         return;

@@ -46,7 +46,7 @@ static void child_begin(const struct master *m, const struct slot *slot,
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     close(m->signals_fd);
-    adopted_close(m->adopted);
+    old_workers_close(m->adopted);
     close(m->ready_fd[0]);
     if (m->settings_fd >= 0)
         close(m->settings_fd);

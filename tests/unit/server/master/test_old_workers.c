@@ -18,7 +18,7 @@ enum { MOST = 2, SOON_MS = 20000, CUT = 7 };
 
 static char folder[TEMP_DIR_MAX];
 static struct figures *figures;
-static struct adopted *adopted;
+static struct old_workers *adopted;
 static struct control_old_workers shown;
 
 static void begin(void)
@@ -27,12 +27,12 @@ static void begin(void)
     temp_dir_enter(folder);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
     figures = figures_map(1);
-    cr_assert_eq(adopted_open(figures, MOST, clock_mono_ms(), &adopted), ERR_OK);
+    cr_assert_eq(old_workers_open(figures, MOST, clock_mono_ms(), &adopted), ERR_OK);
 }
 
 static void end(void)
 {
-    adopted_close(adopted);
+    old_workers_close(adopted);
     temp_dir_remove(folder);
 }
 
@@ -62,11 +62,11 @@ static pid_t start_worker(uint64_t started_ms, uint32_t calls)
 
 static void turn(uint64_t end_ms)
 {
-    struct pollfd news = {.fd = adopted_fd(adopted), .events = POLLIN};
+    struct pollfd news = {.fd = old_workers_fd(adopted), .events = POLLIN};
 
     cr_assert_lt(clock_mono_ms(), end_ms, "it does not happen");
     poll(&news, 1, 10);
-    adopted_turn(adopted, HANDOVER_MSG_SERVES, clock_mono_ms());
+    old_workers_turn(adopted, HANDOVER_MSG_SERVES, clock_mono_ms());
     figures_look_at_old(figures, &shown);
 }
 
@@ -124,12 +124,12 @@ Test(adopted, a_stop_ends_those_that_are_there_and_those_that_come_later)
     const uint64_t end_ms = clock_mono_ms() + SOON_MS;
     pid_t early = start_worker(100, 1);
 
-    cr_expect(adopted_any(adopted), "a new master expects some");
+    cr_expect(old_workers_any(adopted), "a new master expects some");
     wait_for_calls(1);
-    adopted_end(adopted, WORKER_CUT);
+    old_workers_end(adopted, WORKER_CUT);
     wait_for_cut(early);
     wait_for_cut(start_worker(200, 1));
-    while (adopted_any(adopted))
+    while (old_workers_any(adopted))
         turn(end_ms);
-    cr_expect_eq(adopted_due_ms(adopted), UINT64_MAX);
+    cr_expect_eq(old_workers_due_ms(adopted), UINT64_MAX);
 }
