@@ -5,25 +5,25 @@
 #include "server/worker/asks.h"
 
 /* A part of a connection. Zero-initialised: it has no places. */
-struct holder {
+struct call_leases {
     struct id id;    /* of its places */
     uint64_t due_ms; /* when it is named next; 0: it is no holder */
-    struct holder *prev, *next;
+    struct call_leases *prev, *next;
 };
 
 /* Zero-initialised is empty. */
-struct holders {
-    struct holder *first; /* the one that is due first */
+struct leases {
+    struct call_leases *first; /* the one that is due first */
 };
 
 /* The connection asks for a place, with holder->id. Nothing changes if it has done so before. */
-void holders_add(struct holders *holders, struct holder *holder, uint64_t now_ms);
+void leases_add(struct leases *leases, struct call_leases *call, uint64_t now_ms);
 /* The connection ends: its places are freed. Nothing happens if it has none. */
-void holders_end(struct holders *holders, struct holder *holder, struct asks *asks,
-                 uint64_t now_ms);
+void leases_end(struct leases *leases, struct call_leases *call, struct asks *asks,
+                uint64_t now_ms);
 /* Name those that are due. */
-void holders_keep(struct holders *holders, struct asks *asks, uint64_t now_ms);
-/* When holders_keep() has something to do; UINT64_MAX: never. */
-uint64_t holders_due_ms(const struct holders *holders);
+void leases_renew(struct leases *leases, struct asks *asks, uint64_t now_ms);
+/* When leases_renew() has something to do; UINT64_MAX: never. */
+uint64_t leases_due_ms(const struct leases *leases);
 
 #endif

@@ -92,7 +92,7 @@ struct conn {
     uint64_t whole_ms;  /* the end of greeting-time, then of call-time */
     uint64_t taken_ms;
     uint64_t asked_us;
-    struct holder holder;
+    struct call_leases holder;
     struct unsent *unsent;
     struct conn *prev, *next;
     struct in6_addr peer; /* IPv4 as ::ffff:a.b.c.d */
@@ -115,7 +115,7 @@ struct worker {
     struct watch master_watch;
     uint64_t resends; /* already in the figures */
     struct timers *timers;
-    struct holders holders;
+    struct leases holders;
     struct conn *conns, *dead; /* conns: the oldest first */
     size_t conn_count;
     /* A refused connection that is closed once it has said what it is, or at refused_ms. fd -1: none; others are closed at once. */
@@ -264,7 +264,7 @@ static void conn_close(struct conn *c)
     close(c->watch.fd); /* The only descriptor of this socket, so epoll forgets it too. */
     c->watch.fd = -1;
     drop_question(c);
-    holders_end(&w->holders, &c->holder, client_asks(w->client), w->now_ms);
+    leases_end(&w->holders, &c->holder, client_asks(w->client), w->now_ms);
     timers_stop(w->timers, &c->timer);
     call_free(c->call);
     free(c->unsent);
@@ -378,7 +378,7 @@ static struct id conn_hold(struct conn *c, const struct msg_ask *ask)
     if (id_is_zero(&c->holder.id))
         c->holder.id = draw_id(w);
     if (ask->verb == VERB_LIMIT && ask->max > 0 && c->holder.due_ms == 0) {
-        holders_add(&w->holders, &c->holder, w->now_ms);
+        leases_add(&w->holders, &c->holder, w->now_ms);
         conn_probe(c, &probing_of_places);
     }
     return c->holder.id;
@@ -760,7 +760,7 @@ static void on_timers(struct worker *w)
 
     while ((timer = timers_over(w->timers, w->now_ms)) != NULL)
         conn_timer((struct conn *)((char *)timer - offsetof(struct conn, timer)));
-    holders_keep(&w->holders, client_asks(w->client), w->now_ms);
+    leases_renew(&w->holders, client_asks(w->client), w->now_ms);
     if (w->refused.fd >= 0 && w->now_ms >= w->refused_ms)
         close_refused(w);
     if (w->stopping && w->now_ms >= cut_ms(w))
@@ -801,7 +801,7 @@ static int timeout_ms(const struct worker *w)
     uint64_t due = min_u64(timers_due_ms(w->timers), client_due_ms(w->client));
 
     due = min_u64(due, handover_due_ms(&w->orphan));
-    due = min_u64(due, holders_due_ms(&w->holders));
+    due = min_u64(due, leases_due_ms(&w->holders));
     if (!w->listening && !w->stopping && has_room(w))
         due = min_u64(due, w->listen_again_ms);
     if (w->refused.fd >= 0)
