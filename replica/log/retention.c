@@ -18,11 +18,11 @@ struct old {
     uint64_t number, seconds, size;
 };
 
-struct keeper {
+struct retention {
     struct disk disk; /* first */
     struct disk_ops ops;
     struct disk *inner;
-    struct keeper_limits limits;
+    struct retention_limits limits;
     struct old *list; /* the oldest first */
     size_t count, room;
     uint64_t bytes; /* of all */
@@ -31,14 +31,15 @@ struct keeper {
     bool ends;
 };
 
-static struct keeper *keeper_of(struct disk *disk)
+static struct retention *retention_of(struct disk *disk)
 {
-    return (struct keeper *)disk;
+    return (struct retention *)disk;
 }
 
 /* ---- names ---- */
 
-void keeper_name_format(uint64_t number, uint64_t seconds, char name[DISK_NAME_MAX + 1])
+void retention_name_format(uint64_t number, uint64_t seconds,
+                           char name[DISK_NAME_MAX + 1])
 {
     snprintf(name, DISK_NAME_MAX + 1, "%016" PRIu64 "-%010" PRIu64 ".old", number,
              seconds);
@@ -46,10 +47,10 @@ void keeper_name_format(uint64_t number, uint64_t seconds, char name[DISK_NAME_M
 
 static void format_name(const struct old *old, char name[DISK_NAME_MAX + 1])
 {
-    keeper_name_format(old->number, old->seconds, name);
+    retention_name_format(old->number, old->seconds, name);
 }
 
-bool keeper_name_read(const char *name, uint64_t *number, uint64_t *seconds)
+bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds)
 {
     char expected[DISK_NAME_MAX + 1];
     struct old old;
@@ -64,7 +65,7 @@ bool keeper_name_read(const char *name, uint64_t *number, uint64_t *seconds)
 
 /* ---- the list ---- */
 
-static bool add(struct keeper *k, const struct old *old)
+static bool add(struct retention *k, const struct old *old)
 {
     if (k->count == k->room) {
         size_t room = k->room == 0 ? 64 : 2 * k->room;
@@ -81,7 +82,7 @@ static bool add(struct keeper *k, const struct old *old)
 }
 
 /* What cannot be removed is left alone until the next start. */
-static enum err remove_oldest(struct keeper *k)
+static enum err remove_oldest(struct retention *k)
 {
     struct old oldest = k->list[0];
     char name[DISK_NAME_MAX + 1];
@@ -96,7 +97,7 @@ static enum err remove_oldest(struct keeper *k)
 }
 
 /* Remove old files until so many bytes are free, or until there is none left. */
-static enum err make_room(struct keeper *k, uint64_t bytes)
+static enum err make_room(struct retention *k, uint64_t bytes)
 {
     enum err err = ERR_OK;
 
@@ -108,18 +109,18 @@ static enum err make_room(struct keeper *k, uint64_t bytes)
 
 /* ---- the disk ---- */
 
-static enum err keeper_open_file(struct disk *disk, const char *name,
-                                 struct disk_file **file)
+static enum err retention_open_file(struct disk *disk, const char *name,
+                                    struct disk_file **file)
 {
-    struct disk *inner = keeper_of(disk)->inner;
+    struct disk *inner = retention_of(disk)->inner;
 
     return inner->ops->open(inner, name, file);
 }
 
-static enum err keeper_list(struct disk *disk, void (*each)(void *arg, const char *name),
-                            void *arg)
+static enum err retention_list(struct disk *disk,
+                               void (*each)(void *arg, const char *name), void *arg)
 {
-    struct disk *inner = keeper_of(disk)->inner;
+    struct disk *inner = retention_of(disk)->inner;
 
     return inner->ops->list(inner, each, arg);
 }
@@ -137,9 +138,9 @@ static uint64_t size_of(struct disk *disk, const char *name)
     return size;
 }
 
-static enum err keeper_remove(struct disk *disk, const char *name, bool archive)
+static enum err retention_remove(struct disk *disk, const char *name, bool archive)
 {
-    struct keeper *k = keeper_of(disk);
+    struct retention *k = retention_of(disk);
     struct old old = {.seconds = k->now_ms / 1000};
     char to[DISK_NAME_MAX + 1];
     enum err err;
@@ -152,9 +153,9 @@ static enum err keeper_remove(struct disk *disk, const char *name, bool archive)
     return err == ERR_OK && !add(k, &old) ? ERR_MEMORY : err;
 }
 
-static enum err keeper_make(struct disk *disk, const struct disk_make *make)
+static enum err retention_make(struct disk *disk, const struct disk_make *make)
 {
-    struct keeper *k = keeper_of(disk);
+    struct retention *k = retention_of(disk);
     enum err err = make_room(k, make->size + make->spare);
 
     k->make = *make;
@@ -163,9 +164,9 @@ static enum err keeper_make(struct disk *disk, const struct disk_make *make)
 }
 
 /* A file system may have less room than it says, as with quotas. So old files go until the make succeeds. */
-static enum err keeper_made(struct disk *disk)
+static enum err retention_made(struct disk *disk)
 {
-    struct keeper *k = keeper_of(disk);
+    struct retention *k = retention_of(disk);
     enum err err = k->inner->ops->made(k->inner);
     uint64_t wanted = k->make.size + k->make.spare, before = k->bytes;
 
@@ -179,9 +180,9 @@ static enum err keeper_made(struct disk *disk)
     return err == ERR_OK ? ERR_AGAIN : err;
 }
 
-static uint64_t keeper_room(struct disk *disk)
+static uint64_t retention_room(struct disk *disk)
 {
-    const struct keeper *k = keeper_of(disk);
+    const struct retention *k = retention_of(disk);
     uint64_t room = k->inner->ops->room(k->inner);
 
     return room < UINT64_MAX - k->bytes ? room + k->bytes : UINT64_MAX;
@@ -190,7 +191,7 @@ static uint64_t keeper_room(struct disk *disk)
 /* ---- all of it ---- */
 
 struct listing {
-    struct keeper *keeper;
+    struct retention *retention;
     bool no_memory;
 };
 
@@ -199,7 +200,7 @@ static void list_one(void *arg, const char *name)
     struct listing *l = arg;
     struct old old = {.size = 0};
 
-    if (keeper_name_read(name, &old.number, &old.seconds) && !add(l->keeper, &old))
+    if (retention_name_read(name, &old.number, &old.seconds) && !add(l->retention, &old))
         l->no_memory = true;
 }
 
@@ -210,9 +211,9 @@ static int compare(const void *a, const void *b)
     return (x->number > y->number) - (x->number < y->number);
 }
 
-static enum err read_list(struct keeper *k)
+static enum err read_list(struct retention *k)
 {
-    struct listing l = {.keeper = k};
+    struct listing l = {.retention = k};
     char name[DISK_NAME_MAX + 1];
     enum err err = k->inner->ops->list(k->inner, list_one, &l);
 
@@ -229,21 +230,21 @@ static enum err read_list(struct keeper *k)
     return ERR_OK;
 }
 
-enum err keeper_open(struct disk *disk, const struct keeper_limits *limits,
-                     uint64_t wall_ms, struct keeper **keeper)
+enum err retention_open(struct disk *disk, const struct retention_limits *limits,
+                        uint64_t wall_ms, struct retention **retention)
 {
-    struct keeper *k = calloc(1, sizeof *k);
+    struct retention *k = calloc(1, sizeof *k);
     enum err err;
 
     if (k == NULL)
         return ERR_MEMORY;
     k->ops = *disk->ops;
-    k->ops.open = keeper_open_file;
-    k->ops.list = keeper_list;
-    k->ops.remove = keeper_remove;
-    k->ops.make = keeper_make;
-    k->ops.made = keeper_made;
-    k->ops.room = keeper_room;
+    k->ops.open = retention_open_file;
+    k->ops.list = retention_list;
+    k->ops.remove = retention_remove;
+    k->ops.make = retention_make;
+    k->ops.made = retention_made;
+    k->ops.room = retention_room;
     k->ops.rename = NULL;
     k->disk.ops = &k->ops;
     k->inner = disk;
@@ -251,18 +252,18 @@ enum err keeper_open(struct disk *disk, const struct keeper_limits *limits,
     k->now_ms = wall_ms;
     err = limits->bytes > 0 || limits->free > 0 ? read_list(k) : ERR_OK;
     if (err != ERR_OK)
-        keeper_close(k);
+        retention_close(k);
     else
-        *keeper = k;
+        *retention = k;
     return err;
 }
 
-struct disk *keeper_disk(struct keeper *k)
+struct disk *retention_disk(struct retention *k)
 {
     return &k->disk;
 }
 
-void keeper_set_limits(struct keeper *k, const struct keeper_limits *limits)
+void retention_set_limits(struct retention *k, const struct retention_limits *limits)
 {
     k->limits = *limits;
     k->looked_ms = 0;
@@ -274,7 +275,7 @@ static bool is_past(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
     return then_ms == 0 || now_ms < then_ms || now_ms - then_ms >= wait_ms;
 }
 
-static bool is_aged(struct keeper *k)
+static bool is_aged(struct retention *k)
 {
     if (k->now_ms / 1000 < k->list[0].seconds ||
         k->now_ms - k->list[0].seconds * 1000 < k->limits.ms ||
@@ -284,7 +285,7 @@ static bool is_aged(struct keeper *k)
     return true;
 }
 
-enum err keeper_turn(struct keeper *k, uint64_t wall_ms)
+enum err retention_turn(struct retention *k, uint64_t wall_ms)
 {
     k->now_ms = wall_ms;
     if (k->count == 0 || !is_past(k->looked_ms, LOOK_MS, wall_ms))
@@ -297,12 +298,12 @@ enum err keeper_turn(struct keeper *k, uint64_t wall_ms)
     return remove_oldest(k);
 }
 
-void keeper_end(struct keeper *k)
+void retention_end(struct retention *k)
 {
     k->ends = true;
 }
 
-void keeper_close(struct keeper *k)
+void retention_close(struct retention *k)
 {
     free(k->list);
     free(k);

@@ -63,7 +63,7 @@ static bool name_in(const struct past *p, const struct folder *folder, uint64_t 
         return true;
     for (size_t i = 0; i < p->aside_count; i++)
         if (p->aside[i].number == number) {
-            keeper_name_format(number, p->aside[i].seconds, name);
+            retention_name_format(number, p->aside[i].seconds, name);
             return true;
         }
     return false;
@@ -377,7 +377,7 @@ static void see_aside(void *arg, const char *name)
     struct past *p = arg;
     struct aside aside;
 
-    if (!keeper_name_read(name, &aside.number, &aside.seconds))
+    if (!retention_name_read(name, &aside.number, &aside.seconds))
         return;
     if (p->aside_count == p->aside_size) {
         size_t size = p->aside_size == 0 ? 64 : 2 * p->aside_size;

@@ -22,7 +22,7 @@
 
 struct node {
     struct node_config config; /* its disk is the keeper's */
-    struct keeper *keeper;
+    struct retention *keeper;
     struct core *core;
     struct wal *wal;
     /* In the log. */
@@ -56,12 +56,12 @@ enum err node_open(const struct node_config *config, struct node_time now,
     if (n == NULL)
         return ERR_MEMORY;
     n->config = *config;
-    err = keeper_open(config->disk, &config->keep, now.wall_ms, &n->keeper);
+    err = retention_open(config->disk, &config->keep, now.wall_ms, &n->keeper);
     if (err == ERR_OK) {
-        n->config.disk = keeper_disk(n->keeper);
+        n->config.disk = retention_disk(n->keeper);
         err = recovery_run(&n->config, &found);
         if (err != ERR_OK)
-            keeper_close(n->keeper);
+            retention_close(n->keeper);
     }
     if (err != ERR_OK) {
         free(n);
@@ -87,13 +87,13 @@ enum err node_open(const struct node_config *config, struct node_time now,
 
 void node_close(struct node *node)
 {
-    keeper_end(node->keeper);
+    retention_end(node->keeper);
     making_close(&node->making);
     search_clear(&node->search);
     adoption_close(&node->adoption);
     wal_close(node->wal);
     core_free(node->core);
-    keeper_close(node->keeper);
+    retention_close(node->keeper);
     free(node);
 }
 
@@ -722,7 +722,7 @@ static enum err maintain(struct node *node, struct node_time now)
     enum err err = end_make(node, now);
 
     if (err == ERR_OK)
-        err = keeper_turn(node->keeper, now.wall_ms);
+        err = retention_turn(node->keeper, now.wall_ms);
     if (err == ERR_OK)
         err = making_encode(&node->making, slice(node));
     if (err == ERR_OK)
@@ -855,9 +855,9 @@ void node_set_format(struct node *node, uint8_t format)
     core_set_format(node->core, format);
 }
 
-void node_set_keep(struct node *node, const struct keeper_limits *keep)
+void node_set_keep(struct node *node, const struct retention_limits *keep)
 {
-    keeper_set_limits(node->keeper, keep);
+    retention_set_limits(node->keeper, keep);
 }
 
 struct core *node_core(struct node *node)

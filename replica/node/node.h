@@ -35,9 +35,9 @@ struct node_config {
     struct disk *disk;
     struct core_config core;
     uint64_t segment_bytes;
-    uint64_t checkpoint_bytes; /* of log between two checkpoints */
-    uint64_t checkpoint_ms;    /* between two checkpoints if anything changed */
-    struct keeper_limits keep; /* old log, for people; all zero: none is kept */
+    uint64_t checkpoint_bytes;    /* of log between two checkpoints */
+    uint64_t checkpoint_ms;       /* between two checkpoints if anything changed */
+    struct retention_limits keep; /* old log, for people; all zero: none is kept */
     size_t slice; /* items of a checkpoint encoded or decoded at a time; 0: NODE_SLICE */
     bool
         rejoin; /* it is of a backup: with peers no number is said before it has caught up */
@@ -64,7 +64,7 @@ void node_close(struct node *node);
 void node_set_limits(struct node *node, size_t items_max, uint64_t checkpoint_bytes,
                      uint64_t checkpoint_ms);
 
-void node_set_keep(struct node *node, const struct keeper_limits *keep);
+void node_set_keep(struct node *node, const struct retention_limits *keep);
 /* Change `format` of struct core_config. */
 void node_set_format(struct node *node, uint8_t format);
 

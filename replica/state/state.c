@@ -505,11 +505,12 @@ static void on_workers_readable(uv_poll_t *poll, int status, int events)
 }
 
 /* With an archive, old log goes there at once: it may be the only copy on another machine. */
-static struct keeper_limits limits_of(const struct state *s, unsigned days, size_t bytes)
+static struct retention_limits limits_of(const struct state *s, unsigned days,
+                                         size_t bytes)
 {
-    return (struct keeper_limits){.bytes = s->archive != NULL ? 0 : bytes,
-                                  .ms = days * UINT64_C(24 * 3600 * 1000),
-                                  .free = LEFT_FREE};
+    return (struct retention_limits){.bytes = s->archive != NULL ? 0 : bytes,
+                                     .ms = days * UINT64_C(24 * 3600 * 1000),
+                                     .free = LEFT_FREE};
 }
 
 static void take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
@@ -529,7 +530,7 @@ static void on_settings_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
     static struct state_settings new;
-    struct keeper_limits keep;
+    struct retention_limits keep;
     ssize_t len = recv(s->settings_fd, &new, sizeof new, MSG_DONTWAIT);
     enum err err;
 
