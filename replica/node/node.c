@@ -28,7 +28,7 @@ struct node {
     /* In the log. */
     struct holes holes;
     /* Each of these says itself where it is. */
-    struct kept kept;
+    struct compaction kept;
     struct making making;
     struct adoption adoption;
     struct refusals refusals;
@@ -477,7 +477,7 @@ static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 
 static enum err checkpoint_made(struct node *node, struct node_time now)
 {
-    enum err err = kept_add(&node->kept, &node->making.mark);
+    enum err err = compaction_add(&node->kept, &node->making.mark);
 
     node->made = now;
     node->making.wanted = node->making.wanted && changed(node);
@@ -495,7 +495,7 @@ enum err node_source(const struct node *node, struct checkpoint_source *source)
 void node_source_failed(struct node *node, uint64_t number)
 {
     if (number != 0 && number == node->kept.last.number)
-        kept_lose_last(&node->kept);
+        compaction_lose_last(&node->kept);
 }
 
 uint64_t node_checkpoint(const struct node *node)
@@ -597,13 +597,15 @@ static enum err end_make(struct node *node, struct node_time now)
 
 static bool has_needless(const struct node *node)
 {
-    return kept_has_needless(&node->kept, node->wal, adoption_needs(&node->adoption));
+    return compaction_has_needless(&node->kept, node->wal,
+                                   adoption_needs(&node->adoption));
 }
 
 static enum err release(struct node *node, uint64_t now_ms)
 {
     uint64_t first = wal_first(node->wal);
-    enum err err = kept_release(&node->kept, node->wal, adoption_needs(&node->adoption));
+    enum err err =
+        compaction_release(&node->kept, node->wal, adoption_needs(&node->adoption));
 
     if (wal_first(node->wal) != first)
         making_hurry(&node->making, now_ms);
@@ -622,8 +624,8 @@ static enum err make_room(struct node *node, uint64_t now_ms)
         !wal_nears_end(node->wal) || node_wants_back(node) > 0)
         return ERR_OK;
     making->missed = 0; /* Until the next one fails. */
-    err = kept_make_room(&node->kept, node->wal, adoption_needs(&node->adoption),
-                         node->config.core.crypto, bytes, &made_room);
+    err = compaction_make_room(&node->kept, node->wal, adoption_needs(&node->adoption),
+                               node->config.core.crypto, bytes, &made_room);
     if (made_room)
         making_repeat_relief(making, now_ms);
     else
@@ -633,12 +635,12 @@ static enum err make_room(struct node *node, uint64_t now_ms)
 
 static bool needs_relief(struct node *node)
 {
-    if (node->making.state != MAKING_LACKS_ROOM || node->kept.log == KEPT_COPIES)
+    if (node->making.state != MAKING_LACKS_ROOM || node->kept.log == COMPACTION_COPIES)
         return false;
     if (node->kept.alone)
         return true;
     if (!has_needless(node) &&
-        kept_wants_relief(&node->kept, node->wal, adoption_needs(&node->adoption)))
+        compaction_wants_relief(&node->kept, node->wal, adoption_needs(&node->adoption)))
         return true;
     making_waive_relief(&node->making);
     return false;
@@ -824,13 +826,14 @@ const struct wal *node_wal(const struct node *node)
 
 void node_keep(struct node *node, uint64_t lsn)
 {
-    kept_need(&node->kept, lsn);
+    compaction_need(&node->kept, lsn);
 }
 
 uint64_t node_wants_back(const struct node *node)
 {
     return node->making.lacks_segment && wal_nears_end(node->wal)
-               ? kept_for_peers(&node->kept, node->wal, adoption_needs(&node->adoption))
+               ? compaction_for_peers(&node->kept, node->wal,
+                                      adoption_needs(&node->adoption))
                : 0;
 }
 

@@ -33,16 +33,16 @@ static void pass_over(struct recovery *r, uint64_t number, enum err err)
 
 /* Checkpoints that are older than the one that was loaded, newest first. */
 struct older {
-    uint64_t numbers[KEPT_SEEN];
+    uint64_t numbers[COMPACTION_SEEN];
     size_t count;
 };
 
 /* The newest checkpoint that is whole. The one before it and the log, which is kept from there on, say the same. */
 static enum err load_checkpoint(struct recovery *r, struct older *older)
 {
-    uint64_t numbers[KEPT_SEEN];
+    uint64_t numbers[COMPACTION_SEEN];
     size_t count;
-    enum err err = kept_list(&r->kept, numbers, &count);
+    enum err err = compaction_list(&r->kept, numbers, &count);
 
     older->count = 0;
     r->kept.newest = count > 0 ? numbers[0] : 0;
@@ -137,7 +137,7 @@ static enum err recover(struct recovery *r)
         return err;
     load_before(r, &older);
     if (MUTANT(remove_early))
-        err = kept_remove(&r->kept, r->kept.before.number);
+        err = compaction_remove(&r->kept, r->kept.before.number);
     core_put_off_order(r->core);
     /* Without a checkpoint the mark is that of the log's beginning, which is needed then. */
     if (err == ERR_OK)
@@ -147,7 +147,7 @@ static enum err recover(struct recovery *r)
     /* It takes a second checkpoint, or the whole log, if the last one is damaged some day. */
     if (err == ERR_OK && r->kept.before.number == 0 && wal_first(r->wal) > 0)
         r->kept.alone = true;
-    return err == ERR_OK ? kept_remove(&r->kept, r->kept.before.number) : err;
+    return err == ERR_OK ? compaction_remove(&r->kept, r->kept.before.number) : err;
 }
 
 enum err recovery_run(const struct node_config *config, struct recovery *recovery)

@@ -17,7 +17,7 @@ struct recovery {
     /* Both are the caller's if recovery_run() returns ERR_OK. Else they are freed. */
     struct core *core;
     struct wal *wal;
-    struct kept kept;
+    struct compaction kept;
     /* Read from the log. */
     uint64_t blocks;
     /* Number of the newest checkpoint that the disk did not give; 0: it gave all. */
