@@ -29,7 +29,7 @@ struct node {
     struct holes holes;
     /* Each of these says itself where it is. */
     struct compaction kept;
-    struct making making;
+    struct preallocation making;
     struct adoption adoption;
     struct refusals refusals;
     struct search search;
@@ -88,7 +88,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
 void node_close(struct node *node)
 {
     retention_end(node->keeper);
-    making_close(&node->making);
+    preallocation_close(&node->making);
     search_clear(&node->search);
     adoption_close(&node->adoption);
     wal_close(node->wal);
@@ -581,13 +581,13 @@ static enum err adopt(struct node *node, struct node_time now)
 /* What a make leads to that has ended. */
 static enum err end_make(struct node *node, struct node_time now)
 {
-    switch (making_end(&node->making, node->wal, now.mono_ms)) {
-    case MAKING_SEGMENT:
+    switch (preallocation_end(&node->making, node->wal, now.mono_ms)) {
+    case PREALLOCATION_SEGMENT:
         return wal_segment_made(node->wal);
-    case MAKING_CHECKPOINT:
-    case MAKING_RELIEF:
+    case PREALLOCATION_CHECKPOINT:
+    case PREALLOCATION_RELIEF:
         return checkpoint_made(node, now);
-    case MAKING_ADOPTED:
+    case PREALLOCATION_ADOPTED:
         adoption_stand(&node->adoption);
         return ERR_OK;
     default:
@@ -608,51 +608,52 @@ static enum err release(struct node *node, uint64_t now_ms)
         compaction_release(&node->kept, node->wal, adoption_needs(&node->adoption));
 
     if (wal_first(node->wal) != first)
-        making_hurry(&node->making, now_ms);
+        preallocation_hurry(&node->making, now_ms);
     return err;
 }
 
 /* Soon counts will be refused, because there is room neither for a segment nor for the checkpoint that would let old log go. */
 static enum err make_room(struct node *node, uint64_t now_ms)
 {
-    struct making *making = &node->making;
+    struct preallocation *making = &node->making;
     uint64_t bytes = making->missed;
     bool made_room;
     enum err err;
 
-    if (bytes == 0 || making_is_under_way(making) || !making->lacks_segment ||
+    if (bytes == 0 || preallocation_is_under_way(making) || !making->lacks_segment ||
         !wal_nears_end(node->wal) || node_wants_back(node) > 0)
         return ERR_OK;
     making->missed = 0; /* Until the next one fails. */
     err = compaction_make_room(&node->kept, node->wal, adoption_needs(&node->adoption),
                                node->config.core.crypto, bytes, &made_room);
     if (made_room)
-        making_repeat_relief(making, now_ms);
+        preallocation_repeat_relief(making, now_ms);
     else
-        making_waive_relief(making);
+        preallocation_waive_relief(making);
     return err;
 }
 
 static bool needs_relief(struct node *node)
 {
-    if (node->making.state != MAKING_LACKS_ROOM || node->kept.log == COMPACTION_COPIES)
+    if (node->making.state != PREALLOCATION_LACKS_ROOM ||
+        node->kept.log == COMPACTION_COPIES)
         return false;
     if (node->kept.alone)
         return true;
     if (!has_needless(node) &&
         compaction_wants_relief(&node->kept, node->wal, adoption_needs(&node->adoption)))
         return true;
-    making_waive_relief(&node->making);
+    preallocation_waive_relief(&node->making);
     return false;
 }
 
 /* Begin a draft of this core, which is as of the log's end. */
-static enum err draft(struct node *node, enum making_state as, struct core *core)
+static enum err draft(struct node *node, enum preallocation_state as, struct core *core)
 {
     const struct wal_mark end = wal_mark(node->wal);
 
-    return making_draft(&node->making, as, core, &end, node->kept.newest + 1,
-                        &node->config.core);
+    return preallocation_draft(&node->making, as, core, &end, node->kept.newest + 1,
+                               &node->config.core);
 }
 
 /* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
@@ -661,7 +662,7 @@ static enum err draft_adopted(struct node *node)
     if (!is_level(node))
         return ERR_OK;
     return node->adoption.told_lsn > node->kept.last.mark.lsn
-               ? draft(node, MAKING_ADOPTED, node->adoption.core)
+               ? draft(node, PREALLOCATION_ADOPTED, node->adoption.core)
                : adoption_tell(&node->adoption, node->wal);
 }
 
@@ -676,8 +677,8 @@ static enum err draft_next(struct node *node, uint64_t now_ms)
     if (adoption_is_under_way(&node->adoption) && !relief)
         return draft_adopted(node);
     return (relief || checkpoint_due(node, now_ms)) &&
-                   !making_lacks_room(&node->making, now_ms)
-               ? draft(node, MAKING_CHECKPOINT, node->core)
+                   !preallocation_lacks_room(&node->making, now_ms)
+               ? draft(node, PREALLOCATION_CHECKPOINT, node->core)
                : ERR_OK;
 }
 
@@ -686,12 +687,13 @@ static enum err start_make(struct node *node, uint64_t now_ms)
     enum err err = ERR_OK;
 
     /* make_room() lets log go for the next checkpoint: that comes first. */
-    if (node->making.state == MAKING_LACKS_ROOM && node->kept.alone && has_needless(node))
+    if (node->making.state == PREALLOCATION_LACKS_ROOM && node->kept.alone &&
+        has_needless(node))
         return ERR_OK;
     /* A draft is of what is durable. If blocks were put off, the next call flushes them first: flush_due(). */
     if (node->making.draft == NULL && !core_unwritten(node->core))
         err = draft_next(node, now_ms);
-    return err == ERR_OK ? making_start(&node->making, node->wal) : err;
+    return err == ERR_OK ? preallocation_start(&node->making, node->wal) : err;
 }
 
 /* ---- what is not on the way of a count ---- */
@@ -704,7 +706,8 @@ static bool flush_due(const struct node *node, uint64_t now_ms)
     return core_unwritten(node->core) &&
            (!shares(node, now_ms) || adoption_is_under_way(&node->adoption) ||
             (node->making.draft == NULL &&
-             (node->making.state == MAKING_LACKS_ROOM || checkpoint_due(node, now_ms))));
+             (node->making.state == PREALLOCATION_LACKS_ROOM ||
+              checkpoint_due(node, now_ms))));
 }
 
 static enum err go_on_searching(struct node *node, uint64_t now_ms)
@@ -726,7 +729,7 @@ static enum err maintain(struct node *node, struct node_time now)
     if (err == ERR_OK)
         err = retention_turn(node->keeper, now.wall_ms);
     if (err == ERR_OK)
-        err = making_encode(&node->making, slice(node));
+        err = preallocation_encode(&node->making, slice(node));
     if (err == ERR_OK)
         err = go_on_searching(node, now.mono_ms);
     if (err == ERR_OK)
@@ -735,14 +738,14 @@ static enum err maintain(struct node *node, struct node_time now)
         err = release(node, now.mono_ms);
     if (err == ERR_OK)
         err = make_room(node, now.mono_ms);
-    if (err == ERR_OK && making_may_start(&node->making, node->wal, now.mono_ms))
+    if (err == ERR_OK && preallocation_may_start(&node->making, node->wal, now.mono_ms))
         err = start_make(node, now.mono_ms);
     return err;
 }
 
 bool node_has_slice(const struct node *node)
 {
-    return making_encodes(&node->making) || adoption_has_slice(&node->adoption) ||
+    return preallocation_encodes(&node->making) || adoption_has_slice(&node->adoption) ||
            has_needless(node) || search_goes_on(&node->search);
 }
 
@@ -750,10 +753,10 @@ static uint64_t next_make(const struct node *node, uint64_t now_ms)
 {
     if (node_has_slice(node))
         return now_ms;
-    if (making_is_under_way(&node->making))
+    if (preallocation_is_under_way(&node->making))
         return UINT64_MAX; /* Its end calls. */
-    if (node->making.state != MAKING_NOTHING)
-        return making_retry_ms(&node->making, node->wal);
+    if (node->making.state != PREALLOCATION_NOTHING)
+        return preallocation_retry_ms(&node->making, node->wal);
     return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
 }
 
@@ -801,8 +804,8 @@ void node_want_checkpoint(struct node *node)
 
 bool node_busy(const struct node *node)
 {
-    return making_is_under_way(&node->making) || core_unwritten(node->core) ||
-           (node->making.state == MAKING_NOTHING &&
+    return preallocation_is_under_way(&node->making) || core_unwritten(node->core) ||
+           (node->making.state == PREALLOCATION_NOTHING &&
             (node->making.wanted || node->making.draft != NULL ||
              adoption_is_under_way(&node->adoption)));
 }

@@ -21,9 +21,9 @@ static size_t requests_for(uint64_t room)
     return room < MAKE_SHORT ? MAKE_REQUESTS_SHORT : SIZE_MAX;
 }
 
-enum err making_draft(struct making *m, enum making_state as, struct core *core,
-                      const struct wal_mark *end, uint64_t number,
-                      const struct core_config *config)
+enum err preallocation_draft(struct preallocation *m, enum preallocation_state as,
+                             struct core *core, const struct wal_mark *end,
+                             uint64_t number, const struct core_config *config)
 {
     assert(m->draft == NULL);
     m->draft_as = as;
@@ -33,19 +33,20 @@ enum err making_draft(struct making *m, enum making_state as, struct core *core,
                                 number, config->crypto, &config->key, &m->draft);
 }
 
-bool making_encodes(const struct making *m)
+bool preallocation_encodes(const struct preallocation *m)
 {
     return m->draft != NULL && checkpoint_draft_file(m->draft) == NULL;
 }
 
-enum err making_encode(struct making *m, size_t items)
+enum err preallocation_encode(struct preallocation *m, size_t items)
 {
-    enum err err = making_encodes(m) ? checkpoint_draft_step(m->draft, items) : ERR_OK;
+    enum err err =
+        preallocation_encodes(m) ? checkpoint_draft_step(m->draft, items) : ERR_OK;
 
     return err == ERR_AGAIN ? ERR_OK : err;
 }
 
-static void drop_draft(struct making *m)
+static void drop_draft(struct preallocation *m)
 {
     if (m->draft != NULL)
         checkpoint_draft_free(m->draft);
@@ -54,12 +55,12 @@ static void drop_draft(struct making *m)
 
 /* ---- the disk ---- */
 
-bool making_is_under_way(const struct making *m)
+bool preallocation_is_under_way(const struct preallocation *m)
 {
-    return m->state >= MAKING_SEGMENT;
+    return m->state >= PREALLOCATION_SEGMENT;
 }
 
-uint64_t making_retry_ms(const struct making *m, const struct wal *wal)
+uint64_t preallocation_retry_ms(const struct preallocation *m, const struct wal *wal)
 {
     bool soon =
         (m->lacks_segment || m->missed > 0) && !m->takes_last && wal_nears_end(wal);
@@ -67,19 +68,20 @@ uint64_t making_retry_ms(const struct making *m, const struct wal *wal)
     return m->retry_ms - (soon ? MAKE_RETRY_MS - MAKE_SOON_MS : 0);
 }
 
-bool making_may_start(const struct making *m, const struct wal *wal, uint64_t now_ms)
+bool preallocation_may_start(const struct preallocation *m, const struct wal *wal,
+                             uint64_t now_ms)
 {
-    return m->state == MAKING_NOTHING ||
-           (!making_is_under_way(m) && now_ms >= making_retry_ms(m, wal));
+    return m->state == PREALLOCATION_NOTHING ||
+           (!preallocation_is_under_way(m) && now_ms >= preallocation_retry_ms(m, wal));
 }
 
-void making_hurry(struct making *m, uint64_t now_ms)
+void preallocation_hurry(struct preallocation *m, uint64_t now_ms)
 {
     if (m->lacks_segment)
         m->retry_ms = now_ms;
 }
 
-bool making_lacks_room(struct making *m, uint64_t now_ms)
+bool preallocation_lacks_room(struct preallocation *m, uint64_t now_ms)
 {
     if (m->missed == 0 || m->disk->ops->room(m->disk) >= m->missed)
         return false;
@@ -87,31 +89,32 @@ bool making_lacks_room(struct making *m, uint64_t now_ms)
     return true;
 }
 
-void making_waive_relief(struct making *m)
+void preallocation_waive_relief(struct preallocation *m)
 {
-    assert(!making_is_under_way(m));
-    m->state = MAKING_FAILED;
+    assert(!preallocation_is_under_way(m));
+    m->state = PREALLOCATION_FAILED;
     m->takes_last = true;
 }
 
-void making_repeat_relief(struct making *m, uint64_t now_ms)
+void preallocation_repeat_relief(struct preallocation *m, uint64_t now_ms)
 {
-    assert(!making_is_under_way(m));
-    m->state = MAKING_LACKS_ROOM;
+    assert(!preallocation_is_under_way(m));
+    m->state = PREALLOCATION_LACKS_ROOM;
     m->retry_ms = now_ms;
 }
 
-enum err making_start(struct making *m, struct wal *wal)
+enum err preallocation_start(struct preallocation *m, struct wal *wal)
 {
-    bool relief = m->state == MAKING_LACKS_ROOM && m->draft != NULL;
+    bool relief = m->state == PREALLOCATION_LACKS_ROOM && m->draft != NULL;
 
     if (!relief && wal_wants_segment(wal, &m->make)) {
         m->make.spare = m->takes_last ? 0 : m->make.size / SPARE;
-        m->state = MAKING_SEGMENT;
-    } else if (m->draft != NULL && !making_encodes(m)) {
+        m->state = PREALLOCATION_SEGMENT;
+    } else if (m->draft != NULL && !preallocation_encodes(m)) {
         m->make = *checkpoint_draft_file(m->draft);
-        m->state =
-            relief && m->draft_as == MAKING_CHECKPOINT ? MAKING_RELIEF : m->draft_as;
+        m->state = relief && m->draft_as == PREALLOCATION_CHECKPOINT
+                       ? PREALLOCATION_RELIEF
+                       : m->draft_as;
     } else {
         return ERR_OK;
     }
@@ -119,15 +122,16 @@ enum err making_start(struct making *m, struct wal *wal)
 }
 
 /* Logged when trouble begins and when it ends, not every second. */
-static void make_failed(struct making *m, enum err err, const struct wal *wal,
+static void make_failed(struct preallocation *m, enum err err, const struct wal *wal,
                         uint64_t now_ms)
 {
-    m->wanted = m->wanted || m->state == MAKING_CHECKPOINT;
-    if (m->state == MAKING_SEGMENT)
+    m->wanted = m->wanted || m->state == PREALLOCATION_CHECKPOINT;
+    if (m->state == PREALLOCATION_SEGMENT)
         m->lacks_segment = err == ERR_FULL;
     else
         m->missed = err == ERR_FULL ? m->make.size : 0;
-    m->state = m->state == MAKING_SEGMENT ? MAKING_LACKS_ROOM : MAKING_FAILED;
+    m->state = m->state == PREALLOCATION_SEGMENT ? PREALLOCATION_LACKS_ROOM
+                                                 : PREALLOCATION_FAILED;
     m->retry_ms = now_ms + MAKE_RETRY_MS;
     if (m->full)
         return;
@@ -138,34 +142,36 @@ static void make_failed(struct making *m, enum err err, const struct wal *wal,
                                 : "new counts are refused until there is room");
 }
 
-enum making_state making_end(struct making *m, const struct wal *wal, uint64_t now_ms)
+enum preallocation_state preallocation_end(struct preallocation *m, const struct wal *wal,
+                                           uint64_t now_ms)
 {
-    const enum making_state what = m->state;
-    enum err err = making_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_AGAIN;
+    const enum preallocation_state what = m->state;
+    enum err err =
+        preallocation_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_AGAIN;
 
     if (err == ERR_AGAIN)
-        return MAKING_NOTHING;
-    if (what != MAKING_SEGMENT)
+        return PREALLOCATION_NOTHING;
+    if (what != PREALLOCATION_SEGMENT)
         drop_draft(m);
     if (err != ERR_OK) {
         make_failed(m, err, wal, now_ms);
-        return MAKING_NOTHING;
+        return PREALLOCATION_NOTHING;
     }
-    m->state = MAKING_NOTHING;
-    if (what == MAKING_SEGMENT)
+    m->state = PREALLOCATION_NOTHING;
+    if (what == PREALLOCATION_SEGMENT)
         m->lacks_segment = m->takes_last = false;
     else
         m->missed = 0;
-    if (m->full && what != MAKING_RELIEF) {
+    if (m->full && what != PREALLOCATION_RELIEF) {
         log_info("%s was made: all is well again", m->make.name);
         m->full = false;
     }
     return what;
 }
 
-void making_close(struct making *m)
+void preallocation_close(struct preallocation *m)
 {
-    enum err err = making_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_OK;
+    enum err err = preallocation_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_OK;
 
     assert(err != ERR_AGAIN);
     drop_draft(m);
