@@ -223,7 +223,7 @@ static size_t move_known(struct core *core, size_t most)
 
         count->item = core_item_here(core, count->item);
         if (count->item != NULL)
-            known_add(core->known, count);
+            shared_requests_add(core->known, count);
     }
     return most;
 }

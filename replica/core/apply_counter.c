@@ -59,7 +59,7 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
         return false;
     core_hear_note(core, op);
     if (!core->adopting)
-        known_apply(core->known, op, item, vote_origin(&from->at.stream));
+        shared_requests_apply(core->known, op, item, vote_origin(&from->at.stream));
     if ((from->claimed || is_known_repeat(core, from->stream, op)) &&
         !core_claim_op(core, op, item, place_of(from)))
         return false;

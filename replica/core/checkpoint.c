@@ -17,7 +17,7 @@ size_t core_encoded_max(const struct core *core)
         bytes += 32 + components[i]->store->encoded_max(core->state[i]);
     return bytes + 65 + requests_count(core->requests) * (ID_BYTES + 1 + 5 * 10 + 1) +
            final_unnumbered(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
-           requests_count(core->known) * KNOWN_BYTES_MAX;
+           requests_count(core->known) * SHARED_REQUESTS_BYTES_MAX;
 }
 
 /* Components that have anything to encode. */
@@ -284,7 +284,7 @@ static bool snapshot_known(struct core_snapshot *s, struct writer *w, size_t ite
     if (s->next_known == 0)
         write_varint(w, s->known_count);
     for (; s->next_known < s->known_count && items > 0; items--)
-        known_encode(&s->known[s->next_known++], w);
+        shared_requests_encode(&s->known[s->next_known++], w);
     return s->next_known == s->known_count;
 }
 
@@ -327,10 +327,10 @@ static enum err decode_known(struct core *core, struct reader *r, struct item **
         struct request known;
         uint64_t item;
 
-        if (known_decode(&known, &item, r) != ERR_OK || item >= items)
+        if (shared_requests_decode(&known, &item, r) != ERR_OK || item >= items)
             return ERR_MALFORMED;
         known.item = list[item];
-        known_add(core->known, &known);
+        shared_requests_add(core->known, &known);
     }
     core->saves_known = true;
     return r->bad ? ERR_MALFORMED : ERR_OK;

@@ -146,7 +146,7 @@ bool core_takes_final_only(const struct core *core, const struct wait *wait)
 /* True if its id was used for another count before. */
 static bool is_another(const struct core *core, const struct request *request)
 {
-    const struct request *first = known_first(core->known, &request->id);
+    const struct request *first = shared_requests_first(core->known, &request->id);
 
     return request->other ||
            (first != NULL && !first->elsewhere &&
@@ -184,7 +184,7 @@ struct msg_answer core_known_answer(const struct core *core, const struct reques
 /* Another count of the request came first, and etcd no longer tells its number. */
 static struct msg_answer answer_gone(const struct core *core, const struct wait *wait)
 {
-    const struct request *first = known_first(core->known, &wait->id);
+    const struct request *first = shared_requests_first(core->known, &wait->id);
 
     return first != NULL && !first->elsewhere
                ? core_known_answer(core, first, wait)

@@ -91,7 +91,7 @@ static const struct request *first_of(const struct core *core,
                                       const struct request *known)
 {
     const struct request *first =
-        known->shared ? known_first(core->known, &known->id) : NULL;
+        known->shared ? shared_requests_first(core->known, &known->id) : NULL;
 
     return first != NULL && !first->elsewhere ? first : known;
 }
@@ -312,7 +312,7 @@ static enum core_verdict count(struct core *core, const struct msg_ask *req,
     if (wait.item != NULL)
         return repeat_vote(core, &wait, rep);
     first = req->shared && !req->votes && !MUTANT(forget_known)
-                ? known_first(core->known, &wait.id)
+                ? shared_requests_first(core->known, &wait.id)
                 : NULL;
     if (first != NULL && !first->elsewhere && !is_same(first, req))
         return refuse(rep, STATUS_ERROR);

@@ -82,12 +82,12 @@ struct requests *core_requests(const struct core *core)
     return core->requests;
 }
 
-struct requests *core_known(const struct core *core)
+struct requests *core_shared_requests(const struct core *core)
 {
     return core->known;
 }
 
-void core_save_known(struct core *core)
+void core_save_shared_requests(struct core *core)
 {
     core->saves_known = true;
 }

@@ -48,9 +48,9 @@ struct counters *core_counters(const struct core *core);
 void *core_held_by(const struct core *core, uint8_t component);
 /* This node's own requests; and those that all nodes' blocks tell of (tables/shared_requests.h). */
 struct requests *core_requests(const struct core *core);
-struct requests *core_known(const struct core *core);
+struct requests *core_shared_requests(const struct core *core);
 /* All members read checkpoints with the second: from now on they have it. */
-void core_save_known(struct core *core);
+void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
 /* Where this node's own history ends. */
 struct own_place core_last_place(const struct core *core);

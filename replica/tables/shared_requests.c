@@ -13,7 +13,7 @@ static struct request *older(const struct request *count)
                                                                          : NULL;
 }
 
-void known_add(struct requests *known, const struct request *count)
+void shared_requests_add(struct requests *known, const struct request *count)
 {
     struct request new = *count;
 
@@ -41,20 +41,21 @@ static void tell(struct requests *known, const struct op *op, uint64_t origin,
     }
 }
 
-void known_apply(struct requests *known, const struct op *op, struct item *item,
-                 uint64_t origin)
+void shared_requests_apply(struct requests *known, const struct op *op, struct item *item,
+                           uint64_t origin)
 {
     struct first first;
 
     if (op->kind == OP_ADD_SHARED)
-        known_add(known, &(struct request){.id = op->id,
-                                           .item = item,
-                                           .value = op->value,
-                                           .number = (int64_t)((uint64_t)op->before +
-                                                               (uint64_t)op->value),
-                                           .place = {origin, op->epoch},
-                                           .state = NUMBER_OPEN,
-                                           .shared = true});
+        shared_requests_add(known,
+                            &(struct request){.id = op->id,
+                                              .item = item,
+                                              .value = op->value,
+                                              .number = (int64_t)((uint64_t)op->before +
+                                                                  (uint64_t)op->value),
+                                              .place = {origin, op->epoch},
+                                              .state = NUMBER_OPEN,
+                                              .shared = true});
     else if (op->kind == OP_REPEATED && op_first(op, &first) == ERR_OK)
         tell(known, op, origin, &first);
 }
@@ -69,7 +70,8 @@ static bool is_before(const struct request *a, const struct request *b)
     return a->place.number <= b->place.number;
 }
 
-const struct request *known_first(const struct requests *known, const struct id *id)
+const struct request *shared_requests_first(const struct requests *known,
+                                            const struct id *id)
 {
     const struct request *count = requests_find(known, id), *best = count;
 
@@ -82,7 +84,7 @@ const struct request *known_first(const struct requests *known, const struct id 
 /* Of an encoded count: its state, and this if it was taken back. */
 enum { TAKEN_BACK_BIT = 4 };
 
-void known_encode(const struct request *count, struct writer *w)
+void shared_requests_encode(const struct request *count, struct writer *w)
 {
     write_bytes(w, count->id.byte, ID_BYTES);
     write_varint(w, count->item->rank);
@@ -93,7 +95,7 @@ void known_encode(const struct request *count, struct writer *w)
     write_u8(w, (uint8_t)(count->state | (count->elsewhere ? TAKEN_BACK_BIT : 0)));
 }
 
-enum err known_decode(struct request *count, uint64_t *item, struct reader *r)
+enum err shared_requests_decode(struct request *count, uint64_t *item, struct reader *r)
 {
     uint8_t state;
 

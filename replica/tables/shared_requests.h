@@ -10,17 +10,18 @@
 #include "replica/tables/requests.h"
 
 /* An op of any node was applied to the item. */
-void known_apply(struct requests *known, const struct op *op, struct item *item,
-                 uint64_t origin);
+void shared_requests_apply(struct requests *known, const struct op *op, struct item *item,
+                           uint64_t origin);
 /* From a checkpoint, or another memory: its `next` does not matter. */
-void known_add(struct requests *known, const struct request *count);
+void shared_requests_add(struct requests *known, const struct request *count);
 /* The count that holds; if that is not here yet, one that was taken back, whose item and value may be others. NULL: the request is
  * not known. Good until the next change. */
-const struct request *known_first(const struct requests *known, const struct id *id);
+const struct request *shared_requests_first(const struct requests *known,
+                                            const struct id *id);
 
 /* In a checkpoint; the item by its rank. ERR_MALFORMED */
-enum { KNOWN_BYTES_MAX = ID_BYTES + 3 * 10 + 8 + 10 + 1 };
-void known_encode(const struct request *count, struct writer *w);
-enum err known_decode(struct request *count, uint64_t *item, struct reader *r);
+enum { SHARED_REQUESTS_BYTES_MAX = ID_BYTES + 3 * 10 + 8 + 10 + 1 };
+void shared_requests_encode(const struct request *count, struct writer *w);
+enum err shared_requests_decode(struct request *count, uint64_t *item, struct reader *r);
 
 #endif

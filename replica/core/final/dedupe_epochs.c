@@ -31,7 +31,8 @@ bool core_may_tell_ids(struct core *core)
 static const struct request *known_before(const struct core *core,
                                           const struct shared_id *told)
 {
-    const struct request *first = known_first(core_known(core), &told->id),
+    const struct request *first =
+                             shared_requests_first(core_shared_requests(core), &told->id),
                          *own = requests_find(core_requests(core), &told->id);
 
     return first != NULL && own != NULL &&

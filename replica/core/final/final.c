@@ -95,7 +95,7 @@ void core_set_members(struct core *core, size_t members, uint8_t reads)
     core_final(core)->members = members;
     know_members(core, reads, core_final(core)->older);
     if (reads >= READS_SPELLINGS)
-        core_save_known(core);
+        core_save_shared_requests(core);
 }
 
 bool core_knows_members(const struct core *core)
