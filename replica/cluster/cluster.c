@@ -362,7 +362,7 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
         warden_status_read(c->board, &c->news);
         report = c->news.report;
     }
-    report.final = core_told_status(c->core) == STATUS_FINAL;
+    report.final = core_etcd_status_response(c->core) == STATUS_FINAL;
     see_peers(c, &report, now_ms);
     due_ms = membership_turn(&c->council, &report, now_ms);
     /* A failure was logged, and the steward tries again later. */

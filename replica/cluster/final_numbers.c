@@ -84,7 +84,7 @@ void finals_set(struct finals *f, const struct conf_etcd *settings)
 
         etcd_free(f->etcd);
         f->etcd = NULL;
-        core_told(core, &unknown);
+        core_etcd_response(core, &unknown);
     }
     /* Another era is another etcd, which has yet to say what it knows. */
     if (settings->era != f->settings.era)
@@ -109,12 +109,13 @@ static void on_answer(void *arg, const struct kv_answer *answer)
 
     note_answer(f, answer->outcome);
     read_password_again(f);
-    f->config.taken(f->config.arg, node_told(f->config.node, answer, node_time_now()));
+    f->config.taken(f->config.arg,
+                    node_etcd_response(f->config.node, answer, node_time_now()));
 }
 
 static void say_change(struct finals *f)
 {
-    bool given = core_told_status(node_core(f->config.node)) == STATUS_FINAL;
+    bool given = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
 
     if (given == f->given)
         return;
@@ -137,9 +138,9 @@ void finals_turn(struct finals *f, struct node_time now, uint64_t *next_ms)
     if (node_ask(f->config.node, now, &request)) {
         f->asked_us = clock_mono_us();
         if (etcd_ask(f->etcd, &request, ANSWER_MS, on_answer, f) != ERR_OK)
-            core_told(core, &unknown);
+            core_etcd_response(core, &unknown);
     }
-    *next_ms = core_ask_due(core);
+    *next_ms = core_etcd_request_due(core);
     say_change(f);
 }
 

@@ -169,9 +169,10 @@ static int status_cluster(json_t *status, const struct control_view *view)
         return 0;
     more = json_pack(
         "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}", "digest",
-        json_digest(view->core), "numbers", status_name(core_told_status(view->core)),
-        "giver", giver_row(core_giver(view->core))->name, "joining",
-        !core_is_open(view->core), "peer_listen",
+        json_digest(view->core), "numbers",
+        status_name(core_etcd_status_response(view->core)), "giver",
+        giver_row(core_giver(view->core))->name, "joining", !core_is_open(view->core),
+        "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",
@@ -295,7 +296,7 @@ static json_t *do_short_status(const struct control_view *view, const json_t *re
     (void)request;
     return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
                      view->about.node_name, "numbers",
-                     status_name(core_told_status(view->core)), "joining",
+                     status_name(core_etcd_status_response(view->core)), "joining",
                      !core_is_open(view->core), "full", view->figures.full);
 }
 

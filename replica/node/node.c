@@ -429,12 +429,12 @@ enum err node_retire(struct node *node, const struct core_retirement *wanted,
 bool node_ask(struct node *node, struct node_time now, struct kv_request *request)
 {
     core_time(node->core, now.mono_ms);
-    return core_ask(node->core, request);
+    return core_etcd_request(node->core, request);
 }
 
 /* What the log has no room for is not taken down: the core reads it again later. */
-enum err node_told(struct node *node, const struct kv_answer *answer,
-                   struct node_time now)
+enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
+                            struct node_time now)
 {
     static const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
     /* Blocks of others that wait for a sync share that of the notes. */
@@ -444,7 +444,8 @@ enum err node_told(struct node *node, const struct kv_answer *answer,
         err = log_member(node);
     if (err != ERR_OK)
         return err;
-    core_told(node->core, wal_room(node->wal) >= CORE_NOTES_BYTES ? answer : &unknown);
+    core_etcd_response(node->core,
+                       wal_room(node->wal) >= CORE_NOTES_BYTES ? answer : &unknown);
     return node_flush(node, now);
 }
 

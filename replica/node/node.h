@@ -79,12 +79,12 @@ enum err node_retire(struct node *node, const struct core_retirement *wanted,
                      struct node_time now, enum status *status);
 void node_get(const struct node *node, const struct msg_ask *req, struct msg_answer *rep);
 
-/* As core_ask(): true if there is something to ask etcd. To be called after each commit, and at core_ask_due(). */
+/* As core_etcd_request(): true if there is something to ask etcd. To be called after each commit, and at core_etcd_request_due(). */
 bool node_ask(struct node *node, struct node_time now, struct kv_request *request);
-/* As core_told(); what follows from the answer is durable when this returns. Commits what was gathered before.
+/* As core_etcd_response(); what follows from the answer is durable when this returns. Commits what was gathered before.
  * Errors: as node_commit(). */
-enum err node_told(struct node *node, const struct kv_answer *answer,
-                   struct node_time now);
+enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
+                            struct node_time now);
 
 /* A block from a peer: taken into the log where it continues what is held. It counts as held once
  * node_commit() is through. *taken says what became of it; CORE_GAP also where the log has no room now.

@@ -62,8 +62,8 @@ static void view_of(struct node *node, const struct network *network,
 
     node_figures(node, &f);
     *v = (struct gauges_view){.joining = !core_is_open(node_core(node)),
-                              .provisional =
-                                  core_told_status(node_core(node)) == STATUS_PROVISIONAL,
+                              .provisional = core_etcd_status_response(node_core(node)) ==
+                                             STATUS_PROVISIONAL,
                               .full = f.full,
                               .counters = f.core.items,
                               .streams = f.core.streams,

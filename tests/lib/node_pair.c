@@ -71,7 +71,7 @@ void share(struct node *from, struct node *to)
 
 void tell(struct node *node, const struct kv_answer *answer)
 {
-    core_told(node->core, answer);
+    core_etcd_response(node->core, answer);
     commit(node);
 }
 
@@ -87,11 +87,11 @@ bool ask(struct node *node)
 
     commit(node);
     /* It may wait a moment for more callers. */
-    if (core_ask_due(node->core) > now_ms &&
-        core_ask_due(node->core) <= now_ms + FINAL_CROWD_MS)
-        now_ms = core_ask_due(node->core);
+    if (core_etcd_request_due(node->core) > now_ms &&
+        core_etcd_request_due(node->core) <= now_ms + FINAL_CROWD_MS)
+        now_ms = core_etcd_request_due(node->core);
     core_time(node->core, now_ms);
-    if (!core_ask(node->core, &request))
+    if (!core_etcd_request(node->core, &request))
         return false;
     if (request.kind == KV_MEMBERS && !names_members)
         tell(node, &(struct kv_answer){.outcome = KV_ANSWERED, .term = STORE_FIRST_TERM});
@@ -112,7 +112,7 @@ void claim_unheard(struct node *node)
 {
     struct kv_request request;
 
-    cr_assert(core_ask(node->core, &request));
+    cr_assert(core_etcd_request(node->core, &request));
     cr_assert_gt(request.txn.compare_count, 0);
     cr_assert(store_ask(store, &request)->held);
     tell_nothing(node);

@@ -56,7 +56,7 @@ enum giver core_giver(const struct core *core)
     return can_read(core_final(core)) ? core_final(core)->giver : GIVER_UPGRADE;
 }
 
-enum status core_told_status(const struct core *core)
+enum status core_etcd_status_response(const struct core *core)
 {
     return giver_row(core_giver(core))->told;
 }

@@ -227,7 +227,7 @@ static bool may_open(const struct core *core)
            core_all_have_entered(core);
 }
 
-bool core_ask(struct core *core, struct kv_request *request)
+bool core_etcd_request(struct core *core, struct kv_request *request)
 {
     struct final *f = core_final(core);
 
@@ -294,7 +294,7 @@ bool core_ask(struct core *core, struct kv_request *request)
     return true;
 }
 
-uint64_t core_ask_due(const struct core *core)
+uint64_t core_etcd_request_due(const struct core *core)
 {
     const struct final *f = core_final(core);
     uint64_t due = f->not_before_ms;

@@ -308,7 +308,7 @@ static void take_answer(struct core *core, enum asking asked,
     }
 }
 
-void core_told(struct core *core, const struct kv_answer *answer)
+void core_etcd_response(struct core *core, const struct kv_answer *answer)
 {
     struct final *f = core_final(core);
     enum asking asked = f->asked;

@@ -148,7 +148,7 @@ void sim_etcd_configure(struct member *m)
     if (m->cluster->etcd == NULL)
         return;
     m->asked++;
-    core_told(core, &unknown);
+    core_etcd_response(core, &unknown);
     core_set_store(core, m->without_etcd ? NULL : "/tally");
     core_set_number_wait(core, (uint32_t)m->cluster->plan.number_wait_ms,
                          m->cluster->plan.late_fails);
@@ -170,7 +170,7 @@ uint64_t sim_etcd_ask(struct member *m)
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
         store_net_ask(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
     }
-    due = core_ask_due(node_core(m->process));
+    due = core_etcd_request_due(node_core(m->process));
     return due <= now.mono_ms ? now.mono_ms + 10 : due;
 }
 

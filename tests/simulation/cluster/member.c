@@ -656,7 +656,7 @@ void member_told(struct member *m, const struct kv_answer *answer)
         return;
     }
     ledger_applied(&m->ledger);
-    if (!alive(m, node_told(m->process, answer, member_time(m)))) {
+    if (!alive(m, node_etcd_response(m->process, answer, member_time(m)))) {
         member_bury(m, false);
         return;
     }

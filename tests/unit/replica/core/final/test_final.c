@@ -139,7 +139,7 @@ static struct kv_request *delayed(struct node *node)
 {
     struct kv_request request, *copy;
 
-    cr_assert(core_ask(node->core, &request));
+    cr_assert(core_etcd_request(node->core, &request));
     copy = malloc(sizeof *copy + kv_request_size(&request));
     cr_assert_not_null(copy);
     kv_request_copy(copy, &request, copy + 1);
@@ -436,7 +436,7 @@ static void ask_without_members(bool by_store)
     restart_from_log(&b, 21);
     for (int i = 0; i < 20; i++, now_ms += 1000) {
         core_time(b.core, now_ms);
-        if (core_ask(b.core, &request))
+        if (core_etcd_request(b.core, &request))
             tell(&b, request.kind == KV_MEMBERS ? &refused : store_ask(store, &request));
     }
 }
@@ -457,17 +457,17 @@ Test(final, nobody_waits_while_etcd_is_known_to_be_away)
 {
     struct kv_request request;
 
-    cr_expect_eq(core_told_status(a.core), STATUS_FINAL);
+    cr_expect_eq(core_etcd_status_response(a.core), STATUS_FINAL);
     for (uint64_t end_ms = now_ms + 10000; now_ms < end_ms; now_ms += STEP_MS) {
         core_time(a.core, now_ms);
-        if (core_ask(a.core, &request))
+        if (core_etcd_request(a.core, &request))
             tell_nothing(&a);
     }
-    cr_expect_eq(core_told_status(a.core), STATUS_PROVISIONAL);
+    cr_expect_eq(core_etcd_status_response(a.core), STATUS_PROVISIONAL);
     call(&a, 3, "hits", 1);
     expect_heard(3, STATUS_PROVISIONAL, 11);
     pass(2000);
-    cr_expect_eq(core_told_status(a.core), STATUS_FINAL);
+    cr_expect_eq(core_etcd_status_response(a.core), STATUS_FINAL);
 }
 
 /* Others may still hold what the one that is gone has said, so its own order is not enough. */

@@ -291,7 +291,7 @@ Test(final_votes, etcd_forgets_them_also_if_it_or_the_node_was_away)
     call_to_vote(&a, 1, VOTER, "hits");
     ask_all(&a);
     end_vote(&a, 9000, true);
-    cr_assert(core_ask(a.core, &lost));
+    cr_assert(core_etcd_request(a.core, &lost));
     tell_nothing(&a);
     cr_assert_eq(ids_in_etcd(), 1);
     restart_from_checkpoint(&a, 60);
@@ -305,7 +305,7 @@ static void ask_but_claim_nothing(struct node *node)
     struct kv_request request;
 
     core_time(node->core, now_ms);
-    if (!core_ask(node->core, &request))
+    if (!core_etcd_request(node->core, &request))
         return;
     if (request.txn.compare_count > 0)
         tell_nothing(node);
