@@ -12,8 +12,8 @@
  * request come to nothing. */
 enum { ANSWER_MS = 1000 };
 
-struct finals {
-    struct finals_config config;
+struct final_numbers {
+    struct final_numbers_config config;
     struct conf_etcd settings;
     char password[CONF_PASSWORD_MAX + 1];
     struct etcd *etcd; /* NULL: none is asked */
@@ -22,9 +22,9 @@ struct finals {
     bool given; /* numbers were FINAL when that was last said */
 };
 
-struct finals *finals_new(const struct finals_config *config)
+struct final_numbers *final_numbers_new(const struct final_numbers_config *config)
 {
-    struct finals *f = calloc(1, sizeof *f);
+    struct final_numbers *f = calloc(1, sizeof *f);
 
     if (f != NULL)
         f->config = *config;
@@ -33,7 +33,7 @@ struct finals *finals_new(const struct finals_config *config)
 
 /* etcd may have refused the password, and people correct its file. etcd_new() keeps a pointer to f->password, so the next
  * login has what is there. */
-static void read_password_again(struct finals *f)
+static void read_password_again(struct final_numbers *f)
 {
     char password[CONF_PASSWORD_MAX + 1];
     struct conf_error error;
@@ -53,7 +53,7 @@ static const char *given(const char *text)
     return text[0] != '\0' ? text : NULL;
 }
 
-static enum err open_etcd(struct finals *f)
+static enum err open_etcd(struct final_numbers *f)
 {
     const struct conf_etcd *s = &f->settings;
     struct etcd_config config = {.loop = f->config.loop,
@@ -74,7 +74,7 @@ static enum err open_etcd(struct finals *f)
     return etcd_new(&config, &f->etcd);
 }
 
-void finals_set(struct finals *f, const struct conf_etcd *settings)
+void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings)
 {
     struct core *core = node_core(f->config.node);
 
@@ -95,7 +95,7 @@ void finals_set(struct finals *f, const struct conf_etcd *settings)
     core_set_store(core, f->etcd != NULL ? f->settings.prefix : NULL);
 }
 
-static void note_answer(struct finals *f, enum kv_outcome outcome)
+static void note_answer(struct final_numbers *f, enum kv_outcome outcome)
 {
     if (outcome == KV_ANSWERED || outcome == KV_COMPACTED)
         times_add(f->config.answers, clock_mono_us() - f->asked_us);
@@ -105,7 +105,7 @@ static void note_answer(struct finals *f, enum kv_outcome outcome)
 
 static void on_answer(void *arg, const struct kv_answer *answer)
 {
-    struct finals *f = arg;
+    struct final_numbers *f = arg;
 
     note_answer(f, answer->outcome);
     read_password_again(f);
@@ -113,7 +113,7 @@ static void on_answer(void *arg, const struct kv_answer *answer)
                     node_etcd_response(f->config.node, answer, node_time_now()));
 }
 
-static void say_change(struct finals *f)
+static void say_change(struct final_numbers *f)
 {
     bool given = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
 
@@ -126,7 +126,7 @@ static void say_change(struct finals *f)
         log_warn("numbers are PROVISIONAL from now on: tallyctl status says why");
 }
 
-void finals_turn(struct finals *f, struct node_time now, uint64_t *next_ms)
+void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
 {
     const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(f->config.node);
@@ -144,7 +144,7 @@ void finals_turn(struct finals *f, struct node_time now, uint64_t *next_ms)
     say_change(f);
 }
 
-bool finals_health(const struct finals *f, struct etcd_health *health)
+bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health)
 {
     if (f->etcd == NULL)
         return false;
@@ -152,12 +152,12 @@ bool finals_health(const struct finals *f, struct etcd_health *health)
     return true;
 }
 
-const struct times *finals_answers(const struct finals *f)
+const struct times *final_numbers_answers(const struct final_numbers *f)
 {
     return f->config.answers;
 }
 
-uint64_t finals_failed(const struct finals *f)
+uint64_t final_numbers_failed(const struct final_numbers *f)
 {
     return f->failed;
 }

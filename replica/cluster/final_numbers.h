@@ -11,7 +11,7 @@
 #include "replica/etcd/etcd.h"
 #include "replica/node/node.h"
 
-struct finals_config {
+struct final_numbers_config {
     uv_loop_t *loop;
     const char *conf_path; /* of tally.conf, for messages */
     struct node *node;
@@ -21,24 +21,24 @@ struct finals_config {
     void *arg;
 };
 
-struct finals;
+struct final_numbers;
 
-/* Nothing is asked until finals_set(). NULL without memory. */
-struct finals *finals_new(const struct finals_config *config);
+/* Nothing is asked until final_numbers_set(). NULL without memory. */
+struct final_numbers *final_numbers_new(const struct final_numbers_config *config);
 
 /* These settings from now on; without an endpoint etcd is no longer asked. What is wrong with them is logged, and shown by
- * finals_health(). */
-void finals_set(struct finals *f, const struct conf_etcd *settings);
+ * final_numbers_health(). */
+void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings);
 
 /* After each commit, and at *next_ms: send what is due. UINT64_MAX: nothing will be. */
-void finals_turn(struct finals *f, struct node_time now, uint64_t *next_ms);
+void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms);
 
 /* False if no etcd is configured. */
-bool finals_health(const struct finals *f, struct etcd_health *health);
+bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health);
 
-/* How long answers took: what finals_config has. */
-const struct times *finals_answers(const struct finals *f);
+/* How long answers took: what final_numbers_config has. */
+const struct times *final_numbers_answers(const struct final_numbers *f);
 /* Requests that etcd did not answer or refused, since the process began. */
-uint64_t finals_failed(const struct finals *f);
+uint64_t final_numbers_failed(const struct final_numbers *f);
 
 #endif

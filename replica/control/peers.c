@@ -28,9 +28,9 @@ static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool 
 static json_t *do_peers(const struct control_view *view, const json_t *request)
 {
     const struct network *network = view->about.network;
-    const struct finals *finals = view->about.finals;
+    const struct final_numbers *finals = view->about.finals;
     struct etcd_health health;
-    bool for_etcd = finals != NULL && finals_health(finals, &health);
+    bool for_etcd = finals != NULL && final_numbers_health(finals, &health);
     json_t *list = json_array();
 
     (void)request;

@@ -129,7 +129,7 @@ static json_t *status_etcd(const struct control_view *view)
     struct etcd_health health;
     bool troubled, numbers;
 
-    if (view->about.finals == NULL || !finals_health(view->about.finals, &health))
+    if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
         return json_null();
     troubled = health.trouble != TROUBLE_NONE;
     /* A member without a majority answers some questions, and then seems to have no trouble. */
@@ -138,8 +138,8 @@ static json_t *status_etcd(const struct control_view *view)
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
         troubled, "reached", health.reached, "endpoint", health.endpoint, "version",
         health.version, "answer_us", control_json_u64(health.answer_us), "answers",
-        control_json_times(finals_answers(view->about.finals)), "failed",
-        control_json_u64(finals_failed(view->about.finals)), "says", health.text,
+        control_json_times(final_numbers_answers(view->about.finals)), "failed",
+        control_json_u64(final_numbers_failed(view->about.finals)), "says", health.text,
         "numbers", numbers, "epoch", control_json_u64(f->epoch), "doubt",
         json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }

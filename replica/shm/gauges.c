@@ -34,12 +34,13 @@ struct gauges_times *gauges_times(struct gauges *gauges)
     return &gauges->times;
 }
 
-static struct gauges_etcd etcd_of(const struct finals *finals,
+static struct gauges_etcd etcd_of(const struct final_numbers *finals,
                                   const struct core_figures *f)
 {
     struct etcd_health health;
 
-    if (finals == NULL || !giver_row(f->giver)->etcd || !finals_health(finals, &health))
+    if (finals == NULL || !giver_row(f->giver)->etcd ||
+        !final_numbers_health(finals, &health))
         return (struct gauges_etcd){.used = false};
     return (struct gauges_etcd){.used = true,
                                 .reached = health.reached,
@@ -49,12 +50,12 @@ static struct gauges_etcd etcd_of(const struct finals *finals,
                                 .open = f->giver == GIVER_ETCD,
                                 .doubted = giver_row(f->giver)->doubts,
                                 .epoch = f->epoch,
-                                .failed = finals_failed(finals),
+                                .failed = final_numbers_failed(finals),
                                 .waiting = f->unnumbered};
 }
 
 static void view_of(struct node *node, const struct network *network,
-                    const struct finals *finals, struct gauges_view *v)
+                    const struct final_numbers *finals, struct gauges_view *v)
 {
     struct node_figures f;
     struct network_peer peer;
@@ -105,7 +106,7 @@ static void put(struct gauges *gauges, const struct gauges_view *view)
 }
 
 void gauges_publish(struct gauges *gauges, struct node *node,
-                    const struct network *network, const struct finals *finals)
+                    const struct network *network, const struct final_numbers *finals)
 {
     struct gauges_view view;
 

@@ -87,7 +87,7 @@ struct state {
     struct workers *workers;
     struct programs *control; /* tallyctl's socket */
     struct programs_group *group;
-    struct finals *finals;
+    struct final_numbers *finals;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */
@@ -129,7 +129,7 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
     enum giver giver = core_giver(node_core(s->node));
 
     return now_ms < s->etcd_due_ms && (giver == GIVER_LOOKS || giver == GIVER_BEGINS) &&
-           finals_failed(s->finals) == 0;
+           final_numbers_failed(s->finals) == 0;
 }
 
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
@@ -292,7 +292,7 @@ static void settle(struct state *s)
         uv_stop(&s->loop);
         return;
     }
-    finals_turn(s->finals, now, &finals_ms);
+    final_numbers_turn(s->finals, now, &finals_ms);
     watch_slices(s);
     show(s, now.mono_ms, &show_ms);
     show_board(s, now.mono_ms, &board_ms);
@@ -443,7 +443,7 @@ static enum err follow_cluster(struct state *s, bool reloaded)
     if (err == ERR_OK) /* Some who wait may have enough now. */
         err = node_commit(s->node, node_time_now());
     if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
-        finals_set(s->finals, &s->in_force.etcd);
+        final_numbers_set(s->finals, &s->in_force.etcd);
     if (!reloaded || bits_for_master(s) != s->told_bits)
         tell_alive(s); /* The master reads the list, too. */
     s->board_ms = 0;
@@ -658,18 +658,18 @@ static void raise_descriptors(void)
 
 static enum err open_finals(struct state *s)
 {
-    const struct finals_config config = {.loop = &s->loop,
-                                         .conf_path = s->conf->path,
-                                         .node = s->node,
-                                         .answers = &gauges_times(s->gauges)->etcd,
-                                         .taken = on_numbers,
-                                         .arg = s};
+    const struct final_numbers_config config = {.loop = &s->loop,
+                                                .conf_path = s->conf->path,
+                                                .node = s->node,
+                                                .answers = &gauges_times(s->gauges)->etcd,
+                                                .taken = on_numbers,
+                                                .arg = s};
 
-    s->finals = finals_new(&config);
+    s->finals = final_numbers_new(&config);
     if (s->finals == NULL)
         return ERR_MEMORY;
     s->about.finals = s->finals;
-    finals_set(s->finals, &s->in_force.etcd);
+    final_numbers_set(s->finals, &s->in_force.etcd);
     return ERR_OK;
 }
 
