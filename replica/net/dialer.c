@@ -13,7 +13,7 @@
 #include "replica/net/connection.h"
 
 /* One message always fits. Memory that is not used is only reserved. */
-enum { IN_SIZE = LINE_HEAD + LINK_MESSAGE_MAX };
+enum { IN_SIZE = CONNECTION_HEAD + LINK_MESSAGE_MAX };
 
 enum wire_state {
     WIRE_WAITS, /* for the next try */
@@ -38,7 +38,7 @@ struct wire {
     bool is_new;
     struct lookup *lookup;
     struct addrinfo *found, *next; /* the name's addresses, and the one to try next */
-    struct line *line;             /* NULL: none */
+    struct connection *line;       /* NULL: none */
     /* in[start..end) has come and was not taken yet. */
     size_t start, end;
     bool stopped; /* reading, because `in` is full */
@@ -63,7 +63,7 @@ static void forget_addresses(struct wire *w)
 
 static void hang_up(struct wire *w)
 {
-    line_close(w->line);
+    connection_close(w->line);
     w->line = NULL;
     w->start = w->end = 0;
 }
@@ -102,10 +102,10 @@ static void fail_in_loop(struct wire *w)
 /* The length of the message at in[start]; false: its head is not there yet. */
 static bool next_length(const struct wire *w, uint64_t *len)
 {
-    if (w->end - w->start < LINE_HEAD)
+    if (w->end - w->start < CONNECTION_HEAD)
         return false;
     *len = 0;
-    for (size_t i = 0; i < LINE_HEAD; i++)
+    for (size_t i = 0; i < CONNECTION_HEAD; i++)
         *len = *len << 8 | w->in[w->start + i];
     return true;
 }
@@ -122,12 +122,12 @@ bool wire_has_message(const struct wire *w)
     uint64_t len;
 
     return w->state == WIRE_UP && next_length(w, &len) &&
-           w->end - w->start - LINE_HEAD >= len;
+           w->end - w->start - CONNECTION_HEAD >= len;
 }
 
 static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    const struct line *line = handle->data;
+    const struct connection *line = handle->data;
     struct wire *w = line->owner;
 
     (void)suggested;
@@ -144,13 +144,13 @@ static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 
 static void greeted(struct wire *w)
 {
-    if (w->end - w->start < LINE_GREETING)
+    if (w->end - w->start < CONNECTION_GREETING)
         return;
-    if (!line_is_greeting(w->in + w->start)) {
+    if (!connection_is_greeting(w->in + w->start)) {
         fail_in_loop(w);
         return;
     }
-    w->start += LINE_GREETING;
+    w->start += CONNECTION_GREETING;
     w->is_new = true;
     enter(w, WIRE_UP, clock_mono_ms(), UINT64_MAX);
     w->config.changed(w->config.arg);
@@ -158,7 +158,7 @@ static void greeted(struct wire *w)
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
-    const struct line *line = stream->data;
+    const struct connection *line = stream->data;
     struct wire *w = line->owner;
 
     (void)buf;
@@ -198,9 +198,9 @@ bool wire_take(struct wire *w, uint8_t **bytes, size_t *len)
     if (!wire_has_message(w))
         return false;
     next_length(w, &size);
-    *bytes = w->in + w->start + LINE_HEAD;
+    *bytes = w->in + w->start + CONNECTION_HEAD;
     *len = (size_t)size;
-    w->start += LINE_HEAD + *len;
+    w->start += CONNECTION_HEAD + *len;
     return true;
 }
 
@@ -214,7 +214,7 @@ void wire_refuse(struct wire *w, uint64_t now_ms)
 
 static void on_connected(uv_connect_t *request, int status)
 {
-    struct line *line = request->data;
+    struct connection *line = request->data;
     struct wire *w = line->owner;
 
     if (w == NULL)
@@ -223,8 +223,8 @@ static void on_connected(uv_connect_t *request, int status)
         fail_in_loop(w);
         return;
     }
-    line_limit(line);
-    line_greet(line);
+    connection_limit(line);
+    connection_greet(line);
     read_on(w);
 }
 
@@ -233,7 +233,7 @@ static void try_next(struct wire *w, uint64_t now_ms)
     const struct sockaddr *address = w->next->ai_addr;
 
     w->next = w->next->ai_next;
-    w->line = line_new(w->config.loop, address->sa_family, w);
+    w->line = connection_new(w->config.loop, address->sa_family, w);
     enter(w, WIRE_TRIES, now_ms, WIRE_TRY_MS);
     if (w->line == NULL ||
         uv_tcp_connect(&w->line->connecting, &w->line->tcp, address, on_connected) != 0)
@@ -391,5 +391,5 @@ bool wire_is_new(struct wire *w)
 void wire_send(struct wire *w, const uint8_t *bytes, size_t len)
 {
     if (wire_is_up(w))
-        line_send(w->line, bytes, len);
+        connection_send(w->line, bytes, len);
 }

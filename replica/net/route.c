@@ -29,7 +29,7 @@ struct way *way_new(uv_loop_t *loop, const struct conf_peer *peer,
 
 static void leave_back(struct way *way)
 {
-    line_close(way->back);
+    connection_close(way->back);
     way->back = NULL;
     way->back_pipe = 0;
 }
@@ -53,13 +53,13 @@ static void take_back(struct way *way, nng_pipe pipe)
     leave_back(way);
     if (fd < 0)
         return;
-    way->back = line_new(way->loop, AF_UNSPEC, way);
+    way->back = connection_new(way->loop, AF_UNSPEC, way);
     if (way->back == NULL || uv_tcp_open(&way->back->tcp, fd) != 0) {
         leave_back(way);
         close(fd);
         return;
     }
-    line_limit(way->back);
+    connection_limit(way->back);
     way->back_pipe = nng_pipe_id(pipe);
     way->is_new = true;
 }
@@ -137,5 +137,5 @@ void way_send(struct way *way, const uint8_t *bytes, size_t len)
     if (wire_is_up(way->wire))
         wire_send(way->wire, bytes, len);
     else if (way_is_back(way))
-        line_send(way->back, bytes, len);
+        connection_send(way->back, bytes, len);
 }

@@ -22,8 +22,8 @@ struct way {
     struct wire *wire;
     /* What follows belongs to route.c: the way back. */
     uv_loop_t *loop;
-    struct line *back; /* NULL: it is not used */
-    int back_pipe;     /* the pipe that `back` belongs to, as nng numbers them */
+    struct connection *back; /* NULL: it is not used */
+    int back_pipe;           /* the pipe that `back` belongs to, as nng numbers them */
     uint64_t
         unmet_ms; /* since when the peer is heard and cannot be reached; 0: it is not so */
     uint64_t heard_ms;   /* when it was heard so last */

@@ -122,7 +122,7 @@ struct call {
     int fd;
     struct link *link;
     uint64_t end_ms;
-    uint8_t bytes[LINE_HEAD + LINK_OVERHEAD + ADMISSION_MAX];
+    uint8_t bytes[CONNECTION_HEAD + LINK_OVERHEAD + ADMISSION_MAX];
 };
 
 /* Errors: ERR_AGAIN: nothing came for AGAIN_MS; ERR_IO: the connection has ended, or time is over */
@@ -158,24 +158,24 @@ static bool send_sealed(struct call *c, size_t len)
     const uint64_t head = htobe64(len);
 
     memcpy(c->bytes, &head, sizeof head);
-    return send(c->fd, c->bytes, LINE_HEAD + len, MSG_NOSIGNAL) ==
-           (ssize_t)(LINE_HEAD + len);
+    return send(c->fd, c->bytes, CONNECTION_HEAD + len, MSG_NOSIGNAL) ==
+           (ssize_t)(CONNECTION_HEAD + len);
 }
 
 static bool greet(struct call *c)
 {
-    uint8_t greeting[LINE_GREETING] = {0, 'S', 'P', 0, 0, LINE_PUSH, 0, 0};
+    uint8_t greeting[CONNECTION_GREETING] = {0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
 
     return send(c->fd, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting &&
            receive_bytes(c, greeting, sizeof greeting, false) == ERR_OK &&
-           line_is_greeting(greeting);
+           connection_is_greeting(greeting);
 }
 
 /* Errors: ERR_IO: no answer came; those of admission_read() */
 static enum err talk(struct call *c, const uint8_t *application, size_t len,
                      struct admission *admission)
 {
-    uint8_t *out = c->bytes + LINE_HEAD;
+    uint8_t *out = c->bytes + CONNECTION_HEAD;
     enum err err = ERR_AGAIN;
 
     while (err != ERR_IO) {
