@@ -15,23 +15,23 @@
 /* One message always fits. Memory that is not used is only reserved. */
 enum { IN_SIZE = CONNECTION_HEAD + LINK_MESSAGE_MAX };
 
-enum wire_state {
-    WIRE_WAITS, /* for the next try */
-    WIRE_LOOKS, /* the name up */
-    WIRE_TRIES, /* an address: until the other end has greeted */
-    WIRE_UP,
+enum dialer_state {
+    DIALER_WAITS, /* for the next try */
+    DIALER_LOOKS, /* the name up */
+    DIALER_TRIES, /* an address: until the other end has greeted */
+    DIALER_UP,
 };
 
 /* A name that is being looked up, in a thread of libuv's. It outlives the wire. */
 struct lookup {
     uv_getaddrinfo_t request; /* first */
-    struct wire *wire;        /* NULL: nobody waits for the answer */
+    struct dialer *dialer;    /* NULL: nobody waits for the answer */
 };
 
-struct wire {
-    struct wire_config config;
+struct dialer {
+    struct dialer_config config;
     char host[CONF_ADDRESS_MAX + 1], port[8];
-    enum wire_state state;
+    enum dialer_state state;
     uint64_t due_ms;   /* of the next try, or when this one is over */
     uint64_t since_ms; /* when the state began */
     unsigned failures; /* since the last good connection */
@@ -47,21 +47,22 @@ struct wire {
 
 /* ---- the end of a try ---- */
 
-static void enter(struct wire *w, enum wire_state state, uint64_t now_ms, uint64_t for_ms)
+static void enter(struct dialer *w, enum dialer_state state, uint64_t now_ms,
+                  uint64_t for_ms)
 {
     w->state = state;
     w->since_ms = now_ms;
     w->due_ms = for_ms == UINT64_MAX ? UINT64_MAX : now_ms + for_ms;
 }
 
-static void forget_addresses(struct wire *w)
+static void forget_addresses(struct dialer *w)
 {
     if (w->found != NULL)
         uv_freeaddrinfo(w->found);
     w->found = w->next = NULL;
 }
 
-static void hang_up(struct wire *w)
+static void hang_up(struct dialer *w)
 {
     connection_close(w->line);
     w->line = NULL;
@@ -69,29 +70,29 @@ static void hang_up(struct wire *w)
 }
 
 /* After the first failure 100 ms, then 200, and so on. */
-static uint64_t pause_ms(const struct wire *w)
+static uint64_t pause_ms(const struct dialer *w)
 {
-    uint64_t ms = WIRE_AGAIN_MIN_MS;
+    uint64_t ms = DIALER_AGAIN_MIN_MS;
 
-    for (unsigned i = 1; i < w->failures && ms < WIRE_AGAIN_MAX_MS; i++)
+    for (unsigned i = 1; i < w->failures && ms < DIALER_AGAIN_MAX_MS; i++)
         ms *= 2;
-    return ms < WIRE_AGAIN_MAX_MS ? ms : WIRE_AGAIN_MAX_MS;
+    return ms < DIALER_AGAIN_MAX_MS ? ms : DIALER_AGAIN_MAX_MS;
 }
 
 /* The connection, or the try, is over. A name's other addresses come first. */
-static void fail(struct wire *w, uint64_t now_ms)
+static void fail(struct dialer *w, uint64_t now_ms)
 {
-    uint64_t up_ms = w->state == WIRE_UP ? now_ms - w->since_ms : 0;
-    bool was_good = up_ms >= WIRE_GOOD_MS;
+    uint64_t up_ms = w->state == DIALER_UP ? now_ms - w->since_ms : 0;
+    bool was_good = up_ms >= DIALER_GOOD_MS;
 
     hang_up(w);
-    if (w->next == NULL || up_ms >= WIRE_PEER_MS)
+    if (w->next == NULL || up_ms >= DIALER_PEER_MS)
         forget_addresses(w);
     w->failures = was_good ? 1 : w->failures + 1;
-    enter(w, WIRE_WAITS, now_ms, w->next != NULL ? 0 : pause_ms(w));
+    enter(w, DIALER_WAITS, now_ms, w->next != NULL ? 0 : pause_ms(w));
 }
 
-static void fail_in_loop(struct wire *w)
+static void fail_in_loop(struct dialer *w)
 {
     fail(w, clock_mono_ms());
     w->config.changed(w->config.arg);
@@ -100,7 +101,7 @@ static void fail_in_loop(struct wire *w)
 /* ---- what comes ---- */
 
 /* The length of the message at in[start]; false: its head is not there yet. */
-static bool next_length(const struct wire *w, uint64_t *len)
+static bool next_length(const struct dialer *w, uint64_t *len)
 {
     if (w->end - w->start < CONNECTION_HEAD)
         return false;
@@ -110,25 +111,25 @@ static bool next_length(const struct wire *w, uint64_t *len)
     return true;
 }
 
-static bool is_malformed(const struct wire *w)
+static bool is_malformed(const struct dialer *w)
 {
     uint64_t len;
 
     return next_length(w, &len) && len > LINK_MESSAGE_MAX;
 }
 
-bool wire_has_message(const struct wire *w)
+bool dialer_has_message(const struct dialer *w)
 {
     uint64_t len;
 
-    return w->state == WIRE_UP && next_length(w, &len) &&
+    return w->state == DIALER_UP && next_length(w, &len) &&
            w->end - w->start - CONNECTION_HEAD >= len;
 }
 
 static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
     const struct connection *line = handle->data;
-    struct wire *w = line->owner;
+    struct dialer *w = line->owner;
 
     (void)suggested;
     *buf = uv_buf_init(NULL, 0);
@@ -142,7 +143,7 @@ static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
     *buf = uv_buf_init((char *)w->in + w->end, (unsigned)(sizeof w->in - w->end));
 }
 
-static void greeted(struct wire *w)
+static void greeted(struct dialer *w)
 {
     if (w->end - w->start < CONNECTION_GREETING)
         return;
@@ -152,14 +153,14 @@ static void greeted(struct wire *w)
     }
     w->start += CONNECTION_GREETING;
     w->is_new = true;
-    enter(w, WIRE_UP, clock_mono_ms(), UINT64_MAX);
+    enter(w, DIALER_UP, clock_mono_ms(), UINT64_MAX);
     w->config.changed(w->config.arg);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
     const struct connection *line = stream->data;
-    struct wire *w = line->owner;
+    struct dialer *w = line->owner;
 
     (void)buf;
     if (w == NULL || len == 0)
@@ -174,28 +175,28 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
         return;
     }
     w->end += (size_t)len;
-    if (w->state == WIRE_TRIES)
+    if (w->state == DIALER_TRIES)
         greeted(w);
     else if (is_malformed(w))
         fail_in_loop(w);
-    else if (wire_has_message(w))
+    else if (dialer_has_message(w))
         w->config.changed(w->config.arg);
 }
 
-static void read_on(struct wire *w)
+static void read_on(struct dialer *w)
 {
     w->stopped = false;
     if (uv_read_start((uv_stream_t *)&w->line->tcp, on_room, on_read) != 0)
         w->line->broken = true;
 }
 
-bool wire_take(struct wire *w, uint8_t **bytes, size_t *len)
+bool dialer_take(struct dialer *w, uint8_t **bytes, size_t *len)
 {
     uint64_t size = 0;
 
     if (w->stopped && w->line != NULL)
         read_on(w);
-    if (!wire_has_message(w))
+    if (!dialer_has_message(w))
         return false;
     next_length(w, &size);
     *bytes = w->in + w->start + CONNECTION_HEAD;
@@ -204,9 +205,9 @@ bool wire_take(struct wire *w, uint8_t **bytes, size_t *len)
     return true;
 }
 
-void wire_refuse(struct wire *w, uint64_t now_ms)
+void dialer_refuse(struct dialer *w, uint64_t now_ms)
 {
-    if (w->state == WIRE_UP)
+    if (w->state == DIALER_UP)
         fail(w, now_ms);
 }
 
@@ -215,7 +216,7 @@ void wire_refuse(struct wire *w, uint64_t now_ms)
 static void on_connected(uv_connect_t *request, int status)
 {
     struct connection *line = request->data;
-    struct wire *w = line->owner;
+    struct dialer *w = line->owner;
 
     if (w == NULL)
         return;
@@ -228,13 +229,13 @@ static void on_connected(uv_connect_t *request, int status)
     read_on(w);
 }
 
-static void try_next(struct wire *w, uint64_t now_ms)
+static void try_next(struct dialer *w, uint64_t now_ms)
 {
     const struct sockaddr *address = w->next->ai_addr;
 
     w->next = w->next->ai_next;
     w->line = connection_new(w->config.loop, address->sa_family, w);
-    enter(w, WIRE_TRIES, now_ms, WIRE_TRY_MS);
+    enter(w, DIALER_TRIES, now_ms, DIALER_TRY_MS);
     if (w->line == NULL ||
         uv_tcp_connect(&w->line->connecting, &w->line->tcp, address, on_connected) != 0)
         fail(w, now_ms);
@@ -246,7 +247,7 @@ static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
 static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
 {
     struct lookup *lookup = (struct lookup *)request;
-    struct wire *w = lookup->wire;
+    struct dialer *w = lookup->dialer;
 
     free(lookup);
     if (w == NULL) {
@@ -263,12 +264,12 @@ static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *fou
     w->config.changed(w->config.arg);
 }
 
-static void look_up(struct wire *w, uint64_t now_ms)
+static void look_up(struct dialer *w, uint64_t now_ms)
 {
     w->lookup = calloc(1, sizeof *w->lookup);
-    enter(w, WIRE_LOOKS, now_ms, UINT64_MAX);
+    enter(w, DIALER_LOOKS, now_ms, UINT64_MAX);
     if (w->lookup != NULL)
-        w->lookup->wire = w;
+        w->lookup->dialer = w;
     if (w->lookup != NULL && uv_getaddrinfo(w->config.loop, &w->lookup->request, on_found,
                                             w->host, w->port, &hints) == 0)
         return;
@@ -278,7 +279,7 @@ static void look_up(struct wire *w, uint64_t now_ms)
 }
 
 /* An address that is no name waits for no name server. */
-static bool is_address(struct wire *w)
+static bool is_address(struct dialer *w)
 {
     struct addrinfo numeric = hints;
 
@@ -289,7 +290,7 @@ static bool is_address(struct wire *w)
     return w->found != NULL;
 }
 
-static void try_again(struct wire *w, uint64_t now_ms)
+static void try_again(struct dialer *w, uint64_t now_ms)
 {
     if (w->next == NULL)
         forget_addresses(w);
@@ -299,48 +300,48 @@ static void try_again(struct wire *w, uint64_t now_ms)
         look_up(w, now_ms);
 }
 
-void wire_turn(struct wire *w, uint64_t now_ms, uint64_t *due_ms)
+void dialer_turn(struct dialer *w, uint64_t now_ms, uint64_t *due_ms)
 {
     if (w->line != NULL && w->line->broken)
         fail(w, now_ms);
-    if (w->state == WIRE_TRIES && now_ms >= w->due_ms)
+    if (w->state == DIALER_TRIES && now_ms >= w->due_ms)
         fail(w, now_ms);
-    if (w->state == WIRE_WAITS && now_ms >= w->due_ms)
+    if (w->state == DIALER_WAITS && now_ms >= w->due_ms)
         try_again(w, now_ms);
     *due_ms = w->due_ms;
 }
 
-void wire_hurry(struct wire *w)
+void dialer_hurry(struct dialer *w)
 {
-    if (w->state == WIRE_WAITS && w->due_ms > w->since_ms + WIRE_AGAIN_HEARD_MS)
-        w->due_ms = w->since_ms + WIRE_AGAIN_HEARD_MS;
+    if (w->state == DIALER_WAITS && w->due_ms > w->since_ms + DIALER_AGAIN_HEARD_MS)
+        w->due_ms = w->since_ms + DIALER_AGAIN_HEARD_MS;
 }
 
-void wire_begin(struct wire *w)
+void dialer_begin(struct dialer *w)
 {
     uint64_t now_ms = clock_mono_ms();
 
     /* Its SYN was lost, and the next one may be two seconds away. */
-    if (w->state == WIRE_TRIES && now_ms - w->since_ms >= WIRE_SYN_MS) {
+    if (w->state == DIALER_TRIES && now_ms - w->since_ms >= DIALER_SYN_MS) {
         hang_up(w);
         forget_addresses(w);
-        enter(w, WIRE_WAITS, now_ms, 0);
+        enter(w, DIALER_WAITS, now_ms, 0);
     }
-    if (w->state == WIRE_WAITS) {
+    if (w->state == DIALER_WAITS) {
         w->due_ms = now_ms;
         w->failures = 0;
     }
 }
 
-bool wire_has_failed(const struct wire *w)
+bool dialer_has_failed(const struct dialer *w)
 {
-    return w->state == WIRE_WAITS && w->failures > 0 && w->next == NULL;
+    return w->state == DIALER_WAITS && w->failures > 0 && w->next == NULL;
 }
 
 /* ---- the rest ---- */
 
 /* "[::1]:4574": the host has no brackets. */
-static void split(struct wire *w, const char *address)
+static void split(struct dialer *w, const char *address)
 {
     const char *colon = strrchr(address, ':');
     size_t len = colon != NULL ? (size_t)(colon - address) : strlen(address);
@@ -351,45 +352,45 @@ static void split(struct wire *w, const char *address)
     snprintf(w->port, sizeof w->port, "%s", colon != NULL ? colon + 1 : "");
 }
 
-struct wire *wire_new(const struct wire_config *config)
+struct dialer *dialer_new(const struct dialer_config *config)
 {
-    struct wire *w = malloc(sizeof *w);
+    struct dialer *w = malloc(sizeof *w);
 
     if (w == NULL)
         return NULL;
-    memset(w, 0, offsetof(struct wire, in));
+    memset(w, 0, offsetof(struct dialer, in));
     w->config = *config;
     w->config.address = NULL; /* The caller's. */
     split(w, config->address);
     return w;
 }
 
-void wire_free(struct wire *w)
+void dialer_free(struct dialer *w)
 {
     if (w == NULL)
         return;
     if (w->lookup != NULL)
-        w->lookup->wire = NULL;
+        w->lookup->dialer = NULL;
     hang_up(w);
     forget_addresses(w);
     free(w);
 }
 
-bool wire_is_up(const struct wire *w)
+bool dialer_is_up(const struct dialer *w)
 {
-    return w->state == WIRE_UP && !w->line->broken;
+    return w->state == DIALER_UP && !w->line->broken;
 }
 
-bool wire_is_new(struct wire *w)
+bool dialer_is_new(struct dialer *w)
 {
-    bool is_new = w->is_new && wire_is_up(w);
+    bool is_new = w->is_new && dialer_is_up(w);
 
     w->is_new = false;
     return is_new;
 }
 
-void wire_send(struct wire *w, const uint8_t *bytes, size_t len)
+void dialer_send(struct dialer *w, const uint8_t *bytes, size_t len)
 {
-    if (wire_is_up(w))
+    if (dialer_is_up(w))
         connection_send(w->line, bytes, len);
 }

@@ -42,12 +42,12 @@ struct network {
     uv_async_t reached; /* sent by nng's threads */
     struct peers *peers;
     struct public_key own;
-    struct way *way[PEERS_MAX];
+    struct route *way[PEERS_MAX];
     size_t count;
     struct network_figures figures;
     /* What the message at hand came over: a connection that was made to here, or if `receiving_way` is not NULL that one. */
     nng_pipe receiving;
-    const struct way *receiving_way;
+    const struct route *receiving_way;
     uint64_t tried_ms; /* to listen */
     uint64_t logged_ms, unsaid;
 
@@ -291,7 +291,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     n->receiving = pipe;
     err = peers_receive(n->peers, nng_msg_body(msg), nng_msg_len(msg), now_ms, &sender);
     if (peers_heard(n->peers, &peer))
-        way_heard(n->way[peer], pipe, now_ms);
+        route_heard(n->way[peer], pipe, now_ms);
     if (sender == PEERS_STRANGER && take_guest(n, msg))
         return err;
     if (sender == PEERS_STRANGER)
@@ -300,7 +300,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     /* It hears nothing before it is answered. */
     if (sender == PEERS_PEER && pipe_is_new(n, pipe))
         for (size_t i = 0; i < n->count; i++)
-            way_begin(n->way[i]);
+            route_begin(n->way[i]);
     if (pipe_note(n, pipe, sender != PEERS_PEER, now_ms)) {
         n->figures.cut_off++;
         sockets_end(pipe);
@@ -322,7 +322,7 @@ static int take_from_inbox(struct network *n, uint64_t now_ms, enum err *err)
 }
 
 /* The program that answers at a peer's address may not be that peer. Then its connection ends. */
-static enum err take_answer(struct network *n, struct way *way, uint8_t *bytes,
+static enum err take_answer(struct network *n, struct route *way, uint8_t *bytes,
                             size_t len, uint64_t now_ms)
 {
     enum peers_sender sender;
@@ -337,7 +337,7 @@ static enum err take_answer(struct network *n, struct way *way, uint8_t *bytes,
     log_warn(
         "peer %s: the program at %s does not have this peer's key: is that another node's address?",
         way->peer.name, way->peer.address);
-    wire_refuse(way->wire, now_ms);
+    dialer_refuse(way->wire, now_ms);
     return err;
 }
 
@@ -349,7 +349,7 @@ static bool take_from_ways(struct network *n, uint64_t now_ms, enum err *err)
     size_t len;
 
     for (size_t i = 0; i < n->count && *err == ERR_OK; i++) {
-        if (!wire_take(n->way[i]->wire, &bytes, &len))
+        if (!dialer_take(n->way[i]->wire, &bytes, &len))
             continue;
         any = true;
         *err = take_answer(n, n->way[i], bytes, len, now_ms);
@@ -383,7 +383,7 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
     const struct network *n = arg;
 
     if (peer < n->count)
-        way_send(n->way[peer], bytes, len);
+        route_send(n->way[peer], bytes, len);
 }
 
 void network_tell_nodes(struct network *n, const struct public_key *to,
@@ -406,9 +406,9 @@ static uint64_t turn_ways(struct network *n, uint64_t now_ms)
     uint64_t next_ms = UINT64_MAX, due_ms;
 
     for (size_t i = 0; i < n->count; i++) {
-        way_turn(n->way[i], now_ms, &due_ms);
+        route_turn(n->way[i], now_ms, &due_ms);
         next_ms = sooner(next_ms, due_ms);
-        if (way_is_new(n->way[i]))
+        if (route_is_new(n->way[i]))
             peers_reached(n->peers, i);
     }
     return next_ms;
@@ -418,10 +418,10 @@ static uint64_t turn_ways(struct network *n, uint64_t now_ms)
 
 /* Take the way to this peer out of the old list, or make it. */
 static enum err way_take(struct network *n, const struct conf_peer *peer,
-                         struct way **taken)
+                         struct route **taken)
 {
     for (size_t i = 0; i < n->count; i++) {
-        struct way *way = n->way[i];
+        struct route *way = n->way[i];
 
         if (way != NULL && memcmp(way->peer.key, peer->key, sizeof peer->key) == 0 &&
             strcmp(way->peer.address, peer->address) == 0) {
@@ -431,13 +431,13 @@ static enum err way_take(struct network *n, const struct conf_peer *peer,
             return ERR_OK;
         }
     }
-    *taken = way_new(n->config.loop, peer, on_way_changed, n);
+    *taken = route_new(n->config.loop, peer, on_way_changed, n);
     return *taken != NULL ? ERR_OK : ERR_MEMORY;
 }
 
 static enum err set_ways(struct network *n, const struct conf_peer *list, size_t count)
 {
-    struct way *way[PEERS_MAX] = {NULL};
+    struct route *way[PEERS_MAX] = {NULL};
     enum err err = ERR_OK;
     size_t made = 0;
 
@@ -446,7 +446,7 @@ static enum err set_ways(struct network *n, const struct conf_peer *list, size_t
             err = way_take(n, &list[i], &way[made++]);
     }
     for (size_t i = 0; i < n->count; i++)
-        way_free(n->way[i]);
+        route_free(n->way[i]);
     memcpy(n->way, way, sizeof way);
     n->count = err == ERR_OK ? made : made - 1;
     return err;
@@ -689,7 +689,7 @@ bool network_awaits_peers(const struct network *n)
         struct peer_figures figures;
 
         peers_figures(n->peers, i, &figures);
-        if (!figures.known && !way_is_away(n->way[i]))
+        if (!figures.known && !route_is_away(n->way[i]))
             return true;
     }
     return false;
@@ -705,8 +705,8 @@ void network_peer(const struct network *n, size_t index, struct network_peer *pe
     peers_figures(n->peers, index, &peer->figures);
     memcpy(peer->key.byte, n->way[index]->peer.key, sizeof peer->key.byte);
     peer->address = n->way[index]->peer.address;
-    peer->reached = way_is_open(n->way[index]);
-    peer->direct = peer->reached && !way_is_back(n->way[index]);
+    peer->reached = route_is_open(n->way[index]);
+    peer->direct = peer->reached && !route_is_back(n->way[index]);
     /* Whom this node still hears, and cannot answer, learns of no count made here. */
     peer->figures.connected = peer->figures.connected && peer->reached;
 }

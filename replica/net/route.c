@@ -9,133 +9,134 @@
 #include "replica/net/sockets.h"
 #include "replica/peers/peers.h"
 
-struct way *way_new(uv_loop_t *loop, const struct conf_peer *peer,
-                    void (*changed)(void *arg), void *arg)
+struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
+                        void (*changed)(void *arg), void *arg)
 {
-    const struct wire_config config = {
+    const struct dialer_config config = {
         .loop = loop, .address = peer->address, .changed = changed, .arg = arg};
-    struct way *way = calloc(1, sizeof *way);
+    struct route *route = calloc(1, sizeof *route);
 
-    if (way == NULL)
+    if (route == NULL)
         return NULL;
-    way->peer = *peer;
-    way->loop = loop;
-    way->wire = wire_new(&config);
-    if (way->wire != NULL)
-        return way;
-    free(way);
+    route->peer = *peer;
+    route->loop = loop;
+    route->wire = dialer_new(&config);
+    if (route->wire != NULL)
+        return route;
+    free(route);
     return NULL;
 }
 
-static void leave_back(struct way *way)
+static void leave_back(struct route *route)
 {
-    connection_close(way->back);
-    way->back = NULL;
-    way->back_pipe = 0;
+    connection_close(route->back);
+    route->back = NULL;
+    route->back_pipe = 0;
 }
 
-void way_free(struct way *way)
+void route_free(struct route *route)
 {
-    if (way == NULL)
+    if (route == NULL)
         return;
-    leave_back(way);
-    wire_free(way->wire);
-    free(way);
+    leave_back(route);
+    dialer_free(route->wire);
+    free(route);
 }
 
 /* ---- the way back ---- */
 
 /* nng keeps the pipe's descriptor, and reads from it. This is a copy of it, to write to: nng writes nothing to a pipe of PULL. */
-static void take_back(struct way *way, nng_pipe pipe)
+static void take_back(struct route *route, nng_pipe pipe)
 {
     int fd = sockets_copy(pipe);
 
-    leave_back(way);
+    leave_back(route);
     if (fd < 0)
         return;
-    way->back = connection_new(way->loop, AF_UNSPEC, way);
-    if (way->back == NULL || uv_tcp_open(&way->back->tcp, fd) != 0) {
-        leave_back(way);
+    route->back = connection_new(route->loop, AF_UNSPEC, route);
+    if (route->back == NULL || uv_tcp_open(&route->back->tcp, fd) != 0) {
+        leave_back(route);
         close(fd);
         return;
     }
-    connection_limit(way->back);
-    way->back_pipe = nng_pipe_id(pipe);
-    way->is_new = true;
+    connection_limit(route->back);
+    route->back_pipe = nng_pipe_id(pipe);
+    route->is_new = true;
 }
 
-static void tell_cause(struct way *way)
+static void tell_cause(struct route *route)
 {
-    if (way->warned)
+    if (route->warned)
         return;
-    way->warned = true;
+    route->warned = true;
     log_warn(
         "peer %s cannot be reached at %s, though it reaches this node: it is answered over its own connection. If there is "
         "no NAT in between, open that port there, or mend address= in [peer %s]",
-        way->peer.name, way->peer.address, way->peer.name);
+        route->peer.name, route->peer.address, route->peer.name);
 }
 
-void way_begin(struct way *way)
+void route_begin(struct route *route)
 {
-    wire_begin(way->wire);
+    dialer_begin(route->wire);
 }
 
-void way_heard(struct way *way, nng_pipe pipe, uint64_t now_ms)
+void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms)
 {
-    if (wire_is_up(way->wire))
+    if (dialer_is_up(route->wire))
         return;
-    wire_hurry(way->wire);
-    if (way->unmet_ms == 0 || now_ms - way->heard_ms > PEERS_SILENT_MS)
-        way->unmet_ms = now_ms;
-    way->heard_ms = now_ms;
-    if (now_ms - way->unmet_ms < WAY_BACK_MS)
+    dialer_hurry(route->wire);
+    if (route->unmet_ms == 0 || now_ms - route->heard_ms > PEERS_SILENT_MS)
+        route->unmet_ms = now_ms;
+    route->heard_ms = now_ms;
+    if (now_ms - route->unmet_ms < ROUTE_BACK_MS)
         return;
-    if (way->back == NULL || way->back->broken || way->back_pipe != nng_pipe_id(pipe))
-        take_back(way, pipe);
-    if (way->back != NULL)
-        tell_cause(way);
+    if (route->back == NULL || route->back->broken ||
+        route->back_pipe != nng_pipe_id(pipe))
+        take_back(route, pipe);
+    if (route->back != NULL)
+        tell_cause(route);
 }
 
 /* ---- both ways ---- */
 
-void way_turn(struct way *way, uint64_t now_ms, uint64_t *due_ms)
+void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms)
 {
-    wire_turn(way->wire, now_ms, due_ms);
-    if (way->back != NULL && (wire_is_up(way->wire) || way->back->broken))
-        leave_back(way);
-    if (wire_is_up(way->wire)) {
-        way->unmet_ms = 0;
-        way->warned = false;
+    dialer_turn(route->wire, now_ms, due_ms);
+    if (route->back != NULL && (dialer_is_up(route->wire) || route->back->broken))
+        leave_back(route);
+    if (dialer_is_up(route->wire)) {
+        route->unmet_ms = 0;
+        route->warned = false;
     }
 }
 
-bool way_is_back(const struct way *way)
+bool route_is_back(const struct route *route)
 {
-    return !wire_is_up(way->wire) && way->back != NULL && !way->back->broken;
+    return !dialer_is_up(route->wire) && route->back != NULL && !route->back->broken;
 }
 
-bool way_is_away(const struct way *way)
+bool route_is_away(const struct route *route)
 {
-    return !way_is_open(way) && wire_has_failed(way->wire);
+    return !route_is_open(route) && dialer_has_failed(route->wire);
 }
 
-bool way_is_open(const struct way *way)
+bool route_is_open(const struct route *route)
 {
-    return wire_is_up(way->wire) || way_is_back(way);
+    return dialer_is_up(route->wire) || route_is_back(route);
 }
 
-bool way_is_new(struct way *way)
+bool route_is_new(struct route *route)
 {
-    bool is_new = wire_is_new(way->wire) || way->is_new;
+    bool is_new = dialer_is_new(route->wire) || route->is_new;
 
-    way->is_new = false;
+    route->is_new = false;
     return is_new;
 }
 
-void way_send(struct way *way, const uint8_t *bytes, size_t len)
+void route_send(struct route *route, const uint8_t *bytes, size_t len)
 {
-    if (wire_is_up(way->wire))
-        wire_send(way->wire, bytes, len);
-    else if (way_is_back(way))
-        connection_send(way->back, bytes, len);
+    if (dialer_is_up(route->wire))
+        dialer_send(route->wire, bytes, len);
+    else if (route_is_back(route))
+        connection_send(route->back, bytes, len);
 }

@@ -3,7 +3,7 @@
  * a firewall.
  *
  * Earlier versions end a connection over which they are answered. A node of such a version is answered nevertheless, if it cannot
- * be reached for WAY_BACK_MS: it would hear nothing otherwise either. */
+ * be reached for ROUTE_BACK_MS: it would hear nothing otherwise either. */
 #ifndef REPLICA_NET_ROUTE_H
 #define REPLICA_NET_ROUTE_H
 #include <nng/nng.h>
@@ -15,11 +15,11 @@
 #include "common/conf/conf.h"
 #include "replica/net/dialer.h"
 
-enum { WAY_BACK_MS = 1000 };
+enum { ROUTE_BACK_MS = 1000 };
 
-struct way {
+struct route {
     struct conf_peer peer;
-    struct wire *wire;
+    struct dialer *wire;
     /* What follows belongs to route.c: the way back. */
     uv_loop_t *loop;
     struct connection *back; /* NULL: it is not used */
@@ -30,28 +30,28 @@ struct way {
     bool is_new, warned; /* `back` is; that it is needed was logged */
 };
 
-/* changed, arg: as in wire_config. NULL without memory. */
-struct way *way_new(uv_loop_t *loop, const struct conf_peer *peer,
-                    void (*changed)(void *arg), void *arg);
+/* changed, arg: as in dialer_config. NULL without memory. */
+struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
+                        void (*changed)(void *arg), void *arg);
 /* NULL is fine. */
-void way_free(struct way *way);
+void route_free(struct route *route);
 
-/* As wire_turn(). */
-void way_turn(struct way *way, uint64_t now_ms, uint64_t *due_ms);
+/* As dialer_turn(). */
+void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms);
 /* A peer has just made a connection to here, perhaps this one. */
-void way_begin(struct way *way);
+void route_begin(struct route *route);
 /* The peer itself was heard over this pipe, which somebody has made to here. */
-void way_heard(struct way *way, nng_pipe pipe, uint64_t now_ms);
+void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms);
 
 /* True if there is no connection, and nobody listens at the peer's address. */
-bool way_is_away(const struct way *way);
+bool route_is_away(const struct route *route);
 /* True if messages can be sent. */
-bool way_is_open(const struct way *way);
+bool route_is_open(const struct route *route);
 /* True if they go over the connection that the peer has made. */
-bool way_is_back(const struct way *way);
+bool route_is_back(const struct route *route);
 /* True if a connection has come since the last call. */
-bool way_is_new(struct way *way);
+bool route_is_new(struct route *route);
 /* The message may be lost. */
-void way_send(struct way *way, const uint8_t *bytes, size_t len);
+void route_send(struct route *route, const uint8_t *bytes, size_t len);
 
 #endif

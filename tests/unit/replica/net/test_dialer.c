@@ -17,7 +17,7 @@
 enum { PATIENCE_MS = 10000 };
 
 static uv_loop_t loop;
-static struct wire *wire;
+static struct dialer *wire;
 static int door, port;
 
 static const uint8_t push[] = {0, 'S', 'P', 0, 0, 0x50, 0, 0};
@@ -70,11 +70,11 @@ static void dial(const char *host)
 {
     static unsigned changes;
     char address[64];
-    const struct wire_config config = {
+    const struct dialer_config config = {
         .loop = &loop, .address = address, .changed = on_changed, .arg = &changes};
 
     snprintf(address, sizeof address, "%s:%d", host, port);
-    wire = wire_new(&config);
+    wire = dialer_new(&config);
     cr_assert_not_null(wire);
 }
 
@@ -86,7 +86,7 @@ static void set_up(void)
 
 static void tear_down(void)
 {
-    wire_free(wire);
+    dialer_free(wire);
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_expect_eq(uv_loop_close(&loop), 0, "nothing is left open");
     close(door);
@@ -98,7 +98,7 @@ static void turn(void)
 {
     uint64_t due_ms;
 
-    wire_turn(wire, clock_mono_ms(), &due_ms);
+    dialer_turn(wire, clock_mono_ms(), &due_ms);
     uv_run(&loop, UV_RUN_NOWAIT);
     poll(NULL, 0, 1);
 }
@@ -139,9 +139,9 @@ static int greet(void)
     int fd = accept_one();
 
     expect_bytes(fd, push, sizeof push);
-    cr_expect_not(wire_is_up(wire), "not before the other end has greeted");
+    cr_expect_not(dialer_is_up(wire), "not before the other end has greeted");
     say(fd, pull, sizeof pull);
-    while (!wire_is_up(wire))
+    while (!dialer_is_up(wire))
         turn();
     return fd;
 }
@@ -155,21 +155,21 @@ Test(wire, messages_go_both_ways_and_come_whole_however_they_are_cut)
 
     dial("127.0.0.1");
     fd = greet();
-    cr_expect(wire_is_new(wire));
-    cr_expect_not(wire_is_new(wire), "once for each connection");
-    wire_send(wire, (const uint8_t *)"hi", 2);
+    cr_expect(dialer_is_new(wire));
+    cr_expect_not(dialer_is_new(wire), "once for each connection");
+    dialer_send(wire, (const uint8_t *)"hi", 2);
     expect_bytes(fd, message, sizeof message);
     for (size_t i = 0; i < sizeof message; i++) {
-        cr_expect_not(wire_take(wire, &bytes, &len));
+        cr_expect_not(dialer_take(wire, &bytes, &len));
         say(fd, message + i, 1);
         for (int n = 0; n < 3; n++)
             turn();
     }
-    while (!wire_take(wire, &bytes, &len))
+    while (!dialer_take(wire, &bytes, &len))
         turn();
     cr_assert_eq(len, 2);
     cr_expect_arr_eq(bytes, "hi", 2);
-    cr_expect_not(wire_take(wire, &bytes, &len));
+    cr_expect_not(dialer_take(wire, &bytes, &len));
     close(fd);
 }
 
@@ -181,7 +181,7 @@ Test(wire, if_the_program_at_one_address_is_refused_the_name_s_next_one_is_tried
     dial("both.test");
     fd = greet();
     open_door_at(INADDR_LOOPBACK + 1);
-    wire_refuse(wire, clock_mono_ms());
+    dialer_refuse(wire, clock_mono_ms());
     close(fd);
     close(accept_one());
     cr_expect_lt(accept(first, NULL, NULL), 0, "not the first one again");
@@ -224,7 +224,7 @@ Test(wire, many_great_messages_that_wait_are_all_there_later)
 
         sent += n > 0 ? (size_t)n : 0;
         turn();
-        if (n > 0 || !wire_take(wire, &bytes, &len))
+        if (n > 0 || !dialer_take(wire, &bytes, &len))
             continue;
         cr_assert_eq(len, 300000);
         taken++;
@@ -243,7 +243,7 @@ Test(wire, whoever_greets_otherwise_or_sends_too_much_is_left_and_tried_again)
     close(fd);
     fd = greet();
     say(fd, endless, sizeof endless);
-    while (wire_is_up(wire))
+    while (dialer_is_up(wire))
         turn();
     close(fd);
     close(greet());
@@ -257,7 +257,7 @@ Test(wire, a_peer_that_refuses_is_tried_less_and_less_often_and_found_when_it_is
     dial("127.0.0.1");
     close(door);
     while (clock_mono_ms() - begun_ms < 3000) {
-        wire_turn(wire, clock_mono_ms(), &due_ms);
+        dialer_turn(wire, clock_mono_ms(), &due_ms);
         uv_run(&loop, UV_RUN_NOWAIT);
         poll(NULL, 0, 1);
         if (due_ms != last_ms)
@@ -268,7 +268,7 @@ Test(wire, a_peer_that_refuses_is_tried_less_and_less_often_and_found_when_it_is
     cr_expect_leq(tries, 12, "%u", tries);
     open_door();
     close(greet());
-    cr_expect_lt(clock_mono_ms() - begun_ms, 3000 + 2 * WIRE_AGAIN_MAX_MS);
+    cr_expect_lt(clock_mono_ms() - begun_ms, 3000 + 2 * DIALER_AGAIN_MAX_MS);
 }
 
 Test(wire, a_peer_that_was_just_heard_is_tried_at_once)
@@ -280,12 +280,12 @@ Test(wire, a_peer_that_was_just_heard_is_tried_at_once)
     do {
         turn();
         now_ms = clock_mono_ms();
-        wire_turn(wire, now_ms, &due_ms);
-    } while (!wire_has_failed(wire) || due_ms <= now_ms + WIRE_AGAIN_MIN_MS);
-    wire_begin(wire);
+        dialer_turn(wire, now_ms, &due_ms);
+    } while (!dialer_has_failed(wire) || due_ms <= now_ms + DIALER_AGAIN_MIN_MS);
+    dialer_begin(wire);
     open_door();
-    wire_turn(wire, now_ms, &due_ms);
-    cr_expect_not(wire_has_failed(wire), "it is being tried");
+    dialer_turn(wire, now_ms, &due_ms);
+    cr_expect_not(dialer_has_failed(wire), "it is being tried");
     close(greet());
 }
 
@@ -303,12 +303,12 @@ Test(wire, a_try_that_nobody_has_answered_is_begun_anew_when_the_peer_is_heard)
     cr_assert_eq(connect(waiting, (const struct sockaddr *)&in, sizeof in), 0);
     dial("127.0.0.1");
     begun_ms = clock_mono_ms();
-    while (clock_mono_ms() - begun_ms < WIRE_SYN_MS + 50)
+    while (clock_mono_ms() - begun_ms < DIALER_SYN_MS + 50)
         turn();
     cr_assert_eq(listen(door, 8), 0);
     close(accept(door, NULL, NULL));
     begun_ms = clock_mono_ms();
-    wire_begin(wire);
+    dialer_begin(wire);
     close(greet());
     cr_expect_lt(clock_mono_ms() - begun_ms, 600);
     close(waiting);
@@ -325,5 +325,5 @@ Test(wire, one_that_ends_in_the_middle_of_a_try_leaves_nothing)
     uint64_t due_ms;
 
     dial("localhost");
-    wire_turn(wire, clock_mono_ms(), &due_ms);
+    dialer_turn(wire, clock_mono_ms(), &due_ms);
 }
