@@ -58,7 +58,7 @@ static void lose_share(struct peer *peer, uint64_t lsn)
         peer->sending.low = lsn;
 }
 
-void share_turn(struct peers *p, uint64_t now_ms)
+void backlog_turn(struct peers *p, uint64_t now_ms)
 {
     struct peer *last = furthest_behind(p);
     uint64_t lsn = node_wants_back(p->config.node);
@@ -74,7 +74,7 @@ void share_turn(struct peers *p, uint64_t now_ms)
     node_keep(p->config.node, last != NULL ? needed(last) : UINT64_MAX);
 }
 
-uint64_t share_bytes(const struct peers *p, const struct peer *peer)
+uint64_t backlog_bytes(const struct peers *p, const struct peer *peer)
 {
     const struct wal *wal = node_wal(p->config.node);
     uint64_t first = wal_first(wal), from = needed(peer), end = wal_mark(wal).lsn;

@@ -8,8 +8,8 @@ struct peer;
 struct peers;
 
 /* At the end of each turn: tell the node from where on peers need its log. */
-void share_turn(struct peers *p, uint64_t now_ms);
+void backlog_turn(struct peers *p, uint64_t now_ms);
 /* Bytes of the log from the first one that this peer needs. */
-uint64_t share_bytes(const struct peers *p, const struct peer *peer);
+uint64_t backlog_bytes(const struct peers *p, const struct peer *peer);
 
 #endif

@@ -535,7 +535,7 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
     *next_ms = sooner(*next_ms, join_turn(p, now_ms));
     for (size_t i = 0; i < p->count; i++)
         *next_ms = sooner(*next_ms, peer_turn(p, i, now_ms));
-    share_turn(p, now_ms);
+    backlog_turn(p, now_ms);
 }
 
 /* ---- looking ---- */
@@ -565,7 +565,7 @@ void peers_figures(const struct peers *p, size_t index, struct peer_figures *fig
     figures->known = peer->heard_have;
     figures->lacks = peer_lacks(p, peer);
     figures->took_ms = peer->took_ms;
-    figures->log_bytes = share_bytes(p, peer);
+    figures->log_bytes = backlog_bytes(p, peer);
     figures->old = peer->heard_have && peer->reads < READS_VOTES;
     if (p->catchup.from == peer) {
         figures->fetched = p->catchup.fetch.len;
