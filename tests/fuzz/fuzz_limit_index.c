@@ -12,14 +12,14 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Few names, keys and ids, so that ops meet; or bytes as they come. */
-static void read_key(struct reader *r, uint8_t how, struct op *op, struct share_key *key)
+static void read_key(struct reader *r, uint8_t how, struct op *op, struct lease_key *key)
 {
     const struct msg_ask ask = {.id = op->id,
                                 .name_len = 1,
                                 .name = {(char)('a' + (how & 1))},
                                 .of = {"k", (how >> 1) & 1}};
 
-    *key = share_key_of(&ask, (how & 4) != 0 ? SHARE_COUNT : SHARE_PLACE);
+    *key = lease_key_of(&ask, (how & 4) != 0 ? LEASE_QUOTA : LEASE_SLOT);
     op->key_len = (how & 8) != 0 ? read_u8(r) : key->len;
     op->key = (how & 8) != 0 ? (const char *)read_bytes(r, op->key_len) : key->bytes;
 }
@@ -33,7 +33,7 @@ static void apply_one(struct core *core, struct reader *r, uint64_t number)
                     .format = FORMAT_ENTRIES,
                     .kind = (how & 16) != 0 ? OP_DROP : OP_PUT,
                     .id = history_id(read_u8(r) % 4)};
-    struct share_key key;
+    struct lease_key key;
 
     read_key(r, how, &op, &key);
     op.before = read_u8(r);
@@ -50,18 +50,18 @@ static size_t count_shares(const struct keyed *state)
 {
     size_t count = 0;
 
-    for (const struct limit *limit = shares_of(state)->limits; limit != NULL;
+    for (const struct limit *limit = limit_index_of(state)->limits; limit != NULL;
          limit = limit->hh.next) {
         size_t summed = 0, listed = 0;
 
-        for (const struct share_sum *sum = limit->sums; sum != NULL; sum = sum->next)
-            summed += sum->shares;
-        for (const struct share *share = limit->shares; share != NULL;
+        for (const struct lease_sum *sum = limit->sums; sum != NULL; sum = sum->next)
+            summed += sum->leases;
+        for (const struct lease *share = limit->leases; share != NULL;
              share = share->above, listed++) {
-            const struct share_key key = share_key(share);
+            const struct lease_key key = lease_key(share);
 
             assert(share->above == NULL || share->above->rank >= share->rank);
-            assert(shares_find(shares_of(state), &key) == share &&
+            assert(limit_index_find(limit_index_of(state), &key) == share &&
                    keyed_get(state, key.bytes, key.len).bytes != NULL);
         }
         assert(listed > 0 && listed == summed);
@@ -72,22 +72,22 @@ static size_t count_shares(const struct keyed *state)
 
 static void check_checkpoint(const struct core *core, struct keyed *state)
 {
-    const size_t size = shares_store.encoded_max(state);
+    const size_t size = limit_index_store.encoded_max(state);
     uint8_t *bytes = malloc(size);
-    void *copy = shares_store.create(0, core_crypto(core)->hash);
+    void *copy = limit_index_store.create(0, core_crypto(core)->hash);
     struct writer w = writer_of(bytes, size);
     struct reader r;
 
     if (bytes == NULL || copy == NULL)
         abort();
-    shares_store.encode(state, &w);
+    limit_index_store.encode(state, &w);
     r = reader_of(bytes, w.len);
-    if (shares_store.decode_begin(copy, &r, 1) == ERR_OK &&
-        shares_store.decode_step(copy, &r, SIZE_MAX) == ERR_OK)
+    if (limit_index_store.decode_begin(copy, &r, 1) == ERR_OK &&
+        limit_index_store.decode_step(copy, &r, SIZE_MAX) == ERR_OK)
         assert(count_shares(copy) == count_shares(state));
-    while (!shares_store.clear(copy, 2))
+    while (!limit_index_store.clear(copy, 2))
         continue;
-    shares_store.destroy(copy);
+    limit_index_store.destroy(copy);
     free(bytes);
 }
 

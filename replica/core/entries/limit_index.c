@@ -11,9 +11,9 @@ enum {
 
 /* ---- keys and texts ---- */
 
-struct share_key share_key_of(const struct msg_ask *ask, enum share_kind kind)
+struct lease_key lease_key_of(const struct msg_ask *ask, enum lease_kind kind)
 {
-    struct share_key key;
+    struct lease_key key;
     struct writer w = writer_of(key.bytes, sizeof key.bytes);
 
     write_bytes(&w, ask->name, ask->name_len);
@@ -26,12 +26,12 @@ struct share_key share_key_of(const struct msg_ask *ask, enum share_kind kind)
     return key;
 }
 
-struct share_key share_key(const struct share *share)
+struct lease_key lease_key(const struct lease *lease)
 {
-    struct share_key key = {.len = (uint8_t)(share->limit->key_len + ID_BYTES)};
+    struct lease_key key = {.len = (uint8_t)(lease->limit->key_len + ID_BYTES)};
 
-    memcpy(key.bytes, share->limit->key, share->limit->key_len);
-    memcpy(key.bytes + share->limit->key_len, share->owner.id.byte, ID_BYTES);
+    memcpy(key.bytes, lease->limit->key, lease->limit->key_len);
+    memcpy(key.bytes + lease->limit->key_len, lease->owner.id.byte, ID_BYTES);
     return key;
 }
 
@@ -41,24 +41,24 @@ static bool is_share_key(const char *key, uint8_t len)
     const char *tail = key + (len > TAIL_BYTES ? len - TAIL_BYTES : 0);
 
     return len > TAIL_BYTES && len <= ENTRIES_KEY_MAX && tail[0] == '\0' &&
-           (tail[1] == SHARE_PLACE || tail[1] == SHARE_COUNT) &&
+           (tail[1] == LEASE_SLOT || tail[1] == LEASE_QUOTA) &&
            strlen(key) < (size_t)(tail - key) && name_valid(key, strlen(key));
 }
 
-uint8_t share_text_write(const struct share_text *text, char bytes[SHARE_TEXT_MAX])
+uint8_t lease_text_write(const struct lease_text *text, char bytes[LEASE_TEXT_MAX])
 {
-    struct writer w = writer_of(bytes, SHARE_TEXT_MAX);
+    struct writer w = writer_of(bytes, LEASE_TEXT_MAX);
 
     write_varint(&w, (uint64_t)text->amount);
     write_varint(&w, (uint64_t)text->max);
     write_varint(&w, text->since_s);
     if (text->call.len > 0)
         write_bytes(&w, text->call.bytes,
-                    text_cut(text->call.bytes, text->call.len, SHARE_CALL_MAX));
+                    text_cut(text->call.bytes, text->call.len, LEASE_CALL_MAX));
     return (uint8_t)w.len;
 }
 
-bool share_text_read(const char *bytes, uint8_t len, struct share_text *text)
+bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text)
 {
     struct reader r = reader_of(bytes, len);
 
@@ -72,12 +72,13 @@ bool share_text_read(const char *bytes, uint8_t len, struct share_text *text)
 
 /* ---- looking ---- */
 
-struct shares *shares_of(const struct keyed *state)
+struct limit_index *limit_index_of(const struct keyed *state)
 {
     return keyed_index(state);
 }
 
-static struct limit *find_limit(const struct shares *s, const char *key, uint8_t key_len)
+static struct limit *find_limit(const struct limit_index *s, const char *key,
+                                uint8_t key_len)
 {
     struct limit *limit;
 
@@ -85,57 +86,59 @@ static struct limit *find_limit(const struct shares *s, const char *key, uint8_t
     return limit;
 }
 
-struct limit *shares_limit(const struct shares *s, const struct share_key *key)
+struct limit *limit_index_limit(const struct limit_index *s, const struct lease_key *key)
 {
     return find_limit(s, key->bytes, key->len);
 }
 
-static struct share *first_of(const struct shares *s, const struct share_owner *owner)
+static struct lease *first_of(const struct limit_index *s,
+                              const struct lease_owner *owner)
 {
-    struct share *share;
+    struct lease *lease;
 
-    HASH_FIND(hh, s->by_id, owner, sizeof *owner, share);
-    return share;
+    HASH_FIND(hh, s->by_id, owner, sizeof *owner, lease);
+    return lease;
 }
 
-struct share *shares_of_call(const struct shares *s, const struct id *id)
+struct lease *limit_index_of_call(const struct limit_index *s, const struct id *id)
 {
-    return first_of(s, &(struct share_owner){.id = *id});
+    return first_of(s, &(struct lease_owner){.id = *id});
 }
 
-static struct share_owner owner_of(const struct limit *limit, const char *key)
+static struct lease_owner owner_of(const struct limit *limit, const char *key)
 {
-    struct share_owner owner = {.quota =
-                                    limit->name->key[0] == SHARE_COUNT ? limit : NULL};
+    struct lease_owner owner = {.quota =
+                                    limit->name->key[0] == LEASE_QUOTA ? limit : NULL};
 
     memcpy(owner.id.byte, key + limit->key_len, ID_BYTES);
     return owner;
 }
 
-static struct share *find_share(const struct shares *s, const char *key, uint8_t key_len)
+static struct lease *find_share(const struct limit_index *s, const char *key,
+                                uint8_t key_len)
 {
     const struct limit *limit = find_limit(s, key, key_len);
-    struct share_owner owner;
-    struct share *share;
+    struct lease_owner owner;
+    struct lease *lease;
 
     if (limit == NULL)
         return NULL;
     owner = owner_of(limit, key);
-    share = first_of(s, &owner);
-    while (share != NULL && share->limit != limit)
-        share = share->same_id;
-    return share;
+    lease = first_of(s, &owner);
+    while (lease != NULL && lease->limit != limit)
+        lease = lease->same_id;
+    return lease;
 }
 
-struct share *shares_find(const struct shares *s, const struct share_key *key)
+struct lease *limit_index_find(const struct limit_index *s, const struct lease_key *key)
 {
     return find_share(s, key->bytes, key->len);
 }
 
 /* ---- names ---- */
 
-struct limit_name *shares_name(const struct shares *s, enum share_kind kind,
-                               const char *name, size_t len)
+struct limit_name *limit_index_name(const struct limit_index *s, enum lease_kind kind,
+                                    const char *name, size_t len)
 {
     char key[1 + NAME_MAX_BYTES] = {(char)kind};
     struct limit_name *found;
@@ -145,14 +148,14 @@ struct limit_name *shares_name(const struct shares *s, enum share_kind kind,
     return found;
 }
 
-static void leave_idle(struct shares *s, struct limit_name *name)
+static void leave_idle(struct limit_index *s, struct limit_name *name)
 {
     DL_DELETE(s->idle, name);
     s->idle_count--;
 }
 
 /* Names with the day or the minute in them would add up for ever, so the oldest goes. */
-static void enter_idle(struct shares *s, struct limit_name *name)
+static void enter_idle(struct limit_index *s, struct limit_name *name)
 {
     struct limit_name *oldest = s->idle;
 
@@ -165,10 +168,10 @@ static void enter_idle(struct shares *s, struct limit_name *name)
     s->idle_count++;
 }
 
-struct limit_name *shares_add_name(struct shares *s, enum share_kind kind,
-                                   const char *name, size_t len)
+struct limit_name *limit_index_add_name(struct limit_index *s, enum lease_kind kind,
+                                        const char *name, size_t len)
 {
-    struct limit_name *new = shares_name(s, kind, name, len);
+    struct limit_name *new = limit_index_name(s, kind, name, len);
 
     if (new != NULL || (new = calloc(1, sizeof *new + 1 + len + 1)) == NULL)
         return new;
@@ -185,7 +188,7 @@ struct limit_name *shares_add_name(struct shares *s, enum share_kind kind,
 
 /* ---- sums ---- */
 
-static struct share_sum **find_sum(struct share_sum **sum, const struct id *stream,
+static struct lease_sum **find_sum(struct lease_sum **sum, const struct id *stream,
                                    uint64_t ends_ms)
 {
     while (*sum != NULL &&
@@ -195,29 +198,29 @@ static struct share_sum **find_sum(struct share_sum **sum, const struct id *stre
 }
 
 /* Returns false without memory. */
-static bool add_to_sum(struct share_sum **sums, const struct share *share,
+static bool add_to_sum(struct lease_sum **sums, const struct lease *lease,
                        uint64_t ends_ms)
 {
-    struct share_sum **sum = find_sum(sums, &share->at.stream, ends_ms);
+    struct lease_sum **sum = find_sum(sums, &lease->at.stream, ends_ms);
 
     if (*sum == NULL && (*sum = calloc(1, sizeof **sum)) == NULL)
         return false;
-    (*sum)->stream = share->at.stream;
+    (*sum)->stream = lease->at.stream;
     (*sum)->ends_ms = ends_ms;
-    (*sum)->amount += (uint64_t)share->amount;
-    (*sum)->shares++;
+    (*sum)->amount += (uint64_t)lease->amount;
+    (*sum)->leases++;
     return true;
 }
 
-static void take_from_sum(struct share_sum **sums, const struct share *share,
+static void take_from_sum(struct lease_sum **sums, const struct lease *lease,
                           uint64_t ends_ms)
 {
-    struct share_sum **place = find_sum(sums, &share->at.stream, ends_ms), *sum = *place;
+    struct lease_sum **place = find_sum(sums, &lease->at.stream, ends_ms), *sum = *place;
 
     if (sum == NULL) /* There was no memory for it. */
         return;
-    sum->amount -= (uint64_t)share->amount;
-    if (--sum->shares > 0)
+    sum->amount -= (uint64_t)lease->amount;
+    if (--sum->leases > 0)
         return;
     *place = sum->next;
     free(sum);
@@ -225,23 +228,23 @@ static void take_from_sum(struct share_sum **sums, const struct share *share,
 
 /* ---- shares come and go ---- */
 
-void shares_queue(struct shares *s, struct share *share, enum share_queue queue)
+void limit_index_queue(struct limit_index *s, struct lease *lease, enum lease_queue queue)
 {
-    DL_DELETE(s->queue[share->queue], share);
-    DL_APPEND(s->queue[queue], share);
-    share->queue = queue;
-    share->queued_ms = s->awake_ms;
+    DL_DELETE(s->queue[lease->queue], lease);
+    DL_APPEND(s->queue[queue], lease);
+    lease->queue = queue;
+    lease->queued_ms = s->awake_ms;
 }
 
 /* NULL without memory. */
-static struct limit *add_limit(struct shares *s, const char *key, uint8_t key_len)
+static struct limit *add_limit(struct limit_index *s, const char *key, uint8_t key_len)
 {
     const uint8_t len = (uint8_t)(key_len - ID_BYTES);
     struct limit *new = find_limit(s, key, key_len);
 
     if (new != NULL || (new = calloc(1, sizeof *new + len)) == NULL)
         return new;
-    new->name = shares_add_name(s, (enum share_kind)key[len - 1], key, strlen(key));
+    new->name = limit_index_add_name(s, (enum lease_kind)key[len - 1], key, strlen(key));
     new->key_len = len;
     memcpy(new->key, key, len);
     if (new->name != NULL)
@@ -252,74 +255,74 @@ static struct limit *add_limit(struct shares *s, const char *key, uint8_t key_le
     return NULL;
 }
 
-static bool ranks_above(const struct share *a, const struct share *b)
+static bool ranks_above(const struct lease *a, const struct lease *b)
 {
     return a->rank != b->rank ? a->rank > b->rank
                               : memcmp(a->owner.id.byte, b->owner.id.byte, ID_BYTES) > 0;
 }
 
-static int order_of(const struct share *a, const struct share *b)
+static int order_of(const struct lease *a, const struct lease *b)
 {
     return ranks_above(a, b) - ranks_above(b, a);
 }
 
 /* A new one belongs near the top, and the sum of old counts near the bottom: so both ends are searched at once. Those of a checkpoint
  * come in any order, and are sorted afterwards. */
-static void rank(struct limit *limit, struct share *share, bool in_order)
+static void rank(struct limit *limit, struct lease *lease, bool in_order)
 {
-    struct share *low = limit->shares, *below = low != NULL ? low->below : NULL;
+    struct lease *low = limit->leases, *below = low != NULL ? low->below : NULL;
 
-    while (in_order && below != NULL && ranks_above(below, share)) {
-        if (ranks_above(low, share)) {
-            below = low != limit->shares ? low->below : NULL;
+    while (in_order && below != NULL && ranks_above(below, lease)) {
+        if (ranks_above(low, lease)) {
+            below = low != limit->leases ? low->below : NULL;
             break;
         }
         low = low->above;
         below = below->below;
     }
-    DL_APPEND_ELEM2(limit->shares, below, share, below, above);
+    DL_APPEND_ELEM2(limit->leases, below, lease, below, above);
 }
 
-static bool link_call(struct shares *s, struct share *share)
+static bool link_call(struct limit_index *s, struct lease *lease)
 {
-    struct share *first = first_of(s, &share->owner);
+    struct lease *first = first_of(s, &lease->owner);
 
     if (first == NULL) {
-        HASH_ADD(hh, s->by_id, owner, sizeof share->owner, share);
-        return share->hh.tbl != NULL;
+        HASH_ADD(hh, s->by_id, owner, sizeof lease->owner, lease);
+        return lease->hh.tbl != NULL;
     }
-    share->same_id = first->same_id;
-    first->same_id = share;
+    lease->same_id = first->same_id;
+    first->same_id = lease;
     return true;
 }
 
-static bool unlink_call(struct shares *s, struct share *share)
+static bool unlink_call(struct limit_index *s, struct lease *lease)
 {
-    struct share *first = first_of(s, &share->owner), *next = share->same_id;
+    struct lease *first = first_of(s, &lease->owner), *next = lease->same_id;
 
-    if (first != share) {
-        LL_DELETE2(first, share, same_id);
+    if (first != lease) {
+        LL_DELETE2(first, lease, same_id);
         return true;
     }
-    HASH_DEL(s->by_id, share);
+    HASH_DEL(s->by_id, lease);
     if (next != NULL)
         HASH_ADD(hh, s->by_id, owner, sizeof next->owner, next);
     return next == NULL || next->hh.tbl != NULL;
 }
 
 /* Returns false without memory: then the index is only good for free_index(). */
-static bool add_share(struct shares *s, const char *key, uint8_t key_len,
+static bool add_share(struct limit_index *s, const char *key, uint8_t key_len,
                       const struct entry *entry, bool in_order)
 {
     struct limit *limit = add_limit(s, key, key_len);
-    struct share *new = limit != NULL ? malloc(sizeof *new) : NULL;
-    struct share_text text;
+    struct lease *new = limit != NULL ? malloc(sizeof *new) : NULL;
+    struct lease_text text;
 
     if (new == NULL)
         return false;
-    if (!share_text_read(entry->text, entry->text_len, &text))
-        text = (struct share_text){.amount = 1};
-    *new = (struct share){.limit = limit,
+    if (!lease_text_read(entry->text, entry->text_len, &text))
+        text = (struct lease_text){.amount = 1};
+    *new = (struct lease){.limit = limit,
                           .owner = owner_of(limit, key),
                           .at = entry->at,
                           .rank = entry->when_ms,
@@ -327,8 +330,8 @@ static bool add_share(struct shares *s, const char *key, uint8_t key_len,
                           .amount = text.amount,
                           .came_ms = s->awake_ms,
                           .queued_ms = s->awake_ms,
-                          .queue = limit->name->key[0] == SHARE_PLACE ? QUEUE_PLACES
-                                                                      : QUEUE_COUNTS};
+                          .queue = limit->name->key[0] == LEASE_SLOT ? QUEUE_SLOTS
+                                                                     : QUEUE_COUNTS};
     DL_APPEND(s->queue[new->queue], new);
     rank(limit, new, in_order);
     if (new->rank > s->top_rank)
@@ -342,19 +345,19 @@ static bool add_share(struct shares *s, const char *key, uint8_t key_len,
            add_to_sum(&limit->sums, new, new->ends_ms) && link_call(s, new);
 }
 
-static bool remove_share(struct shares *s, struct share *share)
+static bool remove_share(struct limit_index *s, struct lease *lease)
 {
-    struct limit *limit = share->limit;
-    const bool done = unlink_call(s, share);
+    struct limit *limit = lease->limit;
+    const bool done = unlink_call(s, lease);
 
-    take_from_sum(&limit->sums, share, share->ends_ms);
-    take_from_sum(&limit->name->sums, share, 0);
-    DL_DELETE(s->queue[share->queue], share);
-    DL_DELETE2(limit->shares, share, below, above);
-    free(share);
+    take_from_sum(&limit->sums, lease, lease->ends_ms);
+    take_from_sum(&limit->name->sums, lease, 0);
+    DL_DELETE(s->queue[lease->queue], lease);
+    DL_DELETE2(limit->leases, lease, below, above);
+    free(lease);
     if (limit->name->sums == NULL)
         enter_idle(s, limit->name);
-    if (limit->shares == NULL) {
+    if (limit->leases == NULL) {
         HASH_DEL(s->limits, limit);
         free(limit);
     }
@@ -365,20 +368,20 @@ static bool remove_share(struct shares *s, struct share *share)
 static bool on_change(struct keyed *state, const char *key, uint8_t key_len,
                       bool decoding)
 {
-    struct shares *s = shares_of(state);
+    struct limit_index *s = limit_index_of(state);
     struct entries_cursor c = entries_of(state, key, key_len);
     struct entry entry, lowest = {.kind = OP_DROP};
-    struct share *share;
+    struct lease *lease;
 
     if (!is_share_key(key, key_len))
         return true;
     while (entries_next(&c, &entry))
         lowest = entry;
-    share = find_share(s, key, key_len);
-    if (share != NULL && lowest.kind != OP_DROP && share->at.number == lowest.at.number &&
-        id_equal(&share->at.stream, &lowest.at.stream))
+    lease = find_share(s, key, key_len);
+    if (lease != NULL && lowest.kind != OP_DROP && lease->at.number == lowest.at.number &&
+        id_equal(&lease->at.stream, &lowest.at.stream))
         return true;
-    return (share == NULL || remove_share(s, share)) &&
+    return (lease == NULL || remove_share(s, lease)) &&
            (lowest.kind == OP_DROP || add_share(s, key, key_len, &lowest, !decoding));
 }
 
@@ -387,7 +390,7 @@ static bool on_change(struct keyed *state, const char *key, uint8_t key_len,
 static void *create(size_t items_max, void (*hash)(struct hash *, const void *, size_t))
 {
     struct keyed *state = keyed_create(items_max, hash);
-    struct shares *s = state != NULL ? calloc(1, sizeof *s) : NULL;
+    struct limit_index *s = state != NULL ? calloc(1, sizeof *s) : NULL;
 
     if (s != NULL)
         keyed_set_index(state, s, on_change);
@@ -396,9 +399,9 @@ static void *create(size_t items_max, void (*hash)(struct hash *, const void *, 
     return s != NULL ? state : NULL;
 }
 
-static void free_sums(struct share_sum *sums)
+static void free_sums(struct lease_sum *sums)
 {
-    struct share_sum *sum, *next;
+    struct lease_sum *sum, *next;
 
     LL_FOREACH_SAFE(sums, sum, next)
     {
@@ -407,16 +410,16 @@ static void free_sums(struct share_sum *sums)
 }
 
 /* Free about so many shares. Returns true if none is left. */
-static bool free_index(struct shares *s, size_t shares)
+static bool free_index(struct limit_index *s, size_t shares)
 {
     HASH_CLEAR(hh, s->by_id);
     for (; s->limits != NULL && shares > 0; shares--) {
         struct limit *limit = s->limits;
-        struct share *share = limit->shares;
+        struct lease *lease = limit->leases;
 
-        if (share != NULL) {
-            limit->shares = share->above;
-            free(share);
+        if (lease != NULL) {
+            limit->leases = lease->above;
+            free(lease);
             continue;
         }
         HASH_DEL(s->limits, limit);
@@ -435,13 +438,13 @@ static bool free_index(struct shares *s, size_t shares)
 
 static bool clear(void *state, size_t items)
 {
-    return free_index(shares_of(state), items) && keyed_clear(state, items);
+    return free_index(limit_index_of(state), items) && keyed_clear(state, items);
 }
 
 static void destroy(void *state)
 {
-    free_index(shares_of(state), SIZE_MAX);
-    free(shares_of(state));
+    free_index(limit_index_of(state), SIZE_MAX);
+    free(limit_index_of(state));
     keyed_destroy(state);
 }
 
@@ -449,13 +452,13 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
 {
     const enum err err = entries_store.decode_step(state, r, items);
 
-    for (struct limit *limit = shares_of(state)->limits; err == ERR_OK && limit != NULL;
-         limit = limit->hh.next)
-        DL_SORT2(limit->shares, order_of, below, above);
+    for (struct limit *limit = limit_index_of(state)->limits;
+         err == ERR_OK && limit != NULL; limit = limit->hh.next)
+        DL_SORT2(limit->leases, order_of, below, above);
     return err;
 }
 
-const struct store shares_store = {
+const struct store limit_index_store = {
     .version = 1,
     .encodes = keyed_encodes,
     .create = create,

@@ -10,41 +10,41 @@
 
 #include "replica/core/entries/entries.h"
 
-enum share_kind { SHARE_PLACE = 'p', SHARE_COUNT = 'c' };
+enum lease_kind { LEASE_SLOT = 'p', LEASE_QUOTA = 'c' };
 
 /* Each share has a key of its own: NAME, a zero byte, OF, a zero byte, its kind, and the id of its call or request. All but the id
  * is the key of its limit. */
-struct share_key {
+struct lease_key {
     char bytes[ENTRIES_KEY_MAX];
     uint8_t len;
 };
-struct share_key share_key_of(const struct msg_ask *ask, enum share_kind kind);
+struct lease_key lease_key_of(const struct msg_ask *ask, enum lease_kind kind);
 
 /* What a share's entry has as its text. */
-struct share_text {
+struct lease_text {
     int64_t amount;       /* 1 for a place */
     int64_t max;          /* that its question named; 0: none */
     uint64_t since_s;     /* wall clock */
     struct msg_text call; /* Asterisk's name of the channel */
 };
-enum { SHARE_CALL_MAX = 80, SHARE_TEXT_MAX = 3 * 10 + SHARE_CALL_MAX };
+enum { LEASE_CALL_MAX = 80, LEASE_TEXT_MAX = 3 * 10 + LEASE_CALL_MAX };
 /* Returns the bytes written. */
-uint8_t share_text_write(const struct share_text *text, char bytes[SHARE_TEXT_MAX]);
+uint8_t lease_text_write(const struct lease_text *text, char bytes[LEASE_TEXT_MAX]);
 /* Returns false if the bytes are no such text. */
-bool share_text_read(const char *bytes, uint8_t len, struct share_text *text);
+bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text);
 
 /* What the shares of one stream that end at the same time take together. A limit has few of these. */
-struct share_sum {
+struct lease_sum {
     struct id stream;
     uint64_t ends_ms; /* 0: never */
     uint64_t amount;
-    size_t shares;
-    struct share_sum *next;
+    size_t leases;
+    struct lease_sum *next;
 };
 
 /* All limits with the same name and kind, whatever their `of`. */
 struct limit_name {
-    struct share_sum *sums;
+    struct lease_sum *sums;
     int64_t max; /* as the newest share or refusal says */
     bool keyed;  /* that one had an `of` */
     uint64_t refused,
@@ -56,44 +56,44 @@ struct limit_name {
 
 struct limit {
     struct limit_name *name;
-    struct share *shares; /* the lowest rank first */
-    struct share_sum *sums;
+    struct lease *leases; /* the lowest rank first */
+    struct lease_sum *sums;
     UT_hash_handle hh;
     uint8_t key_len;
     char key[];
 };
 
 /* Each share waits in one of these, the oldest first. */
-enum share_queue { QUEUE_PLACES, QUEUE_COUNTS, QUEUE_GIVEN_UP, QUEUE_DROPPED, QUEUES };
+enum lease_queue { QUEUE_SLOTS, QUEUE_COUNTS, QUEUE_GIVEN_UP, QUEUE_DROPPED, QUEUES };
 
 /* What a share is found by. One id may be counted under thousands of keys, but a call has few places. */
-struct share_owner {
+struct lease_owner {
     struct id id;
     const struct limit *quota; /* NULL for a place */
 };
 
-struct share {
+struct lease {
     struct limit *limit;
-    struct share_owner owner;
+    struct lease_owner owner;
     struct position at; /* the block that put it */
     uint64_t rank, ends_ms;
     int64_t amount;
     uint64_t came_ms,
         queued_ms; /* by awake_ms: when it came into the index, and into its queue */
-    enum share_queue queue;
-    struct share *below, *above; /* in its limit */
-    struct share *prev, *next;   /* in its queue */
-    struct share *same_id;       /* another place of the same call */
+    enum lease_queue queue;
+    struct lease *below, *above; /* in its limit */
+    struct lease *prev, *next;   /* in its queue */
+    struct lease *same_id;       /* another place of the same call */
     UT_hash_handle hh;           /* only the first of a call is in the table */
 };
 
-struct shares {
+struct limit_index {
     struct limit *limits;     /* a table by key */
-    struct share *by_id;      /* a table */
+    struct lease *by_id;      /* a table */
     struct limit_name *names; /* a table by key */
     struct limit_name *idle;  /* names without shares, the oldest first */
     size_t idle_count;
-    struct share *queue[QUEUES];
+    struct lease *queue[QUEUES];
     bool marked; /* limits.c has looked whether limits were ever used */
     uint64_t
         sure_rank; /* the first rank that this run gave after it had met all its peers; 0: none yet */
@@ -105,22 +105,23 @@ struct shares {
 };
 
 /* A store of entries that keeps the index up to date. */
-extern const struct store shares_store;
-struct shares *shares_of(const struct keyed *state);
+extern const struct store limit_index_store;
+struct limit_index *limit_index_of(const struct keyed *state);
 
 /* Each of these returns NULL if there is none. What they return is good until the state changes. */
-struct limit *shares_limit(const struct shares *s, const struct share_key *key);
-struct share *shares_find(const struct shares *s, const struct share_key *key);
+struct limit *limit_index_limit(const struct limit_index *s, const struct lease_key *key);
+struct lease *limit_index_find(const struct limit_index *s, const struct lease_key *key);
 /* The first place of a call; same_id has the others. */
-struct share *shares_of_call(const struct shares *s, const struct id *id);
-struct limit_name *shares_name(const struct shares *s, enum share_kind kind,
-                               const char *name, size_t len);
+struct lease *limit_index_of_call(const struct limit_index *s, const struct id *id);
+struct limit_name *limit_index_name(const struct limit_index *s, enum lease_kind kind,
+                                    const char *name, size_t len);
 /* The same, but it adds a name that is not there. NULL without memory. */
-struct limit_name *shares_add_name(struct shares *s, enum share_kind kind,
-                                   const char *name, size_t len);
+struct limit_name *limit_index_add_name(struct limit_index *s, enum lease_kind kind,
+                                        const char *name, size_t len);
 
-struct share_key share_key(const struct share *share);
+struct lease_key lease_key(const struct lease *lease);
 /* Move the share to the end of a queue. */
-void shares_queue(struct shares *s, struct share *share, enum share_queue queue);
+void limit_index_queue(struct limit_index *s, struct lease *lease,
+                       enum lease_queue queue);
 
 #endif

@@ -28,9 +28,9 @@ static struct keyed *state_of(const struct core *core)
     return core_held_by(core, COMPONENT_LIMITS);
 }
 
-static enum share_kind kind_of(const struct msg_ask *ask)
+static enum lease_kind kind_of(const struct msg_ask *ask)
 {
-    return ask->verb == VERB_COUNT || ask->verb == VERB_GET ? SHARE_COUNT : SHARE_PLACE;
+    return ask->verb == VERB_COUNT || ask->verb == VERB_GET ? LEASE_QUOTA : LEASE_SLOT;
 }
 
 /* ---- what is taken ---- */
@@ -44,7 +44,7 @@ static bool has_ended(const struct core *core, uint64_t ends_ms)
 static bool is_lost(const struct core *core, const struct limit_name *name,
                     const struct id *stream)
 {
-    return name->key[0] == SHARE_PLACE && core_is_silent(core, stream) &&
+    return name->key[0] == LEASE_SLOT && core_is_silent(core, stream) &&
            !MUTANT(wait_for_the_dead);
 }
 
@@ -54,7 +54,7 @@ struct taken {
 };
 
 static struct taken add_up(const struct core *core, const struct limit_name *name,
-                           const struct share_sum *sum)
+                           const struct lease_sum *sum)
 {
     uint64_t amount = 0;
     bool sure = true;
@@ -74,14 +74,14 @@ static struct taken taken_of(const struct core *core, const struct limit *limit)
 }
 
 /* What the shares above this one take. Few came after a new one. */
-static int64_t taken_above(const struct core *core, const struct share *share)
+static int64_t taken_above(const struct core *core, const struct lease *lease)
 {
     uint64_t amount = 0;
 
-    while ((share = share->above) != NULL)
-        if (!is_lost(core, share->limit->name, &share->at.stream) &&
-            !has_ended(core, share->ends_ms))
-            amount += (uint64_t)share->amount;
+    while ((lease = lease->above) != NULL)
+        if (!is_lost(core, lease->limit->name, &lease->at.stream) &&
+            !has_ended(core, lease->ends_ms))
+            amount += (uint64_t)lease->amount;
     return (int64_t)least(amount, TOTAL_MAX);
 }
 
@@ -91,7 +91,7 @@ static uint64_t end_of(const struct core *core, const struct limit *limit,
 {
     uint64_t ends_ms = ask->for_ms > 0 ? core_wall(core) + ask->for_ms : 0;
 
-    for (const struct share_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
+    for (const struct lease_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
          sum = sum->next)
         if (sum->ends_ms != 0 && !has_ended(core, sum->ends_ms) && !MUTANT(slide_quota))
             ends_ms = ends_ms == 0 ? sum->ends_ms : least(ends_ms, sum->ends_ms);
@@ -103,33 +103,33 @@ static uint64_t end_of(const struct core *core, const struct limit *limit,
 static void look(const struct core *core, const struct msg_ask *ask,
                  struct msg_answer *answer)
 {
-    const struct share_key key = share_key_of(ask, kind_of(ask));
+    const struct lease_key key = lease_key_of(ask, kind_of(ask));
 
     *answer = (struct msg_answer){.id = ask->id, .status = entries_status(core, ask)};
     answer->number = answer->total =
-        taken_of(core, shares_limit(shares_of(state_of(core)), &key)).amount;
+        taken_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
 }
 
-static bool is_leaving(const struct share *share)
+static bool is_leaving(const struct lease *lease)
 {
-    return share->queue >= QUEUE_GIVEN_UP;
+    return lease->queue >= QUEUE_GIVEN_UP;
 }
 
 /* gather() drops it. Until then it is taken like any other: a crash would bring it back. */
-static void give_up(const struct core *core, struct share *share)
+static void give_up(const struct core *core, struct lease *lease)
 {
-    struct shares *s = shares_of(state_of(core));
+    struct limit_index *s = limit_index_of(state_of(core));
 
-    if (!is_leaving(share))
-        shares_queue(s, share, QUEUE_GIVEN_UP);
+    if (!is_leaving(lease))
+        limit_index_queue(s, lease, QUEUE_GIVEN_UP);
     s->due_ms = 0;
 }
 
 static void deny(const struct core *core, const struct msg_ask *ask,
                  struct msg_answer *answer)
 {
-    struct limit_name *name = shares_add_name(shares_of(state_of(core)), kind_of(ask),
-                                              ask->name, ask->name_len);
+    struct limit_name *name = limit_index_add_name(
+        limit_index_of(state_of(core)), kind_of(ask), ask->name, ask->name_len);
 
     answer->status = STATUS_DENIED;
     if (name == NULL)
@@ -141,50 +141,50 @@ static void deny(const struct core *core, const struct msg_ask *ask,
 }
 
 static void put(struct core *core, const char *key, uint8_t key_len, struct entry entry,
-                const struct share_text *text)
+                const struct lease_text *text)
 {
-    char bytes[SHARE_TEXT_MAX];
+    char bytes[LEASE_TEXT_MAX];
     struct op op;
 
     entry.text = bytes;
-    entry.text_len = share_text_write(text, bytes);
+    entry.text_len = lease_text_write(text, bytes);
     op = entries_put(COMPONENT_LIMITS, OP_PUT, key, key_len, &entry);
     core_write(core, &op);
 }
 
-static void drop(struct core *core, struct share *share)
+static void drop(struct core *core, struct lease *lease)
 {
-    const struct share_key key = share_key(share);
+    const struct lease_key key = lease_key(lease);
 
     entries_drop_seen(core, COMPONENT_LIMITS, key.bytes, key.len, DROPS_MAX);
-    shares_queue(shares_of(state_of(core)), share, QUEUE_DROPPED);
+    limit_index_queue(limit_index_of(state_of(core)), lease, QUEUE_DROPPED);
 }
 
 /* Only a faulty peer can bring the ranks to the highest that an op has room for. */
-static uint64_t next_rank(struct shares *s)
+static uint64_t next_rank(struct limit_index *s)
 {
     s->top_rank = least(s->top_rank + 1, INT64_MAX);
     return s->top_rank;
 }
 
 static void put_share(struct core *core, const struct msg_ask *ask,
-                      const struct share_key *key)
+                      const struct lease_key *key)
 {
-    struct shares *s = shares_of(state_of(core));
-    const bool counts = kind_of(ask) == SHARE_COUNT;
-    const struct share_text text = {.amount = counts ? ask->amount : 1,
+    struct limit_index *s = limit_index_of(state_of(core));
+    const bool counts = kind_of(ask) == LEASE_QUOTA;
+    const struct lease_text text = {.amount = counts ? ask->amount : 1,
                                     .max = ask->max > 0 ? ask->max : 0,
                                     .since_s = core_wall(core) / 1000,
                                     .call = ask->text};
-    const struct entry entry = {.id = ask->id,
-                                .when_ms = MUTANT(rank_first) ? 1 : next_rank(s),
-                                .ends_ms =
-                                    counts ? end_of(core, shares_limit(s, key), ask) : 0};
+    const struct entry entry = {
+        .id = ask->id,
+        .when_ms = MUTANT(rank_first) ? 1 : next_rank(s),
+        .ends_ms = counts ? end_of(core, limit_index_limit(s, key), ask) : 0};
 
     if (!s->marked &&
         keyed_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
         put(core, used_key, sizeof used_key - 1, (struct entry){.id = ask->id},
-            &(struct share_text){.amount = 1});
+            &(struct lease_text){.amount = 1});
     s->marked = true;
     if (s->sure_rank == 0 && core_has_met_all(core))
         s->sure_rank = entry.when_ms;
@@ -193,20 +193,20 @@ static void put_share(struct core *core, const struct msg_ask *ask,
 
 /* The same call or request has its share already. A question that is sent again is judged again. A new one keeps the share, even above max. */
 static enum core_verdict ask_again(struct core *core, const struct msg_ask *ask,
-                                   const struct share *share, uint64_t ticket,
+                                   const struct lease *lease, uint64_t ticket,
                                    struct msg_answer *answer)
 {
     struct msg_ask again = *ask;
 
     again.held = !ask->resent;
-    return core_await_again(core, &again, ticket, &share->at, answer);
+    return core_await_again(core, &again, ticket, &lease->at, answer);
 }
 
 static enum core_verdict take(struct core *core, const struct msg_ask *ask,
                               uint64_t ticket, size_t room, struct msg_answer *answer)
 {
-    const struct share_key key = share_key_of(ask, kind_of(ask));
-    struct share *mine = shares_find(shares_of(state_of(core)), &key);
+    const struct lease_key key = lease_key_of(ask, kind_of(ask));
+    struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
     const int64_t amount = ask->verb == VERB_COUNT ? ask->amount : 1;
     const int64_t max = ask->max > 0 ? ask->max : TOTAL_MAX;
     enum core_verdict verdict = CORE_ANSWERED;
@@ -233,14 +233,14 @@ static enum core_verdict take(struct core *core, const struct msg_ask *ask,
 /* Of all places of the call, or of the one that the question names. */
 static void free_places(const struct core *core, const struct msg_ask *ask)
 {
-    const struct shares *s = shares_of(state_of(core));
-    const struct share_key key = share_key_of(ask, SHARE_PLACE);
-    const struct limit *limit = shares_limit(s, &key);
+    const struct limit_index *s = limit_index_of(state_of(core));
+    const struct lease_key key = lease_key_of(ask, LEASE_SLOT);
+    const struct limit *limit = limit_index_limit(s, &key);
 
-    for (struct share *share = shares_of_call(s, &ask->id); share != NULL;
-         share = share->same_id)
-        if (ask->name_len == 0 || share->limit == limit)
-            give_up(core, share);
+    for (struct lease *lease = limit_index_of_call(s, &ask->id); lease != NULL;
+         lease = lease->same_id)
+        if (ask->name_len == 0 || lease->limit == limit)
+            give_up(core, lease);
 }
 
 static enum core_verdict change(struct core *core, const struct msg_ask *ask,
@@ -265,12 +265,12 @@ static enum core_verdict change(struct core *core, const struct msg_ask *ask,
 /* The call still lasts. */
 static void keep_places(const struct core *core, const struct msg_ask *ask)
 {
-    struct shares *s = shares_of(state_of(core));
+    struct limit_index *s = limit_index_of(state_of(core));
 
-    for (struct share *share = shares_of_call(s, &ask->id); share != NULL;
-         share = share->same_id)
-        if (share->queue == QUEUE_PLACES && !MUTANT(forget_calls))
-            shares_queue(s, share, QUEUE_PLACES);
+    for (struct lease *lease = limit_index_of_call(s, &ask->id); lease != NULL;
+         lease = lease->same_id)
+        if (lease->queue == QUEUE_SLOTS && !MUTANT(forget_calls))
+            limit_index_queue(s, lease, QUEUE_SLOTS);
 }
 
 static void look_or_keep(const struct core *core, const struct msg_ask *ask,
@@ -286,20 +286,20 @@ static void look_or_keep(const struct core *core, const struct msg_ask *ask,
 
 /* A node that was restored from a backup has forgotten places, and ranks new ones below them until it has met its peers. So such a
  * share is only sure to fit if all of them fit. */
-static bool may_have_jumped(const struct core *core, const struct share *share,
+static bool may_have_jumped(const struct core *core, const struct lease *lease,
                             int64_t max, int64_t taken)
 {
-    const uint64_t sure_rank = shares_of(state_of(core))->sure_rank;
+    const uint64_t sure_rank = limit_index_of(state_of(core))->sure_rank;
 
     return max > 0 && taken > max && core_trusted_count(core) > 0 &&
-           (sure_rank == 0 || share->rank < sure_rank) && !MUTANT(trust_rank);
+           (sure_rank == 0 || lease->rank < sure_rank) && !MUTANT(trust_rank);
 }
 
 static void settle(const struct core *core, const struct msg_ask *ask,
                    struct msg_answer *answer)
 {
-    const struct share_key key = share_key_of(ask, kind_of(ask));
-    struct share *mine = shares_find(shares_of(state_of(core)), &key);
+    const struct lease_key key = lease_key_of(ask, kind_of(ask));
+    struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
     struct taken taken;
     bool fits;
 
@@ -332,31 +332,31 @@ static void settle(const struct core *core, const struct msg_ask *ask,
 
 /* ---- what is over ---- */
 
-static bool may_fold(const struct core *core, const struct share *share,
-                     const struct share *with)
+static bool may_fold(const struct core *core, const struct lease *lease,
+                     const struct lease *with)
 {
-    const struct stream *stream = streams_find(core_streams(core), &share->at.stream);
+    const struct stream *stream = streams_find(core_streams(core), &lease->at.stream);
 
     /* Only its own node folds a count: two nodes would each add the sum. */
-    return share->queue == QUEUE_COUNTS && share->ends_ms == with->ends_ms &&
-           share->came_ms + core_quota_ids_ms(core) <=
-               shares_of(state_of(core))->awake_ms &&
+    return lease->queue == QUEUE_COUNTS && lease->ends_ms == with->ends_ms &&
+           lease->came_ms + core_quota_ids_ms(core) <=
+               limit_index_of(state_of(core))->awake_ms &&
            stream != NULL && (core_own_key(core, &stream->key) || MUTANT(fold_any));
 }
 
 /* Make one count of this one and its old neighbours. The sum has the lowest rank of them, so it is below all that they were. */
-static void fold(struct core *core, struct share *share)
+static void fold(struct core *core, struct lease *lease)
 {
-    struct share *parts[FOLD_MAX], *at = share;
-    struct share_text sum = {.max = share->limit->name->max};
-    struct share_key key;
+    struct lease *parts[FOLD_MAX], *at = lease;
+    struct lease_text sum = {.max = lease->limit->name->max};
+    struct lease_key key;
     size_t count = 0;
 
-    for (size_t i = 0; i < FOLD_REACH && at != share->limit->shares; i++)
+    for (size_t i = 0; i < FOLD_REACH && at != lease->limit->leases; i++)
         at = at->below;
     for (size_t i = 0; i <= 2 * (size_t)FOLD_REACH && at != NULL && count < FOLD_MAX;
          i++, at = at->above)
-        if (may_fold(core, at, share) && at->amount <= TOTAL_MAX - sum.amount) {
+        if (may_fold(core, at, lease) && at->amount <= TOTAL_MAX - sum.amount) {
             parts[count++] = at;
             sum.amount += at->amount;
         }
@@ -364,35 +364,35 @@ static void fold(struct core *core, struct share *share)
         return;
     for (size_t i = 0; i < count; i++)
         drop(core, parts[i]);
-    key = share_key(parts[0]);
+    key = lease_key(parts[0]);
     put(core, key.bytes, key.len,
         (struct entry){.id = parts[0]->owner.id,
                        .when_ms = parts[0]->rank,
-                       .ends_ms = share->ends_ms},
+                       .ends_ms = lease->ends_ms},
         &sum);
 }
 
 /* The share has waited in its queue for long enough. It leaves the queue's head. */
-static void look_at(struct core *core, struct share *share)
+static void look_at(struct core *core, struct lease *lease)
 {
-    const enum share_queue queue = share->queue;
-    const bool ours = entries_is_ours(core, &share->at) || MUTANT(free_others);
+    const enum lease_queue queue = lease->queue;
+    const bool ours = entries_is_ours(core, &lease->at) || MUTANT(free_others);
 
     if (queue >= QUEUE_GIVEN_UP ||
-        (ours && (queue == QUEUE_PLACES ? !MUTANT(keep_orphans)
-                                        : has_ended(core, share->ends_ms)))) {
-        drop(core, share);
+        (ours && (queue == QUEUE_SLOTS ? !MUTANT(keep_orphans)
+                                       : has_ended(core, lease->ends_ms)))) {
+        drop(core, lease);
         return;
     }
-    shares_queue(shares_of(state_of(core)), share, queue);
+    limit_index_queue(limit_index_of(state_of(core)), lease, queue);
     if (ours && queue == QUEUE_COUNTS)
-        fold(core, share);
+        fold(core, lease);
 }
 
 /* NULL: no share has waited for long enough. A dropped one is still here if its key had more entries than were dropped. */
-static struct share *find_due(const struct core *core, const struct shares *s)
+static struct lease *find_due(const struct core *core, const struct limit_index *s)
 {
-    const uint64_t wait_ms[QUEUES] = {[QUEUE_PLACES] = PLACE_KEPT_MS,
+    const uint64_t wait_ms[QUEUES] = {[QUEUE_SLOTS] = PLACE_KEPT_MS,
                                       [QUEUE_COUNTS] = core_quota_ids_ms(core),
                                       [QUEUE_DROPPED] = LOOK_MS};
 
@@ -404,10 +404,10 @@ static struct share *find_due(const struct core *core, const struct shares *s)
 
 static void gather(struct core *core, size_t room)
 {
-    struct shares *s = shares_of(state_of(core));
+    struct limit_index *s = limit_index_of(state_of(core));
     const uint64_t now_ms = core_now(core),
                    passed_ms = now_ms - least(s->looked_ms, now_ms);
-    struct share *share;
+    struct lease *lease;
     size_t looks = 0;
 
     /* A process that stood still has not heard its workers: their calls may go on. */
@@ -415,20 +415,20 @@ static void gather(struct core *core, size_t room)
         s->awake_ms +=
             MUTANT(expire_asleep) ? passed_ms : least(passed_ms, 2 * (uint64_t)LOOK_MS);
     s->looked_ms = now_ms;
-    while ((share = find_due(core, s)) != NULL && looks < LOOKS_MAX &&
+    while ((lease = find_due(core, s)) != NULL && looks < LOOKS_MAX &&
            entries_fit(
-               core, share->queue == QUEUE_COUNTS ? FOLD_MAX * DROPS_MAX + 1 : DROPS_MAX,
+               core, lease->queue == QUEUE_COUNTS ? FOLD_MAX * DROPS_MAX + 1 : DROPS_MAX,
                room)) {
-        look_at(core, share);
+        look_at(core, lease);
         looks++;
     }
     s->due_ms =
-        share != NULL && (looks > 0 || core_gathered(core)) ? now_ms : now_ms + LOOK_MS;
+        lease != NULL && (looks > 0 || core_gathered(core)) ? now_ms : now_ms + LOOK_MS;
 }
 
 static uint64_t due(const struct core *core)
 {
-    const struct shares *s = shares_of(state_of(core));
+    const struct limit_index *s = limit_index_of(state_of(core));
 
     return s->limits != NULL ? s->due_ms : UINT64_MAX;
 }
@@ -438,12 +438,12 @@ static uint64_t due(const struct core *core)
 static bool next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *item)
 {
-    struct share_key found;
+    struct lease_key found;
     struct keyed_place at;
-    const struct share *share;
+    const struct lease *lease;
     const struct stream *stream;
     struct entries_cursor c;
-    struct share_text text;
+    struct lease_text text;
     struct entry entry;
 
     if (!keyed_next(state_of(core), key, key_len, &at))
@@ -453,19 +453,19 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
         return true;
     found.len = at.key_len;
     memcpy(found.bytes, at.key, at.key_len);
-    share = shares_find(shares_of(state_of(core)), &found);
+    lease = limit_index_find(limit_index_of(state_of(core)), &found);
     c = entries_of(state_of(core), at.key, at.key_len);
-    if (share == NULL || has_ended(core, share->ends_ms) ||
-        is_lost(core, share->limit->name, &share->at.stream) ||
-        !entries_next(&c, &entry) || !share_text_read(entry.text, entry.text_len, &text))
+    if (lease == NULL || has_ended(core, lease->ends_ms) ||
+        is_lost(core, lease->limit->name, &lease->at.stream) ||
+        !entries_next(&c, &entry) || !lease_text_read(entry.text, entry.text_len, &text))
         return true;
-    stream = streams_find(core_streams(core), &share->at.stream);
+    stream = streams_find(core_streams(core), &lease->at.stream);
     item->hidden = false;
     item->value = text.call;
-    item->ends_ms = share->ends_ms;
+    item->ends_ms = lease->ends_ms;
     item->since_ms = text.since_s * 1000;
     item->max = text.max;
-    item->amount = share->limit->name->key[0] == SHARE_COUNT ? share->amount : 0;
+    item->amount = lease->limit->name->key[0] == LEASE_QUOTA ? lease->amount : 0;
     if (stream != NULL)
         item->node = (struct msg_text){stream->name, stream->name_len};
     return true;
@@ -474,7 +474,7 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 static struct core_limit figures_of(const struct core *core,
                                     const struct limit_name *name)
 {
-    const bool is_quota = name->key[0] == SHARE_COUNT;
+    const bool is_quota = name->key[0] == LEASE_QUOTA;
 
     return (struct core_limit){.name = name->key + 1,
                                .is_quota = is_quota,
@@ -488,7 +488,7 @@ static struct core_limit figures_of(const struct core *core,
 
 size_t core_limits(const struct core *core, struct core_limit *limits, size_t size)
 {
-    const struct limit_name *name = shares_of(state_of(core))->names;
+    const struct limit_name *name = limit_index_of(state_of(core))->names;
     size_t count = 0;
 
     /* The newest first: old ones may be those of days that are over. */
@@ -502,7 +502,7 @@ size_t core_limits(const struct core *core, struct core_limit *limits, size_t si
 int64_t core_places(const struct core *core, const char *name, size_t len)
 {
     const struct limit_name *found =
-        shares_name(shares_of(state_of(core)), SHARE_PLACE, name, len);
+        limit_index_name(limit_index_of(state_of(core)), LEASE_SLOT, name, len);
 
     return found != NULL ? figures_of(core, found).places : 0;
 }
@@ -512,15 +512,15 @@ static bool is_quota(const struct core *core, const struct msg_ask *ask)
 {
     if (ask->of.len > 0 || ask->for_ms > 0)
         return ask->verb == VERB_COUNT || ask->verb == VERB_GET;
-    return ask->verb == VERB_GET && shares_of(state_of(core))->limits != NULL &&
-           shares_name(shares_of(state_of(core)), SHARE_COUNT, ask->name,
-                       ask->name_len) != NULL &&
+    return ask->verb == VERB_GET && limit_index_of(state_of(core))->limits != NULL &&
+           limit_index_name(limit_index_of(state_of(core)), LEASE_QUOTA, ask->name,
+                            ask->name_len) != NULL &&
            counters_find(core_counters(core), ask->name, ask->name_len) == NULL;
 }
 
 const struct component limits_component = {
     .name = "limits",
-    .store = &shares_store,
+    .store = &limit_index_store,
     .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_KEEP]},
     .reads = READS_LIMITS,
     .takes = is_quota,

@@ -118,7 +118,7 @@ Test(limits, of_callers_who_come_at_all_nodes_at_once_just_so_many_get_a_place)
 Test(limits, a_peer_that_has_written_the_highest_rank_stops_no_node)
 {
     begin(NODES, 1);
-    shares_of(core_held_by(core_at(1), COMPONENT_LIMITS))->top_rank = INT64_MAX - 1;
+    limit_index_of(core_held_by(core_at(1), COMPONENT_LIMITS))->top_rank = INT64_MAX - 1;
     cr_assert_eq(take(1, 1, 2), STATUS_FINAL);
     cr_expect_eq(take(0, 2, 2), STATUS_FINAL);
     cr_expect_eq(take(2, 3, 2), STATUS_DENIED);
@@ -228,7 +228,7 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
                           .of = {of, sizeof of},
                           .text = {channel, sizeof channel}};
     const struct limit *limit;
-    struct share_key key;
+    struct lease_key key;
     uint64_t rank = 0;
 
     memset(of, 'o', sizeof of);
@@ -243,10 +243,11 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
     cluster_run(c, 1000);
     cluster_crash(c, 0);
     cluster_start(c, 0);
-    key = share_key_of(&ask, SHARE_PLACE);
-    limit = shares_limit(shares_of(core_held_by(core_at(0), COMPONENT_LIMITS)), &key);
+    key = lease_key_of(&ask, LEASE_SLOT);
+    limit = limit_index_limit(limit_index_of(core_held_by(core_at(0), COMPONENT_LIMITS)),
+                              &key);
     cr_assert_not_null(limit);
-    for (const struct share *share = limit->shares; share != NULL; share = share->above)
+    for (const struct lease *share = limit->leases; share != NULL; share = share->above)
         cr_expect_eq(share->rank, ++rank);
     cr_expect_eq(rank, 50);
 }
@@ -254,16 +255,16 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
 Test(limits, a_share_is_written_as_FORMAT_md_says)
 {
     struct msg_ask ask = question(VERB_LIMIT, 1, 30);
-    struct share_text text = {.amount = 1, .max = 300, .since_s = 5, .call = {"A/b", 3}};
-    char bytes[SHARE_TEXT_MAX];
-    struct share_key key;
+    struct lease_text text = {.amount = 1, .max = 300, .since_s = 5, .call = {"A/b", 3}};
+    char bytes[LEASE_TEXT_MAX];
+    struct lease_key key;
 
     ask.of = (struct msg_text){"k", 1};
-    key = share_key_of(&ask, SHARE_PLACE);
+    key = lease_key_of(&ask, LEASE_SLOT);
     cr_expect_eq(key.len, 9 + ID_BYTES);
     cr_expect_arr_eq(key.bytes, "trunk\0k\0p", 9);
     cr_expect_arr_eq(key.bytes + 9, ask.id.byte, ID_BYTES);
-    cr_expect_eq(share_text_write(&text, bytes), 7);
+    cr_expect_eq(lease_text_write(&text, bytes), 7);
     cr_expect_arr_eq(bytes,
                      "\x01\xac\x02\x05"
                      "A/b",
