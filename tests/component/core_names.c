@@ -8,7 +8,7 @@
 enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };
 enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* each node may have enrolled the name */
 
-static const struct keyed *names(const struct core *core)
+static const struct ordered_map *names(const struct core *core)
 {
     return core_held_by(core, COMPONENT_NAMES);
 }
@@ -24,9 +24,9 @@ static bool is_member(const struct core *core, const char *key, uint8_t key_len)
 static bool next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *item)
 {
-    struct keyed_place at;
+    struct ordered_map_cursor at;
 
-    if (!keyed_next(names(core), key, key_len, &at))
+    if (!ordered_map_next(names(core), key, key_len, &at))
         return false;
     *item = (struct listed){.key = at.key,
                             .key_len = at.key_len,

@@ -46,7 +46,7 @@ static void apply_one(struct core *core, struct reader *r, uint64_t number)
         abort();
 }
 
-static size_t count_shares(const struct keyed *state)
+static size_t count_shares(const struct ordered_map *state)
 {
     size_t count = 0;
 
@@ -62,7 +62,7 @@ static size_t count_shares(const struct keyed *state)
 
             assert(share->above == NULL || share->above->rank >= share->rank);
             assert(limit_index_find(limit_index_of(state), &key) == share &&
-                   keyed_get(state, key.bytes, key.len).bytes != NULL);
+                   ordered_map_get(state, key.bytes, key.len).bytes != NULL);
         }
         assert(listed > 0 && listed == summed);
         count += listed;
@@ -70,7 +70,7 @@ static size_t count_shares(const struct keyed *state)
     return count;
 }
 
-static void check_checkpoint(const struct core *core, struct keyed *state)
+static void check_checkpoint(const struct core *core, struct ordered_map *state)
 {
     const size_t size = limit_index_store.encoded_max(state);
     uint8_t *bytes = malloc(size);

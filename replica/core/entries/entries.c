@@ -78,14 +78,15 @@ static bool is_good(const uint8_t *bytes, uint32_t len)
 
 /* ---- looking ---- */
 
-static struct reader all_of(const struct keyed *state, const char *key, uint8_t key_len)
+static struct reader all_of(const struct ordered_map *state, const char *key,
+                            uint8_t key_len)
 {
-    struct keyed_value value = keyed_get(state, key, key_len);
+    struct ordered_map_value value = ordered_map_get(state, key, key_len);
 
     return reader_of(value.bytes, value.len);
 }
 
-struct entries_cursor entries_of(const struct keyed *state, const char *key,
+struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len)
 {
     return (struct entries_cursor){all_of(state, key, key_len)};
@@ -99,7 +100,7 @@ bool entries_next(struct entries_cursor *cursor, struct entry *entry)
     return false;
 }
 
-bool entries_find(const struct keyed *state, const char *key, uint8_t key_len,
+bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_len,
                   const struct id *id, struct entry *entry)
 {
     struct entries_cursor c = entries_of(state, key, key_len);
@@ -126,7 +127,7 @@ static bool is_same(const struct entry *a, const struct entry *b)
 }
 
 /* False without memory: nothing has changed. */
-static bool change(struct keyed *state, const struct op *op, struct change *change)
+static bool change(struct ordered_map *state, const struct op *op, struct change *change)
 {
     struct reader r = all_of(state, op->key, op->key_len);
     const size_t size = r.left + ENTRY_MAX;
@@ -151,7 +152,7 @@ static bool change(struct keyed *state, const struct op *op, struct change *chan
     if (more != NULL)
         encode(&w, more);
     assert(!w.full);
-    done = keyed_set(state, op->key, op->key_len, bytes, (uint32_t)w.len);
+    done = ordered_map_set(state, op->key, op->key_len, bytes, (uint32_t)w.len);
     free(bytes);
     return done;
 }
@@ -165,7 +166,7 @@ static bool is_here(const struct core *core, const struct position *at,
 }
 
 /* Another node may have dropped the entry, too; and two drops that wait are as good as one. */
-static bool apply_drop(struct core *core, struct keyed *state, const struct op *op,
+static bool apply_drop(struct core *core, struct ordered_map *state, const struct op *op,
                        const struct origin *from)
 {
     struct entry drop = {.kind = OP_DROP, .id = op->id, .at.number = (uint64_t)op->value},
@@ -181,7 +182,7 @@ static bool apply_drop(struct core *core, struct keyed *state, const struct op *
 
 bool entries_apply(struct core *core, const struct op *op, const struct origin *from)
 {
-    struct keyed *state = core_held_by(core, op->component);
+    struct ordered_map *state = core_held_by(core, op->component);
     const struct entry new = {.at = from->at,
                               .id = op->id,
                               .when_ms = (uint64_t)op->before,
@@ -280,29 +281,30 @@ bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_as
 }
 
 /* There may be so many keys, if those of the name count twice. */
-static bool is_full(const struct core *core, const struct keyed *state, size_t with_name)
+static bool is_full(const struct core *core, const struct ordered_map *state,
+                    size_t with_name)
 {
-    return keyed_count(state) + with_name >= 2 * core_names_max(core);
+    return ordered_map_count(state) + with_name >= 2 * core_names_max(core);
 }
 
 bool entries_have_room(const struct core *core, uint8_t component, const char *key,
                        uint8_t key_len)
 {
-    const struct keyed *state = core_held_by(core, component);
+    const struct ordered_map *state = core_held_by(core, component);
 
-    return keyed_get(state, key, key_len).bytes != NULL ||
-           !is_full(core, state, key_counts_of(keyed_names(state), key, key_len));
+    return ordered_map_get(state, key, key_len).bytes != NULL ||
+           !is_full(core, state, key_counts_of(ordered_map_names(state), key, key_len));
 }
 
 const char *core_crowded(const struct core *core, uint8_t component, size_t *count)
 {
-    const struct keyed *state = core_held_by(core, component);
+    const struct ordered_map *state = core_held_by(core, component);
     const char *name;
 
     *count = 0;
-    if (!is_full(core, state, keyed_count(state)))
+    if (!is_full(core, state, ordered_map_count(state)))
         return NULL; /* Without a look at all names. */
-    name = key_counts_most(keyed_names(state), count);
+    name = key_counts_most(ordered_map_names(state), count);
     return is_full(core, state, *count) ? name : NULL;
 }
 
@@ -356,20 +358,20 @@ void entries_drop_seen(struct core *core, uint8_t component, const char *key,
 
 static enum err decode_step(void *state, struct reader *r, size_t items)
 {
-    return keyed_decode_step(state, r, items, is_good);
+    return ordered_map_decode_step(state, r, items, is_good);
 }
 
 const struct store entries_store = {
     .version = 1,
-    .encodes = keyed_encodes,
-    .create = keyed_create,
-    .destroy = keyed_destroy,
-    .clear = keyed_clear,
-    .digest = keyed_digest,
-    .encoded_max = keyed_encoded_max,
-    .encode = keyed_encode,
-    .snapshot_begin = keyed_snapshot_begin,
-    .snapshot_step = keyed_snapshot_step,
-    .decode_begin = keyed_decode_begin,
+    .encodes = ordered_map_encodes,
+    .create = ordered_map_create,
+    .destroy = ordered_map_destroy,
+    .clear = ordered_map_clear,
+    .digest = ordered_map_digest,
+    .encoded_max = ordered_map_encoded_max,
+    .encode = ordered_map_encode,
+    .snapshot_begin = ordered_map_snapshot_begin,
+    .snapshot_step = ordered_map_snapshot_step,
+    .decode_begin = ordered_map_decode_begin,
     .decode_step = decode_step,
 };

@@ -33,11 +33,11 @@ struct entry {
 struct entries_cursor {
     struct reader reader;
 };
-struct entries_cursor entries_of(const struct keyed *state, const char *key,
+struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len);
 bool entries_next(struct entries_cursor *cursor, struct entry *entry);
 /* False: there is none with this id. */
-bool entries_find(const struct keyed *state, const char *key, uint8_t key_len,
+bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_len,
                   const struct id *id, struct entry *entry);
 
 /* An entry as an op. OP_CLAIM is for one that is to take the place of what its node saw, and of nothing else. The texts are the

@@ -72,9 +72,9 @@ bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text)
 
 /* ---- looking ---- */
 
-struct limit_index *limit_index_of(const struct keyed *state)
+struct limit_index *limit_index_of(const struct ordered_map *state)
 {
-    return keyed_index(state);
+    return ordered_map_index(state);
 }
 
 static struct limit *find_limit(const struct limit_index *s, const char *key,
@@ -365,7 +365,7 @@ static bool remove_share(struct limit_index *s, struct lease *lease)
 }
 
 /* A key has several entries if the same request reached several nodes. They are one share, with the lowest rank of them. */
-static bool on_change(struct keyed *state, const char *key, uint8_t key_len,
+static bool on_change(struct ordered_map *state, const char *key, uint8_t key_len,
                       bool decoding)
 {
     struct limit_index *s = limit_index_of(state);
@@ -389,13 +389,13 @@ static bool on_change(struct keyed *state, const char *key, uint8_t key_len,
 
 static void *create(size_t items_max, void (*hash)(struct hash *, const void *, size_t))
 {
-    struct keyed *state = keyed_create(items_max, hash);
+    struct ordered_map *state = ordered_map_create(items_max, hash);
     struct limit_index *s = state != NULL ? calloc(1, sizeof *s) : NULL;
 
     if (s != NULL)
-        keyed_set_index(state, s, on_change);
+        ordered_map_set_index(state, s, on_change);
     else if (state != NULL)
-        keyed_destroy(state);
+        ordered_map_destroy(state);
     return s != NULL ? state : NULL;
 }
 
@@ -438,14 +438,14 @@ static bool free_index(struct limit_index *s, size_t shares)
 
 static bool clear(void *state, size_t items)
 {
-    return free_index(limit_index_of(state), items) && keyed_clear(state, items);
+    return free_index(limit_index_of(state), items) && ordered_map_clear(state, items);
 }
 
 static void destroy(void *state)
 {
     free_index(limit_index_of(state), SIZE_MAX);
     free(limit_index_of(state));
-    keyed_destroy(state);
+    ordered_map_destroy(state);
 }
 
 static enum err decode_step(void *state, struct reader *r, size_t items)
@@ -460,15 +460,15 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
 
 const struct store limit_index_store = {
     .version = 1,
-    .encodes = keyed_encodes,
+    .encodes = ordered_map_encodes,
     .create = create,
     .destroy = destroy,
     .clear = clear,
-    .digest = keyed_digest,
-    .encoded_max = keyed_encoded_max,
-    .encode = keyed_encode,
-    .snapshot_begin = keyed_snapshot_begin,
-    .snapshot_step = keyed_snapshot_step,
-    .decode_begin = keyed_decode_begin,
+    .digest = ordered_map_digest,
+    .encoded_max = ordered_map_encoded_max,
+    .encode = ordered_map_encode,
+    .snapshot_begin = ordered_map_snapshot_begin,
+    .snapshot_step = ordered_map_snapshot_step,
+    .decode_begin = ordered_map_decode_begin,
     .decode_step = decode_step,
 };

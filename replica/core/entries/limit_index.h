@@ -106,7 +106,7 @@ struct limit_index {
 
 /* A store of entries that keeps the index up to date. */
 extern const struct store limit_index_store;
-struct limit_index *limit_index_of(const struct keyed *state);
+struct limit_index *limit_index_of(const struct ordered_map *state);
 
 /* Each of these returns NULL if there is none. What they return is good until the state changes. */
 struct limit *limit_index_limit(const struct limit_index *s, const struct lease_key *key);

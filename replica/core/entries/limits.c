@@ -23,7 +23,7 @@ enum {
  * which one of them is away. */
 static const char used_key[] = "limits";
 
-static struct keyed *state_of(const struct core *core)
+static struct ordered_map *state_of(const struct core *core)
 {
     return core_held_by(core, COMPONENT_LIMITS);
 }
@@ -182,7 +182,7 @@ static void put_share(struct core *core, const struct msg_ask *ask,
         .ends_ms = counts ? end_of(core, limit_index_limit(s, key), ask) : 0};
 
     if (!s->marked &&
-        keyed_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
+        ordered_map_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
         put(core, used_key, sizeof used_key - 1, (struct entry){.id = ask->id},
             &(struct lease_text){.amount = 1});
     s->marked = true;
@@ -439,14 +439,14 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *item)
 {
     struct lease_key found;
-    struct keyed_place at;
+    struct ordered_map_cursor at;
     const struct lease *lease;
     const struct stream *stream;
     struct entries_cursor c;
     struct lease_text text;
     struct entry entry;
 
-    if (!keyed_next(state_of(core), key, key_len, &at))
+    if (!ordered_map_next(state_of(core), key, key_len, &at))
         return false;
     *item = (struct listed){.key = at.key, .key_len = at.key_len, .hidden = true};
     if (at.key_len <= ID_BYTES || at.key_len > sizeof found.bytes)

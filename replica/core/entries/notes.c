@@ -17,7 +17,7 @@ enum {
 
 /* ---- what is stored ---- */
 
-static const struct keyed *notes(const struct core *core)
+static const struct ordered_map *notes(const struct core *core)
 {
     return core_held_by(core, COMPONENT_NOTES);
 }
@@ -58,10 +58,10 @@ static struct msg_text value_of(const struct core *core, const char *key, uint8_
 static bool next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *note)
 {
-    struct keyed_place at;
+    struct ordered_map_cursor at;
     struct entry e;
 
-    if (!keyed_next(notes(core), key, key_len, &at))
+    if (!ordered_map_next(notes(core), key, key_len, &at))
         return false;
     *note = (struct listed){.key = at.key, .key_len = at.key_len};
     if (find_holder(core, at.key, at.key_len, &e) && !has_ended(core, &e)) {
@@ -198,7 +198,7 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
 /* ---- what is over ---- */
 
 /* What does not hold goes first, so that it cannot come back when the one that does has ended. */
-static void drop_over(struct core *core, const struct keyed_place *at, size_t room)
+static void drop_over(struct core *core, const struct ordered_map_cursor *at, size_t room)
 {
     struct entries_cursor c = entries_of(notes(core), at->key, at->key_len);
     const uint64_t now_ms = core_wall(core);
@@ -228,11 +228,11 @@ static void drop_over(struct core *core, const struct keyed_place *at, size_t ro
 
 static void gather(struct core *core, size_t room)
 {
-    struct keyed *state = core_held_by(core, COMPONENT_NOTES);
-    const size_t keys = keyed_count(state);
-    struct keyed_place at;
+    struct ordered_map *state = core_held_by(core, COMPONENT_NOTES);
+    const size_t keys = ordered_map_count(state);
+    struct ordered_map_cursor at;
 
-    for (size_t i = 0; i < least(keys, WALK) && keyed_walk(state, &at); i++)
+    for (size_t i = 0; i < least(keys, WALK) && ordered_map_walk(state, &at); i++)
         drop_over(core, &at, room);
 }
 

@@ -10,7 +10,7 @@
 #include "replica/tables/digest.h"
 
 enum {
-    KEYED_VERSION = 1,
+    ORDERED_MAP_VERSION = 1,
     KEY_MIN = 1 + 1 + 1 + 1, /* bytes of an encoded key with its value, at least */
 };
 
@@ -27,15 +27,15 @@ struct node {
 
 RB_HEAD(order, node);
 
-struct keyed {
+struct ordered_map {
     struct order order;
     void (*hash)(struct hash *, const void *, size_t);
     size_t count, bytes; /* of keys that are there; bytes: theirs and their values' */
     struct digest digest;
     struct key_counts names;
     void *index;
-    keyed_changed_fn *changed; /* NULL: there is no index */
-    struct node *walked;       /* the last one of keyed_walk(); NULL: none */
+    ordered_map_changed_fn *changed; /* NULL: there is no index */
+    struct node *walked;             /* the last one of ordered_map_walk(); NULL: none */
     struct {
         bool under_way, begun; /* begun: it has said how many keys come */
         struct node *next;     /* NULL: all keys have come */
@@ -70,8 +70,8 @@ RB_GENERATE_INTERNAL(order, node, order, node_order, ORDER_ATTRIBUTES)
 /* ---- looking ---- */
 
 /* The first node above the key; at: or that of the key itself. */
-static struct node *node_from(const struct keyed *k, const char *key, uint8_t key_len,
-                              bool at)
+static struct node *node_from(const struct ordered_map *k, const char *key,
+                              uint8_t key_len, bool at)
 {
     struct node *node = RB_ROOT(&k->order), *found = NULL;
 
@@ -87,7 +87,7 @@ static struct node *node_from(const struct keyed *k, const char *key, uint8_t ke
     return found;
 }
 
-static struct node *find(const struct keyed *k, const char *key, uint8_t key_len)
+static struct node *find(const struct ordered_map *k, const char *key, uint8_t key_len)
 {
     struct node *node = node_from(k, key, key_len, true);
 
@@ -95,31 +95,32 @@ static struct node *find(const struct keyed *k, const char *key, uint8_t key_len
                                                                                   : NULL;
 }
 
-static struct keyed_value value_of(const struct node *node)
+static struct ordered_map_value value_of(const struct node *node)
 {
     return node != NULL && node->len > 0
-               ? (struct keyed_value){(const uint8_t *)node->key + node->key_len,
-                                      node->len}
-               : (struct keyed_value){.bytes = NULL};
+               ? (struct ordered_map_value){(const uint8_t *)node->key + node->key_len,
+                                            node->len}
+               : (struct ordered_map_value){.bytes = NULL};
 }
 
-struct keyed_value keyed_get(const struct keyed *k, const char *key, uint8_t key_len)
+struct ordered_map_value ordered_map_get(const struct ordered_map *k, const char *key,
+                                         uint8_t key_len)
 {
     return value_of(find(k, key, key_len));
 }
 
-size_t keyed_count(const struct keyed *k)
+size_t ordered_map_count(const struct ordered_map *k)
 {
     return k->count;
 }
 
-const struct key_counts *keyed_names(const struct keyed *k)
+const struct key_counts *ordered_map_names(const struct ordered_map *k)
 {
     return &k->names;
 }
 
-bool keyed_next(const struct keyed *k, const char *key, uint8_t key_len,
-                struct keyed_place *next)
+bool ordered_map_next(const struct ordered_map *k, const char *key, uint8_t key_len,
+                      struct ordered_map_cursor *next)
 {
     struct node *node = node_from(k, key, key_len, false);
 
@@ -127,11 +128,11 @@ bool keyed_next(const struct keyed *k, const char *key, uint8_t key_len,
         node = RB_NEXT(order, &k->order, node);
     if (node == NULL)
         return false;
-    *next = (struct keyed_place){node->key, node->key_len, value_of(node)};
+    *next = (struct ordered_map_cursor){node->key, node->key_len, value_of(node)};
     return true;
 }
 
-bool keyed_walk(struct keyed *k, struct keyed_place *next)
+bool ordered_map_walk(struct ordered_map *k, struct ordered_map_cursor *next)
 {
     struct node *node = k->walked;
 
@@ -143,7 +144,7 @@ bool keyed_walk(struct keyed *k, struct keyed_place *next)
             node = RB_MIN(order, &k->order);
     } while (node->len == 0);
     k->walked = node;
-    *next = (struct keyed_place){node->key, node->key_len, value_of(node)};
+    *next = (struct ordered_map_cursor){node->key, node->key_len, value_of(node)};
     return true;
 }
 
@@ -173,7 +174,7 @@ static void node_free(struct node *node)
     free(node);
 }
 
-static void take_out(struct keyed *k, struct node *node)
+static void take_out(struct ordered_map *k, struct node *node)
 {
     if (node == k->walked)
         k->walked = RB_PREV(order, &k->order, node);
@@ -181,7 +182,7 @@ static void take_out(struct keyed *k, struct node *node)
 }
 
 /* Add what the node has to the digest and the sums, or (minus) take it out. */
-static void account(struct keyed *k, const struct node *node, bool minus)
+static void account(struct ordered_map *k, const struct node *node, bool minus)
 {
     uint8_t key[1 + UINT8_MAX];
     struct writer w = writer_of(key, sizeof key);
@@ -201,14 +202,14 @@ static void account(struct keyed *k, const struct node *node, bool minus)
 }
 
 /* True if the snapshot under way is still to come to it. */
-static bool is_ahead(const struct keyed *k, const struct node *node)
+static bool is_ahead(const struct ordered_map *k, const struct node *node)
 {
     return k->snapshot.under_way && k->snapshot.next != NULL &&
            node_order(node, k->snapshot.next) >= 0 && !MUTANT(encode_later);
 }
 
 /* What the snapshot is to have of a key that is about to be another. */
-static struct node *before(const struct keyed *k, const struct node *new,
+static struct node *before(const struct ordered_map *k, const struct node *new,
                            struct node *old)
 {
     if (old != NULL && old->before != NULL)
@@ -218,8 +219,8 @@ static struct node *before(const struct keyed *k, const struct node *new,
     return old != NULL ? old : &nothing;
 }
 
-static bool set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
-                uint32_t len)
+static bool set(struct ordered_map *k, const char *key, uint8_t key_len,
+                const uint8_t *bytes, uint32_t len)
 {
     struct node *old = find(k, key, key_len), *new;
     const bool was_walked = old != NULL && k->walked == old,
@@ -253,29 +254,31 @@ static bool set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t
     return true;
 }
 
-bool keyed_set(struct keyed *k, const char *key, uint8_t key_len, const uint8_t *bytes,
-               uint32_t len)
+bool ordered_map_set(struct ordered_map *k, const char *key, uint8_t key_len,
+                     const uint8_t *bytes, uint32_t len)
 {
     return set(k, key, key_len, bytes, len) &&
            (k->changed == NULL || k->changed(k, key, key_len, k->decoding.left > 0));
 }
 
-void keyed_set_index(struct keyed *k, void *index, keyed_changed_fn *changed)
+void ordered_map_set_index(struct ordered_map *k, void *index,
+                           ordered_map_changed_fn *changed)
 {
     k->index = index;
     k->changed = changed;
 }
 
-void *keyed_index(const struct keyed *k)
+void *ordered_map_index(const struct ordered_map *k)
 {
     return k->index;
 }
 
 /* ---- the store ---- */
 
-void *keyed_create(size_t items_max, void (*hash)(struct hash *, const void *, size_t))
+void *ordered_map_create(size_t items_max,
+                         void (*hash)(struct hash *, const void *, size_t))
 {
-    struct keyed *k = calloc(1, sizeof *k);
+    struct ordered_map *k = calloc(1, sizeof *k);
 
     (void)items_max; /* That is for counters. */
     if (k != NULL)
@@ -283,9 +286,9 @@ void *keyed_create(size_t items_max, void (*hash)(struct hash *, const void *, s
     return k;
 }
 
-bool keyed_clear(void *state, size_t items)
+bool ordered_map_clear(void *state, size_t items)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
 
     for (; !RB_EMPTY(&k->order) && items > 0; items--) {
         struct node *node = RB_ROOT(&k->order);
@@ -296,32 +299,32 @@ bool keyed_clear(void *state, size_t items)
     return RB_EMPTY(&k->order);
 }
 
-void keyed_destroy(void *state)
+void ordered_map_destroy(void *state)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
 
-    keyed_clear(state, SIZE_MAX);
+    ordered_map_clear(state, SIZE_MAX);
     key_counts_clear(&k->names);
     free(state);
 }
 
-void keyed_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
-                  struct hash *digest)
+void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
+                        struct hash *digest)
 {
-    const struct keyed *k = state;
+    const struct ordered_map *k = state;
 
     (void)hash; /* It is kept up with each change. */
     *digest = digest_bytes(&k->digest);
 }
 
-unsigned keyed_encodes(const void *state)
+unsigned ordered_map_encodes(const void *state)
 {
-    return keyed_count(state) > 0 ? KEYED_VERSION : 0;
+    return ordered_map_count(state) > 0 ? ORDERED_MAP_VERSION : 0;
 }
 
-size_t keyed_encoded_max(void *state)
+size_t ordered_map_encoded_max(void *state)
 {
-    const struct keyed *k = state;
+    const struct ordered_map *k = state;
 
     return 10 + k->bytes + k->count * (1 + 5);
 }
@@ -334,9 +337,9 @@ static void encode_one(struct writer *w, const struct node *node)
     write_bytes(w, value_of(node).bytes, node->len);
 }
 
-void keyed_encode(void *state, struct writer *w)
+void ordered_map_encode(void *state, struct writer *w)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
     struct node *node;
 
     write_varint(w, k->count);
@@ -347,9 +350,9 @@ void keyed_encode(void *state, struct writer *w)
     }
 }
 
-void keyed_snapshot_begin(void *state)
+void ordered_map_snapshot_begin(void *state)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
 
     assert(!k->snapshot.under_way);
     k->snapshot.under_way = true;
@@ -359,7 +362,7 @@ void keyed_snapshot_begin(void *state)
 }
 
 /* The next key, as it was when the snapshot began. */
-static void snapshot_one(struct keyed *k, struct writer *w)
+static void snapshot_one(struct ordered_map *k, struct writer *w)
 {
     struct node *node = k->snapshot.next;
     struct node *was = node->before;
@@ -376,9 +379,9 @@ static void snapshot_one(struct keyed *k, struct writer *w)
     }
 }
 
-bool keyed_snapshot_step(void *state, struct writer *w, size_t items)
+bool ordered_map_snapshot_step(void *state, struct writer *w, size_t items)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
 
     assert(k->snapshot.under_way);
     if (!k->snapshot.begun)
@@ -390,11 +393,11 @@ bool keyed_snapshot_step(void *state, struct writer *w, size_t items)
     return !k->snapshot.under_way;
 }
 
-enum err keyed_decode_begin(void *state, struct reader *r, unsigned version)
+enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned version)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
 
-    if (version > KEYED_VERSION)
+    if (version > ORDERED_MAP_VERSION)
         return ERR_VERSION;
     k->decoding.left = read_varint(r);
     /* What is empty is not written. */
@@ -404,7 +407,8 @@ enum err keyed_decode_begin(void *state, struct reader *r, unsigned version)
                : ERR_OK;
 }
 
-static enum err decode_one(struct keyed *k, struct reader *r, keyed_good_fn *good)
+static enum err decode_one(struct ordered_map *k, struct reader *r,
+                           ordered_map_good_fn *good)
 {
     const uint8_t key_len = read_u8(r);
     const char *key = (const char *)read_bytes(r, key_len);
@@ -416,16 +420,16 @@ static enum err decode_one(struct keyed *k, struct reader *r, keyed_good_fn *goo
         !good(bytes, (uint32_t)len) ||
         (last != NULL && key_order(last->key, last->key_len, key, key_len) >= 0))
         return ERR_MALFORMED;
-    if (!keyed_set(k, key, key_len, bytes, (uint32_t)len))
+    if (!ordered_map_set(k, key, key_len, bytes, (uint32_t)len))
         return ERR_MEMORY;
     k->decoding.last = find(k, key, key_len);
     return ERR_OK;
 }
 
-enum err keyed_decode_step(void *state, struct reader *r, size_t items,
-                           keyed_good_fn *good)
+enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,
+                                 ordered_map_good_fn *good)
 {
-    struct keyed *k = state;
+    struct ordered_map *k = state;
     enum err err = ERR_OK;
 
     for (; k->decoding.left > 0 && items > 0 && err == ERR_OK; items--) {

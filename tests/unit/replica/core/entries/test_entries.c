@@ -72,7 +72,7 @@ static void drop(struct node *at, const char *key, const struct entry *entry)
     write_op(at, entries_drop(COMPONENT_NOTES, key, (uint8_t)strlen(key), entry));
 }
 
-static const struct keyed *notes(const struct core *core)
+static const struct ordered_map *notes(const struct core *core)
 {
     return core_held_by(core, COMPONENT_NOTES);
 }
@@ -144,7 +144,7 @@ Test(entries, a_drop_that_comes_before_its_entry_waits_for_it)
     hear(late, &node[0].log, 0);
     cr_expect_not(find(late, "color", 1, &e));
     expect_same(late, node[1].core);
-    cr_expect_eq(keyed_count(notes(late)), 0, "nothing is left of either");
+    cr_expect_eq(ordered_map_count(notes(late)), 0, "nothing is left of either");
     core_free(late);
 }
 

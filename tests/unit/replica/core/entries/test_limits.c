@@ -205,7 +205,7 @@ static struct msg_answer count(size_t node, uint64_t id, const char *of)
 
 Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
 {
-    const struct keyed *state;
+    const struct ordered_map *state;
 
     begin(2, 1);
     for (uint64_t id = 1; id <= 100; id++)
@@ -213,7 +213,7 @@ Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
     cr_expect(count(0, 7, "sim").repeat, "at whichever node");
     cluster_run(c, 3 * (uint64_t)CORE_QUOTA_IDS_MS);
     state = core_held_by(core_at(0), COMPONENT_LIMITS);
-    cr_expect_eq(keyed_count(state), 2 + 1, "and the mark that limits are used");
+    cr_expect_eq(ordered_map_count(state), 2 + 1, "and the mark that limits are used");
     cr_expect_eq(count(1, 101, "sim").number, 202);
     cluster_run(c, 200);
     cr_expect(cluster_equal(c));

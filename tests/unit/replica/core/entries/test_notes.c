@@ -124,7 +124,7 @@ static void pass(struct node *at, uint64_t ms)
 
 static size_t keys(const struct node *at)
 {
-    return keyed_count(core_held_by(at->core, COMPONENT_NOTES));
+    return ordered_map_count(core_held_by(at->core, COMPONENT_NOTES));
 }
 
 Test(notes, what_was_written_last_is_read)

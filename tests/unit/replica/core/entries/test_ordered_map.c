@@ -9,33 +9,33 @@
 
 enum { KEYS = 40, CHANGES = 4000, WHOLE = 1 << 20 };
 
-static struct keyed *state, *other;
+static struct ordered_map *state, *other;
 
 static void set_up(void)
 {
-    state = keyed_create(0, crypto_real.hash);
-    other = keyed_create(0, crypto_real.hash);
+    state = ordered_map_create(0, crypto_real.hash);
+    other = ordered_map_create(0, crypto_real.hash);
     cr_assert(state != NULL && other != NULL);
     srand(1);
 }
 
 static void tear_down(void)
 {
-    keyed_destroy(state);
-    keyed_destroy(other);
+    ordered_map_destroy(state);
+    ordered_map_destroy(other);
 }
 
 TestSuite(keyed, .init = set_up, .fini = tear_down);
 
-static void set(struct keyed *k, const char *key, const char *value)
+static void set(struct ordered_map *k, const char *key, const char *value)
 {
-    cr_assert(keyed_set(k, key, (uint8_t)strlen(key), (const uint8_t *)value,
-                        (uint32_t)strlen(value)));
+    cr_assert(ordered_map_set(k, key, (uint8_t)strlen(key), (const uint8_t *)value,
+                              (uint32_t)strlen(value)));
 }
 
-static void expect_value(const struct keyed *k, const char *key, const char *value)
+static void expect_value(const struct ordered_map *k, const char *key, const char *value)
 {
-    struct keyed_value got = keyed_get(k, key, (uint8_t)strlen(key));
+    struct ordered_map_value got = ordered_map_get(k, key, (uint8_t)strlen(key));
 
     if (value == NULL) {
         cr_expect_null(got.bytes, "%s", key);
@@ -46,14 +46,14 @@ static void expect_value(const struct keyed *k, const char *key, const char *val
     cr_expect_arr_eq(got.bytes, value, got.len);
 }
 
-static struct writer encoded(struct keyed *k)
+static struct writer encoded(struct ordered_map *k)
 {
     struct writer w = writer_of(malloc(WHOLE), WHOLE);
 
     cr_assert_not_null(w.start);
-    keyed_encode(k, &w);
+    ordered_map_encode(k, &w);
     cr_assert_not(w.full);
-    cr_expect_leq(w.len, keyed_encoded_max(k));
+    cr_expect_leq(w.len, ordered_map_encoded_max(k));
     return w;
 }
 
@@ -65,18 +65,18 @@ static void expect_same(struct writer a, struct writer b)
     free(b.start);
 }
 
-static void expect_equal(struct keyed *a, struct keyed *b)
+static void expect_equal(struct ordered_map *a, struct ordered_map *b)
 {
     struct hash one, two;
 
-    keyed_digest(a, crypto_real.hash, &one);
-    keyed_digest(b, crypto_real.hash, &two);
+    ordered_map_digest(a, crypto_real.hash, &one);
+    ordered_map_digest(b, crypto_real.hash, &two);
     cr_expect_arr_eq(one.byte, two.byte, sizeof one.byte);
     expect_same(encoded(a), encoded(b));
 }
 
 /* One of some keys gets another value, or goes. */
-static void change(struct keyed *k)
+static void change(struct ordered_map *k)
 {
     char key[8], value[16];
 
@@ -90,14 +90,14 @@ static bool is_good(const uint8_t *bytes, uint32_t len)
     return len > 0 && bytes[0] != '!';
 }
 
-static enum err decode(struct keyed *k, const void *bytes, size_t len, size_t items)
+static enum err decode(struct ordered_map *k, const void *bytes, size_t len, size_t items)
 {
     struct reader r = reader_of(bytes, len);
-    enum err err = keyed_decode_begin(k, &r, 1);
+    enum err err = ordered_map_decode_begin(k, &r, 1);
 
     if (err == ERR_OK)
         do
-            err = keyed_decode_step(k, &r, items, is_good);
+            err = ordered_map_decode_step(k, &r, items, is_good);
         while (err == ERR_AGAIN);
     return err == ERR_OK && !reader_done(&r) ? ERR_MALFORMED : err;
 }
@@ -113,32 +113,33 @@ Test(keyed, a_value_is_there_until_it_is_replaced_or_goes)
     set(state, "b", "");
     expect_value(state, "b", NULL);
     set(state, "c", "");
-    cr_expect_eq(keyed_count(state), 1);
+    cr_expect_eq(ordered_map_count(state), 1);
 }
 
 Test(keyed, keys_come_in_the_order_of_their_bytes)
 {
     static const char *const keys[] = {"a", "a\x01", "ab", "b", "\xff"};
-    struct keyed_place at = {.key = ""};
+    struct ordered_map_cursor at = {.key = ""};
 
     for (size_t i = 5; i-- > 0;)
         set(state, keys[i], "1");
     for (size_t i = 0; i < 5; i++) {
-        cr_assert(keyed_next(state, at.key, at.key_len, &at));
+        cr_assert(ordered_map_next(state, at.key, at.key_len, &at));
         cr_expect_eq(at.key_len, strlen(keys[i]));
         cr_expect_arr_eq(at.key, keys[i], at.key_len, "%zu", i);
     }
-    cr_expect_not(keyed_next(state, at.key, at.key_len, &at));
+    cr_expect_not(ordered_map_next(state, at.key, at.key_len, &at));
 }
 
 Test(keyed, what_holds_the_same_has_the_same_bytes_and_digest_whatever_came_before)
 {
-    struct keyed_place at = {.key = ""};
+    struct ordered_map_cursor at = {.key = ""};
 
     for (int i = 0; i < CHANGES; i++)
         change(state);
-    while (keyed_next(state, at.key, at.key_len, &at))
-        cr_assert(keyed_set(other, at.key, at.key_len, at.value.bytes, at.value.len));
+    while (ordered_map_next(state, at.key, at.key_len, &at))
+        cr_assert(
+            ordered_map_set(other, at.key, at.key_len, at.value.bytes, at.value.len));
     expect_equal(state, other);
     change(state);
     set(state, "new", "1");
@@ -154,11 +155,11 @@ Test(keyed, a_snapshot_is_as_of_the_moment_when_it_began)
         for (int i = 0; i < KEYS; i++)
             change(state);
         before = encoded(state);
-        keyed_snapshot_begin(state);
+        ordered_map_snapshot_begin(state);
         do {
             for (int i = rand() % 20; i > 0; i--)
                 change(state);
-            over = keyed_snapshot_step(state, &w, 1 + (size_t)rand() % 5);
+            over = ordered_map_snapshot_step(state, &w, 1 + (size_t)rand() % 5);
         } while (!over);
         cr_assert_not(w.full);
         expect_same(before, w);
@@ -198,10 +199,10 @@ Test(keyed, what_no_node_would_have_written_is_malformed)
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct keyed *k = keyed_create(0, crypto_real.hash);
+        struct ordered_map *k = ordered_map_create(0, crypto_real.hash);
 
         cr_expect_eq(decode(k, rows[i].bytes, rows[i].len, 1), rows[i].err, "%zu", i);
-        keyed_destroy(k);
+        ordered_map_destroy(k);
     }
 }
 
@@ -209,7 +210,7 @@ Test(keyed, it_is_freed_in_pieces)
 {
     for (int i = 0; i < CHANGES; i++)
         change(state);
-    cr_expect_not(keyed_clear(state, 1));
-    while (!keyed_clear(state, 5))
+    cr_expect_not(ordered_map_clear(state, 1));
+    while (!ordered_map_clear(state, 5))
         continue;
 }
