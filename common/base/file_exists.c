@@ -24,7 +24,7 @@ bool exists_soon(const char *path)
     void *found = NULL;
     bool begun = false;
 
-    if (copy != NULL && within(EXISTS_WAIT_S, look, copy, &found, &begun))
+    if (copy != NULL && timed_call(EXISTS_WAIT_S, look, copy, &found, &begun))
         return found != NULL;
     if (!begun)
         free(copy);

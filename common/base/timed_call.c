@@ -17,8 +17,8 @@ static bool begin(pthread_t *thread, void *(*fn)(void *arg), void *arg)
     return failed == 0;
 }
 
-bool within(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
-            bool *begun)
+bool timed_call(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
+                bool *begun)
 {
     struct timespec until;
     pthread_t thread;

@@ -6,7 +6,7 @@
 /* Call fn(arg) in a thread of its own, without the process's signals, and wait for it. *result: what it returned.
  * Returns false if it does not return within so many seconds, or if there can be no thread. *begun tells these apart: if it is true, the
  * thread waits on until the process ends, and needs arg as long. */
-bool within(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
-            bool *begun);
+bool timed_call(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
+                bool *begun);
 
 #endif

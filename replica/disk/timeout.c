@@ -71,7 +71,7 @@ static enum err do_job(struct patient *p, struct job *job)
     void *result;
     bool begun;
 
-    if (within(p->seconds, run_job, job, &result, &begun))
+    if (timed_call(p->seconds, run_job, job, &result, &begun))
         return ERR_OK;
     p->hangs = begun;
     if (begun) {
@@ -257,7 +257,7 @@ static void run_folder(struct job *job)
         job->error = EIO;
 }
 
-int disk_patient_open(const char *path, unsigned seconds, struct disk **disk)
+int disk_timeout_open(const char *path, unsigned seconds, struct disk **disk)
 {
     struct patient *p = calloc(1, sizeof *p);
     struct job *job = job_new(run_folder, NULL, NULL, strdup(path));
@@ -282,12 +282,12 @@ int disk_patient_open(const char *path, unsigned seconds, struct disk **disk)
     return 0;
 }
 
-bool disk_patient_hangs(const struct disk *disk)
+bool disk_timeout_hangs(const struct disk *disk)
 {
     return ((const struct patient *)disk)->hangs;
 }
 
-void disk_patient_close(struct disk *disk)
+void disk_timeout_close(struct disk *disk)
 {
     struct patient *p = patient_of(disk);
 

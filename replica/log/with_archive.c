@@ -214,18 +214,18 @@ static int find_folders(struct past *p, const char *archive)
     if (top == NULL)
         return ENOMEM;
     top->tried = true;
-    error = disk_patient_open(archive, p->seconds, &disk);
+    error = disk_timeout_open(archive, p->seconds, &disk);
     if (error != 0)
         return error;
     top->disk = disk;
     if (disk->ops->list(disk, add_other, &l) != ERR_OK)
-        error = disk_patient_hangs(disk) ? ETIMEDOUT : EIO;
+        error = disk_timeout_hangs(disk) ? ETIMEDOUT : EIO;
     return p->no_memory ? ENOMEM : error;
 }
 
 static struct disk *folder_disk(const struct past *p, struct folder *f)
 {
-    if (!f->tried && disk_patient_open(f->path, p->seconds, &f->disk) != 0)
+    if (!f->tried && disk_timeout_open(f->path, p->seconds, &f->disk) != 0)
         f->disk = NULL;
     f->tried = true;
     return f->disk;
@@ -429,7 +429,7 @@ static bool one_hangs(const struct past *p)
 {
     for (size_t i = 0; i < p->count; i++)
         if (!p->folders[i].aside && p->folders[i].disk != NULL &&
-            disk_patient_hangs(p->folders[i].disk))
+            disk_timeout_hangs(p->folders[i].disk))
             return true;
     return false;
 }
@@ -495,7 +495,7 @@ void disk_past_close(struct disk *disk)
 
     for (size_t i = 0; i < p->count; i++)
         if (!p->folders[i].aside && p->folders[i].disk != NULL)
-            disk_patient_close(p->folders[i].disk);
+            disk_timeout_close(p->folders[i].disk);
     disk_view_close(p->log);
     free(p->folder_of);
     free(p->aside);
