@@ -26,7 +26,7 @@ static bool allow(int rules, const char *path, uint64_t rights)
     return done;
 }
 
-bool fence_enter(const char *program, const char *folder)
+bool landlock_enter(const char *program, const char *folder)
 {
     /* /run may have the file that names the DNS servers. */
     static const char *const system[] = {"/usr", "/bin",  "/lib", "/lib64",

@@ -5,6 +5,6 @@
 
 /* From now on this process can read only /usr, /etc, /run and the like and the program, and change only what is in `folder`. A kernel
  * without Landlock leaves it as it is. It needs no_new_privs. Returns false, with errno, if a kernel with Landlock refuses. */
-bool fence_enter(const char *program, const char *folder);
+bool landlock_enter(const char *program, const char *folder);
 
 #endif

@@ -73,7 +73,7 @@ _Noreturn static void become(char *const *words, char *const *settings, int out,
     sigemptyset(&none);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0 && dup2(out, STDOUT_FILENO) >= 0 &&
-        dup2(out, STDERR_FILENO) >= 0 && fence_enter(words[0], ETCD_FOLDER))
+        dup2(out, STDERR_FILENO) >= 0 && landlock_enter(words[0], ETCD_FOLDER))
         execve(words[0], words, settings);
     dprintf(out, "cannot run %s: %s\n", words[0], strerror(errno));
     _exit(EXIT_FAILURE);
