@@ -21,8 +21,8 @@ enum {
 #define TURN_KEY "L3RhbGx5LXR1cm4=" /* "/tally-turn" in base64 */
 #define VOTERS   "voters"
 
-static const struct member_sight *sight_of(const struct warden *w,
-                                           const struct roster_node *node)
+static const struct member_status *sight_of(const struct warden *w,
+                                            const struct roster_node *node)
 {
     return &w->look.of[node - w->roster.node];
 }
@@ -57,7 +57,7 @@ static bool take_turn(struct warden *w)
     steps_end_turn(w);
     snprintf(body, sizeof body, "{\"TTL\":\"%d\"}", TURN_S);
     answer = look_ask(w->reach, w->look.leader, "/v3/lease/grant", body);
-    w->turn = sight_number(answer, "ID");
+    w->turn = member_status_number(answer, "ID");
     json_decref(answer);
     if (w->turn == 0)
         return false;
@@ -139,19 +139,20 @@ void steps_see_way(struct warden *w)
 
 /* others: the leader's list if the member joins it; else NULL. The names of the others do not matter. */
 static void start_member(struct warden *w, const struct step *step,
-                         const struct member_sight *others)
+                         const struct member_status *others)
 {
     char bound[ROSTER_ADDRESS_SIZE], url[ROSTER_URL_SIZE], name[MEMBER_NAME_SIZE];
-    char members[(SIGHT_MEMBERS_MAX + 1) * (ROSTER_URL_SIZE + 24)], folder[ERA_PATH_SIZE];
+    char members[(MEMBER_STATUS_MEMBERS_MAX + 1) * (ROSTER_URL_SIZE + 24)],
+        folder[ERA_PATH_SIZE];
     struct writer list = writer_of(members, sizeof members);
     struct program_start start = describe(w, bound);
     pid_t pid;
 
-    sight_name_of(&w->self->key, name);
+    member_status_name_of(&w->self->key, name);
     roster_url(w->self->address, PORT_ETCD_MEMBERS, url);
     row_write(&list, "%s=%s", name, url);
     for (size_t i = 0; others != NULL && i < others->count; i++)
-        if (!sight_is_of(&others->members[i], w->self))
+        if (!member_status_is_of(&others->members[i], w->self))
             row_write(&list, ",other-%zu=%.*s", i,
                       (int)strcspn(others->members[i].url, ",\n"),
                       others->members[i].url);
@@ -177,7 +178,7 @@ static void start_member(struct warden *w, const struct step *step,
 static void hand_over(struct warden *w)
 {
     for (size_t i = 0; i < w->roster.count; i++) {
-        const struct member_sight *other = &w->look.of[i];
+        const struct member_status *other = &w->look.of[i];
 
         if (other->leader == 0 || other->learner || &w->roster.node[i] == w->self)
             continue;
@@ -223,7 +224,7 @@ static void add_self(struct warden *w)
 static void change_member(struct warden *w, const struct step *step, const char *path,
                           const char *done)
 {
-    const struct member_sight *leader = sight_of(w, w->look.leader);
+    const struct member_status *leader = sight_of(w, w->look.leader);
 
     if (!tell_leader(w, path, "ID", step->member))
         return;

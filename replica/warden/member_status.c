@@ -10,7 +10,7 @@ static const char *text_or_empty(const json_t *json)
     return json_is_string(json) ? json_string_value(json) : "";
 }
 
-uint64_t sight_number(const json_t *object, const char *name)
+uint64_t member_status_number(const json_t *object, const char *name)
 {
     uint64_t number;
 
@@ -19,7 +19,7 @@ uint64_t sight_number(const json_t *object, const char *name)
                : 0;
 }
 
-uint16_t sight_version(const char *text)
+uint16_t member_status_version(const char *text)
 {
     char *end;
     const unsigned long major = strtoul(text, &end, 10);
@@ -30,7 +30,7 @@ uint16_t sight_version(const char *text)
 
 static void read_member(const json_t *json, struct member *member)
 {
-    member->id = sight_number(json, "ID");
+    member->id = member_status_number(json, "ID");
     member->learner = json_is_true(json_object_get(json, "isLearner"));
     snprintf(member->name, sizeof member->name, "%s",
              text_or_empty(json_object_get(json, "name")));
@@ -38,51 +38,52 @@ static void read_member(const json_t *json, struct member *member)
              text_or_empty(json_array_get(json_object_get(json, "peerURLs"), 0)));
 }
 
-void sight_read(const json_t *status, const json_t *members, struct member_sight *sight)
+void member_status_read(const json_t *status, const json_t *members,
+                        struct member_status *sight)
 {
     const json_t *errors = json_object_get(status, "errors"),
                  *list = json_object_get(members, "members");
 
     memset(sight, 0, sizeof *sight);
-    sight->id = sight_number(json_object_get(status, "header"), "member_id");
-    sight->revision = sight_number(json_object_get(status, "header"), "revision");
-    sight->bytes = sight_number(status, "dbSizeInUse");
-    sight->leader = sight_number(status, "leader");
+    sight->id = member_status_number(json_object_get(status, "header"), "member_id");
+    sight->revision = member_status_number(json_object_get(status, "header"), "revision");
+    sight->bytes = member_status_number(status, "dbSizeInUse");
+    sight->leader = member_status_number(status, "leader");
     sight->learner = json_is_true(json_object_get(status, "isLearner"));
     for (size_t i = 0; i < json_array_size(errors); i++)
         if (strstr(text_or_empty(json_array_get(errors, i)), "NOSPACE") != NULL)
             sight->full = true;
-    if (json_array_size(list) <= SIGHT_MEMBERS_MAX)
+    if (json_array_size(list) <= MEMBER_STATUS_MEMBERS_MAX)
         for (; sight->count < json_array_size(list); sight->count++)
             read_member(json_array_get(list, sight->count),
                         &sight->members[sight->count]);
 }
 
-void sight_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE])
+void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE])
 {
     sodium_bin2hex(name, MEMBER_NAME_SIZE, node->byte, MEMBER_NAME_SIZE / 2);
 }
 
-bool sight_is_of(const struct member *member, const struct roster_node *node)
+bool member_status_is_of(const struct member *member, const struct roster_node *node)
 {
     char name[MEMBER_NAME_SIZE], url[ROSTER_URL_SIZE];
 
-    sight_name_of(&node->key, name);
+    member_status_name_of(&node->key, name);
     roster_url(node->address, PORT_ETCD_MEMBERS, url);
     return member->name[0] != '\0' ? strcmp(member->name, name) == 0
                                    : strcmp(member->url, url) == 0;
 }
 
-const struct member *sight_find(const struct member_sight *sight,
-                                const struct roster_node *node)
+const struct member *member_status_find(const struct member_status *sight,
+                                        const struct roster_node *node)
 {
     for (size_t i = 0; i < sight->count; i++)
-        if (sight_is_of(&sight->members[i], node))
+        if (member_status_is_of(&sight->members[i], node))
             return &sight->members[i];
     return NULL;
 }
 
-unsigned sight_voters(const struct member_sight *sight)
+unsigned member_status_voters(const struct member_status *sight)
 {
     unsigned count = 0;
 

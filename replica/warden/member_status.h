@@ -7,7 +7,7 @@
 
 #include "replica/membership/roster.h"
 
-enum { SIGHT_MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 17 };
+enum { MEMBER_STATUS_MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 17 };
 
 struct member {
     uint64_t id;
@@ -17,30 +17,31 @@ struct member {
 };
 
 /* All zero: it does not answer. */
-struct member_sight {
+struct member_status {
     uint64_t id;
     uint64_t leader;          /* 0: it knows none */
     uint64_t revision, bytes; /* of its database, without free pages */
     bool learner;
     bool full;    /* a member's database has reached its quota */
     size_t count; /* 0: not told, as by a learner */
-    struct member members[SIGHT_MEMBERS_MAX];
+    struct member members[MEMBER_STATUS_MEMBERS_MAX];
 };
 
 /* Either answer may be NULL. */
-void sight_read(const json_t *status, const json_t *members, struct member_sight *sight);
+void member_status_read(const json_t *status, const json_t *members,
+                        struct member_status *sight);
 /* A number of an answer; 0 if it is none. */
-uint64_t sight_number(const json_t *object, const char *name);
+uint64_t member_status_number(const json_t *object, const char *name);
 /* 304 for "3.4.23"; 0 if the text does not begin with a version. */
-uint16_t sight_version(const char *text);
+uint16_t member_status_version(const char *text);
 
 /* What a node calls its member: the start of its key. */
-void sight_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE]);
+void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE]);
 /* True if this is the node's member. A machine that replaces another may have the same address, so a name counts more. */
-bool sight_is_of(const struct member *member, const struct roster_node *node);
+bool member_status_is_of(const struct member *member, const struct roster_node *node);
 /* Returns the node's member, or NULL. */
-const struct member *sight_find(const struct member_sight *sight,
-                                const struct roster_node *node);
-unsigned sight_voters(const struct member_sight *sight);
+const struct member *member_status_find(const struct member_status *sight,
+                                        const struct roster_node *node);
+unsigned member_status_voters(const struct member_status *sight);
 
 #endif

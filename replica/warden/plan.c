@@ -11,7 +11,8 @@ static const struct roster_node *node_of(const struct roster *roster,
     const struct roster_node *found = NULL;
 
     for (size_t i = 0; i < roster->count; i++)
-        if (sight_is_of(member, &roster->node[i]) && (found == NULL || found->removed))
+        if (member_status_is_of(member, &roster->node[i]) &&
+            (found == NULL || found->removed))
             found = &roster->node[i];
     return found;
 }
@@ -22,7 +23,7 @@ static bool has_all_three(const struct plan_view *v)
     size_t count = roster_members(v->roster, wanted), voting = 0;
 
     for (size_t i = 0; i < count; i++) {
-        const struct member *member = sight_find(v->leader, wanted[i]);
+        const struct member *member = member_status_find(v->leader, wanted[i]);
 
         voting += member != NULL && !member->learner;
     }
@@ -75,7 +76,7 @@ static struct step refresh(const struct plan_view *v, const struct member *own)
 
     if (own == NULL)
         return v->stale_ms >= PLAN_LEADERLESS_MS ? step : rest;
-    step.in_turn = !own->learner && sight_voters(v->leader) > 1;
+    step.in_turn = !own->learner && member_status_voters(v->leader) > 1;
     return !step.in_turn || v->all_work || v->stale_ms >= PLAN_PATIENCE_MS ? step : rest;
 }
 
@@ -88,7 +89,7 @@ static struct step while_it_runs(const struct plan_view *v, const struct member 
     if (v->stale)
         return refresh(v, own);
     if (v->lower && own != NULL && v->all_work &&
-        sight_voters(v->leader) >= ROSTER_MEMBERS)
+        member_status_voters(v->leader) >= ROSTER_MEMBERS)
         return (struct step){.kind = STEP_LEAVE,
                              .member = own->id,
                              .in_turn = true,
@@ -106,14 +107,15 @@ static struct step without_data(const struct plan_view *v, const struct member *
         return (struct step){
             .kind = STEP_LEAVE, .member = own->id, .why = "it has lost its data"};
     if (v->leader == NULL || !roster_is_member(v->roster, &v->self->key) ||
-        !v->ways_open || sight_voters(v->leader) < v->leader->count)
+        !v->ways_open || member_status_voters(v->leader) < v->leader->count)
         return rest;
     return (struct step){.kind = STEP_ADD};
 }
 
 struct step plan_next(const struct plan_view *v)
 {
-    const struct member *own = v->leader != NULL ? sight_find(v->leader, v->self) : NULL;
+    const struct member *own =
+        v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
 
     if (v->blocked)
         return rest;

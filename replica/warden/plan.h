@@ -41,7 +41,7 @@ struct plan_view {
     uint64_t stale_ms, learner_ms, learner_away_ms; /* how long each has lasted */
     uint64_t compacted_ms; /* since STEP_COMPACT was done here last */
     /* What the leader says, with its list of members; NULL: none answers. */
-    const struct member_sight *leader;
+    const struct member_status *leader;
     bool leads; /* that is this node's member */
 };
 

@@ -30,11 +30,11 @@ void look_at_members(struct reach *reach, const struct roster *roster,
     reach_ask(reach, list, count);
     memset(look, 0, sizeof *look);
     for (size_t i = 0, at = 0; i < roster->count; i++) {
-        struct member_sight *sight = &look->of[i];
+        struct member_status *sight = &look->of[i];
 
         if (roster->node[i].removed)
             continue;
-        sight_read(list[at].answer, list[at + 1].answer, sight);
+        member_status_read(list[at].answer, list[at + 1].answer, sight);
         json_decref(list[at++].answer);
         json_decref(list[at++].answer);
         if (sight->id != 0 && sight->id == sight->leader && sight->count > 0)
@@ -54,11 +54,11 @@ static bool works(const struct members_look *look, const struct roster *roster,
 bool look_all_work(const struct members_look *look, const struct roster *roster,
                    const struct roster_node *self)
 {
-    const struct member_sight *leader = &look->of[look->leader - roster->node];
+    const struct member_status *leader = &look->of[look->leader - roster->node];
 
     for (const struct member *m = leader->members; m < leader->members + leader->count;
          m++)
-        if (!m->learner && !sight_is_of(m, self) && !works(look, roster, m->id))
+        if (!m->learner && !member_status_is_of(m, self) && !works(look, roster, m->id))
             return false;
     return true;
 }
@@ -90,7 +90,7 @@ uint16_t look_at_version(struct reach *reach, const struct roster_node *node)
 {
     json_t *answer = look_ask(reach, node, "/version", NULL);
     const char *text = json_string_value(json_object_get(answer, "etcdcluster"));
-    const uint16_t version = text != NULL ? sight_version(text) : 0;
+    const uint16_t version = text != NULL ? member_status_version(text) : 0;
 
     json_decref(answer);
     return version;
@@ -100,7 +100,8 @@ uint16_t look_at_version(struct reach *reach, const struct roster_node *node)
 static uint64_t read_revision(struct reach *reach, const struct roster_node *node)
 {
     json_t *answer = look_ask(reach, node, "/v3/kv/range", "{\"key\":\"AA==\"}");
-    const uint64_t revision = sight_number(json_object_get(answer, "header"), "revision");
+    const uint64_t revision =
+        member_status_number(json_object_get(answer, "header"), "revision");
 
     json_decref(answer);
     return revision;

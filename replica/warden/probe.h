@@ -7,7 +7,8 @@
 
 /* Good as long as the list is the same. */
 struct members_look {
-    struct member_sight of[ROSTER_MAX]; /* each node's member, by its place in the list */
+    struct member_status
+        of[ROSTER_MAX];               /* each node's member, by its place in the list */
     const struct roster_node *leader; /* whose member leads and told its list; or NULL */
 };
 

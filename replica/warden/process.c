@@ -151,7 +151,8 @@ static void ask_version(struct program *program)
     if (pid > 0)
         program_end(pid);
     version = strstr(text, mark);
-    program->version = version != NULL ? sight_version(version + sizeof mark - 1) : 0;
+    program->version =
+        version != NULL ? member_status_version(version + sizeof mark - 1) : 0;
     take_line(text, program->says);
 }
 
@@ -241,7 +242,7 @@ static void print_settings(FILE *to, const struct program_start *start)
 {
     char name[MEMBER_NAME_SIZE], folder[ERA_PATH_SIZE];
 
-    sight_name_of(&start->self->key, name);
+    member_status_name_of(&start->self->key, name);
     files_era_path(start->era, "data", folder);
     fputs(fixed_settings, to);
     fprintf(to, "ETCD_NAME=%s\nETCD_DATA_DIR=%s/%s\n", name, start->state_dir, folder);

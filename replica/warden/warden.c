@@ -143,7 +143,7 @@ static void reap(struct warden *w, uint64_t now_ms)
     w->pid = 0;
 }
 
-static const struct member_sight *own_sight(const struct warden *w)
+static const struct member_status *own_sight(const struct warden *w)
 {
     return &w->look.of[w->self - w->roster.node];
 }
@@ -157,7 +157,7 @@ static bool takes_part(const struct watch *t)
 static enum etcd_state state_of(const struct watch *t)
 {
     const struct warden *w = &t->w;
-    const struct member_sight *own = own_sight(w);
+    const struct member_status *own = own_sight(w);
 
     if (!takes_part(t))
         return ETCD_NONE;
@@ -216,7 +216,7 @@ static void see_all(struct watch *t, uint64_t now_ms)
 {
     struct warden *w = &t->w;
     const bool thorough = now_ms >= t->thorough_ms;
-    const struct member_sight *own = own_sight(w);
+    const struct member_status *own = own_sight(w);
 
     memset(&w->look, 0, sizeof w->look);
     if (w->era > 0 && takes_part(t))
@@ -228,7 +228,7 @@ static void see_all(struct watch *t, uint64_t now_ms)
     if (takes_part(t))
         steps_see_way(w);
     if (own->count > 0 && !own->learner)
-        steps_note_voters(w, (uint8_t)sight_voters(own));
+        steps_note_voters(w, (uint8_t)member_status_voters(own));
     if (w->pid != 0 && own->leader != 0 && !own->learner)
         see_working(t, thorough);
     else
@@ -277,11 +277,12 @@ static bool is_unreached(const struct watch *t, const struct roster_node *node)
 static void see_learner(struct watch *t, struct plan_view *view, uint64_t now_ms)
 {
     const struct roster *roster = &t->w.roster;
-    const bool any = view->leads && sight_voters(view->leader) < view->leader->count;
+    const bool any =
+        view->leads && member_status_voters(view->leader) < view->leader->count;
     bool reached = false;
 
     for (size_t i = 0; any && i < roster->count; i++) {
-        const struct member *member = sight_find(view->leader, &roster->node[i]);
+        const struct member *member = member_status_find(view->leader, &roster->node[i]);
 
         reached = reached || (member != NULL && member->learner &&
                               roster_is_member(roster, &roster->node[i].key) &&

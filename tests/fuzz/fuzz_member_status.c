@@ -17,7 +17,7 @@ static const struct roster roster = {
              {.key = {{4}}, .address = "c:1"},
              {.key = {{5}}, .address = "d:1"}}};
 
-static struct plan_view view_of(unsigned bits, const struct member_sight *sight)
+static struct plan_view view_of(unsigned bits, const struct member_status *sight)
 {
     static const size_t live[] = {0, 2, 3, 4};
     const uint64_t lasted_ms = (bits >> 12) * UINT64_C(2000);
@@ -41,7 +41,8 @@ static struct plan_view view_of(unsigned bits, const struct member_sight *sight)
 /* True if the step can be taken from this state. */
 static bool fits(const struct plan_view *v, const struct step *step)
 {
-    const struct member *own = v->leader != NULL ? sight_find(v->leader, v->self) : NULL;
+    const struct member *own =
+        v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
     const bool empty = !v->runs && !v->has_data;
 
     switch (step->kind) {
@@ -74,7 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader r = reader_of(data, size);
     const unsigned bits = read_u16(&r);
     char *text = r.bad ? NULL : strndup((const char *)r.at, r.left);
-    struct member_sight sight;
+    struct member_status sight;
     struct plan_view view;
     struct step step;
     json_t *answers;
@@ -82,10 +83,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (text == NULL)
         return 0;
     answers = json_loads(text, 0, NULL);
-    sight_read(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
+    member_status_read(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
     view = view_of(bits, &sight);
     step = plan_next(&view);
-    if (sight_version(text) > 9999 || sight.count > SIGHT_MEMBERS_MAX ||
+    if (member_status_version(text) > 9999 || sight.count > MEMBER_STATUS_MEMBERS_MAX ||
         !fits(&view, &step))
         abort();
     json_decref(answers);

@@ -5,13 +5,13 @@
 #include "replica/warden/plan.h"
 
 static struct roster roster;
-static struct member_sight leader;
+static struct member_status leader;
 static struct plan_view view;
 
 /* A letter for each of the four nodes: v has a vote, l is a learner, a was added as one and has not started, - is no member. */
 static void set_members(const char *kinds)
 {
-    leader = (struct member_sight){.id = 1, .leader = 1};
+    leader = (struct member_status){.id = 1, .leader = 1};
     for (size_t i = 0; kinds[i] != '\0'; i++) {
         struct member *member = &leader.members[leader.count];
 
@@ -22,7 +22,7 @@ static void set_members(const char *kinds)
         member->learner = kinds[i] != 'v';
         roster_url(roster.node[i].address, PORT_ETCD_MEMBERS, member->url);
         if (kinds[i] != 'a')
-            sight_name_of(&roster.node[i].key, member->name);
+            member_status_name_of(&roster.node[i].key, member->name);
     }
 }
 
