@@ -12,11 +12,11 @@ static enum err begin_section(struct conf_parse *p, const char *line)
 
     if (close == NULL)
         return conf_refuse(p, p->line, ERR_MALFORMED, "a section without its ']'");
-    rest = typed_skip_blanks(close + 1);
+    rest = lenient_skip_blanks(close + 1);
     if (*rest != '\0' && *rest != ';' && *rest != '#')
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "something stands behind the section's ']'");
-    typed_name(line + 1, (size_t)(close - line - 1), section);
+    lenient_name(line + 1, (size_t)(close - line - 1), section);
     return conf_begin_section(p, section);
 }
 
@@ -38,8 +38,8 @@ static enum err read_value(struct conf_parse *p, const char *line)
     if (line[len] != '=' && line[len] != ':')
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "expected [section], name = value, or # and a comment");
-    typed_name(line, len, seen);
-    typed_lower(seen, name);
+    lenient_name(line, len, seen);
+    lenient_lower(seen, name);
     if (p->section == NULL)
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "%s stands before the first [section]", name);
@@ -97,7 +97,7 @@ static enum err read_line(struct conf_parse *p, const char *from, size_t len)
     }
     memcpy(text, from, len);
     text[len] = '\0';
-    line = typed_skip_blanks(text);
+    line = lenient_skip_blanks(text);
     if (*line == '\0' || *line == '#' || *line == ';')
         return ERR_OK;
     if (*line != '[')
@@ -111,7 +111,7 @@ enum err conf_read_lines(struct conf_parse *p, const char *text, size_t len)
 {
     const char *end = text + len;
 
-    if (typed_is_utf16(text, len))
+    if (lenient_is_utf16(text, len))
         return conf_refuse(p, 1, ERR_MALFORMED,
                            "the file is UTF-16: save it as UTF-8, with the same name");
     while (conf_may_go_on(p) && text < end) {

@@ -84,7 +84,7 @@ static enum err read_line(const struct reading *r, int fd)
 
     if (got < 0)
         return refuse_errno(r, errno);
-    if (typed_is_utf16(text, (size_t)got))
+    if (lenient_is_utf16(text, (size_t)got))
         return refuse(r, ERR_MALFORMED, "it is UTF-16", "save it as UTF-8");
     if (got >= 3 && memcmp(text, mark, 3) == 0) {
         got -= 3;

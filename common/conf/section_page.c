@@ -71,7 +71,7 @@ static bool take_color(const char *text, value_text out)
         (len != 0 && len != 3 && len != 6))
         return false;
     snprintf(out, sizeof(value_text), "%s%s", len > 0 ? "#" : "", text);
-    typed_lower(out, out);
+    lenient_lower(out, out);
     return true;
 }
 
@@ -83,7 +83,7 @@ static bool take_language(const char *text, value_text out)
 {
     size_t len, region;
 
-    typed_lower(text, out);
+    lenient_lower(text, out);
     len = strspn(out, small);
     if (len < 2 || len > 3 || (out[len] != '\0' && out[len] != '-' && out[len] != '_'))
         return false;
@@ -193,10 +193,10 @@ static void unquote(const char *from, value_text out)
 {
     value_text outer;
 
-    typed_unquote(from, out);
+    lenient_unquote(from, out);
     do {
         put(outer, out);
-        typed_unquote(outer, out);
+        lenient_unquote(outer, out);
     } while (strcmp(outer, out) != 0);
 }
 
@@ -285,10 +285,10 @@ static enum err take_line(struct conf_parse *p, const char *name, const char *te
     struct nearest near = nearest_to(name);
     char value[CONF_LINE_MAX + 1];
 
-    typed_text(text, value);
-    if (!typed_is_utf8(value))
+    lenient_text(text, value);
+    if (!lenient_is_utf8(value))
         return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, value,
-                           typed_not_utf8);
+                           lenient_not_utf8);
     if (strcmp(name, "counter") == 0)
         return add_counter(p, page, value);
     nearest_try(&near, "counter");

@@ -97,7 +97,7 @@ static enum err take_line(struct conf_parse *p, const char *name, const char *te
     if (*line != 0)
         return conf_refuse_again(p, name, *line);
     *line = p->line;
-    typed_value(text, value);
+    lenient_value(text, value);
     return is_key ? take_key(p, peer, value) : take_address(p, peer, value);
 }
 

@@ -34,11 +34,11 @@ static enum err take_line(struct conf_parse *p, const char *name, const char *te
     char value[CONF_LINE_MAX + 1];
     struct conf_line *line;
 
-    typed_literal(text, value);
-    if (typed_is_utf8(value))
-        typed_script(text, value);
+    lenient_literal(text, value);
+    if (lenient_is_utf8(value))
+        lenient_script(text, value);
     else
-        conf_warn(p, p->line, "%s", typed_not_utf8);
+        conf_warn(p, p->line, "%s", lenient_not_utf8);
     if (script->count == CONF_SCRIPT_LINES_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d lines in one script",
                            CONF_SCRIPT_LINES_MAX);

@@ -48,8 +48,9 @@ static enum err refuse_value(struct conf_parse *p, enum err err, const char *tex
 
     if (err == ERR_RANGE && kind->units != NULL)
         return refuse_number(p, text);
-    if (!typed_is_utf8(text))
-        return conf_refuse(p, p->line, err, "%s = %s: %s", s->name, text, typed_not_utf8);
+    if (!lenient_is_utf8(text))
+        return conf_refuse(p, p->line, err, "%s = %s: %s", s->name, text,
+                           lenient_not_utf8);
     if (kind->is_address)
         return conf_refuse_address(p, err, s->name, text, kind->expected);
     if (kind->is_name)
@@ -109,7 +110,7 @@ enum err conf_begin_section(struct conf_parse *p, const char *section)
     char low[CONF_LINE_MAX + 1];
     const struct conf_setting *s;
 
-    typed_lower(section, low);
+    lenient_lower(section, low);
     for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
         size_t len = strlen(named[i]->name);
 
@@ -175,8 +176,8 @@ static enum err take_setting(struct conf_parse *p, const char *name, const char 
     line = conf_line_of(conf, s->section, name);
     if (line != 0 && s->kind->list == NULL)
         return conf_refuse_again(p, name, line);
-    typed_value(text + (*text == '>'), value);
-    typed_literal(text, literal);
+    lenient_value(text + (*text == '>'), value);
+    lenient_literal(text, literal);
     p->literal = literal;
     /* After a mistake it has its default, if the reading goes on. */
     if (parse_value(p, s, value) == ERR_OK && line == 0)

@@ -49,7 +49,7 @@ static enum err put_path(struct conf_parse *p, char *field, const char *text)
 enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
                           bool (*exists)(const char *path))
 {
-    const char *fault = typed_path_fault(text), *literal = p->literal;
+    const char *fault = lenient_path_fault(text), *literal = p->literal;
     const char *name = p->setting->name;
     bool odd = literal != NULL && (fault != NULL || strcmp(text, literal) != 0);
 

@@ -81,7 +81,7 @@ static struct voter_text trim(struct voter_text text)
 /* False if the text is too long to be a number or a word. */
 static bool read_plain(const struct voter_text *text, struct plain *plain)
 {
-    char copy[PLAIN_MAX + 1]; /* with the NUL that typed_name() needs */
+    char copy[PLAIN_MAX + 1]; /* with the NUL that lenient_name() needs */
     const char *open;
 
     if (text->len > PLAIN_MAX)
@@ -91,7 +91,7 @@ static bool read_plain(const struct voter_text *text, struct plain *plain)
     copy[text->len] = '\0';
     if (strlen(copy) < text->len)
         return false;
-    typed_name(copy, text->len, plain->text);
+    lenient_name(copy, text->len, plain->text);
     plain->at = plain->text;
     plain->len = strlen(plain->text);
     /* "Anna" <4930123>, as CALLERID(all) has it. */

@@ -3,7 +3,7 @@
 #include <stdint.h>
 #include <string.h>
 
-const char typed_not_utf8[] =
+const char lenient_not_utf8[] =
     "this line is not UTF-8, but perhaps Latin-1: save the file as UTF-8";
 
 /* ---- Characters ---- */
@@ -91,14 +91,14 @@ static enum quote quote_at(const char *text, size_t *len)
     return QUOTE_NONE;
 }
 
-bool typed_is_utf16(const char *text, size_t len)
+bool lenient_is_utf16(const char *text, size_t len)
 {
     return len >= 2 &&
            (memcmp(text, "\xff\xfe", 2) == 0 || memcmp(text, "\xfe\xff", 2) == 0 ||
             (text[0] == '\0') != (text[1] == '\0'));
 }
 
-bool typed_is_utf8(const char *text)
+bool lenient_is_utf8(const char *text)
 {
     uint32_t c;
     size_t len;
@@ -111,7 +111,7 @@ bool typed_is_utf8(const char *text)
     return true;
 }
 
-const char *typed_skip_blanks(const char *text)
+const char *lenient_skip_blanks(const char *text)
 {
     size_t len;
 
@@ -128,7 +128,7 @@ static void copy_seen(const char *from, const char *end, char *to)
     char *begin = to;
     size_t len;
 
-    for (from = typed_skip_blanks(from); from < end; from += len) {
+    for (from = lenient_skip_blanks(from); from < end; from += len) {
         enum look look = look_at(from, &len);
 
         if (look == LOOK_BLANK) {
@@ -143,7 +143,7 @@ static void copy_seen(const char *from, const char *end, char *to)
     *to = '\0';
 }
 
-void typed_name(const char *from, size_t len, char *to)
+void lenient_name(const char *from, size_t len, char *to)
 {
     char *out = to;
 
@@ -157,7 +157,7 @@ void typed_name(const char *from, size_t len, char *to)
     *out = '\0';
 }
 
-void typed_lower(const char *from, char *to)
+void lenient_lower(const char *from, char *to)
 {
     do {
         *to++ = (char)(*from >= 'A' && *from <= 'Z' ? *from - 'A' + 'a' : *from);
@@ -197,7 +197,7 @@ static const char *quoted_end(const char *from, const char *marks)
     if (*end == '\0')
         return NULL;
     quote_at(end, &len);
-    behind = typed_skip_blanks(end + len);
+    behind = lenient_skip_blanks(end + len);
     return *behind == '\0' || begins_comment(*behind, marks) ? end : NULL;
 }
 
@@ -220,7 +220,7 @@ static void copy_value(const char *from, char *to, const char *marks)
     const char *end = NULL;
     size_t len;
 
-    from = typed_skip_blanks(from);
+    from = lenient_skip_blanks(from);
     if (quote_at(from, &len) != QUOTE_NONE)
         end = quoted_end(from, marks);
     if (end != NULL)
@@ -229,22 +229,22 @@ static void copy_value(const char *from, char *to, const char *marks)
         copy_seen(from, find_comment(from, marks), to);
 }
 
-void typed_value(const char *from, char *to)
+void lenient_value(const char *from, char *to)
 {
     copy_value(from, to, setting_marks);
 }
 
-void typed_text(const char *from, char *to)
+void lenient_text(const char *from, char *to)
 {
     copy_value(from, to, text_marks);
 }
 
-void typed_unquote(const char *from, char *to)
+void lenient_unquote(const char *from, char *to)
 {
     copy_value(from, to, no_marks);
 }
 
-void typed_literal(const char *from, char *to)
+void lenient_literal(const char *from, char *to)
 {
     char *begin = to;
 
@@ -333,12 +333,12 @@ static const char *copy_plain(const char *from, char **to, bool *blank)
     return from + len;
 }
 
-void typed_script(const char *from, char *to)
+void lenient_script(const char *from, char *to)
 {
     const char *begin = to;
     bool blank = true;
 
-    from = typed_skip_blanks(from);
+    from = lenient_skip_blanks(from);
     while (*from != '\0' && !(blank && *from == ';')) {
         const char *behind = copy_quoted(from, blank || to[-1] == '=', &to);
 
@@ -369,12 +369,12 @@ static bool names_variable(const char *path)
     return false;
 }
 
-const char *typed_path_fault(const char *path)
+const char *lenient_path_fault(const char *path)
 {
     size_t len;
 
-    if (!typed_is_utf8(path))
-        return typed_not_utf8;
+    if (!lenient_is_utf8(path))
+        return lenient_not_utf8;
     if (path[0] == '~')
         return "~ stands for no folder here: write the path in full";
     if (names_variable(path))

@@ -9,37 +9,37 @@
 #include <stddef.h>
 
 /* True if a file with this content is UTF-16, as some programs of Windows save it. */
-bool typed_is_utf16(const char *text, size_t len);
+bool lenient_is_utf16(const char *text, size_t len);
 
-bool typed_is_utf8(const char *text);
+bool lenient_is_utf8(const char *text);
 /* What to tell people if it is not. */
-extern const char typed_not_utf8[];
+extern const char lenient_not_utf8[];
 
 /* Returns the first character of text that is no blank. */
-const char *typed_skip_blanks(const char *text);
+const char *lenient_skip_blanks(const char *text);
 
 /* The name of a setting or section, which is len bytes long: with one blank between words and none around them. */
-void typed_name(const char *from, size_t len, char *to);
+void lenient_name(const char *from, size_t len, char *to);
 /* The same text in small letters. */
-void typed_lower(const char *from, char *to);
+void lenient_lower(const char *from, char *to);
 
 /* The value of a setting, without quotes around it and without a comment. A comment begins with '#' or ';' behind a
  * blank, but not inside the quotes. */
-void typed_value(const char *from, char *to);
+void lenient_value(const char *from, char *to);
 
 /* The same for a text that people will read: '#' is part of it, because songs, colors and rooms are written with it. */
-void typed_text(const char *from, char *to);
+void lenient_text(const char *from, char *to);
 /* A value, or a part of it, without quotes if they enclose all of it. */
-void typed_unquote(const char *from, char *to);
+void lenient_unquote(const char *from, char *to);
 
 /* The value of a script's line: '#' is part of it, and so is a ';' inside quotes. Quotes stay, and become plain ones.
  * What they enclose stays as it is. */
-void typed_script(const char *from, char *to);
+void lenient_script(const char *from, char *to);
 
 /* The value byte for byte, up to a ';' behind a blank: a path that exists may be written so. */
-void typed_literal(const char *from, char *to);
+void lenient_literal(const char *from, char *to);
 
 /* Returns why this path was probably not meant as it stands, or NULL. */
-const char *typed_path_fault(const char *path);
+const char *lenient_path_fault(const char *path);
 
 #endif

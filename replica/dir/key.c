@@ -58,7 +58,7 @@ static enum err parse(const char *file, const char *line, size_t len,
     size_t bytes;
     int bad;
 
-    if (typed_is_utf16(line, len)) {
+    if (lenient_is_utf16(line, len)) {
         log_error("%s is UTF-16: save it as UTF-8", file);
         return ERR_MALFORMED;
     }

@@ -53,8 +53,8 @@ bool csv_is_marked(const char *text, size_t len)
         if (is_control(text[i]))
             return true;
     copy_text(text, len, copy);
-    begin = typed_skip_blanks(copy);
-    return !typed_is_utf8(copy) || copy[0] == '\'' ||
+    begin = lenient_skip_blanks(copy);
+    return !lenient_is_utf8(copy) || copy[0] == '\'' ||
            (begins_formula(begin) && !is_number(begin));
 }
 
@@ -68,7 +68,7 @@ static size_t character_bytes(const char *text, size_t len)
     for (size_t bytes = 1; bytes <= 4 && bytes <= len; bytes++) {
         memcpy(character, text, bytes);
         character[bytes] = '\0';
-        if (typed_is_utf8(character))
+        if (lenient_is_utf8(character))
             return bytes;
     }
     return 0;

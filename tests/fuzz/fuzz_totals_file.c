@@ -17,7 +17,7 @@ static void check(const struct totals_row *row)
             abort();
         return;
     }
-    if (row->name[0] != '\0' || !typed_is_utf8(row->wrong))
+    if (row->name[0] != '\0' || !lenient_is_utf8(row->wrong))
         abort();
     for (const char *at = row->wrong; *at != '\0'; at++)
         if ((unsigned char)*at < ' ' || *at == 0x7f)

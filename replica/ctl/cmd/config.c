@@ -60,10 +60,10 @@ static void show_json(const struct showing *s, const struct conf_value *value)
     char text[2 * PATH_MAX + 1];
     json_t *json;
 
-    if (!typed_is_utf8(value->value))
+    if (!lenient_is_utf8(value->value))
         latin_1_to_utf8(value->value, text);
     json = json_pack("{s:s, s:s, s:s}", "section", value->section, "name", value->name,
-                     "value", typed_is_utf8(value->value) ? value->value : text);
+                     "value", lenient_is_utf8(value->value) ? value->value : text);
 
     if (json != NULL && value->line > 0) {
         json_object_set_new(json, "file", json_string(s->conf->path));

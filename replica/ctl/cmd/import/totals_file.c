@@ -30,7 +30,7 @@ static void show(struct piece p, char shown[SHOWN_MAX + 4])
 
     memcpy(shown, p.at, len);
     shown[len] = '\0';
-    plain = strlen(shown) == len && typed_is_utf8(shown);
+    plain = strlen(shown) == len && lenient_is_utf8(shown);
     for (size_t i = 0; i < len; i++)
         if ((unsigned char)shown[i] < ' ' || shown[i] == 0x7f ||
             (!plain && (unsigned char)shown[i] >= 0x80))

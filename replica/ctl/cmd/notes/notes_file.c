@@ -277,7 +277,7 @@ static void take_listed(const struct note_rows *r, struct piece line,
 
 static bool is_text(const struct piece *text)
 {
-    return strlen(text->at) == text->len && typed_is_utf8(text->at);
+    return strlen(text->at) == text->len && lenient_is_utf8(text->at);
 }
 
 /* Why it is no note, as far as the row tells. */

@@ -79,7 +79,7 @@ bool whole_file_read(const struct ctl *ctl, const char *word, char **text, size_
         fclose(file);
     if (!good || *len > FILE_MAX)
         return false;
-    good = !typed_is_utf16(*text, *len) || to_utf8(text, len);
+    good = !lenient_is_utf16(*text, *len) || to_utf8(text, len);
     if (!good)
         ctl_complain("%s is damaged, or UTF-16 that is cut off: save it as UTF-8", path);
     return good;

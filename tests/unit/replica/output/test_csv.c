@@ -59,7 +59,7 @@ Test(ctl_csv, every_text_can_be_told_from_its_cell)
         for (size_t i = 0; i < len; i++)
             text[i] = bytes[(size_t)rand() % (sizeof bytes - 1)];
         csv_write(text, len, cell);
-        cr_assert(typed_is_utf8(cell), "%s", cell);
+        cr_assert(lenient_is_utf8(cell), "%s", cell);
         cr_assert_eq(csv_read(cell, strlen(cell)), len);
         cr_assert_arr_eq(cell, text, len);
     }
