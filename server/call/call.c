@@ -116,7 +116,7 @@ static enum begun begin_said(struct call *call, const struct script_step *step,
 {
     struct agi_text line;
 
-    if (!said_begin(call, step, unix_s))
+    if (!step_args_begin(call, step, unix_s))
         return mistaken(call);
     switch (step->verb == SCRIPT_NOTES ? notes_next(call, &line)
                                        : places_next(call, &line)) {

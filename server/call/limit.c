@@ -150,7 +150,7 @@ static enum step_next refuse(struct call *call, const char *name, const char *wh
     why_set(call, "%s%s%s", name, name[0] != '\0' ? ": " : "", why);
     call->status = STATUS_ERROR;
     call->untold = call->unlogged = true;
-    said_end(call);
+    step_args_end(call);
     return NEXT_FAILED;
 }
 
@@ -188,17 +188,17 @@ static enum step_next ask_limit(struct call *call)
 enum step_next places_next(struct call *call, struct agi_text *line)
 {
     const struct places *p = call->places;
-    const struct said *said = call->said;
+    const struct step_args *said = call->said;
 
     if (said->next == 0)
         call->has_number = false;
     if (said->nobodys || said->next == said->count)
-        return said_end(call) ? NEXT_DONE : NEXT_FAILED;
+        return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
     if (!p->asked)
         return ask_where(call, line)
                    ? NEXT_TELL
                    : refuse(call, "", "there is no memory left for this step");
-    said_ask(said, &call->out.ask);
+    step_args_ask(said, &call->out.ask);
     call->out.ask.id = p->id;
     return said->verb->number == VERB_LIMIT ? ask_limit(call) : NEXT_ASK;
 }
@@ -231,6 +231,6 @@ void places_answered(struct call *call, const struct msg_answer *answer)
     call->number = answer->number;
     call->total = answer->total;
     call->said->next++;
-    if (said_answered(call, answer->status))
+    if (step_args_answered(call, answer->status))
         why_set(call, "%s", blame(answer->status));
 }

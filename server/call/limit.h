@@ -31,7 +31,7 @@ struct places {
 bool places_begin(struct call *call, const struct agi_env *env);
 void places_free(struct places *places);
 
-/* After said_begin(). With NEXT_TELL, give Asterisk's response to places_heard(). */
+/* After step_args_begin(). With NEXT_TELL, give Asterisk's response to places_heard(). */
 enum step_next places_next(struct call *call, struct agi_text *line);
 void places_heard(struct call *call, const struct agi_response *r);
 /* The answer's id is zero if none came. */

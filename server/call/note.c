@@ -9,7 +9,7 @@
 #include "server/call/interpolate.h"
 
 /* For ${note.NAME}. */
-static void set_slot(struct call *call, const struct said *notes,
+static void set_slot(struct call *call, const struct step_args *notes,
                      const struct agi_text *value)
 {
     const char *name = notes->name[notes->next].at;
@@ -25,7 +25,7 @@ static void set_slot(struct call *call, const struct said *notes,
 }
 
 /* The command that sets the variable of the next note, which is thereby done. */
-static bool tell(struct call *call, struct said *notes, struct agi_text *line)
+static bool tell(struct call *call, struct step_args *notes, struct agi_text *line)
 {
     const struct text *text =
         notes->verb->number == VERB_RECALL && notes->note->stored.len == 0
@@ -49,13 +49,13 @@ static bool tell(struct call *call, struct said *notes, struct agi_text *line)
 
 enum step_next notes_next(struct call *call, struct agi_text *line)
 {
-    struct said *notes = call->said;
+    struct step_args *notes = call->said;
 
     while (notes->next < notes->count) {
         const bool silent = notes->silent;
 
         if (!notes->answered && !notes->nobodys) {
-            said_ask(notes, &call->out.ask);
+            step_args_ask(notes, &call->out.ask);
             return NEXT_ASK;
         }
         notes->answered = notes->silent = false;
@@ -65,7 +65,7 @@ enum step_next notes_next(struct call *call, struct agi_text *line)
         }
         notes->next++;
     }
-    return said_end(call) ? NEXT_DONE : NEXT_FAILED;
+    return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
 }
 
 static void blame(struct call *call, enum status status)
@@ -90,7 +90,7 @@ static void blame(struct call *call, enum status status)
 
 void notes_answered(struct call *call, const struct msg_answer *answer)
 {
-    struct said *notes = call->said;
+    struct step_args *notes = call->said;
 
     assert(notes != NULL && notes->next < notes->count);
     notes->answered = true;
@@ -98,6 +98,6 @@ void notes_answered(struct call *call, const struct msg_answer *answer)
     notes->note->stored.len = answer->text.len;
     if (answer->text.len > 0)
         memcpy(notes->note->stored.at, answer->text.bytes, answer->text.len);
-    if (said_answered(call, answer->status))
+    if (step_args_answered(call, answer->status))
         blame(call, answer->status);
 }

@@ -4,7 +4,7 @@
 #define SERVER_CALL_NOTE_H
 #include "server/call/step_args.h"
 
-/* After said_begin(). */
+/* After step_args_begin(). */
 enum step_next notes_next(struct call *call, struct agi_text *line);
 
 /* The answer's id is zero if none came. */

@@ -77,7 +77,7 @@ static enum err take_variables(struct call *call, const struct agi_env *env)
     enum err err = text_keep_variables(call, env);
 
     if (err == ERR_OK)
-        err = said_read_arguments(call, env);
+        err = step_args_read_arguments(call, env);
     if (err == ERR_OK && !places_begin(call, env))
         err = ERR_MEMORY;
     if (err != ERR_OK)

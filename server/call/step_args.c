@@ -13,7 +13,7 @@
 /* ---- what a step says ---- */
 
 /* The call's, with nothing in it. NULL without memory. */
-static struct said *said_new(struct call *call, enum verb verb)
+static struct step_args *step_args_new(struct call *call, enum verb verb)
 {
     const size_t notes = verb != VERB_LIMIT && verb != VERB_FREE;
 
@@ -41,51 +41,53 @@ static bool set_text(struct call *call, const char *what, const struct agi_text 
     return true;
 }
 
-static const char *value_name(const struct said *said)
+static const char *value_name(const struct step_args *step_args)
 {
-    return said->verb->number == VERB_LIMIT ? "the limit's maximum" : "the note's value";
+    return step_args->verb->number == VERB_LIMIT ? "the limit's maximum"
+                                                 : "the note's value";
 }
 
-static bool set_key(struct call *call, struct said *said, const struct agi_text *text,
-                    bool callers)
+static bool set_key(struct call *call, struct step_args *step_args,
+                    const struct agi_text *text, bool callers)
 {
     const struct voter_text given = {.at = text->at,
                                      .len = text->len,
                                      .from = callers ? VOTER_FROM_CALLER : VOTER_GIVEN,
                                      .country = call->limits->country};
-    const char *expected = note_read_key(&given, said->key.at, &said->key.len);
+    const char *expected = note_read_key(&given, step_args->key.at, &step_args->key.len);
 
-    said->nobodys = said->key.len == 0;
+    step_args->nobodys = step_args->key.len == 0;
     if (expected != NULL)
         why_refuse(call, OPTION_OF, text->at, text->len, expected);
     return expected == NULL;
 }
 
-static bool set_period(struct call *call, struct said *said, const struct agi_text *text)
+static bool set_period(struct call *call, struct step_args *step_args,
+                       const struct agi_text *text)
 {
     struct msg_ask ask = {.for_ms = 0};
     const char *expected = verb_read_option(OPTION_FOR, text->at, text->len, &ask);
 
-    said->for_ms = ask.for_ms;
+    step_args->for_ms = ask.for_ms;
     if (expected != NULL)
         why_refuse(call, OPTION_FOR, text->at, text->len, expected);
     return expected == NULL;
 }
 
 /* callers: the text is the caller's number, or something else that Asterisk says of him. */
-static bool set_option(struct call *call, struct said *said, enum verb_option option,
-                       const struct agi_text *text, bool callers)
+static bool set_option(struct call *call, struct step_args *step_args,
+                       enum verb_option option, const struct agi_text *text, bool callers)
 {
     switch (option) {
     case OPTION_OF:
-        return set_key(call, said, text, callers);
+        return set_key(call, step_args, text, callers);
     case OPTION_FOR:
-        return set_period(call, said, text);
+        return set_period(call, step_args, text);
     case OPTION_IF:
-        said->compares = true;
-        return set_text(call, "if=", text, &said->note->old);
+        step_args->compares = true;
+        return set_text(call, "if=", text, &step_args->note->old);
     case OPTION_DEFAULT:
-        return set_text(call, "default=", text, &said->note->standard);
+        return set_text(call, "default=", text, &step_args->note->standard);
     default:
         return true;
     }
@@ -94,61 +96,62 @@ static bool set_option(struct call *call, struct said *said, enum verb_option op
 /* ---- the arguments of AGI() ---- */
 
 /* The name may have %Y and the like, so it is checked when the step runs. */
-static bool add_name(struct call *call, struct said *said, const struct agi_text *name)
+static bool add_name(struct call *call, struct step_args *step_args,
+                     const struct agi_text *name)
 {
-    if (said->count == SCRIPT_NOTES_MAX) {
+    if (step_args->count == SCRIPT_NOTES_MAX) {
         why_set(call, "at most %d %ss can be named at once", SCRIPT_NOTES_MAX,
-                said->verb->noun);
+                step_args->verb->noun);
         return false;
     }
     if (name->len == 0 || name->len > NAME_MAX_BYTES) {
         why_set(call, "'%.*s' is no %s's name: expected 1 to %d bytes", CITED(name),
-                said->verb->noun, NAME_MAX_BYTES);
+                step_args->verb->noun, NAME_MAX_BYTES);
         return false;
     }
-    said->name[said->count].len = (uint8_t)name->len;
-    memcpy(said->name[said->count++].at, name->at, name->len);
+    step_args->name[step_args->count].len = (uint8_t)name->len;
+    memcpy(step_args->name[step_args->count++].at, name->at, name->len);
     return true;
 }
 
-static bool refuse_argument(struct call *call, const struct said *said,
+static bool refuse_argument(struct call *call, const struct step_args *step_args,
                             const struct agi_text *argument)
 {
     char usage[VERB_USAGE_SIZE];
 
-    verb_usage(said->verb, usage);
+    verb_usage(step_args->verb, usage);
     why_set(call, "'%.*s' is no argument here: expected %s", CITED(argument), usage);
     return false;
 }
 
 /* NAME=VALUE: an option, or what is to be remembered. */
-static bool read_pair(struct call *call, struct said *said, const struct agi_env *env,
-                      const struct agi_text *argument, const struct agi_text *name,
-                      struct agi_text *value)
+static bool read_pair(struct call *call, struct step_args *step_args,
+                      const struct agi_env *env, const struct agi_text *argument,
+                      const struct agi_text *name, struct agi_text *value)
 {
     const enum verb_option option = verb_option_named(name->at, name->len);
     const bool is_option =
-        option != VERB_OPTIONS && verb_takes(said->verb, IN_CALL, option);
+        option != VERB_OPTIONS && verb_takes(step_args->verb, IN_CALL, option);
     const char *named = is_option ? verb_options[option].name : "value";
     const char *given = value->at;
     enum err err;
 
-    if (!is_option && (!said->verb->has_value || said->count > 0))
-        return refuse_argument(call, said, argument);
+    if (!is_option && (!step_args->verb->has_value || step_args->count > 0))
+        return refuse_argument(call, step_args, argument);
     err = argument_read_sent(env, named, value);
     if (err != ERR_OK) {
         text_blame_argument(call, named, value, err);
         return false;
     }
     if (is_option)
-        return set_option(call, said, option, value,
+        return set_option(call, step_args, option, value,
                           value->at != given || argument_is_callers(env, value));
-    return add_name(call, said, name) &&
-           set_text(call, value_name(said), value, &said->value);
+    return add_name(call, step_args, name) &&
+           set_text(call, value_name(step_args), value, &step_args->value);
 }
 
-static bool read_argument(struct call *call, struct said *said, const struct agi_env *env,
-                          const struct agi_text *raw)
+static bool read_argument(struct call *call, struct step_args *step_args,
+                          const struct agi_env *env, const struct agi_text *raw)
 {
     const struct agi_text argument = argument_trim(*raw);
     struct agi_text name, value;
@@ -163,29 +166,30 @@ static bool read_argument(struct call *call, struct said *said, const struct agi
         return false;
     }
     if (argument_split(&argument, &name, &value))
-        return read_pair(call, said, env, &argument, &name, &value);
-    if (said->verb->has_value)
-        return refuse_argument(call, said, &argument);
-    return add_name(call, said, &argument);
+        return read_pair(call, step_args, env, &argument, &name, &value);
+    if (step_args->verb->has_value)
+        return refuse_argument(call, step_args, &argument);
+    return add_name(call, step_args, &argument);
 }
 
-static bool read_all(struct call *call, struct said *said, const struct agi_env *env)
+static bool read_all(struct call *call, struct step_args *step_args,
+                     const struct agi_env *env)
 {
     const struct agi_text in_url = {call->counter, call->counter_len};
 
-    if (in_url.len > 0 && said->verb->has_value)
-        return refuse_argument(call, said, &in_url);
-    if (in_url.len > 0 && !add_name(call, said, &in_url))
+    if (in_url.len > 0 && step_args->verb->has_value)
+        return refuse_argument(call, step_args, &in_url);
+    if (in_url.len > 0 && !add_name(call, step_args, &in_url))
         return false;
     for (size_t i = 0; i < env->args; i++)
-        if (!read_argument(call, said, env, &env->arg[i]))
+        if (!read_argument(call, step_args, env, &env->arg[i]))
             return false;
-    if (said->count > 0)
+    if (step_args->count > 0)
         return true;
-    if (said->verb->has_value)
-        why_set(call, "expected NAME=VALUE, such as %s", said->verb->example);
+    if (step_args->verb->has_value)
+        why_set(call, "expected NAME=VALUE, such as %s", step_args->verb->example);
     else
-        why_set(call, "no %s is named", said->verb->noun);
+        why_set(call, "no %s is named", step_args->verb->noun);
     return false;
 }
 
@@ -198,7 +202,7 @@ static const struct script_step *find_reader(const struct script_steps *steps)
     return NULL;
 }
 
-enum err said_read_arguments(struct call *call, const struct agi_env *env)
+enum err step_args_read_arguments(struct call *call, const struct agi_env *env)
 {
     const struct script_step *step = find_reader(&call->script->steps);
 
@@ -206,7 +210,7 @@ enum err said_read_arguments(struct call *call, const struct agi_env *env)
         step = find_reader(&call->script->on_error);
     if (step == NULL)
         return ERR_OK;
-    if (said_new(call, step->asks) == NULL)
+    if (step_args_new(call, step->asks) == NULL)
         return ERR_MEMORY;
     return read_all(call, call->said, env) ? ERR_OK : ERR_MALFORMED;
 }
@@ -225,26 +229,27 @@ static bool expand(struct call *call, const char *what, const struct script_text
     return false;
 }
 
-static bool read_step(struct call *call, struct said *said,
+static bool read_step(struct call *call, struct step_args *step_args,
                       const struct script_step *step, int64_t unix_s)
 {
     char buffer[TEXT_MAX_BYTES];
     struct agi_text text;
 
     for (size_t i = 0; i < step->notes; i++)
-        if (!question_name(call, said->verb->noun, &step->note[i], unix_s,
-                           said->name[i].at, &said->name[i].len))
+        if (!question_name(call, step_args->verb->noun, &step->note[i], unix_s,
+                           step_args->name[i].at, &step_args->name[i].len))
             return false;
-    said->count = step->notes;
-    if (said->verb->has_value &&
-        (!expand(call, value_name(said), &step->text, unix_s, buffer, &text) ||
-         !set_text(call, value_name(said), &text, &said->value)))
+    step_args->count = step->notes;
+    if (step_args->verb->has_value &&
+        (!expand(call, value_name(step_args), &step->text, unix_s, buffer, &text) ||
+         !set_text(call, value_name(step_args), &text, &step_args->value)))
         return false;
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (step->option[o].piece != NULL &&
             (!expand(call, verb_options[o].name, &step->option[o], unix_s, buffer,
                      &text) ||
-             !set_option(call, said, o, &text, text_is_callers(call, &step->option[o]))))
+             !set_option(call, step_args, o, &text,
+                         text_is_callers(call, &step->option[o]))))
             return false;
     return true;
 }
@@ -252,16 +257,16 @@ static bool read_step(struct call *call, struct said *said,
 /* ---- the step ---- */
 
 /* Put in the time, which names of AGI() may have, too. */
-static bool finish_names(struct call *call, struct said *said, int64_t unix_s)
+static bool finish_names(struct call *call, struct step_args *step_args, int64_t unix_s)
 {
-    for (size_t i = 0; i < said->count; i++) {
-        struct agi_text name = {said->name[i].at, said->name[i].len};
+    for (size_t i = 0; i < step_args->count; i++) {
+        struct agi_text name = {step_args->name[i].at, step_args->name[i].len};
         const char *expected =
-            text_put_time(call, unix_s, said->name[i].at, NAME_MAX_BYTES, &name.len)
-                ? said->verb->refuse_name(name.at, name.len)
+            text_put_time(call, unix_s, step_args->name[i].at, NAME_MAX_BYTES, &name.len)
+                ? step_args->verb->refuse_name(name.at, name.len)
                 : "the name has more than 64 bytes";
 
-        said->name[i].len = (uint8_t)name.len;
+        step_args->name[i].len = (uint8_t)name.len;
         if (expected == NULL)
             continue;
         why_set(call, "%.*s: %s", CITED(&name), expected);
@@ -270,20 +275,20 @@ static bool finish_names(struct call *call, struct said *said, int64_t unix_s)
     return true;
 }
 
-static void said_free(struct call *call)
+static void step_args_free(struct call *call)
 {
     free(call->said);
     call->said = NULL;
 }
 
-bool said_begin(struct call *call, const struct script_step *step, int64_t unix_s)
+bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s)
 {
     /* The arguments of AGI() were read for a step with another verb. */
     if (call->said != NULL && call->said->verb->number != step->asks)
-        said_free(call);
+        step_args_free(call);
     if (call->said != NULL && call->said->going)
         return true;
-    if (step->notes > 0 && said_new(call, step->asks) == NULL) {
+    if (step->notes > 0 && step_args_new(call, step->asks) == NULL) {
         why_set(call, "there is no memory left for this step");
         return false;
     }
@@ -296,7 +301,7 @@ bool said_begin(struct call *call, const struct script_step *step, int64_t unix_
     }
     if ((step->notes > 0 && !read_step(call, call->said, step, unix_s)) ||
         !finish_names(call, call->said, unix_s)) {
-        said_free(call);
+        step_args_free(call);
         return false;
     }
     call->said->going = true;
@@ -309,20 +314,20 @@ static struct msg_text text_of(const struct text *text)
     return (struct msg_text){text->at, text->len};
 }
 
-void said_ask(const struct said *said, struct msg_ask *ask)
+void step_args_ask(const struct step_args *step_args, struct msg_ask *ask)
 {
-    *ask = (struct msg_ask){.verb = said->verb->number,
-                            .compares = said->compares,
-                            .for_ms = said->for_ms,
-                            .of = text_of(&said->key),
-                            .text = text_of(&said->value),
-                            .name_len = said->name[said->next].len};
-    if (said->compares)
-        ask->old = text_of(&said->note->old);
-    memcpy(ask->name, said->name[said->next].at, ask->name_len);
+    *ask = (struct msg_ask){.verb = step_args->verb->number,
+                            .compares = step_args->compares,
+                            .for_ms = step_args->for_ms,
+                            .of = text_of(&step_args->key),
+                            .text = text_of(&step_args->value),
+                            .name_len = step_args->name[step_args->next].len};
+    if (step_args->compares)
+        ask->old = text_of(&step_args->note->old);
+    memcpy(ask->name, step_args->name[step_args->next].at, ask->name_len);
 }
 
-bool said_answered(struct call *call, enum status status)
+bool step_args_answered(struct call *call, enum status status)
 {
     if (call->status != 0 && !status_has_number(call->status))
         return false;
@@ -331,12 +336,12 @@ bool said_answered(struct call *call, enum status status)
     return !status_has_number(status);
 }
 
-bool said_end(struct call *call)
+bool step_args_end(struct call *call)
 {
     const struct verb_row *verb = call->said->verb;
     const bool nobodys_write = call->said->nobodys && verb->writes;
 
-    said_free(call);
+    step_args_free(call);
     if (nobodys_write) {
         call->status = STATUS_ERROR;
         why_set(call, "of=: a caller without a number has no %ss", verb->noun);

@@ -14,7 +14,7 @@ struct note_texts {
 };
 
 /* All that a step says, and how far it is. */
-struct said {
+struct step_args {
     const struct verb_row *verb;
     bool going;
     bool nobodys; /* its key is a hidden number, which has neither notes nor places */
@@ -36,17 +36,17 @@ struct said {
 
 /* Read the arguments of AGI(), if a step of the script wants them. Such a call is refused if one of them makes no sense: "fro=24h" must
  * not become a note. Errors: ERR_MALFORMED, and ${error} says why; ERR_MEMORY */
-enum err said_read_arguments(struct call *call, const struct agi_env *env);
+enum err step_args_read_arguments(struct call *call, const struct agi_env *env);
 
 /* Begin the step, if it is not under way: then call->said has its words. False if it makes no sense: then ${error} says why. */
-bool said_begin(struct call *call, const struct script_step *step, int64_t unix_s);
+bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s);
 /* The question about the next name. It points into *said. */
-void said_ask(const struct said *said, struct msg_ask *ask);
+void step_args_ask(const struct step_args *step_args, struct msg_ask *ask);
 /* Keep the status of an answer. Of several names, the step tells of the one that went worst. Returns true if that is this one, and
  * it has failed. */
-bool said_answered(struct call *call, enum status status);
+bool step_args_answered(struct call *call, enum status status);
 /* End the step. Returns true if it went well. */
-bool said_end(struct call *call);
+bool step_args_end(struct call *call);
 
 /* What such a step does next. */
 enum step_next {
