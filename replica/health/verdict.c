@@ -74,7 +74,7 @@ static void see_disk(struct verdict *v, const json_t *status,
     bool little = around->free < 256 * MIB ||
                   (around->free < around->size / 20 && around->free < 4096 * MIB);
 
-    if (around->size == 0 || !little || member_true(status, "full"))
+    if (around->size == 0 || !little || json_get_true(status, "full"))
         return;
     ctl_format_size(around->free, free_text);
     add(v, VERDICT_ATTENTION,
@@ -87,8 +87,8 @@ static void see_disk(struct verdict *v, const json_t *status,
 static void see_settings(struct verdict *v, const json_t *status)
 {
     const json_t *settings = json_object_get(status, "settings");
-    json_int_t most = member_number(settings, "counters"),
-               counters = member_number(status, "counters");
+    json_int_t most = json_get_number(settings, "counters"),
+               counters = json_get_number(status, "counters");
 
     if (most > 0 && counters >= most)
         add(v, VERDICT_ATTENTION,
@@ -97,7 +97,7 @@ static void see_settings(struct verdict *v, const json_t *status)
             ". Calls that count under a new name are refused\n"
             "raise counters in section [log] of tally.conf, and run: systemctl reload tally",
             counters, most);
-    if (member_true(settings, "refused"))
+    if (json_get_true(settings, "refused"))
         add(v, VERDICT_ATTENTION,
             "the last reload changed nothing: tallyd could not use what tally.conf says now\n"
             "run tallyctl config check, which names mistakes and addresses that this machine "
@@ -109,10 +109,10 @@ static void see_settings(struct verdict *v, const json_t *status)
 static void see_refused(struct verdict *v, const json_t *status)
 {
     const json_t *calls = json_object_get(status, "calls");
-    const char *from = member_text(calls, "refused_from", NULL);
+    const char *from = json_get_text(calls, "refused_from", NULL);
 
-    if (from == NULL || member_number(calls, "taken") == 0 ||
-        member_number(calls, "refused_ms") > CALL_REFUSED_RECENT_MS)
+    if (from == NULL || json_get_number(calls, "taken") == 0 ||
+        json_get_number(calls, "refused_ms") > CALL_REFUSED_RECENT_MS)
         return;
     add(v, VERDICT_ATTENTION,
         "calls from %s are refused: allow in [fastagi] of tally.conf does not have that "
@@ -127,7 +127,7 @@ static void see_busy(struct verdict *v, const json_t *status)
 {
     const json_t *workers = json_object_get(json_object_get(status, "calls"), "workers");
 
-    if (member_number(workers, "busy") > 0 && member_number(workers, "taking") == 0)
+    if (json_get_number(workers, "busy") > 0 && json_get_number(workers, "taking") == 0)
         add(v, VERDICT_ATTENTION,
             "new callers wait: all workers have as many calls as they may\n"
             "raise calls or workers in [fastagi] of tally.conf, and run: systemctl reload "
@@ -137,7 +137,7 @@ static void see_busy(struct verdict *v, const json_t *status)
 /* Calls go on. */
 static void see_programs(struct verdict *v, const json_t *status)
 {
-    if (member_true(status, "programs_failed"))
+    if (json_get_true(status, "programs_failed"))
         add(v, VERDICT_ATTENTION,
             "programs of the group in [programs] of tally.conf cannot count: their socket could "
             "not be opened\n"
@@ -147,7 +147,7 @@ static void see_programs(struct verdict *v, const json_t *status)
 /* Counting goes on with both. The log, dates in names of counters, and certificates need the right time. */
 static void see_time(struct verdict *v, const json_t *status, uint64_t now_ms)
 {
-    const char *zone = member_text(status, "lost_zone", NULL);
+    const char *zone = json_get_text(status, "lost_zone", NULL);
 
     if (now_ms < VERDICT_CLOCK_MIN_MS)
         add(v, VERDICT_ATTENTION,
@@ -173,14 +173,14 @@ static void see_damage(struct verdict *v, const json_t *status)
             ". No count is lost, and peers that lack what stood there are given a checkpoint\n"
             "check the machine's disk and memory; tallyctl fsck tells what else is damaged, "
             "and what to do. The damaged file is released together with the old log",
-            member_text(damaged, "file", "?"), member_number(damaged, "offset"));
+            json_get_text(damaged, "file", "?"), json_get_number(damaged, "offset"));
 }
 
 /* Counting goes on until the old files have filled the disk. */
 static void see_archive(struct verdict *v, const json_t *status)
 {
     const json_t *archive = json_object_get(status, "archive");
-    const char *trouble = member_text(archive, "trouble", NULL);
+    const char *trouble = json_get_text(archive, "trouble", NULL);
 
     if (trouble != NULL)
         add(v, VERDICT_ATTENTION,
@@ -189,13 +189,13 @@ static void see_archive(struct verdict *v, const json_t *status)
             "make that folder or mount it, with room, see whether its server answers, and let the "
             "node's user write to it (the systemd unit needs ReadWritePaths= for it). The old "
             "files then go there by themselves",
-            member_text(archive, "folder", "..."), trouble);
+            json_get_text(archive, "folder", "..."), trouble);
 }
 
 /* Likewise. */
 static void see_old_file(struct verdict *v, const json_t *status)
 {
-    const char *name = member_text(status, "stays", NULL);
+    const char *name = json_get_text(status, "stays", NULL);
 
     if (name != NULL)
         add(v, VERDICT_ATTENTION,
@@ -208,7 +208,7 @@ static void see_old_file(struct verdict *v, const json_t *status)
 
 static void see_copied(struct verdict *v, const json_t *status)
 {
-    if (member_true(json_object_get(status, "peers"), "copied"))
+    if (json_get_true(json_object_get(status, "peers"), "copied"))
         add(v, VERDICT_NOT_OK,
             "peers say that another process with this node's key is alive: it was copied\n"
             "find and stop the copy: /usr/share/doc/tally/RECOVERY.md tells how nothing is "
@@ -219,14 +219,14 @@ static void see_copied(struct verdict *v, const json_t *status)
 static const struct giver_row *giver_of(const json_t *status)
 {
     const json_t *etcd = json_object_get(status, "etcd");
-    const char *said = member_text(status, "giver", member_text(etcd, "doubt", NULL));
+    const char *said = json_get_text(status, "giver", json_get_text(etcd, "doubt", NULL));
     const struct giver_row *row = said != NULL ? giver_find(said) : NULL;
 
     if (row != NULL)
         return row;
-    if (member_number(json_object_get(status, "peers"), "count") == 0)
+    if (json_get_number(json_object_get(status, "peers"), "count") == 0)
         return giver_row(GIVER_SELF);
-    return giver_row(member_true(etcd, "numbers") ? GIVER_ETCD : GIVER_BEGINS);
+    return giver_row(json_get_true(etcd, "numbers") ? GIVER_ETCD : GIVER_BEGINS);
 }
 
 /* Callers hear PROVISIONAL numbers meanwhile, or none, as `late` says. */
@@ -234,17 +234,17 @@ static void see_etcd(struct verdict *v, const json_t *status)
 {
     const json_t *etcd = json_object_get(status, "etcd");
     const struct giver_row *giver = giver_of(status);
-    const char *says = member_text(etcd, "says", "");
+    const char *says = json_get_text(etcd, "says", "");
 
     if (!json_is_object(etcd) || !giver->etcd ||
-        member_true(json_object_get(status, "nodes"), "runs_etcd"))
+        json_get_true(json_object_get(status, "nodes"), "runs_etcd"))
         return;
     if (giver->doubts)
         add(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->why, giver->cure);
-    else if (!member_true(etcd, "reached"))
+    else if (!json_get_true(etcd, "reached"))
         add(v, VERDICT_NOT_OK, "numbers are not FINAL: etcd does not answer\n%s",
             says[0] != '\0' ? says : "wait: this node asked it a moment ago");
-    else if (member_true(etcd, "troubled"))
+    else if (json_get_true(etcd, "troubled"))
         add(v, VERDICT_NOT_OK,
             "numbers are not FINAL: etcd refuses what this node asks\n%s", says);
     else if (giver->told != STATUS_FINAL)
@@ -259,18 +259,18 @@ static void see_listening(struct verdict *v, const json_t *status)
 {
     const json_t *peers = json_object_get(status, "peers");
 
-    if (member_number(peers, "count") > 0 &&
+    if (json_get_number(peers, "count") > 0 &&
         json_is_false(json_object_get(peers, "listening")))
         add(v, VERDICT_ATTENTION,
             "no peer reaches this node: it cannot listen on %s (peer-listen)\n"
             "tallyd's log says why. Usually another process has that port, or the machine does "
             "not have that address. Tally tries again every second",
-            member_text(status, "peer_listen", "?"));
+            json_get_text(status, "peer_listen", "?"));
 }
 
 static void see_forks(struct verdict *v, const json_t *status)
 {
-    if (member_number(status, "forks") == 0)
+    if (json_get_number(status, "forks") == 0)
         return;
     add(v, VERDICT_ATTENTION,
         "%" JSON_INTEGER_FORMAT
@@ -278,7 +278,7 @@ static void see_forks(struct verdict *v, const json_t *status)
         "what it counted\n"
         "find and stop the copy; tallyctl verify has the proof, "
         "/usr/share/doc/tally/RECOVERY.md what to do",
-        member_number(status, "forks"));
+        json_get_number(status, "forks"));
 }
 
 /* Whatever it holds stays: only people can tell what of it the others lack. An export of a node that has taken a checkpoint over
@@ -288,8 +288,8 @@ static void see_stuck(struct verdict *v, const json_t *status)
     static const char anew[] =
         "save what it has with tallyctl export; stop tallyd, move the folder log out of its "
         "state directory, start it, and wait until it has caught up";
-    const char *stuck = member_text(status, "stuck", NULL),
-               *stream = member_text(status, "stuck_stream", "?");
+    const char *stuck = json_get_text(status, "stuck", NULL),
+               *stream = json_get_text(status, "stuck_stream", "?");
 
     if (stuck == NULL)
         return;
@@ -322,9 +322,11 @@ static void see_stuck(struct verdict *v, const json_t *status)
 /* A start of the state process beside the first one follows a crash. What was long ago is in the log. */
 static void see_restarts(struct verdict *v, const json_t *status, uint64_t now_ms)
 {
-    json_int_t starts = member_number(json_object_get(status, "calls"), "states_started");
+    json_int_t starts =
+        json_get_number(json_object_get(status, "calls"), "states_started");
 
-    if (starts > 1 && now_ms - member_unsigned(status, "started_ms") < RESTART_RECENT_MS)
+    if (starts > 1 &&
+        now_ms - json_get_unsigned(status, "started_ms") < RESTART_RECENT_MS)
         add(v, VERDICT_ATTENTION,
             "the state process was started again, %" JSON_INTEGER_FORMAT
             " time%s since tallyd began\n"
@@ -343,18 +345,18 @@ bool verdict_refuses(const json_t *peer)
 
 static void see_trust(struct verdict *v, const json_t *peer, const char *name)
 {
-    if (member_true(peer, "differs"))
+    if (json_get_true(peer, "differs"))
         add(v, VERDICT_NOT_OK,
             "peer %s has other counters though it holds the same blocks\n"
             "run tallyctl verify on both; keep both state directories as they are",
             name);
-    if (member_true(peer, "rivals"))
+    if (json_get_true(peer, "rivals"))
         add(v, VERDICT_NOT_OK,
             "more than one process is alive with the key of peer %s: a copied machine\n"
             "find and stop the copy: /usr/share/doc/tally/RECOVERY.md tells how nothing is "
             "lost",
             name);
-    if (member_number(peer, "newer") > 0)
+    if (json_get_number(peer, "newer") > 0)
         add(v, VERDICT_ATTENTION,
             "peer %s sends blocks of a newer version, and they wait\n"
             "run that version here, too",
@@ -366,15 +368,15 @@ static void see_trust(struct verdict *v, const json_t *peer, const char *name)
             "they were joined, and only one can keep its counts: usually the one that callers "
             "used. On the other one, save the counts with tallyctl export, stop tallyd, move the "
             "folder log out of its state directory, and start it again",
-            member_number(peer, "refused"), name);
-    if (member_number(peer, "forged") > 0 && !member_true(peer, "connected"))
+            json_get_number(peer, "refused"), name);
+    if (json_get_number(peer, "forged") > 0 && !json_get_true(peer, "connected"))
         add(v, VERDICT_ATTENTION,
             "%" JSON_INTEGER_FORMAT
             " messages in the name of peer %s do not fit its key and this node's\n"
             "one of two keys is wrong: that of %s in tally.conf here, or this node's in "
             "tally.conf there. tallyctl key prints the right one on each node. If both are "
             "right, another machine sends these messages",
-            member_number(peer, "forged"), name, name);
+            json_get_number(peer, "forged"), name, name);
 }
 
 static void see_way(struct verdict *v, const json_t *peer, const char *name)
@@ -388,68 +390,68 @@ static void see_way(struct verdict *v, const json_t *peer, const char *name)
         ctl_format_span((uint64_t)json_integer_value(heard), span);
         snprintf(when, sizeof when, "last heard %s ago", span);
     }
-    if (!member_true(peer, "reached"))
+    if (!json_get_true(peer, "reached"))
         add(v, VERDICT_ATTENTION,
             "peer %s at %s is not reachable, %s\n"
             "is its machine up, and does tallyd run there? Is the address right, and is a "
             "firewall in between?%s%s",
-            name, member_text(peer, "address", "?"), when,
+            name, json_get_text(peer, "address", "?"), when,
             v->listed ? " If it is lost for good, run:\n  tallyctl cluster remove " : "",
             v->listed ? name : "");
-    else if (!member_true(peer, "connected") && v->listed)
+    else if (!json_get_true(peer, "connected") && v->listed)
         add(v, VERDICT_ATTENTION,
             "peer %s at %s is reached but does not answer, %s\n"
             "does tallyctl cluster there list this node? If that machine was set up anew, run:\n"
             "  tallyctl cluster remove %s",
-            name, member_text(peer, "address", "?"), when, name);
-    else if (!member_true(peer, "connected"))
+            name, json_get_text(peer, "address", "?"), when, name);
+    else if (!json_get_true(peer, "connected"))
         add(v, VERDICT_ATTENTION,
             "peer %s at %s is reached but does not answer, %s\n"
             "is the way from there to peer-listen here free (does tallyctl peers there "
             "say that this node is reached?), and each one's key right in the other's "
             "tally.conf?",
-            name, member_text(peer, "address", "?"), when);
+            name, json_get_text(peer, "address", "?"), when);
 }
 
 static void add_stalled(struct verdict *v, const json_t *peer, const char *name)
 {
     char span[CTL_SPAN_SIZE];
 
-    ctl_format_span(member_unsigned(peer, "stalled_ms"), span);
+    ctl_format_span(json_get_unsigned(peer, "stalled_ms"), span);
     add(v, VERDICT_ATTENTION,
         "peer %s lacks %" JSON_INTEGER_FORMAT " blocks, and has taken none for %s\n"
         "run tallyctl status there: its disk may be full. If all is well there, look at the "
         "network: it may drop large packets, as many VPNs do, and then needs a smaller MTU",
-        name, member_number(peer, "behind"), span);
+        name, json_get_number(peer, "behind"), span);
 }
 
 static void see_lag(struct verdict *v, const json_t *peer, const char *name)
 {
-    if (!member_true(peer, "connected"))
+    if (!json_get_true(peer, "connected"))
         return;
-    if (member_true(peer, "too_far"))
+    if (json_get_true(peer, "too_far"))
         add(v, VERDICT_ATTENTION,
             "peer %s lacks blocks that this node's log no longer has\n"
             "wait: this node sends it a checkpoint; tallyctl peers there tells how far it is",
             name);
-    else if (member_number(peer, "stalled_ms") > STALLED_MS)
+    else if (json_get_number(peer, "stalled_ms") > STALLED_MS)
         add_stalled(v, peer, name);
-    else if (member_number(peer, "behind") > BEHIND_MANY)
+    else if (json_get_number(peer, "behind") > BEHIND_MANY)
         add(v, VERDICT_ATTENTION,
             "peer %s is behind by %" JSON_INTEGER_FORMAT " blocks\n"
             "wait if the number falls. If it grows, run tallyctl status there: its disk is full "
             "or too slow, or the network is too slow",
-            name, member_number(peer, "behind"));
+            name, json_get_number(peer, "behind"));
 }
 
 /* Long before the disk is full: then that log goes. */
 static void see_share(struct verdict *v, const json_t *peer, const char *name,
                       const struct verdict_around *around)
 {
-    uint64_t bytes = member_unsigned(peer, "log_bytes");
+    uint64_t bytes = json_get_unsigned(peer, "log_bytes");
     char kept[CTL_SIZE_SIZE], free_text[CTL_SIZE_SIZE];
 
-    if (member_true(peer, "connected") || bytes < SHARE_MIN || around->size == 0 ||
+    if (json_get_true(peer, "connected") || bytes < SHARE_MIN || around->size == 0 ||
         bytes < around->free / 4)
         return;
     ctl_format_size(bytes, kept);
@@ -473,7 +475,7 @@ static void see_peers(struct verdict *v, const json_t *peers,
 
     json_array_foreach(list, i, peer)
     {
-        const char *name = member_text(peer, "name", "?");
+        const char *name = json_get_text(peer, "name", "?");
 
         see_trust(v, peer, name);
         see_way(v, peer, name);

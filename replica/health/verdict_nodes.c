@@ -22,7 +22,7 @@ struct judge {
 
 static bool is(const json_t *json, const char *member, const char *text)
 {
-    return strcmp(member_text(json, member, ""), text) == 0;
+    return strcmp(json_get_text(json, member, ""), text) == 0;
 }
 
 static void append(char *to, size_t size, const char *between, const char *word)
@@ -52,9 +52,9 @@ static void see_away(struct judge *j)
 
     json_array_foreach(j->list, i, node)
     {
-        if (!member_true(node, "self") && !member_true(node, "connected") &&
+        if (!json_get_true(node, "self") && !json_get_true(node, "connected") &&
             is(node, "etcd", ""))
-            append(names, sizeof names, " ", member_text(node, "name", "?"));
+            append(names, sizeof names, " ", json_get_text(node, "name", "?"));
     }
     if (j->final || names[0] == '\0')
         return;
@@ -69,8 +69,8 @@ static void see_away(struct judge *j)
 
 static void see_closed(struct judge *j, const json_t *node)
 {
-    const char *name = member_text(node, "name", "?"),
-               *address = member_text(node, "address", "");
+    const char *name = json_get_text(node, "name", "?"),
+               *address = json_get_text(node, "address", "");
     char ways[NAMES_SIZE] = "", way[ROSTER_NAME_SIZE + 32], what[TEXT_SIZE],
          todo[FIREWALL_TEXT_SIZE];
     const json_t *closed;
@@ -79,7 +79,7 @@ static void see_closed(struct judge *j, const json_t *node)
     json_array_foreach(json_object_get(j->nodes, "closed"), i, closed)
     {
         snprintf(way, sizeof way, "port %" JSON_INTEGER_FORMAT " for %.32s",
-                 member_number(closed, "port"), member_text(closed, "from", "?"));
+                 json_get_number(closed, "port"), json_get_text(closed, "from", "?"));
         if (is(closed, "to", name))
             append(ways, sizeof ways, ", ", way);
     }
@@ -93,7 +93,7 @@ static void see_closed(struct judge *j, const json_t *node)
 /* What needs a person. */
 static void see_hindered(struct judge *j, const json_t *node)
 {
-    const char *name = member_text(node, "name", "?");
+    const char *name = json_get_text(node, "name", "?");
     char what[TEXT_SIZE], todo[TEXT_SIZE];
 
     if (is(node, "etcd", "missing")) {
@@ -101,9 +101,9 @@ static void see_hindered(struct judge *j, const json_t *node)
         snprintf(todo, sizeof todo, "Tally starts it by itself. Run on %s:\n  %s", name,
                  VERDICT_INSTALL_ETCD);
     } else if ((is(node, "etcd", "blocked") || is(node, "etcd", "fails")) &&
-               member_true(node, "self")) {
+               json_get_true(node, "self")) {
         snprintf(what, sizeof what, "etcd does not start on this node: %s",
-                 member_text(j->nodes, "says", ""));
+                 json_get_text(j->nodes, "says", ""));
         snprintf(
             todo, sizeof todo,
             "mend that, and Tally starts it by itself. etcd/log in the state directory has "
@@ -128,10 +128,10 @@ static void see_unheard(struct judge *j, const json_t *node)
 {
     char what[TEXT_SIZE];
 
-    if (!member_true(node, "connected") || !is(node, "etcd", ""))
+    if (!json_get_true(node, "connected") || !is(node, "etcd", ""))
         return;
     snprintf(what, sizeof what, "%s has not changed over to tallyctl cluster",
-             member_text(node, "name", "?"));
+             json_get_text(node, "name", "?"));
     if (json_is_null(json_object_get(node, "invited_by")))
         tell(j, what, "upgrade Tally there, and run there:\n  tallyctl cluster adopt");
 }
@@ -140,13 +140,13 @@ static void see_unheard(struct judge *j, const json_t *node)
 static void see_on_its_way(struct judge *j, const json_t *node)
 {
     const char *state =
-        member_text(node, "etcd", member_true(node, "connected") ? "unknown" : "");
+        json_get_text(node, "etcd", json_get_true(node, "connected") ? "unknown" : "");
     char what[TEXT_SIZE];
 
-    if (!member_true(node, "member") || state[0] == '\0' || strcmp(state, "works") == 0)
+    if (!json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "works") == 0)
         return;
     snprintf(what, sizeof what, "the member of etcd on %s is not ready (%s)",
-             member_text(node, "name", "?"), state);
+             json_get_text(node, "name", "?"), state);
     tell(j, what, "wait: Tally sees to it. tallyctl cluster tells how far it is");
 }
 
@@ -158,7 +158,7 @@ static void each_node(struct judge *j, void (*see)(struct judge *j, const json_t
 
 static void see_etcd(struct judge *j)
 {
-    const char *says = member_text(json_object_get(j->status, "etcd"), "says", "");
+    const char *says = json_get_text(json_object_get(j->status, "etcd"), "says", "");
 
     each_node(j, see_hindered);
     if (!j->explained)
@@ -173,24 +173,24 @@ static void see_etcd(struct judge *j)
 void verdict_nodes(const json_t *status, verdict_found *found, void *arg)
 {
     const json_t *nodes = json_object_get(status, "nodes");
-    const bool runs_etcd = member_true(nodes, "runs_etcd");
+    const bool runs_etcd = json_get_true(nodes, "runs_etcd");
     struct judge j = {.status = status,
                       .nodes = nodes,
                       .list = json_object_get(nodes, "list"),
                       .found = found,
                       .arg = arg,
                       .final = !runs_etcd ||
-                               member_true(json_object_get(status, "etcd"), "numbers")};
+                               json_get_true(json_object_get(status, "etcd"), "numbers")};
     char what[TEXT_SIZE];
 
-    if (!json_is_object(nodes) || member_true(nodes, "removed"))
+    if (!json_is_object(nodes) || json_get_true(nodes, "removed"))
         return;
     see_away(&j);
     each_node(&j, see_unheard);
     each_node(&j, see_closed);
     if (runs_etcd)
         see_etcd(&j);
-    if (member_true(nodes, "to_add"))
+    if (json_get_true(nodes, "to_add"))
         found(
             arg, VERDICT_ATTENTION,
             "what this node counted before it joined is not added yet",
@@ -199,7 +199,7 @@ void verdict_nodes(const json_t *status, verdict_found *found, void *arg)
         return;
     snprintf(what, sizeof what,
              "[peer %s] in tally.conf has no effect: this node keeps a list of nodes",
-             member_text(nodes, "unlisted", ""));
+             json_get_text(nodes, "unlisted", ""));
     found(arg, VERDICT_ATTENTION, what,
           "take that section out, and add the node with: tallyctl cluster invite");
 }

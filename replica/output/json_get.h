@@ -7,14 +7,14 @@
 #include <stdint.h>
 
 /* An integer, or 0. */
-json_int_t member_number(const json_t *json, const char *name);
+json_int_t json_get_number(const json_t *json, const char *name);
 /* The same, for what is never negative: sizes, numbers of things, times. */
-uint64_t member_unsigned(const json_t *json, const char *name);
+uint64_t json_get_unsigned(const json_t *json, const char *name);
 /* True if the member is true. */
-bool member_true(const json_t *json, const char *name);
+bool json_get_true(const json_t *json, const char *name);
 /* A text, which lives as long as json does, or `otherwise`. */
-const char *member_text(const json_t *json, const char *name, const char *otherwise);
+const char *json_get_text(const json_t *json, const char *name, const char *otherwise);
 /* For a table of a list of objects: the length of the member's longest text, or of its name. */
-int member_width(const json_t *list, const char *member);
+int json_get_width(const json_t *list, const char *member);
 
 #endif

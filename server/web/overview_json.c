@@ -62,8 +62,8 @@ static enum verdict_word judge(const json_t *board, const struct web_facts *fact
                                json_t **problems)
 {
     const json_t *disk = json_object_get(board, "disk");
-    const struct verdict_around around = {.free = (uint64_t)member_number(disk, "free"),
-                                          .size = (uint64_t)member_number(disk, "size"),
+    const struct verdict_around around = {.free = (uint64_t)json_get_number(disk, "free"),
+                                          .size = (uint64_t)json_get_number(disk, "size"),
                                           .now_ms = facts->now_ms};
 
     if (facts->served->reason == READINESS_AWAY ||
@@ -77,8 +77,8 @@ static json_t *peers_of(const json_t *status)
 {
     const json_t *peers = json_object_get(status, "peers");
 
-    return json_pack("{s:I, s:I}", "count", member_number(peers, "count"), "connected",
-                     member_number(peers, "connected"));
+    return json_pack("{s:I, s:I}", "count", json_get_number(peers, "count"), "connected",
+                     json_get_number(peers, "connected"));
 }
 
 /* A counter without what only tallyctl needs. */
@@ -103,13 +103,14 @@ char *web_text(const struct web_facts *facts)
     enum verdict_word word = judge(board, facts, &problems);
     char *text;
 
-    all = json_pack("{s:s, s:s, s:b, s:s, s:o, s:s, s:o, s:o, s:b, s:{s:I, s:o, s:o}}",
-                    "node", member_text(status, "node", ""), "version", TALLY_VERSION,
-                    "running", facts->running, "verdict", verdict_name(word), "problems",
-                    problems, "numbers", member_text(status, "numbers", ""), "peers",
-                    peers_of(status), "counters", counters_of(board), "more",
-                    member_true(board, "more"), "calls", "open", (json_int_t)facts->open,
-                    "hour", hour_of(facts->rates), "day", day_of(facts->rates));
+    all =
+        json_pack("{s:s, s:s, s:b, s:s, s:o, s:s, s:o, s:o, s:b, s:{s:I, s:o, s:o}}",
+                  "node", json_get_text(status, "node", ""), "version", TALLY_VERSION,
+                  "running", facts->running, "verdict", verdict_name(word), "problems",
+                  problems, "numbers", json_get_text(status, "numbers", ""), "peers",
+                  peers_of(status), "counters", counters_of(board), "more",
+                  json_get_true(board, "more"), "calls", "open", (json_int_t)facts->open,
+                  "hour", hour_of(facts->rates), "day", day_of(facts->rates));
     text = all != NULL ? json_dumps(all, JSON_COMPACT | JSON_REAL_PRECISION(6)) : NULL;
     json_decref(all);
     json_decref(board);

@@ -22,7 +22,7 @@ static enum ctl_exit ask_run(struct ctl *ctl)
     if (ctl->json)
         ctl_print_json(reply);
     else
-        printf("%" PRId64 "\n", (int64_t)member_number(reply, "number"));
+        printf("%" PRId64 "\n", (int64_t)json_get_number(reply, "number"));
     json_decref(reply);
     return CTL_FINE;
 }
@@ -30,7 +30,7 @@ static enum ctl_exit ask_run(struct ctl *ctl)
 static bool print_name(void *arg, const json_t *item)
 {
     const struct ctl *ctl = arg;
-    const char *name = member_text(item, "of", "");
+    const char *name = json_get_text(item, "of", "");
 
     if (ctl->json) {
         ctl_print_json(item);

@@ -43,7 +43,7 @@ static enum ctl_exit ask_end(struct backup *b)
 
     if (code != CTL_FINE)
         return code;
-    b->end = member_unsigned(json_object_get(b->status, "log"), "end");
+    b->end = json_get_unsigned(json_object_get(b->status, "log"), "end");
     return CTL_FINE;
 }
 
@@ -65,7 +65,7 @@ static enum ctl_exit choose_end(struct backup *b)
         if (err == ERR_OK && copy_reaches(&b->copy, b->end))
             return CTL_FINE;
         if (err == ERR_OK && json_is_null(json_object_get(b->status, "position")) &&
-            member_number(b->status, "streams") == 0) {
+            json_get_number(b->status, "streams") == 0) {
             ctl_complain("nothing was ever counted here: there is nothing to back up");
             return CTL_NOT_FINE;
         }
@@ -221,7 +221,7 @@ static void print_text(const struct backup *b)
     fputs("backup       ", stdout);
     ctl_print_text(b->target, strlen(b->target));
     putchar('\n');
-    printf("node         %s\n", member_text(b->status, "node", NULL));
+    printf("node         %s\n", json_get_text(b->status, "node", NULL));
     printf(
         "covers       all that was answered before it began: the log up to byte %" PRIu64
         "\n",

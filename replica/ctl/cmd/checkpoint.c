@@ -19,9 +19,9 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
 
         if (code != CTL_FINE)
             return code;
-        *number = member_number(json_object_get(status, "checkpoint"), "number");
-        busy = member_true(status, "busy");
-        *full = member_true(status, "full");
+        *number = json_get_number(json_object_get(status, "checkpoint"), "number");
+        busy = json_get_true(status, "busy");
+        *full = json_get_true(status, "full");
         json_decref(status);
         if (busy && *number <= last)
             poll(NULL, 0, POLL_MS);
@@ -43,7 +43,7 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
     code = ctl_request(ctl, ctl_plain_request("checkpoint"), &reply);
     if (code != CTL_FINE)
         return code;
-    last = member_number(reply, "last");
+    last = json_get_number(reply, "last");
     json_decref(reply);
     code = await_checkpoint(ctl, last, &number, &full);
     if (code != CTL_FINE)

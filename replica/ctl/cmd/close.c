@@ -11,8 +11,8 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
         return;
     }
     printf("%s %s closed%s\n", name,
-           member_true(reply, "changed") ? "is now" : "was already",
-           member_true(reply, "forgotten") ? ", and its voters are forgotten" : "");
+           json_get_true(reply, "changed") ? "is now" : "was already",
+           json_get_true(reply, "forgotten") ? ", and its voters are forgotten" : "");
 }
 
 /* The name may be misspelt. A vote is named after its counter, or by vote= in a call. The node keeps no names of the second
@@ -41,7 +41,7 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
     if (code != CTL_FINE)
         return code;
     tell(ctl, reply, name);
-    if (member_true(reply, "changed"))
+    if (json_get_true(reply, "changed"))
         tell_unknown(&ctl->node, name);
     json_decref(reply);
     return CTL_FINE;

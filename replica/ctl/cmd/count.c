@@ -81,8 +81,8 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct wanted *wanted,
                           const json_t *reply)
 {
     const char *unknown = status_name(STATUS_UNKNOWN);
-    const char *error = member_text(reply, "error", NULL);
-    const char *status = member_text(reply, "status", error == NULL ? unknown : "");
+    const char *error = json_get_text(reply, "error", NULL);
+    const char *status = json_get_text(reply, "status", error == NULL ? unknown : "");
 
     if (ctl->json && *status != '\0')
         print_json(wanted, reply, status);
@@ -98,7 +98,7 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct wanted *wanted,
         return CTL_NOT_FINE;
     }
     if (!ctl->json)
-        printf("%" JSON_INTEGER_FORMAT "\n", member_number(reply, "number"));
+        printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(reply, "number"));
     return CTL_FINE;
 }
 

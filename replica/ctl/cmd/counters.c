@@ -64,18 +64,18 @@ static bool take_page(const struct ctl *ctl, struct listing *l, const json_t *co
 
     json_array_foreach(counters, i, counter)
     {
-        const char *name = member_text(counter, "name", NULL);
+        const char *name = json_get_text(counter, "name", NULL);
 
         snprintf(l->after, sizeof l->after, "%s", name);
         if (l->pattern != NULL && fnmatch(l->pattern, name, 0) != 0)
             continue;
         if (l->collect) {
-            if (!found_add(&l->found, name, member_number(counter, "total"),
-                           member_true(counter, "retired")))
+            if (!found_add(&l->found, name, json_get_number(counter, "total"),
+                           json_get_true(counter, "retired")))
                 return false;
         } else if (l->printed < l->limit) {
-            ctl_print_total(ctl, name, member_number(counter, "total"),
-                            member_true(counter, "retired"));
+            ctl_print_total(ctl, name, json_get_number(counter, "total"),
+                            json_get_true(counter, "retired"));
             l->printed++;
         }
     }
@@ -107,9 +107,9 @@ static enum ctl_exit take_pages(struct ctl *ctl, struct listing *l)
         if (code != CTL_FINE)
             return code;
         taken = take_page(ctl, l, json_object_get(page, "counters"));
-        more = member_true(page, "more");
+        more = json_get_true(page, "more");
         if (more)
-            snprintf(l->after, sizeof l->after, "%s", member_text(page, "last", NULL));
+            snprintf(l->after, sizeof l->after, "%s", json_get_text(page, "last", NULL));
         json_decref(page);
         if (!taken)
             return CTL_NOT_FINE;

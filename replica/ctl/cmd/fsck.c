@@ -202,7 +202,7 @@ static bool checkpoint_told(const struct fsck *f)
         return false;
     json_array_foreach(f->findings, i, finding)
     {
-        const char *what = member_text(finding, "what", NULL);
+        const char *what = json_get_text(finding, "what", NULL);
 
         if (strstr(what, f->report.file) != NULL)
             return true;
@@ -337,9 +337,9 @@ static void print_text(const struct fsck *f)
     json_array_foreach(f->findings, i, finding)
     {
         fputs("- ", stdout);
-        ctl_print_wrapped(member_text(finding, "what", NULL), 2, 2);
+        ctl_print_wrapped(json_get_text(finding, "what", NULL), 2, 2);
         fputs("    ", stdout);
-        ctl_print_wrapped(member_text(finding, "do", NULL), 4, 4);
+        ctl_print_wrapped(json_get_text(finding, "do", NULL), 4, 4);
     }
     if (f->ctl->node.running)
         puts("The node runs: what it writes now was left out.");

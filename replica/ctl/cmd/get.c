@@ -25,10 +25,10 @@ static enum ctl_exit get_run(struct ctl *ctl)
             continue;
         }
         if (words->args == 1 && !ctl->json)
-            printf("%" JSON_INTEGER_FORMAT "\n", member_number(counter, "total"));
+            printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(counter, "total"));
         else
-            ctl_print_total(ctl, words->arg[i], member_number(counter, "total"),
-                            member_true(counter, "retired"));
+            ctl_print_total(ctl, words->arg[i], json_get_number(counter, "total"),
+                            json_get_true(counter, "retired"));
         json_decref(counter);
     }
     return code;

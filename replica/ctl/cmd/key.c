@@ -13,10 +13,10 @@ static enum ctl_exit key_run(struct ctl *ctl)
 
     if (code != CTL_FINE)
         return code;
-    name = member_text(status, "node", NULL);
-    listen = member_text(status, "peer_listen", NULL);
+    name = json_get_text(status, "node", NULL);
+    listen = json_get_text(status, "peer_listen", NULL);
     if (!ctl_status_key(status, &key)) {
-        if (member_number(json_object_get(status, "log"), "end") > 0)
+        if (json_get_number(json_object_get(status, "log"), "end") > 0)
             ctl_complain(
                 "the key is missing beside a log; tallyctl fsck tells what to do");
         else
@@ -24,7 +24,7 @@ static enum ctl_exit key_run(struct ctl *ctl)
                 "the node has no key yet: its first start makes it, or tallyd -k");
         code = CTL_NOT_FINE;
     } else if (ctl->words->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
-        puts(member_text(status, "fingerprint", "-"));
+        puts(json_get_text(status, "fingerprint", "-"));
     } else if (ctl->json) {
         ctl_print_json_new(json_pack("{s:O, s:O}", "key", json_object_get(status, "key"),
                                      "fingerprint",

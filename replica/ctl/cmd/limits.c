@@ -12,19 +12,19 @@
 
 static void print_limit(const json_t *limit, uint64_t today_ms)
 {
-    const uint64_t refused_ms = (uint64_t)member_number(limit, "refused_at_ms");
-    const json_int_t places = member_number(limit, "places");
-    const bool is_quota = member_true(limit, "quota");
+    const uint64_t refused_ms = (uint64_t)json_get_number(limit, "refused_at_ms");
+    const json_int_t places = json_get_number(limit, "places");
+    const bool is_quota = json_get_true(limit, "quota");
     char clock[CTL_TIME_SIZE];
 
     if (places == 0 && refused_ms < today_ms)
         return;
-    printf("%-12s %s:", is_quota ? "quota" : "limit", member_text(limit, "name", ""));
-    if (!is_quota && member_true(limit, "keyed"))
+    printf("%-12s %s:", is_quota ? "quota" : "limit", json_get_text(limit, "name", ""));
+    if (!is_quota && json_get_true(limit, "keyed"))
         printf(" %" JSON_INTEGER_FORMAT " in use, of all keys", places);
     else if (!is_quota)
         printf(" %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " in use", places,
-               member_number(limit, "max"));
+               json_get_number(limit, "max"));
     if (refused_ms >= today_ms) {
         ctl_format_clock(refused_ms, clock);
         printf("%s refused callers today, the last at %.8s", is_quota ? "" : ";",
@@ -58,30 +58,30 @@ struct gathering {
 
 static void print_call(const json_t *call)
 {
-    const char *name = member_text(call, "call", "");
+    const char *name = json_get_text(call, "call", "");
     char since[CTL_TIME_SIZE];
 
-    ctl_format_clock((uint64_t)member_number(call, "since_ms"), since);
-    printf("    %-12s since %.19s  ", member_text(call, "node", "-"), since);
+    ctl_format_clock((uint64_t)json_get_number(call, "since_ms"), since);
+    printf("    %-12s since %.19s  ", json_get_text(call, "node", "-"), since);
     ctl_print_text(name, strlen(name));
     putchar('\n');
 }
 
 static void print_gathered(const json_t *limit)
 {
-    const char *of = member_text(limit, "of", "");
-    const json_int_t max = member_number(limit, "max"),
-                     ends_ms = member_number(limit, "ends_ms");
+    const char *of = json_get_text(limit, "of", "");
+    const json_int_t max = json_get_number(limit, "max"),
+                     ends_ms = json_get_number(limit, "ends_ms");
     char ends[CTL_TIME_SIZE];
     const json_t *call;
     size_t i;
 
-    printf("%s%s", member_text(limit, "name", ""), of[0] != '\0' ? " of " : "");
+    printf("%s%s", json_get_text(limit, "name", ""), of[0] != '\0' ? " of " : "");
     ctl_print_text(of, strlen(of));
-    printf(": %" JSON_INTEGER_FORMAT, member_number(limit, "used"));
+    printf(": %" JSON_INTEGER_FORMAT, json_get_number(limit, "used"));
     if (max > 0)
         printf(" of %" JSON_INTEGER_FORMAT, max);
-    fputs(member_true(limit, "quota") ? " counted" : " in use", stdout);
+    fputs(json_get_true(limit, "quota") ? " counted" : " in use", stdout);
     if (ends_ms > 0) {
         ctl_format_clock((uint64_t)ends_ms, ends);
         printf(", until %.19s", ends);
@@ -105,51 +105,52 @@ static void end_limit(struct gathering *g)
 
 static bool is_same_text(const json_t *a, const json_t *b, const char *member)
 {
-    return strcmp(member_text(a, member, ""), member_text(b, member, "")) == 0;
+    return strcmp(json_get_text(a, member, ""), json_get_text(b, member, "")) == 0;
 }
 
 /* The oldest call first. */
 static void add_call(json_t *calls, const json_t *share)
 {
-    const json_int_t since_ms = member_number(share, "since_ms");
+    const json_int_t since_ms = json_get_number(share, "since_ms");
     size_t low = 0, high = json_array_size(calls);
 
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
 
-        if (member_number(json_array_get(calls, middle), "since_ms") <= since_ms)
+        if (json_get_number(json_array_get(calls, middle), "since_ms") <= since_ms)
             low = middle + 1;
         else
             high = middle;
     }
     json_array_insert_new(
         calls, low,
-        json_pack("{s:s, s:s, s:I}", "node", member_text(share, "node", ""), "call",
-                  member_text(share, "value", ""), "since_ms", since_ms));
+        json_pack("{s:s, s:s, s:I}", "node", json_get_text(share, "node", ""), "call",
+                  json_get_text(share, "value", ""), "since_ms", since_ms));
 }
 
 static bool add_share(void *arg, const json_t *share)
 {
     struct gathering *g = arg;
-    const json_int_t amount = member_number(share, "amount"),
-                     since_ms = member_number(share, "since_ms");
+    const json_int_t amount = json_get_number(share, "amount"),
+                     since_ms = json_get_number(share, "since_ms");
     const bool is_quota = amount > 0;
 
     if (g->limit == NULL || !is_same_text(g->limit, share, "name") ||
         !is_same_text(g->limit, share, "of") ||
-        member_true(g->limit, "quota") != is_quota) {
+        json_get_true(g->limit, "quota") != is_quota) {
         end_limit(g);
-        g->limit = json_pack(
-            "{s:s, s:s*, s:b, s:i, s:O*, s:o*}", "name", member_text(share, "name", ""),
-            "of", member_text(share, "of", NULL), "quota", is_quota, "used", 0, "ends_ms",
-            json_object_get(share, "ends_ms"), "calls", is_quota ? NULL : json_array());
+        g->limit = json_pack("{s:s, s:s*, s:b, s:i, s:O*, s:o*}", "name",
+                             json_get_text(share, "name", ""), "of",
+                             json_get_text(share, "of", NULL), "quota", is_quota, "used",
+                             0, "ends_ms", json_object_get(share, "ends_ms"), "calls",
+                             is_quota ? NULL : json_array());
         g->newest_ms = 0;
     }
     json_object_set_new(
         g->limit, "used",
-        json_integer(member_number(g->limit, "used") + (is_quota ? amount : 1)));
+        json_integer(json_get_number(g->limit, "used") + (is_quota ? amount : 1)));
     if (since_ms >= g->newest_ms) {
-        json_object_set_new(g->limit, "max", json_integer(member_number(share, "max")));
+        json_object_set_new(g->limit, "max", json_integer(json_get_number(share, "max")));
         g->newest_ms = since_ms;
     }
     if (!is_quota)

@@ -10,11 +10,11 @@ static void peer_state(const json_t *peer, char *out, size_t size)
 {
     const json_t *behind = json_object_get(peer, "behind");
 
-    if (!member_true(peer, "reached"))
+    if (!json_get_true(peer, "reached"))
         snprintf(out, size, "not reachable");
-    else if (!member_true(peer, "connected"))
+    else if (!json_get_true(peer, "connected"))
         snprintf(out, size, "reached, but it does not answer: are both keys right?");
-    else if (member_true(peer, "too_far"))
+    else if (json_get_true(peer, "too_far"))
         snprintf(out, size, "connected, lacks blocks that this node's log no longer has");
     else if (!json_is_integer(behind))
         snprintf(out, size, "connected");
@@ -28,25 +28,25 @@ static void peer_state(const json_t *peer, char *out, size_t size)
 static void print_peer(const json_t *peer, int name_width, int address_width)
 {
     const json_t *heard = json_object_get(peer, "heard_ms");
-    const char *rival_from = member_text(peer, "rival_from", "-");
-    json_int_t refused = member_number(peer, "refused"),
-               forged = member_number(peer, "forged");
-    json_int_t of = member_number(peer, "fetch_bytes");
+    const char *rival_from = json_get_text(peer, "rival_from", "-");
+    json_int_t refused = json_get_number(peer, "refused"),
+               forged = json_get_number(peer, "forged");
+    json_int_t of = json_get_number(peer, "fetch_bytes");
     char state[80], when[32] = "never";
 
     peer_state(peer, state, sizeof state);
     if (json_is_integer(heard))
         snprintf(when, sizeof when, "%.1f s ago",
                  (double)json_integer_value(heard) / 1000);
-    printf("%-*s  %-*s  %10s  %s", name_width, member_text(peer, "name", "-"),
-           address_width, member_text(peer, "address", "-"), when, state);
+    printf("%-*s  %-*s  %10s  %s", name_width, json_get_text(peer, "name", "-"),
+           address_width, json_get_text(peer, "address", "-"), when, state);
     if (of > 0)
         printf("; %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
                " KiB of a checkpoint are fetched from it",
-               member_number(peer, "fetched") / 1024, of / 1024);
-    if (member_true(peer, "differs"))
+               json_get_number(peer, "fetched") / 1024, of / 1024);
+    if (json_get_true(peer, "differs"))
         printf("; ITS COUNTERS DIFFER though it holds the same blocks");
-    if (member_true(peer, "rivals"))
+    if (json_get_true(peer, "rivals"))
         printf("; COPIED: another process with its key is alive, too%s%s",
                *rival_from != '\0' ? ", at " : "", rival_from);
     if (verdict_refuses(peer))
@@ -60,7 +60,7 @@ static void print_peer(const json_t *peer, int name_width, int address_width)
 
 static void print_peers(const json_t *list)
 {
-    int name = member_width(list, "name"), address = member_width(list, "address");
+    int name = json_get_width(list, "name"), address = json_get_width(list, "address");
     const json_t *peer;
     size_t i;
 

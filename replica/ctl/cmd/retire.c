@@ -7,8 +7,8 @@
 
 static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
 {
-    bool retired = member_true(reply, "retired");
-    bool changed = member_true(reply, "changed");
+    bool retired = json_get_true(reply, "retired");
+    bool changed = json_get_true(reply, "changed");
 
     if (ctl->json) {
         ctl_print_json(reply);
@@ -18,7 +18,7 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
            changed   ? "is now "
            : retired ? "was already "
                      : "is ",
-           retired ? "retired" : "shown", member_number(reply, "total"),
+           retired ? "retired" : "shown", json_get_number(reply, "total"),
            retired ? ": counted again, it shows again" : "");
 }
 

@@ -15,24 +15,24 @@ static void print_process(const json_t *status)
 {
     char since[CTL_TIME_SIZE];
 
-    if (!member_true(status, "running")) {
+    if (!json_get_true(status, "running")) {
         puts("process      not running; this is what its files hold");
         return;
     }
-    ctl_format_time(member_unsigned(status, "started_ms"), since);
+    ctl_format_time(json_get_unsigned(status, "started_ms"), since);
     printf("process      %" JSON_INTEGER_FORMAT ", version %s, since %s\n",
-           member_number(status, "pid"), member_text(status, "version", "-"), since);
+           json_get_number(status, "pid"), json_get_text(status, "version", "-"), since);
 }
 
 static void print_log(const json_t *status)
 {
     const json_t *log = json_object_get(status, "log");
     const json_t *checkpoint = json_object_get(status, "checkpoint");
-    json_int_t made = member_number(checkpoint, "made_ms");
+    json_int_t made = json_get_number(checkpoint, "made_ms");
     char when[CTL_TIME_SIZE] = "before the start";
 
     printf("log          bytes %" JSON_INTEGER_FORMAT " to %" JSON_INTEGER_FORMAT "\n",
-           member_number(log, "first"), member_number(log, "end"));
+           json_get_number(log, "first"), json_get_number(log, "end"));
     if (json_is_null(checkpoint)) {
         puts("checkpoint   none yet");
         return;
@@ -41,33 +41,34 @@ static void print_log(const json_t *status)
         ctl_format_time((uint64_t)made, when);
     printf("checkpoint   number %" JSON_INTEGER_FORMAT " at byte %" JSON_INTEGER_FORMAT
            ", made %s\n",
-           member_number(checkpoint, "number"), member_number(checkpoint, "lsn"), when);
+           json_get_number(checkpoint, "number"), json_get_number(checkpoint, "lsn"),
+           when);
 }
 
 static void print_cluster(const json_t *status)
 {
     const json_t *peers = json_object_get(status, "peers");
-    json_int_t strangers = member_number(peers, "strangers");
+    json_int_t strangers = json_get_number(peers, "strangers");
 
     if (peers == NULL)
         return;
-    printf("numbers      %s%s\n", member_text(status, "numbers", "-"),
-           member_true(status, "joining")
+    printf("numbers      %s%s\n", json_get_text(status, "numbers", "-"),
+           json_get_true(status, "joining")
                ? ", and none is said yet: catching up with a peer first"
                : "");
-    if (member_number(peers, "count") == 0 && strangers == 0)
+    if (json_get_number(peers, "count") == 0 && strangers == 0)
         return;
     printf("peers        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " connected",
-           member_number(peers, "connected"), member_number(peers, "count"));
+           json_get_number(peers, "connected"), json_get_number(peers, "count"));
     if (strangers > 0)
         printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped", strangers,
                strangers == 1 ? "" : "s");
     putchar('\n');
-    if (member_number(peers, "rivals") > 0)
+    if (json_get_number(peers, "rivals") > 0)
         puts(
             "             COPIED: more than one process is alive with the key of one peer: see "
             "tallyctl peers");
-    if (member_true(peers, "copied"))
+    if (json_get_true(peers, "copied"))
         puts(
             "             COPIED: peers say that another process with this node's key is alive");
 }
@@ -75,9 +76,9 @@ static void print_cluster(const json_t *status)
 static void print_copies(const json_t *status)
 {
     const json_t *copies = json_object_get(status, "copies");
-    json_int_t wanted = member_number(copies, "wanted"),
-               nodes = member_number(copies, "nodes"),
-               late = member_number(copies, "late");
+    json_int_t wanted = json_get_number(copies, "wanted"),
+               nodes = json_get_number(copies, "nodes"),
+               late = json_get_number(copies, "late");
 
     if (wanted <= 1)
         return;
@@ -87,30 +88,32 @@ static void print_copies(const json_t *status)
            wanted, nodes);
     printf("             %" JSON_INTEGER_FORMAT " answers wait, %" JSON_INTEGER_FORMAT
            " were UNKNOWN for want of copies\n",
-           member_number(copies, "waiting"), late);
+           json_get_number(copies, "waiting"), late);
 }
 
 static void print_status(const json_t *status)
 {
     const json_t *position = json_object_get(status, "position");
 
-    printf("node         %s\n", member_text(status, "node", "-"));
+    printf("node         %s\n", json_get_text(status, "node", "-"));
     print_process(status);
-    printf("fingerprint  %s\n", member_text(status, "fingerprint", "-"));
-    printf("cluster      %s\n", member_text(status, "cluster", "-"));
+    printf("fingerprint  %s\n", json_get_text(status, "fingerprint", "-"));
+    printf("cluster      %s\n", json_get_text(status, "cluster", "-"));
     if (json_is_null(position))
         puts("position     nothing was counted yet");
     else
         printf("position     block %" JSON_INTEGER_FORMAT " of stream %s\n",
-               member_number(position, "number"), member_text(position, "stream", "-"));
-    printf("counters     %" JSON_INTEGER_FORMAT "\n", member_number(status, "counters"));
+               json_get_number(position, "number"),
+               json_get_text(position, "stream", "-"));
+    printf("counters     %" JSON_INTEGER_FORMAT "\n",
+           json_get_number(status, "counters"));
     print_cluster(status);
-    if (member_number(status, "forks") > 0)
+    if (json_get_number(status, "forks") > 0)
         printf(
             "forks        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
             " streams: a copied process counted in them, too, and nodes may differ by what "
             "it counted\n",
-            member_number(status, "forks"), member_number(status, "streams"));
+            json_get_number(status, "forks"), json_get_number(status, "streams"));
     print_copies(status);
     print_log(status);
 }
@@ -140,7 +143,7 @@ static enum ctl_exit judge(struct ctl *ctl, const json_t *status, struct outlook
     json_t *reply = NULL;
     enum ctl_exit code = CTL_FINE;
 
-    if (member_number(peers, "count") > 0)
+    if (json_get_number(peers, "count") > 0)
         code = ctl_request(ctl, ctl_plain_request("peers"), &reply);
     if (code != CTL_FINE)
         return code;
@@ -154,11 +157,11 @@ static void print_well(const json_t *status, const struct outlook *o)
     const json_t *peers = json_object_get(status, "peers");
 
     printf("%sOK%s: %s counts", ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN),
-           member_text(status, "node", "-"));
-    if (member_number(peers, "count") > 0)
+           json_get_text(status, "node", "-"));
+    if (json_get_number(peers, "count") > 0)
         printf(", %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
                " peers are connected",
-               member_number(peers, "connected"), member_number(peers, "count"));
+               json_get_number(peers, "connected"), json_get_number(peers, "count"));
     if (o->processes_known && o->processes.workers == 0)
         printf("; no worker: a witness takes no calls");
     putchar('\n');
@@ -167,8 +170,8 @@ static void print_well(const json_t *status, const struct outlook *o)
 /* A stop in order ends with a checkpoint of all that the log holds. */
 static const char *how_it_ended(const json_t *status)
 {
-    json_int_t end = member_number(json_object_get(status, "log"), "end");
-    json_int_t lsn = member_number(json_object_get(status, "checkpoint"), "lsn");
+    json_int_t end = json_get_number(json_object_get(status, "log"), "end");
+    json_int_t lsn = json_get_number(json_object_get(status, "checkpoint"), "lsn");
 
     if (end == 0)
         return "It has not counted yet.";
@@ -181,7 +184,7 @@ static bool key_is_gone(const json_t *status)
 {
     struct public_key key;
 
-    return member_number(json_object_get(status, "log"), "end") > 0 &&
+    return json_get_number(json_object_get(status, "log"), "end") > 0 &&
            ctl_read_public_key(&key) == ERR_NOT_FOUND;
 }
 
@@ -239,8 +242,8 @@ static void print_calls(const json_t *status)
         return;
     printf("calls        %" JSON_INTEGER_FORMAT " open; %" JSON_INTEGER_FORMAT
            " taken, %" JSON_INTEGER_FORMAT " failed, %" JSON_INTEGER_FORMAT " refused\n",
-           member_number(calls, "open"), member_number(calls, "taken"),
-           member_number(calls, "failed"), member_number(calls, "refused"));
+           json_get_number(calls, "open"), json_get_number(calls, "taken"),
+           json_get_number(calls, "failed"), json_get_number(calls, "refused"));
 }
 
 static void print_old_workers(const json_t *status)
@@ -254,21 +257,21 @@ static void print_old_workers(const json_t *status)
                json_array_size(all));
     json_array_foreach(all, i, worker)
     {
-        json_int_t calls = member_number(worker, "calls");
+        json_int_t calls = json_get_number(worker, "calls");
         char span[CTL_SPAN_SIZE];
 
-        ctl_format_span(member_unsigned(worker, "oldest_ms"), span);
+        ctl_format_span(json_get_unsigned(worker, "oldest_ms"), span);
         printf("             process %" JSON_INTEGER_FORMAT
                ", version %s: %" JSON_INTEGER_FORMAT " %s for %s\n",
-               member_number(worker, "pid"), member_text(worker, "version", "-"), calls,
-               calls == 1 ? "call," : "calls, the oldest", span);
+               json_get_number(worker, "pid"), json_get_text(worker, "version", "-"),
+               calls, calls == 1 ? "call," : "calls, the oldest", span);
     }
 }
 
 /* Lines of tallyd's own log, which somebody else reads. */
 static void print_dropped(const json_t *status)
 {
-    json_int_t dropped = member_number(status, "log_lines_dropped");
+    json_int_t dropped = json_get_number(status, "log_lines_dropped");
 
     if (dropped > 0)
         printf("messages     %" JSON_INTEGER_FORMAT
@@ -280,7 +283,7 @@ static void print_dropped(const json_t *status)
 static void print_settings(const json_t *status)
 {
     const char *waiting =
-        member_text(json_object_get(status, "settings"), "waiting", NULL);
+        json_get_text(json_object_get(status, "settings"), "waiting", NULL);
 
     if (waiting != NULL)
         printf("settings     of tally.conf that wait for a restart: %s\n", waiting);

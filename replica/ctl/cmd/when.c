@@ -64,7 +64,7 @@ static int64_t look(struct when *w)
         counter =
             live_ask(&w->live, json_pack("{s:s, s:s}", "do", "get", "name", w->name));
     if (counter != NULL)
-        total = member_number(counter, "total");
+        total = json_get_number(counter, "total");
     json_decref(counter);
     if (w->live.lost)
         tell_lost(w);

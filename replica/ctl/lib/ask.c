@@ -120,7 +120,7 @@ json_t *ctl_plain_request(const char *what)
 /* ERR_REFUSED: the reply was an "error", and is freed. */
 static enum err check_reply(json_t **reply, bool tell)
 {
-    const char *error = member_text(*reply, "error", NULL);
+    const char *error = json_get_text(*reply, "error", NULL);
 
     if (error == NULL)
         return ERR_OK;
@@ -401,7 +401,7 @@ enum err ctl_read_public_key(struct public_key *key)
 
 bool ctl_status_key(const json_t *status, struct public_key *key)
 {
-    const char *hex = member_text(status, "key", NULL);
+    const char *hex = json_get_text(status, "key", NULL);
     size_t len;
 
     return hex != NULL &&

@@ -136,14 +136,14 @@ void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total, boo
 
 void ctl_print_problem(const json_t *problem)
 {
-    const bool bad = strcmp(member_text(problem, "severity", "-"), "not ok") == 0;
+    const bool bad = strcmp(json_get_text(problem, "severity", "-"), "not ok") == 0;
     const char *word = bad ? "NOT OK" : "ATTENTION",
-               *todo = member_text(problem, "do", "-");
+               *todo = json_get_text(problem, "do", "-");
     size_t len = strcspn(todo, "\n");
     char sentence[2048];
 
     printf("%s%s%s: ", ctl_color(bad ? CTL_BAD : CTL_WARN), word, ctl_color(CTL_PLAIN));
-    ctl_print_wrapped(member_text(problem, "what", "-"), (int)strlen(word) + 2, 2);
+    ctl_print_wrapped(json_get_text(problem, "what", "-"), (int)strlen(word) + 2, 2);
     snprintf(sentence, sizeof sentence, "%.*s", (int)len, todo);
     fputs("    ", stdout);
     ctl_print_wrapped(sentence, 4, 4);

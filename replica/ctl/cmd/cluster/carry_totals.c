@@ -36,13 +36,13 @@ static enum ctl_exit each_page(struct ctl_node *node, char after[NAME_MAX_BYTES 
         counters = json_object_get(page, "counters");
         json_array_foreach(counters, i, counter)
         {
-            snprintf(after, NAME_MAX_BYTES + 1, "%s", member_text(counter, "name", ""));
+            snprintf(after, NAME_MAX_BYTES + 1, "%s", json_get_text(counter, "name", ""));
             totals->counters++;
-            if (__builtin_add_overflow(totals->sum, member_number(counter, "total"),
+            if (__builtin_add_overflow(totals->sum, json_get_number(counter, "total"),
                                        &totals->sum))
                 totals->sum = INT64_MAX;
         }
-        more = member_true(page, "more");
+        more = json_get_true(page, "more");
         if (fn != NULL)
             code = fn(arg, counters, after);
         json_decref(page);
@@ -120,8 +120,8 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
     for (size_t i = 0; i < json_array_size(counters) && code == CTL_FINE; i++) {
         const json_t *counter = json_array_get(counters, i);
 
-        code = add_total(arg, member_text(counter, "name", ""),
-                         member_number(counter, "total"));
+        code = add_total(arg, json_get_text(counter, "name", ""),
+                         json_get_number(counter, "total"));
     }
     if (code == CTL_FINE)
         code = ask_gathered(a);
@@ -148,7 +148,7 @@ static enum ctl_exit add_folder(const char *folder, struct adding *a,
                       ctl_node_open(&old, folder, "") == ERR_OK &&
                       ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
-    snprintf(a->cluster, sizeof a->cluster, "%s", member_text(status, "cluster", ""));
+    snprintf(a->cluster, sizeof a->cluster, "%s", json_get_text(status, "cluster", ""));
     /* A node that was removed from this very cluster brings nothing that the cluster has not counted. */
     if (fchdir(here) == 0 && read)
         code = strcmp(a->cluster, a->joined) == 0
@@ -166,7 +166,7 @@ enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *ad
     char folder[ENTRY_ASIDE_SIZE];
     enum ctl_exit code = CTL_FINE;
 
-    a.joined = member_text(status, "cluster", "none");
+    a.joined = json_get_text(status, "cluster", "none");
     while (code == CTL_FINE && entry_find_to_add(folder, a.mark)) {
         code = add_folder(folder, &a, added);
         if (code == CTL_FINE && unlink(a.mark) != 0) {

@@ -15,29 +15,29 @@ static const json_t *list_of(const json_t *status)
 
 static void print_node(const json_t *node, int name_width, int address_width)
 {
-    const char *etcd = member_text(node, "etcd", "-");
+    const char *etcd = json_get_text(node, "etcd", "-");
 
     printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name_width,
-           member_text(node, "name", "-"), address_width,
-           member_text(node, "address", "-"),
-           member_true(node, "self")        ? "this node"
-           : member_true(node, "connected") ? "connected"
-                                            : "AWAY",
-           member_text(node, "numbers", "-"), strcmp(etcd, "none") == 0 ? "-" : etcd,
-           member_text(node, "invited_by", "-"));
+           json_get_text(node, "name", "-"), address_width,
+           json_get_text(node, "address", "-"),
+           json_get_true(node, "self")        ? "this node"
+           : json_get_true(node, "connected") ? "connected"
+                                              : "AWAY",
+           json_get_text(node, "numbers", "-"), strcmp(etcd, "none") == 0 ? "-" : etcd,
+           json_get_text(node, "invited_by", "-"));
 }
 
 static enum ctl_exit list(struct ctl *ctl, const json_t *status)
 {
     const json_t *nodes = list_of(status), *node;
-    const int name = member_width(nodes, "name"),
-              address = member_width(nodes, "address");
+    const int name = json_get_width(nodes, "name"),
+              address = json_get_width(nodes, "address");
     size_t i;
 
     if (ctl->json) {
         json_array_foreach(nodes, i, node) ctl_print_json(node);
     } else if (nodes == NULL &&
-               member_number(json_object_get(status, "peers"), "count") > 0) {
+               json_get_number(json_object_get(status, "peers"), "count") > 0) {
         puts(
             "this node's cluster is set up by hand in tally.conf: tallyctl peers lists it");
     } else if (nodes == NULL) {
@@ -47,7 +47,7 @@ static enum ctl_exit list(struct ctl *ctl, const json_t *status)
                "state", "numbers", "etcd", "invited by");
         json_array_foreach(nodes, i, node) print_node(node, name, address);
     }
-    if (!member_true(json_object_get(status, "nodes"), "removed"))
+    if (!json_get_true(json_object_get(status, "nodes"), "removed"))
         return CTL_FINE;
     ctl_complain("this node was removed from its cluster: that list is out of date");
     return CTL_NOT_FINE;
@@ -73,10 +73,10 @@ static void print_removed(const struct ctl *ctl, const json_t *before)
         printf("%s is no longer in the cluster.\n", ctl->words->arg[k]);
     json_array_foreach(list_of(before), i, node)
     {
-        const char *name = member_text(node, "name", "?"),
-                   *inviter = member_text(node, "invited_by", "");
+        const char *name = json_get_text(node, "name", "?"),
+                   *inviter = json_get_text(node, "invited_by", "");
 
-        if (is_named(ctl, name) && !member_true(node, "connected"))
+        if (is_named(ctl, name) && !json_get_true(node, "connected"))
             printf(
                 "%s has not heard of it. Keep it off: until it meets another node, its counts are lost, and it may say numbers that others say, too.\n",
                 name);
@@ -134,7 +134,7 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
         printf(
             "%s keeps the list of nodes from now on, and no longer reads [peer] in tally.conf. "
             "Run this on each node.\n",
-            member_text(status, "node", "?"));
+            json_get_text(status, "node", "?"));
     return CTL_FINE;
 }
 

@@ -60,12 +60,12 @@ static enum ctl_exit see_listening(struct ctl *ctl)
 
     if (code != CTL_FINE)
         return code;
-    if (!member_true(json_object_get(status, "peers"), "listening")) {
+    if (!json_get_true(json_object_get(status, "peers"), "listening")) {
         ctl_complain(
             "this node cannot listen on %s: another program may have that port. End it, "
             "or set another peer-listen in [node] of tally.conf and run: systemctl "
             "restart tally",
-            member_text(status, "peer_listen", "?"));
+            json_get_text(status, "peer_listen", "?"));
         code = CTL_NOT_FINE;
     }
     json_decref(status);
@@ -100,7 +100,7 @@ enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status)
         ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", words, "ends_ms",
                                      json_object_get(reply, "ends_ms")));
     else if (code == CTL_FINE)
-        print_words(words, member_unsigned(reply, "ends_ms"));
+        print_words(words, json_get_unsigned(reply, "ends_ms"));
     json_decref(words);
     json_decref(reply);
     return code;

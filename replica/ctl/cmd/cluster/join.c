@@ -80,13 +80,13 @@ static const char *see_list(struct join *j)
     {
         struct public_key key;
 
-        if (row_key(member_text(node, "key", ""), &key) &&
+        if (row_key(json_get_text(node, "key", ""), &key) &&
             roster_same_key(&key, &j->word.inviter))
             j->knows_inviter = true;
-        if (!member_true(node, "self") && other == NULL)
-            other = member_text(node, "name", "?");
+        if (!json_get_true(node, "self") && other == NULL)
+            other = json_get_text(node, "name", "?");
     }
-    return member_true(json_object_get(j->status, "nodes"), "removed") ? NULL : other;
+    return json_get_true(json_object_get(j->status, "nodes"), "removed") ? NULL : other;
 }
 
 static enum ctl_exit ask_about_counts(struct join *j)
@@ -108,7 +108,7 @@ static enum ctl_exit see_node(struct join *j)
 {
     const char *other = see_list(j);
 
-    j->holds = member_number(j->status, "streams") > 0;
+    j->holds = json_get_number(j->status, "streams") > 0;
     j->new_key = j->empty = j->listed && !j->knows_inviter;
     if (!j->new_key || j->add || j->drop)
         return CTL_FINE;
@@ -117,7 +117,7 @@ static enum ctl_exit see_node(struct join *j)
     ctl_complain(
         "this node is in a cluster with %s: run tallyctl cluster remove %s there first. "
         "If that cluster is gone, or this machine is a copy, use --drop",
-        other, member_text(j->status, "node", "NAME"));
+        other, json_get_text(j->status, "node", "NAME"));
     return CTL_NOT_FINE;
 }
 
@@ -141,8 +141,8 @@ static enum ctl_exit make_application(struct join *j, const char *reached,
                        &reply);
     if (code != CTL_FINE)
         return code;
-    hex = member_text(reply, "application", "");
-    snprintf(j->key, sizeof j->key, "%s", member_text(reply, "key", ""));
+    hex = json_get_text(reply, "application", "");
+    snprintf(j->key, sizeof j->key, "%s", json_get_text(reply, "key", ""));
     if (sodium_hex2bin(bytes, APPLICATION_MAX, hex, strlen(hex), NULL, len, NULL) != 0)
         code = CTL_NOT_FINE;
     json_decref(reply);
@@ -308,8 +308,8 @@ static void look_again(struct join *j, json_t **status)
 static bool is_connected(const struct join *j, const json_t *status)
 {
     return list_of(status) != NULL &&
-           strcmp(member_text(status, "key", ""), j->key) == 0 &&
-           member_number(json_object_get(status, "peers"), "connected") > 0;
+           strcmp(json_get_text(status, "key", ""), j->key) == 0 &&
+           json_get_number(json_object_get(status, "peers"), "connected") > 0;
 }
 
 /* A large cluster takes its time to catch up with. The node gives up on that after join-wait. */
@@ -319,9 +319,9 @@ static enum ctl_exit wait_until_in(struct join *j, json_t **status)
 
     do {
         look_again(j, status);
-        if (is_connected(j, *status) && !member_true(*status, "joining"))
+        if (is_connected(j, *status) && !json_get_true(*status, "joining"))
             return CTL_FINE;
-        if (is_connected(j, *status) && member_true(*status, "joining"))
+        if (is_connected(j, *status) && json_get_true(*status, "joining"))
             end_ms = clock_mono_ms() + MEET_MS;
         if (ctl_node_look(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
             break;
@@ -347,7 +347,7 @@ static bool needs_person(const json_t *status)
 
     json_array_foreach(list_of(status), i, node)
     {
-        const char *state = member_text(node, "etcd", "");
+        const char *state = json_get_text(node, "etcd", "");
 
         if (strcmp(state, "missing") == 0 || strcmp(state, "blocked") == 0 ||
             strcmp(state, "fails") == 0)
@@ -368,11 +368,12 @@ static bool are_final(const json_t *status, bool *all)
     *all = true;
     json_array_foreach(list_of(status), i, node)
     {
-        const bool there = member_true(node, "self") || member_true(node, "connected");
+        const bool there =
+            json_get_true(node, "self") || json_get_true(node, "connected");
 
         *all = *all && there;
         final = final && (!there || !uses_etcd ||
-                          strcmp(member_text(node, "numbers", ""), "FINAL") == 0);
+                          strcmp(json_get_text(node, "numbers", ""), "FINAL") == 0);
     }
     return final;
 }
@@ -411,12 +412,12 @@ static void print_joined(const struct join *j, const json_t *status,
 
     if (j->new_key)
         puts("This node has a new key.");
-    printf("%s has joined", member_text(status, "node", "?"));
+    printf("%s has joined", json_get_text(status, "node", "?"));
     json_array_foreach(list_of(status), i, node)
     {
-        if (member_true(node, "self"))
+        if (json_get_true(node, "self"))
             continue;
-        printf("%s%s", between, member_text(node, "name", "?"));
+        printf("%s%s", between, json_get_text(node, "name", "?"));
         between = ", ";
     }
     puts(".");
@@ -431,7 +432,7 @@ static void print_outcome(const json_t *status, const json_t *problems)
     const json_t *problem;
     size_t i;
 
-    printf("Numbers are %s.\n", member_text(status, "numbers", "?"));
+    printf("Numbers are %s.\n", json_get_text(status, "numbers", "?"));
     json_array_foreach(problems, i, problem) ctl_print_problem(problem);
 }
 

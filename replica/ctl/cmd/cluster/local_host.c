@@ -69,7 +69,7 @@ static bool find_host(char host[ROSTER_ADDRESS_SIZE])
 
 void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
 {
-    roster_host(member_text(status, "peer_listen", "0.0.0.0:0"), host);
+    roster_host(json_get_text(status, "peer_listen", "0.0.0.0:0"), host);
     if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
         host[0] = '\0';
 }
@@ -81,8 +81,8 @@ static const char *listed_address(const json_t *status)
 
     json_array_foreach(json_object_get(json_object_get(status, "nodes"), "list"), i, node)
     {
-        if (member_true(node, "self"))
-            return member_text(node, "address", NULL);
+        if (json_get_true(node, "self"))
+            return json_get_text(node, "address", NULL);
     }
     return NULL;
 }
@@ -91,7 +91,7 @@ bool cluster_own_address(const struct ctl *ctl, const json_t *status,
                          char address[ROSTER_ADDRESS_SIZE])
 {
     const char *given = ctl->words->option[CTL_OPT_ADDRESS],
-               *listen = member_text(status, "peer_listen", NULL);
+               *listen = json_get_text(status, "peer_listen", NULL);
     const unsigned port = listen != NULL ? roster_port(listen, PORT_PEERS) : ROSTER_PORT;
     char host[ROSTER_ADDRESS_SIZE];
 

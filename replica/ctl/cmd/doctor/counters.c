@@ -3,8 +3,8 @@
 
 void doctor_counters(struct doctor *d)
 {
-    json_int_t counters = member_number(d->status, "counters"),
-               most = member_number(json_object_get(d->status, "settings"), "counters");
+    json_int_t counters = json_get_number(d->status, "counters"),
+               most = json_get_number(json_object_get(d->status, "settings"), "counters");
 
     if (most == 0)
         return;

@@ -9,12 +9,12 @@
 
 static void print_line(const json_t *line)
 {
-    bool ok = member_true(line, "ok");
-    const char *remedy = member_text(line, "do", NULL);
+    bool ok = json_get_true(line, "ok");
+    const char *remedy = json_get_text(line, "do", NULL);
 
     printf("%s%-7s%s %-11s ", ctl_color(ok ? CTL_GOOD : CTL_WARN), ok ? "ok" : "CHANGE",
-           ctl_color(CTL_PLAIN), member_text(line, "check", NULL));
-    ctl_print_wrapped(member_text(line, "what", NULL), 20, 20);
+           ctl_color(CTL_PLAIN), json_get_text(line, "check", NULL));
+    ctl_print_wrapped(json_get_text(line, "what", NULL), 20, 20);
     if (ok)
         return;
     printf("%*s-> ", 20, "");

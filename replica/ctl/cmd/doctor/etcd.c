@@ -14,18 +14,18 @@ static const json_t *etcd_of(const json_t *status)
     const json_t *etcd = json_object_get(status, "etcd");
     const json_t *peers = json_object_get(status, "peers");
 
-    return json_is_object(etcd) && member_number(peers, "count") > 0 ? etcd : NULL;
+    return json_is_object(etcd) && json_get_number(peers, "count") > 0 ? etcd : NULL;
 }
 
 static void see_answers(struct doctor *d, const json_t *etcd)
 {
-    const char *says = member_text(etcd, "says", "");
-    const char *endpoint = member_text(etcd, "endpoint", "?");
+    const char *says = json_get_text(etcd, "says", "");
+    const char *endpoint = json_get_text(etcd, "endpoint", "?");
 
-    if (member_true(etcd, "reached"))
+    if (json_get_true(etcd, "reached"))
         doctor_say(d, "etcd", says[0] != '\0' ? says : NULL,
-                   member_true(etcd, "troubled") ? "%s refuses what it is asked"
-                                                 : "%s answers",
+                   json_get_true(etcd, "troubled") ? "%s refuses what it is asked"
+                                                   : "%s answers",
                    endpoint);
     else if (says[0] != '\0')
         doctor_say(d, "etcd", says, "does not answer");
@@ -38,7 +38,7 @@ static void see_answers(struct doctor *d, const json_t *etcd)
 
 static void see_version(struct doctor *d, const json_t *etcd)
 {
-    const char *version = member_text(etcd, "version", ""), *advice;
+    const char *version = json_get_text(etcd, "version", ""), *advice;
 
     if (version[0] == '\0' || trouble_of_version(version, &advice) == TROUBLE_VERSION)
         return; /* see_answers() has said that it is too old to work. */

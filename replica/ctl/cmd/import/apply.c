@@ -49,9 +49,9 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
     for (size_t i = 0; i < b->count; i++) {
         const json_t *counter = json_array_get(json_object_get(reply, "counters"), found);
         bool is_it = counter != NULL &&
-                     strcmp(member_text(counter, "name", ""), b->entry[i]->name) == 0;
+                     strcmp(json_get_text(counter, "name", ""), b->entry[i]->name) == 0;
 
-        b->entry[i]->was = is_it ? member_number(counter, "total") : 0;
+        b->entry[i]->was = is_it ? json_get_number(counter, "total") : 0;
         found += is_it;
     }
     json_decref(reply);

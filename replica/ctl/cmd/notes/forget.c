@@ -42,7 +42,7 @@ static void ask(struct forgetting *f)
 static bool add(void *arg, const json_t *note)
 {
     struct forgetting *f = arg;
-    const char *of = member_text(note, "of", "");
+    const char *of = json_get_text(note, "of", "");
     const size_t len = strlen(of);
     struct msg_ask *question = &f->asked[f->count].ask;
 

@@ -242,7 +242,7 @@ static enum ctl_exit ask_country(struct import *import)
     if (code != CTL_FINE)
         return code;
     import->country =
-        (unsigned)member_number(json_object_get(status, "settings"), "country");
+        (unsigned)json_get_number(json_object_get(status, "settings"), "country");
     json_decref(status);
     return CTL_FINE;
 }

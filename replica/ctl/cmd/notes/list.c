@@ -61,9 +61,10 @@ static void print_excel(const char *name, const char *of, const char *value,
 static bool print_note(void *arg, const json_t *note)
 {
     struct listing *l = arg;
-    const char *name = member_text(note, "name", ""), *of = member_text(note, "of", ""),
-               *value = member_text(note, "value", "");
-    const uint64_t ends_ms = (uint64_t)member_number(note, "ends_ms");
+    const char *name = json_get_text(note, "name", ""),
+               *of = json_get_text(note, "of", ""),
+               *value = json_get_text(note, "value", "");
+    const uint64_t ends_ms = (uint64_t)json_get_number(note, "ends_ms");
 
     l->any = true;
     if (l->ctl->json)

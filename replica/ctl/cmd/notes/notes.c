@@ -12,7 +12,7 @@
 static void print_value(const struct ctl *ctl, const char *name, const json_t *reply,
                         bool alone)
 {
-    const char *value = member_text(reply, "value", "");
+    const char *value = json_get_text(reply, "value", "");
 
     if (ctl->json) {
         json_t *json = json_pack("{s:s}", "name", name);

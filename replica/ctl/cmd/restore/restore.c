@@ -180,7 +180,7 @@ static enum ctl_exit open_backup(struct restore *r)
 /* The log hides voters by a secret that only nodes' keys open. With a new key, the one before is looked for. */
 static void find_former(struct restore *r)
 {
-    const char *wanted = member_text(r->manifest, "key", "");
+    const char *wanted = json_get_text(r->manifest, "key", "");
     char old[PATH_MAX + 8];
 
     if (r->key_path[0] != '\0' || !r->voted)
@@ -269,7 +269,7 @@ static enum ctl_exit choose_owner(struct restore *r)
 /* In the new directory. A key that is not the node's own would make another node of it without a word. */
 static enum err see_key(struct restore *r)
 {
-    const char *wanted = member_text(r->manifest, "key", NULL);
+    const char *wanted = json_get_text(r->manifest, "key", NULL);
     char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
     enum err err = key_read(r->key_path[0] == '\0', &r->key);
 
@@ -299,14 +299,14 @@ static uint64_t segment_bytes(const struct restore *r)
 
 static enum err write_restored(struct restore *r)
 {
-    const struct restored restored = {.key = &r->key,
-                                      .former = r->has_former ? &r->former : NULL,
-                                      .name = r->where.node_name[0] != '\0'
-                                                  ? r->where.node_name
-                                                  : member_text(r->manifest, "node", ""),
-                                      .segment_bytes = segment_bytes(r),
-                                      .numbers = r->skip,
-                                      .pattern = r->ctl->words->option[CTL_OPT_COUNTER]};
+    const struct restored restored = {
+        .key = &r->key,
+        .former = r->has_former ? &r->former : NULL,
+        .name = r->where.node_name[0] != '\0' ? r->where.node_name
+                                              : json_get_text(r->manifest, "node", ""),
+        .segment_bytes = segment_bytes(r),
+        .numbers = r->skip,
+        .pattern = r->ctl->words->option[CTL_OPT_COUNTER]};
     enum err err;
 
     if (r->skip == 0 && !r->has_former)
@@ -421,7 +421,7 @@ static void print_text(const struct restore *r)
 {
     char when[CTL_TIME_SIZE];
 
-    ctl_format_time(member_unsigned(r->manifest, "made_ms"), when);
+    ctl_format_time(json_get_unsigned(r->manifest, "made_ms"), when);
     printf("%sgood%s: every checksum, hash and signature of the backup fits\n",
            ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("restored     ", stdout);
@@ -429,8 +429,8 @@ static void print_text(const struct restore *r)
     putchar('\n');
     printf("as of        %s: counts %" JSON_INTEGER_FORMAT
            ", blocks %" JSON_INTEGER_FORMAT "\n",
-           when, member_number(r->manifest, "counts"),
-           member_number(r->manifest, "blocks"));
+           when, json_get_number(r->manifest, "counts"),
+           json_get_number(r->manifest, "blocks"));
     print_key(r);
     if (r->skip > 0)
         printf("skipped      %" PRId32 " numbers of each of %" PRIu64

@@ -118,7 +118,7 @@ static double times_quantile(const struct top_times *t, bool window, double shar
 
 static void copy_text(char *to, size_t size, const json_t *json, const char *member)
 {
-    snprintf(to, size, "%s", member_text(json, member, ""));
+    snprintf(to, size, "%s", json_get_text(json, member, ""));
 }
 
 /* A second of what only grows. Less than before: it began anew. */
@@ -131,16 +131,16 @@ static struct top_seen seen_of(const json_t *status, const struct top_moment *mo
 {
     const json_t *calls = json_object_get(status, "calls");
 
-    return (struct top_seen){.any = true,
-                             .at_ms = moment->mono_ms,
-                             .pid = member_number(status, "pid"),
-                             .taken = member_unsigned(calls, "taken"),
-                             .failed = member_unsigned(calls, "failed"),
-                             .refused = member_unsigned(calls, "refused"),
-                             .counts = member_unsigned(calls, "counts"),
-                             .all_counts = member_unsigned(status, "counts"),
-                             .log_end =
-                                 member_unsigned(json_object_get(status, "log"), "end")};
+    return (struct top_seen){
+        .any = true,
+        .at_ms = moment->mono_ms,
+        .pid = json_get_number(status, "pid"),
+        .taken = json_get_unsigned(calls, "taken"),
+        .failed = json_get_unsigned(calls, "failed"),
+        .refused = json_get_unsigned(calls, "refused"),
+        .counts = json_get_unsigned(calls, "counts"),
+        .all_counts = json_get_unsigned(status, "counts"),
+        .log_end = json_get_unsigned(json_object_get(status, "log"), "end")};
 }
 
 static void take_rates(struct top_figures *f, const struct top_seen *now)
@@ -181,44 +181,44 @@ static void take_node(struct top_figures *f, const json_t *status,
     const json_t *calls = json_object_get(status, "calls");
     const json_t *checkpoint = json_object_get(status, "checkpoint");
     const json_t *log = json_object_get(status, "log");
-    uint64_t started = member_unsigned(status, "started_ms"),
-             made = member_unsigned(checkpoint, "made_ms");
+    uint64_t started = json_get_unsigned(status, "started_ms"),
+             made = json_get_unsigned(checkpoint, "made_ms");
 
     copy_text(f->node, sizeof f->node, status, "node");
     copy_text(f->numbers, sizeof f->numbers, status, "numbers");
     copy_text(f->version, sizeof f->version, status, "version");
     f->up_ms = moment->wall_ms > started ? moment->wall_ms - started : 0;
-    f->open = member_unsigned(calls, "open");
-    f->taken = member_unsigned(calls, "taken");
-    f->failed = member_unsigned(calls, "failed");
-    f->refused = member_unsigned(calls, "refused");
-    f->log_kept = member_unsigned(log, "end") - member_unsigned(log, "first");
-    f->checkpoint = member_unsigned(checkpoint, "number");
+    f->open = json_get_unsigned(calls, "open");
+    f->taken = json_get_unsigned(calls, "taken");
+    f->failed = json_get_unsigned(calls, "failed");
+    f->refused = json_get_unsigned(calls, "refused");
+    f->log_kept = json_get_unsigned(log, "end") - json_get_unsigned(log, "first");
+    f->checkpoint = json_get_unsigned(checkpoint, "number");
     f->checkpoint_ms = made == 0                ? -1
                        : moment->wall_ms > made ? (int64_t)(moment->wall_ms - made)
                                                 : 0;
     f->disk_free = moment->disk_free;
     f->disk_size = moment->disk_size;
-    f->counters_all = member_unsigned(status, "counters");
-    f->peers_all = member_unsigned(json_object_get(status, "peers"), "count");
-    f->peers_connected = member_unsigned(json_object_get(status, "peers"), "connected");
+    f->counters_all = json_get_unsigned(status, "counters");
+    f->peers_all = json_get_unsigned(json_object_get(status, "peers"), "count");
+    f->peers_connected = json_get_unsigned(json_object_get(status, "peers"), "connected");
 }
 
 static const char *etcd_state(const json_t *etcd)
 {
     if (json_is_string(json_object_get(etcd, "doubt")))
         return "LOST DATA";
-    if (!member_true(etcd, "reached"))
-        return member_text(etcd, "says", "")[0] != '\0' ? "NO ANSWER" : "NOT ASKED YET";
-    if (member_true(etcd, "troubled"))
+    if (!json_get_true(etcd, "reached"))
+        return json_get_text(etcd, "says", "")[0] != '\0' ? "NO ANSWER" : "NOT ASKED YET";
+    if (json_get_true(etcd, "troubled"))
         return "REFUSES";
-    return member_true(etcd, "numbers") ? "well" : "NOT OPEN YET";
+    return json_get_true(etcd, "numbers") ? "well" : "NOT OPEN YET";
 }
 
 /* After take_node(). */
 static void take_etcd(struct top_figures *f, const json_t *etcd, double seconds)
 {
-    uint64_t failed = member_unsigned(etcd, "failed");
+    uint64_t failed = json_get_unsigned(etcd, "failed");
     double now = f->etcd.used ? rate(f->etcd.failed, failed, seconds) : 0;
 
     f->etcd.used = json_is_object(etcd) && f->peers_all > 0;
@@ -228,7 +228,7 @@ static void take_etcd(struct top_figures *f, const json_t *etcd, double seconds)
     f->etcd.well = strcmp(f->etcd.state, "well") == 0;
     f->etcd.failed = failed;
     f->etcd.failed_rate = isnan(now) ? 0 : now;
-    f->etcd.waiting = member_unsigned(etcd, "waiting");
+    f->etcd.waiting = json_get_unsigned(etcd, "waiting");
     take_times(&f->etcd_answers, json_object_get(etcd, "answers"));
     f->etcd.p99_now_us = times_quantile(&f->etcd_answers, true, 0.99);
 }
@@ -247,19 +247,19 @@ static void take_verdict(struct top_figures *f, const struct top_moment *moment)
 
 static void peer_state(struct top_peer *peer, const json_t *json)
 {
-    uint64_t of = member_unsigned(json, "fetch_bytes");
+    uint64_t of = json_get_unsigned(json, "fetch_bytes");
     const char *state = "connected";
 
     peer->well = false;
-    if (member_true(json, "differs"))
+    if (json_get_true(json, "differs"))
         state = "DIFFERS";
-    else if (member_true(json, "rivals"))
+    else if (json_get_true(json, "rivals"))
         state = "COPIED";
-    else if (!member_true(json, "reached"))
+    else if (!json_get_true(json, "reached"))
         state = "NOT REACHED";
-    else if (!member_true(json, "connected"))
+    else if (!json_get_true(json, "connected"))
         state = "NO ANSWER";
-    else if (member_true(json, "too_far"))
+    else if (json_get_true(json, "too_far"))
         state = "TOO FAR";
     else if (json_is_false(json_object_get(json, "reads_epochs")))
         state = "OLD VERSION";
@@ -267,8 +267,9 @@ static void peer_state(struct top_peer *peer, const json_t *json)
         peer->well = true;
     snprintf(peer->state, sizeof peer->state, "%s", state);
     if (of > 0)
-        snprintf(peer->state, sizeof peer->state, "gives %u %%",
-                 (unsigned)((double)member_unsigned(json, "fetched") * 100 / (double)of));
+        snprintf(
+            peer->state, sizeof peer->state, "gives %u %%",
+            (unsigned)((double)json_get_unsigned(json, "fetched") * 100 / (double)of));
 }
 
 /* In the order of the answer; a history goes with its name. */
@@ -447,11 +448,11 @@ void top_free(struct top_figures *f)
 static void take_limit(struct top_figures *f, const json_t *limit)
 {
     struct top_limit new = {
-        .places = member_number(limit, "places"),
-        .max = member_true(limit, "keyed") ? 0 : member_number(limit, "max")};
+        .places = json_get_number(limit, "places"),
+        .max = json_get_true(limit, "keyed") ? 0 : json_get_number(limit, "max")};
     size_t at = f->limits < TOP_LIMITS ? f->limits++ : TOP_LIMITS;
 
-    snprintf(new.name, sizeof new.name, "%s", member_text(limit, "name", ""));
+    snprintf(new.name, sizeof new.name, "%s", json_get_text(limit, "name", ""));
     for (; at > 0 && f->limit[at - 1].places < new.places; at--)
         if (at < TOP_LIMITS)
             f->limit[at] = f->limit[at - 1];
@@ -467,7 +468,7 @@ static void take_limits(struct top_figures *f, const json_t *limits)
     f->limits = 0;
     json_array_foreach(limits, i, limit)
     {
-        if (!member_true(limit, "quota"))
+        if (!json_get_true(limit, "quota"))
             take_limit(f, limit);
     }
 }

@@ -77,10 +77,10 @@ static void take_page(struct top *t)
 
     json_array_foreach(list, i, counter)
     {
-        const char *name = member_text(counter, "name", NULL);
+        const char *name = json_get_text(counter, "name", NULL);
 
         if (name != NULL)
-            top_counter_set(&t->figures, name, member_number(counter, "total"), true);
+            top_counter_set(&t->figures, name, json_get_number(counter, "total"), true);
     }
     t->listed = reply != NULL;
     json_decref(reply);
@@ -135,7 +135,7 @@ static void sample(struct top *t)
     /* Noted at once: what is asked next may stay without an answer. */
     if (status != NULL && t->live.changed)
         t->placed = false;
-    if (status != NULL && member_number(json_object_get(status, "peers"), "count") > 0)
+    if (status != NULL && json_get_number(json_object_get(status, "peers"), "count") > 0)
         peers = live_ask(&t->live, ctl_plain_request("peers"));
     if (status == NULL || t->live.lost) {
         miss(t);

@@ -127,7 +127,7 @@ static void see_served(const struct events *e)
 
 static json_int_t grown(const json_t *before, const json_t *now, const char *member)
 {
-    json_int_t by = member_number(now, member) - member_number(before, member);
+    json_int_t by = json_get_number(now, member) - json_get_number(before, member);
 
     return by > 0 ? by : 0;
 }
@@ -149,10 +149,10 @@ static void see_checkpoint(const struct events *e)
     const json_t *is = json_object_get(e->now->status, "checkpoint");
 
     if (e->before->status != NULL &&
-        member_number(is, "number") > member_number(was, "number"))
+        json_get_number(is, "number") > json_get_number(was, "number"))
         emit(e, "checkpoint", EVENT_NOTE, NULL,
              "checkpoint %" JSON_INTEGER_FORMAT " is on disk",
-             member_number(is, "number"));
+             json_get_number(is, "number"));
 }
 
 static void see_processes(const struct events *e)
@@ -161,12 +161,12 @@ static void see_processes(const struct events *e)
     const json_t *calls_before = json_object_get(before, "calls"),
                  *calls = json_object_get(now, "calls");
     json_int_t workers = grown(calls_before, calls, "workers_started");
-    bool again = member_number(calls, "states_started") >
-                 member_number(calls_before, "states_started");
+    bool again = json_get_number(calls, "states_started") >
+                 json_get_number(calls_before, "states_started");
 
     if (before == NULL)
         return;
-    if (member_number(before, "started_ms") != member_number(now, "started_ms")) {
+    if (json_get_number(before, "started_ms") != json_get_number(now, "started_ms")) {
         if (again)
             emit(e, "state-started", EVENT_ATTENTION, NULL,
                  "the state process was started again; tallyd's log says why it ended");
@@ -182,8 +182,8 @@ static void see_processes(const struct events *e)
 
 static void see_numbers(const struct events *e)
 {
-    const char *was = member_text(e->before->status, "numbers", "?");
-    const char *is = member_text(e->now->status, "numbers", "?");
+    const char *was = json_get_text(e->before->status, "numbers", "?");
+    const char *is = json_get_text(e->now->status, "numbers", "?");
 
     if (e->before->status != NULL && strcmp(was, is) != 0)
         emit(e, "numbers", EVENT_NOTE, NULL, "numbers are %s from now on", is);
@@ -198,7 +198,7 @@ static const json_t *peer_named(const struct events_seen *seen, const char *name
 
     json_array_foreach(list, i, peer)
     {
-        if (strcmp(member_text(peer, "name", "?"), name) == 0)
+        if (strcmp(json_get_text(peer, "name", "?"), name) == 0)
             return peer;
     }
     return NULL;
@@ -214,7 +214,7 @@ static void see_peer_grown(const struct events *e, const json_t *was, const json
              "%" JSON_INTEGER_FORMAT
              " blocks of peer %s were refused; tallyd's log says why",
              refused, name);
-    if (newer > 0 && member_number(was, "newer") == 0)
+    if (newer > 0 && json_get_number(was, "newer") == 0)
         emit(e, "peer-newer", EVENT_ATTENTION, name,
              "peer %s sends blocks of a newer version, and they wait", name);
 }
@@ -227,7 +227,7 @@ static void see_peers(const struct events *e)
 
     json_array_foreach(list, i, peer)
     {
-        const char *name = member_text(peer, "name", "?");
+        const char *name = json_get_text(peer, "name", "?");
         const json_t *was = peer_named(e->before, name);
 
         if (told_before && was == NULL)
@@ -240,7 +240,7 @@ static void see_peers(const struct events *e)
         return;
     json_array_foreach(json_object_get(e->before->peers, "peers"), i, peer)
     {
-        const char *name = member_text(peer, "name", "?");
+        const char *name = json_get_text(peer, "name", "?");
 
         if (peer_named(e->now, name) == NULL)
             emit(e, "peer-removed", EVENT_NOTE, name, "peer %s was removed", name);

@@ -96,10 +96,10 @@ static struct seen *seen_of(struct watch *w, const char *of)
 
 static void take_note(struct watch *w, const json_t *note)
 {
-    struct seen *seen = seen_of(w, member_text(note, "of", ""));
+    struct seen *seen = seen_of(w, json_get_text(note, "of", ""));
 
     w->memory = w->memory && seen != NULL &&
-                set_text(&seen->value, member_text(note, "value", ""));
+                set_text(&seen->value, json_get_text(note, "value", ""));
     if (seen != NULL)
         seen->look = w->look;
 }
@@ -118,7 +118,7 @@ static bool look(struct watch *w)
         page = live_ask(&w->live, listing_request("notes", w->name, before));
         json_decref(before);
         json_array_foreach(json_object_get(page, "notes"), i, note) take_note(w, note);
-    } while (page != NULL && member_true(page, "more") && !interrupt_seen());
+    } while (page != NULL && json_get_true(page, "more") && !interrupt_seen());
     json_decref(page);
     if (page == NULL || interrupt_seen())
         return false;

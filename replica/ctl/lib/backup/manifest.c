@@ -102,7 +102,7 @@ enum err manifest_read(const char *path, json_t **manifest)
 
 enum err manifest_end(const json_t *manifest, struct wal_mark *end)
 {
-    const char *text = member_text(manifest, "end", NULL);
+    const char *text = json_get_text(manifest, "end", NULL);
 
     if (text != NULL && history_place_read(text, end))
         return ERR_OK;

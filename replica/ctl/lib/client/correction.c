@@ -69,7 +69,7 @@ enum ctl_exit correct_read_total(struct ctl *ctl, const char *name, int64_t *tot
     if (code != CTL_FINE)
         return code;
     *total =
-        member_number(json_array_get(json_object_get(reply, "counters"), 0), "total");
+        json_get_number(json_array_get(json_object_get(reply, "counters"), 0), "total");
     json_decref(reply);
     return CTL_FINE;
 }

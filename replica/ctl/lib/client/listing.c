@@ -3,7 +3,7 @@
 json_t *listing_request(const char *component, const char *name, const json_t *before)
 {
     return json_pack("{s:s, s:s*, s:s*}", "do", component, "name", name, "after",
-                     before != NULL ? member_text(before, "last", NULL) : NULL);
+                     before != NULL ? json_get_text(before, "last", NULL) : NULL);
 }
 
 enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,
@@ -25,7 +25,7 @@ enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *n
         {
             wanted = wanted && fn(arg, item);
         }
-        more = wanted && member_true(page, "more");
+        more = wanted && json_get_true(page, "more");
     }
     json_decref(page);
     return code;

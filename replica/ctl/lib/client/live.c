@@ -31,8 +31,8 @@ json_t *live_ask(struct live *live, json_t *request)
 
 void live_note_process(struct live *live, const json_t *status)
 {
-    json_int_t pid = member_number(status, "pid"),
-               started_ms = member_number(status, "started_ms");
+    json_int_t pid = json_get_number(status, "pid"),
+               started_ms = json_get_number(status, "started_ms");
 
     live->changed = live->pid != pid || live->started_ms != started_ms;
     live->pid = pid;

@@ -25,7 +25,7 @@ static void find_meant(struct ctl_node *node, const char *name, struct newcomer 
     size_t i;
 
     json_array_foreach(list, i, counter)
-        nearest_try(&near, member_text(counter, "name", ""));
+        nearest_try(&near, json_get_text(counter, "name", ""));
     if (near.best != NULL)
         snprintf(found->meant, sizeof found->meant, "%s", near.best);
     json_decref(reply);

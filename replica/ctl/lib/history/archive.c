@@ -18,7 +18,7 @@ static void find_archive(struct ctl *ctl, char folder[PATH_MAX])
         ctl_request(ctl, ctl_plain_request("status"), &status) != CTL_FINE)
         return;
     snprintf(folder, PATH_MAX, "%s",
-             member_text(json_object_get(status, "archive"), "folder", ""));
+             json_get_text(json_object_get(status, "archive"), "folder", ""));
     json_decref(status);
 }
 

@@ -26,7 +26,7 @@ void changes_close(struct changes *changes)
 void changes_skip(struct changes *changes, const json_t *status)
 {
     const json_t *log = json_object_get(status, "log");
-    const char *check = member_text(log, "check", NULL);
+    const char *check = json_get_text(log, "check", NULL);
     struct history *h = &changes->history;
     uint64_t first, limit;
 
@@ -129,14 +129,14 @@ static void take_totals(struct changes *changes, const json_t *reply)
 
     json_array_foreach(list, i, counter)
     {
-        const char *name = member_text(counter, "name", NULL);
+        const char *name = json_get_text(counter, "name", NULL);
         struct change *change = NULL;
 
         if (name != NULL)
             HASH_FIND_STR(changes->table, name, change);
         if (change == NULL)
             continue;
-        change->total = member_number(counter, "total");
+        change->total = json_get_number(counter, "total");
         change->known = true;
     }
 }

@@ -302,8 +302,8 @@ void history_limit_of(const json_t *status, uint64_t *first, uint64_t *limit)
 {
     const json_t *log = json_object_get(status, "log");
 
-    *first = member_unsigned(log, "first");
-    *limit = member_unsigned(log, "end");
+    *first = json_get_unsigned(log, "first");
+    *limit = json_get_unsigned(log, "end");
     if (*limit <= *first + WAL_SEGMENT_HEADER)
         *limit = 0;
 }

@@ -8,10 +8,10 @@ Test(ctl_member, a_member_that_is_there_is_given_as_it_is)
     json_t *json = json_pack("{s:I, s:b, s:s}", "end", (json_int_t)1 << 62, "full", 1,
                              "node", "paris");
 
-    cr_assert_eq(member_number(json, "end"), (json_int_t)1 << 62);
-    cr_assert_eq(member_unsigned(json, "end"), UINT64_C(1) << 62);
-    cr_assert(member_true(json, "full"));
-    cr_assert_str_eq(member_text(json, "node", "-"), "paris");
+    cr_assert_eq(json_get_number(json, "end"), (json_int_t)1 << 62);
+    cr_assert_eq(json_get_unsigned(json, "end"), UINT64_C(1) << 62);
+    cr_assert(json_get_true(json, "full"));
+    cr_assert_str_eq(json_get_text(json, "node", "-"), "paris");
     json_decref(json);
 }
 
@@ -19,16 +19,16 @@ Test(ctl_member, a_member_of_another_type_counts_as_missing)
 {
     json_t *json = json_pack("{s:s, s:i, s:n}", "end", "12", "full", 1, "node");
 
-    cr_assert_eq(member_number(json, "end"), 0);
-    cr_assert_not(member_true(json, "full"));
-    cr_assert_str_eq(member_text(json, "node", "-"), "-");
+    cr_assert_eq(json_get_number(json, "end"), 0);
+    cr_assert_not(json_get_true(json, "full"));
+    cr_assert_str_eq(json_get_text(json, "node", "-"), "-");
     json_decref(json);
 }
 
 Test(ctl_member, without_an_object_every_member_is_missing)
 {
-    cr_assert_eq(member_number(NULL, "end"), 0);
-    cr_assert_eq(member_unsigned(NULL, "end"), 0);
-    cr_assert_not(member_true(NULL, "full"));
-    cr_assert_null(member_text(NULL, "node", NULL));
+    cr_assert_eq(json_get_number(NULL, "end"), 0);
+    cr_assert_eq(json_get_unsigned(NULL, "end"), 0);
+    cr_assert_not(json_get_true(NULL, "full"));
+    cr_assert_null(json_get_text(NULL, "node", NULL));
 }
