@@ -309,14 +309,14 @@ static const char *next_of(const struct fsck *f)
 
 static void print_advice(const struct fsck *f)
 {
-    static struct aside aside;
+    static struct move_aside aside;
     char dir[PATH_MAX];
 
     if (f->spared && f->next == GOES_ON) {
         printf("\n%s", below_checkpoint);
         return;
     }
-    aside_find_log(getcwd(dir, sizeof dir) != NULL ? dir : ".", &aside);
+    move_aside_find_log(getcwd(dir, sizeof dir) != NULL ? dir : ".", &aside);
     putchar('\n');
     printf(with_peers, aside.commands);
 }

@@ -10,7 +10,7 @@ enum { FOLDER_SIZE = PATH_MAX + 32 };
 
 static const char old[] = "old";
 
-bool aside_is_one(const char *name)
+bool move_aside_is_one(const char *name)
 {
     size_t len = sizeof old - 1;
 
@@ -72,7 +72,7 @@ static void add_names(const char *dir, char *to, size_t size)
         const char *name = entry->d_name;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-            strcmp(name, "lost+found") == 0 || aside_is_one(name))
+            strcmp(name, "lost+found") == 0 || move_aside_is_one(name))
             continue;
         add_word(to, size, name);
         add(to, size, " ");
@@ -81,10 +81,10 @@ static void add_names(const char *dir, char *to, size_t size)
         closedir(stream);
 }
 
-void aside_find(const char *state_dir, struct aside *aside)
+void move_aside_find(const char *state_dir, struct move_aside *move_aside)
 {
-    char dir[PATH_MAX], folder[FOLDER_SIZE], *to = aside->commands;
-    const size_t size = sizeof aside->commands;
+    char dir[PATH_MAX], folder[FOLDER_SIZE], *to = move_aside->commands;
+    const size_t size = sizeof move_aside->commands;
     const char *name;
     bool stays;
 
@@ -94,12 +94,12 @@ void aside_find(const char *state_dir, struct aside *aside)
     stays = stays_in_place(dir);
     choose_folder(dir, stays ? "/old" : ".old", folder);
     name = strrchr(folder, '/') + 1;
-    aside->folder[0] = to[0] = '\0';
-    add_word(aside->folder, sizeof aside->folder, folder);
+    move_aside->folder[0] = to[0] = '\0';
+    add_word(move_aside->folder, sizeof move_aside->folder, folder);
     add(to, size, stays ? "(cd " : "mv ");
     add_word(to, size, dir);
     add(to, size, stays ? " && mkdir " : " ");
-    add(to, size, stays ? name : aside->folder);
+    add(to, size, stays ? name : move_aside->folder);
     if (!stays)
         return;
     add(to, size, " && mv ");
@@ -108,16 +108,16 @@ void aside_find(const char *state_dir, struct aside *aside)
     add(to, size, ")");
 }
 
-void aside_find_log(const char *state_dir, struct aside *aside)
+void move_aside_find_log(const char *state_dir, struct move_aside *move_aside)
 {
     char log[PATH_MAX + 8], folder[FOLDER_SIZE];
 
     snprintf(log, sizeof log, "%s/log", state_dir);
     choose_folder(log, ".damaged", folder);
-    aside->folder[0] = '\0';
-    add_word(aside->folder, sizeof aside->folder, folder);
-    snprintf(aside->commands, sizeof aside->commands, "mv ");
-    add_word(aside->commands, sizeof aside->commands, log);
-    add(aside->commands, sizeof aside->commands, " ");
-    add(aside->commands, sizeof aside->commands, aside->folder);
+    move_aside->folder[0] = '\0';
+    add_word(move_aside->folder, sizeof move_aside->folder, folder);
+    snprintf(move_aside->commands, sizeof move_aside->commands, "mv ");
+    add_word(move_aside->commands, sizeof move_aside->commands, log);
+    add(move_aside->commands, sizeof move_aside->commands, " ");
+    add(move_aside->commands, sizeof move_aside->commands, move_aside->folder);
 }

@@ -353,12 +353,12 @@ static enum err fill(struct restore *r)
 
 static enum ctl_exit make(struct restore *r)
 {
-    static struct aside aside;
+    static struct move_aside aside;
     const char *dir = r->where.state_dir;
     enum err err = place_open(&r->place, dir, false);
 
     if (err == ERR_REFUSED) {
-        aside_find(dir, &aside);
+        move_aside_find(dir, &aside);
         ctl_complain(
             "to put the backup in its place, stop tallyd, run %s, and restore again. "
             "The key for --key is then %s/" KEY_FILE,
