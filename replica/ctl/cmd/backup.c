@@ -108,12 +108,12 @@ static enum err verify_copy(struct backup *b)
 {
     struct public_key own;
     bool known = ctl_status_key(b->status, &own);
-    enum err err = misfit_find(b->beside, known ? &own : NULL, &b->report);
+    enum err err = verify_report_find(b->beside, known ? &own : NULL, &b->report);
 
     if (err == ERR_CORRUPT) {
-        char misfit[MISFIT_SIZE];
+        char misfit[VERIFY_REPORT_SIZE];
 
-        misfit_format(&b->report, "log", misfit);
+        verify_report_format(&b->report, "log", misfit);
         ctl_complain("the log is damaged: %s", misfit);
     }
     if (err == ERR_OK && b->report.end.mark.lsn != b->end) {

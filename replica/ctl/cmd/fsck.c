@@ -214,7 +214,7 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
 {
     const struct verify_report *r = &f->report;
     uint64_t first, limit;
-    char misfit[MISFIT_SIZE];
+    char misfit[VERIFY_REPORT_SIZE];
     enum ctl_exit code = history_limit(f->ctl, &first, &limit);
     enum err err;
 
@@ -232,7 +232,7 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
     damage(f, GOES_ON);
     if (f->gaps || checkpoint_told(f))
         return CTL_FINE;
-    misfit_format(r, "log", misfit);
+    verify_report_format(r, "log", misfit);
     found(f, misfit[0] != '\0' ? misfit : err_name(err),
           "what stands before it is whole: %" PRIu64 " counts in %" PRIu64 " blocks",
           r->counts, r->blocks);

@@ -103,9 +103,9 @@ static enum ctl_exit read_words(struct restore *r)
 static enum ctl_exit tell_damage(const struct restore *r, const struct verify_report *v)
 {
     bool placed = v->file[0] != '\0';
-    char misfit[MISFIT_SIZE];
+    char misfit[VERIFY_REPORT_SIZE];
 
-    misfit_format(v, "log", misfit);
+    verify_report_format(v, "log", misfit);
     ctl_complain("the backup is damaged: %s%s%s", placed ? r->backup : "",
                  placed ? "/" : "", misfit);
     return CTL_NOT_FINE;
@@ -122,7 +122,7 @@ static enum ctl_exit tell_end(const struct restore *r, const struct verify_repor
 static enum ctl_exit verify_backup(struct restore *r)
 {
     struct verify_report report = {.reason = ""};
-    enum err err = misfit_find(r->backup, NULL, &report);
+    enum err err = verify_report_find(r->backup, NULL, &report);
 
     if (interrupt_seen()) {
         ctl_complain("interrupted: nothing was restored");

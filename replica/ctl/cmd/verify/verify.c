@@ -95,7 +95,7 @@ static void print_json(const struct verified *v)
 static void print_verdict(const struct verified *v)
 {
     const char *plain = ctl_color(CTL_PLAIN);
-    char misfit[MISFIT_SIZE];
+    char misfit[VERIFY_REPORT_SIZE];
 
     if (is_good(v)) {
         printf("%sgood%s: every checksum, hash and signature fits\n", ctl_color(CTL_GOOD),
@@ -103,7 +103,7 @@ static void print_verdict(const struct verified *v)
         return;
     }
     if (v->err != ERR_OK)
-        misfit_format(&v->log, folder_of(v), misfit);
+        verify_report_format(&v->log, folder_of(v), misfit);
     else
         format_reason(v, misfit);
     printf("%sBAD%s: %s\n", ctl_color(CTL_BAD), plain, misfit);

@@ -5,8 +5,8 @@
 
 #include "replica/ctl/lib/history/progress.h"
 
-enum err misfit_find(const char *path, const struct public_key *own,
-                     struct verify_report *report)
+enum err verify_report_find(const char *path, const struct public_key *own,
+                            struct verify_report *report)
 {
     char folder[PATH_MAX + 8];
     struct disk *disk;
@@ -21,12 +21,12 @@ enum err misfit_find(const char *path, const struct public_key *own,
     return err;
 }
 
-void misfit_format(const struct verify_report *report, const char *folder,
-                   char out[MISFIT_SIZE])
+void verify_report_format(const struct verify_report *report, const char *folder,
+                          char out[VERIFY_REPORT_SIZE])
 {
     if (report->file[0] != '\0')
-        snprintf(out, MISFIT_SIZE, "%s/%s, offset %" PRIu64 ": %s", folder, report->file,
-                 report->offset, report->reason);
+        snprintf(out, VERIFY_REPORT_SIZE, "%s/%s, offset %" PRIu64 ": %s", folder,
+                 report->file, report->offset, report->reason);
     else
-        snprintf(out, MISFIT_SIZE, "%s", report->reason);
+        snprintf(out, VERIFY_REPORT_SIZE, "%s", report->reason);
 }
