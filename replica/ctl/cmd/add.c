@@ -114,7 +114,7 @@ static void tell_new(const struct answer *a, const char *meant)
 }
 
 static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
-                          const struct newcomer *newcomer)
+                          const struct unknown_name *newcomer)
 {
     char id[ID_HEX + 1];
 
@@ -137,7 +137,7 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
 static enum ctl_exit add_run(struct ctl *ctl)
 {
     struct answer answer = {.rep = {.status = STATUS_UNKNOWN}};
-    struct newcomer newcomer;
+    struct unknown_name newcomer;
     enum ctl_exit code = read_words(ctl, &answer.req);
 
     if (code != CTL_FINE)
@@ -146,7 +146,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    newcomer = newcomer_look(&ctl->node, ctl->words->arg[0]);
+    newcomer = unknown_name_look(&ctl->node, ctl->words->arg[0]);
     code = correct_ask(&answer.req, &answer.rep);
     return code == CTL_FINE ? tell(ctl, &answer, &newcomer) : code;
 }

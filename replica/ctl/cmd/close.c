@@ -19,7 +19,7 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
  * kind, so people have to compare those. This goes to standard error: scripts read the other line. */
 static void tell_unknown(struct ctl_node *node, const char *name)
 {
-    const struct newcomer newcomer = newcomer_look(node, name);
+    const struct unknown_name newcomer = unknown_name_look(node, name);
     const bool meant = newcomer.meant[0] != '\0';
 
     if (newcomer.is_new)

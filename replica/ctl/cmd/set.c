@@ -16,7 +16,7 @@ static const int64_t most = (int64_t)1 << 62; /* as the node has it */
 struct setting {
     const char *name, *reason;
     int64_t wanted, was;
-    struct newcomer newcomer;
+    struct unknown_name newcomer;
     struct msg_ask req;
     struct msg_answer rep; /* if there is a difference; of the last correction */
     int64_t left;          /* of the difference, beside that correction */
@@ -179,7 +179,7 @@ static enum ctl_exit set_run(struct ctl *ctl)
     }
     code = correct_read_total(ctl, setting.name, &setting.was);
     if (code == CTL_FINE && setting.was == 0)
-        setting.newcomer = newcomer_look(&ctl->node, setting.name);
+        setting.newcomer = unknown_name_look(&ctl->node, setting.name);
     if (code == CTL_FINE && setting.wanted != setting.was)
         code = add_difference(&setting);
     return code == CTL_FINE ? tell(ctl, &setting) : code;

@@ -38,7 +38,7 @@ static void rest(unsigned ms)
 
 static void tell_unknown(struct when *w)
 {
-    const struct newcomer newcomer = newcomer_look(w->live.node, w->name);
+    const struct unknown_name newcomer = unknown_name_look(w->live.node, w->name);
     const bool meant = newcomer.meant[0] != '\0';
 
     if (newcomer.is_new)

@@ -16,7 +16,8 @@ static const json_t *ask(struct ctl_node *node, json_t *request, json_t **reply)
 }
 
 /* Among the first thousand, which is all that the node gives at once. */
-static void find_meant(struct ctl_node *node, const char *name, struct newcomer *found)
+static void find_meant(struct ctl_node *node, const char *name,
+                       struct unknown_name *found)
 {
     json_t *reply;
     const json_t *list = ask(node, json_pack("{s:s}", "do", "counters"), &reply),
@@ -31,9 +32,9 @@ static void find_meant(struct ctl_node *node, const char *name, struct newcomer 
     json_decref(reply);
 }
 
-struct newcomer newcomer_look(struct ctl_node *node, const char *name)
+struct unknown_name unknown_name_look(struct ctl_node *node, const char *name)
 {
-    struct newcomer found = {.is_new = false};
+    struct unknown_name found = {.is_new = false};
     json_t *reply;
     const json_t *list = ask(
         node, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),

@@ -6,13 +6,13 @@
 #include "common/text/name.h"
 #include "replica/ctl/lib/ask.h"
 
-struct newcomer {
+struct unknown_name {
     bool is_new; /* false also if the node did not answer within a second */
     char meant[NAME_MAX_BYTES +
                1]; /* a counter that there is, with nearly that name; "": none */
 };
 
 /* Ask a running node. A counter that is retired is not new. */
-struct newcomer newcomer_look(struct ctl_node *node, const char *name);
+struct unknown_name unknown_name_look(struct ctl_node *node, const char *name);
 
 #endif
