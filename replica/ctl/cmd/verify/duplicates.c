@@ -20,10 +20,10 @@ struct scan {
     bool (*take)(struct scan *scan, const struct block *block, const struct op *op);
     /* Another node's checkpoint was taken over just before this place. False ends the reading. */
     bool (*adopt)(struct scan *scan, const struct wal_mark *behind);
-    struct doubled *report;
+    struct duplicates *report;
     uint64_t limit;
     struct wal_mark begin; /* numbers behind it are compared; LSN 0: all */
-    struct given given;    /* these numbers */
+    struct ranges given;   /* these numbers */
     struct counter *counters;
 };
 
@@ -138,16 +138,16 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
         scan->report->numbers += (uint64_t)move.to - (uint64_t)move.from;
     counter = find_counter(scan, op);
     return counter != NULL &&
-           given_add(&scan->given, counter->number, move.from, move.to);
+           ranges_add(&scan->given, counter->number, move.from, move.to);
 }
 
 /* Returns true if one of the numbers behind scan->begin was given twice, and reports it. */
 static bool find_double(struct scan *scan)
 {
-    struct doubled *report = scan->report;
+    struct duplicates *report = scan->report;
     uint64_t number;
 
-    report->found = given_find_double(&scan->given, &number, &report->number);
+    report->found = ranges_find_double(&scan->given, &number, &report->number);
     for (const struct counter *c = scan->counters; c != NULL && report->found;
          c = c->hh.next)
         if (c->number == number)
@@ -159,7 +159,7 @@ static bool begin_anew(struct scan *scan, const struct wal_mark *behind)
 {
     if (find_double(scan))
         return false;
-    given_clear(&scan->given);
+    ranges_clear(&scan->given);
     scan->begin = *behind;
     return true;
 }
@@ -171,7 +171,7 @@ static bool look_who_gave(struct scan *scan, const struct block *block,
                           const struct op *op)
 {
     const struct move move = move_of(op);
-    struct doubled *report = scan->report;
+    struct duplicates *report = scan->report;
 
     if (strlen(report->counter) != op->key_len ||
         memcmp(report->counter, op->key, op->key_len) != 0)
@@ -203,20 +203,20 @@ static void free_counters(struct scan *scan)
     }
 }
 
-enum err doubled_find(struct disk *disk, uint64_t limit, struct doubled *report)
+enum err duplicates_find(struct disk *disk, uint64_t limit, struct duplicates *report)
 {
     struct scan scan = {
         .take = add_move, .adopt = begin_anew, .report = report, .limit = limit};
     enum err err;
 
-    *report = (struct doubled){0};
+    *report = (struct duplicates){0};
     err = read_log(disk, &scan);
     if (err == ERR_OK && (report->found || find_double(&scan))) {
         scan.take = look_who_gave;
         scan.adopt = end_there;
         err = read_log(disk, &scan);
     }
-    given_clear(&scan.given);
+    ranges_clear(&scan.given);
     free_counters(&scan);
     return err;
 }

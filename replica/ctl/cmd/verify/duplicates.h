@@ -16,7 +16,7 @@
 #include "common/text/name.h"
 #include "replica/disk/disk.h"
 
-struct doubled {
+struct duplicates {
     uint64_t numbers;    /* that were checked */
     uint64_t taken_back; /* by corrections downwards */
     bool found;          /* a number was given twice, and the rest says which */
@@ -27,6 +27,6 @@ struct doubled {
 
 /* limit: as for verify_log(), which has found the log to be good. *report is filled in on ERR_OK.
  * Errors: those of wal_scan() */
-enum err doubled_find(struct disk *disk, uint64_t limit, struct doubled *report);
+enum err duplicates_find(struct disk *disk, uint64_t limit, struct duplicates *report);
 
 #endif

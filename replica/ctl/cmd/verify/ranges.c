@@ -6,7 +6,7 @@ enum { ENDS_MIN = 4096 };
 
 static int compare_ends(const void *a, const void *b)
 {
-    const struct given_end *x = a, *y = b;
+    const struct ranges_end *x = a, *y = b;
 
     if (x->counter != y->counter)
         return x->counter < y->counter ? -1 : 1;
@@ -14,14 +14,14 @@ static int compare_ends(const void *a, const void *b)
 }
 
 /* Sort the ends, and make one of those that are at the same number. */
-static void merge_ends(struct given *g)
+static void merge_ends(struct ranges *g)
 {
     size_t kept = 0, i = 0;
 
     if (g->count > 0)
         qsort(g->ends, g->count, sizeof *g->ends, compare_ends);
     while (i < g->count) {
-        struct given_end end = g->ends[i++];
+        struct ranges_end end = g->ends[i++];
 
         while (i < g->count && compare_ends(&end, &g->ends[i]) == 0)
             end.change += g->ends[i++].change;
@@ -32,10 +32,10 @@ static void merge_ends(struct given *g)
 }
 
 /* Half of the array is free afterwards, so that sorting takes n log n in all. */
-static bool make_room(struct given *g)
+static bool make_room(struct ranges *g)
 {
     size_t size = g->size == 0 ? ENDS_MIN : 2 * g->size;
-    struct given_end *ends;
+    struct ranges_end *ends;
 
     merge_ends(g);
     if (g->count < g->size / 2)
@@ -48,16 +48,16 @@ static bool make_room(struct given *g)
     return true;
 }
 
-bool given_add(struct given *g, uint64_t counter, int64_t from, int64_t to)
+bool ranges_add(struct ranges *g, uint64_t counter, int64_t from, int64_t to)
 {
     if (g->count + 2 > g->size && !make_room(g))
         return false;
-    g->ends[g->count++] = (struct given_end){counter, from, 1};
-    g->ends[g->count++] = (struct given_end){counter, to, -1};
+    g->ends[g->count++] = (struct ranges_end){counter, from, 1};
+    g->ends[g->count++] = (struct ranges_end){counter, to, -1};
     return true;
 }
 
-bool given_find_double(struct given *g, uint64_t *counter, int64_t *number)
+bool ranges_find_double(struct ranges *g, uint64_t *counter, int64_t *number)
 {
     int64_t times = 0;
 
@@ -74,8 +74,8 @@ bool given_find_double(struct given *g, uint64_t *counter, int64_t *number)
     return false;
 }
 
-void given_clear(struct given *g)
+void ranges_clear(struct ranges *g)
 {
     free(g->ends);
-    *g = (struct given){0};
+    *g = (struct ranges){0};
 }

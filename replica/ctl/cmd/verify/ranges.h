@@ -12,23 +12,23 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct given_end {
+struct ranges_end {
     uint64_t counter;
     int64_t at;     /* numbers above this one */
     int64_t change; /* were given so many times more often than those up to it */
 };
 
 /* Zero-initialised: no number was given. */
-struct given {
-    struct given_end *ends;
+struct ranges {
+    struct ranges_end *ends;
     size_t count, size;
 };
 
 /* A claim moved the counter's total. `counter` is the caller's name for it. False without memory. */
-bool given_add(struct given *g, uint64_t counter, int64_t from, int64_t to);
+bool ranges_add(struct ranges *g, uint64_t counter, int64_t from, int64_t to);
 /* Returns true if a number was given twice, and which: the lowest one of the lowest counter. */
-bool given_find_double(struct given *g, uint64_t *counter, int64_t *number);
+bool ranges_find_double(struct ranges *g, uint64_t *counter, int64_t *number);
 /* Forget all numbers, and free the memory. */
-void given_clear(struct given *g);
+void ranges_clear(struct ranges *g);
 
 #endif

@@ -16,7 +16,7 @@ enum { REASON_SIZE = 512 };
 struct verified {
     enum err err; /* ERR_OK, or ERR_CORRUPT: something does not fit */
     struct verify_report log;
-    struct doubled numbers; /* if the log fits */
+    struct duplicates numbers; /* if the log fits */
     enum past past;
     char folder
         [PATH_MAX]; /* in the archive, with the file that does not fit; "": it is in the log's own */
@@ -36,7 +36,7 @@ static const char *folder_of(const struct verified *v)
 
 static void format_reason(const struct verified *v, char out[REASON_SIZE])
 {
-    const struct doubled *d = &v->numbers;
+    const struct duplicates *d = &v->numbers;
 
     if (v->err != ERR_OK)
         snprintf(out, REASON_SIZE, "%s", v->log.reason);
@@ -110,7 +110,7 @@ static void print_verdict(const struct verified *v)
 }
 
 /* Of a log that fits. */
-static void print_numbers(const struct doubled *d)
+static void print_numbers(const struct duplicates *d)
 {
     if (d->taken_back > 0)
         printf("corrections took %" PRIu64 " numbers back; these may be given again\n",
@@ -149,7 +149,8 @@ static void print_report(const struct verified *v, double seconds)
 
 /* ---- reading ---- */
 
-static enum err verify_numbers(struct ctl *ctl, uint64_t limit, struct doubled *numbers)
+static enum err verify_numbers(struct ctl *ctl, uint64_t limit,
+                               struct duplicates *numbers)
 {
     enum past past;
     struct disk *disk;
@@ -157,7 +158,7 @@ static enum err verify_numbers(struct ctl *ctl, uint64_t limit, struct doubled *
 
     if (err != ERR_OK)
         return err;
-    err = doubled_find(disk, limit, numbers);
+    err = duplicates_find(disk, limit, numbers);
     progress_close(disk);
     return err;
 }

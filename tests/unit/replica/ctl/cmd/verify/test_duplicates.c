@@ -10,7 +10,7 @@
 
 static struct disk *disk;
 static struct wal *wal;
-static struct doubled report;
+static struct duplicates report;
 
 static enum err ignore(void *arg, const struct wal_frame *frame)
 {
@@ -87,7 +87,7 @@ static void log_note(uint64_t stream, uint64_t number, uint64_t epoch, const cha
 
 static void expect_none(uint64_t numbers)
 {
-    cr_assert_eq(doubled_find(disk, UINT64_MAX, &report), ERR_OK);
+    cr_assert_eq(duplicates_find(disk, UINT64_MAX, &report), ERR_OK);
     cr_expect_not(report.found);
     cr_expect_eq(report.numbers, numbers);
 }
@@ -97,7 +97,7 @@ static void expect_double(const char *counter, int64_t number, uint64_t stream0,
 {
     const struct id ids[] = {history_id(stream0), history_id(stream1)};
 
-    cr_assert_eq(doubled_find(disk, UINT64_MAX, &report), ERR_OK);
+    cr_assert_eq(duplicates_find(disk, UINT64_MAX, &report), ERR_OK);
     cr_assert(report.found);
     cr_expect_str_eq(report.counter, counter);
     cr_expect_eq(report.number, number);
@@ -184,7 +184,7 @@ Test(doubled, nothing_behind_the_limit_is_read)
     log_note(1, 2, 5, "hits", 10, 10);
     limit = wal_mark(wal).lsn;
     log_note(2, 2, 5, "hits", 10, 10);
-    cr_assert_eq(doubled_find(disk, limit, &report), ERR_OK);
+    cr_assert_eq(duplicates_find(disk, limit, &report), ERR_OK);
     cr_expect_not(report.found);
     cr_expect_eq(report.numbers, 10);
 }
@@ -193,5 +193,5 @@ Test(doubled, a_note_beyond_all_numbers_does_no_harm)
 {
     log_note(1, 2, 5, "hits", INT64_MIN + 1, INT64_MAX);
     log_note(1, 3, 5, "hits", INT64_MAX, INT64_MIN);
-    cr_expect_eq(doubled_find(disk, UINT64_MAX, &report), ERR_OK);
+    cr_expect_eq(duplicates_find(disk, UINT64_MAX, &report), ERR_OK);
 }

@@ -4,25 +4,25 @@
 
 #include "replica/ctl/cmd/verify/ranges.h"
 
-static struct given given;
+static struct ranges given;
 static uint64_t counter;
 static int64_t number;
 
 static void end(void)
 {
-    given_clear(&given);
+    ranges_clear(&given);
 }
 
 TestSuite(given, .fini = end);
 
 static void claim(uint64_t of, int64_t from, int64_t to)
 {
-    cr_assert(given_add(&given, of, from, to));
+    cr_assert(ranges_add(&given, of, from, to));
 }
 
 static bool find(void)
 {
-    return given_find_double(&given, &counter, &number);
+    return ranges_find_double(&given, &counter, &number);
 }
 
 Test(given, no_claims_give_no_number_twice)
