@@ -50,7 +50,7 @@ static bool read_until(const struct import *import, struct noted *n, struct msg_
     const uint64_t now_ms = clock_wall_ms();
     const bool utc = import->ctl->words->option[CTL_OPT_UTC] != NULL;
     uint64_t ends_ms = 0;
-    const char *wrong = moment_read(n->row.until.at, utc, now_ms, &ends_ms);
+    const char *wrong = datetime_read(n->row.until.at, utc, now_ms, &ends_ms);
 
     if (wrong != NULL)
         snprintf(n->wrong, sizeof n->wrong, "%.64s is not when it ends: %s",

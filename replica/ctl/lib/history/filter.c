@@ -16,7 +16,7 @@ static bool read_moment(const struct ctl *ctl, enum ctl_option option, bool *giv
     if (text == NULL)
         return true;
     fault =
-        moment_read(text, ctl->words->option[CTL_OPT_UTC] != NULL, clock_wall_ms(), ms);
+        datetime_read(text, ctl->words->option[CTL_OPT_UTC] != NULL, clock_wall_ms(), ms);
     if (fault != NULL)
         ctl_usage("--%s %.64s: %s", ctl_option_rows[option].name, text, fault);
     return fault == NULL;

@@ -255,7 +255,7 @@ static time_t today_of(time_t now, const struct typed *t, bool utc)
     return clock - clock % DAY_S;
 }
 
-static time_t moment_of(const struct typed *t, bool utc, time_t now)
+static time_t datetime_of(const struct typed *t, bool utc, time_t now)
 {
     struct tm tm = {.tm_year = t->year - 1900, .tm_mon = t->month - 1, .tm_mday = t->day};
     time_t wanted =
@@ -303,7 +303,7 @@ static bool read_seconds(const char *text, uint64_t *ms)
     return true;
 }
 
-const char *moment_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
+const char *datetime_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
 {
     struct typed typed = {.dated = false};
     char copy[TEXT_SIZE];
@@ -324,7 +324,7 @@ const char *moment_read(const char *text, bool utc, uint64_t now_ms, uint64_t *m
     fault = parse(copy, &typed);
     if (fault != NULL)
         return fault;
-    moment = moment_of(&typed, utc, (time_t)(now_ms / 1000));
+    moment = datetime_of(&typed, utc, (time_t)(now_ms / 1000));
     *ms = moment > 0 ? (uint64_t)moment * 1000 + typed.ms : 0;
     return NULL;
 }

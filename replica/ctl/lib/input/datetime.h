@@ -14,6 +14,6 @@
  * A local time that clocks leave out counts as the moment at which they are put forward; of two equal ones, the first
  * counts. now_ms and *ms are milliseconds since 1970. Returns NULL, or what is wrong with the text, as a part of a sentence;
  * *ms is then unchanged. */
-const char *moment_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+const char *datetime_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
 
 #endif
