@@ -74,12 +74,12 @@ enum verb {
     /* The id of these three is the call's. */
     VERB_LIMIT, /* `text` is Asterisk's name of the call */
     VERB_FREE,  /* without a name: all places of the call */
-    VERB_KEEP,  /* the call still lasts */
+    VERB_RENEW, /* the call still lasts */
     VERBS
 };
 
-/* A worker asks VERB_KEEP for each call with places every PLACE_KEEP_MS. The node frees a place after PLACE_KEPT_MS without one. */
-enum { PLACE_KEEP_MS = 10 * 1000, PLACE_KEPT_MS = 30 * 1000 };
+/* A worker asks VERB_RENEW for each call with places every LEASE_RENEW_MS. The node frees a place after LEASE_TTL_MS without one. */
+enum { LEASE_RENEW_MS = 10 * 1000, LEASE_TTL_MS = 30 * 1000 };
 
 /* What is known of a number. The words for people and dialplans are status_name()'s. */
 enum status {

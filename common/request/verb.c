@@ -136,7 +136,7 @@ const struct verb_row verb_rows[VERBS] = {
                    .counts = true,
                    .refuse_name = refuse_limit,
                    .places = {[OPTION_OF] = IN_CALL}},
-    [VERB_KEEP] = {.number = VERB_KEEP, .name = "keep", .for_calls = true},
+    [VERB_RENEW] = {.number = VERB_RENEW, .name = "keep", .for_calls = true},
 };
 
 /* What people write for an option. */
@@ -206,7 +206,7 @@ static bool read_digits(const char *text, size_t len, int64_t most, int64_t *num
     return len > 0 && *number <= most;
 }
 
-const char *verb_read_places(const char *text, size_t len, int64_t *max)
+const char *verb_read_slots(const char *text, size_t len, int64_t *max)
 {
     return read_digits(text, len, INT32_MAX, max)
                ? NULL

@@ -89,7 +89,7 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
                              struct msg_ask *ask);
 
 /* Read the MAX of `limit NAME=MAX`. Returns NULL, or what was expected. */
-const char *verb_read_places(const char *text, size_t len, int64_t *max);
+const char *verb_read_slots(const char *text, size_t len, int64_t *max);
 
 /* A count with `of` or `for` is one of a quota. True if that takes the option; the text says what is wrong with others. */
 bool verb_quota_takes(enum verb_option option);

@@ -170,7 +170,7 @@ static enum err keep_value(struct compiler *c, struct step_draft *s, struct word
     size_t len;
 
     if (s->step->asks == VERB_LIMIT && word_fixed(value, &text, &len) &&
-        (expected = verb_read_places(text, len, &max)) != NULL)
+        (expected = verb_read_slots(text, len, &max)) != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\": %s", (int)len, text,
                                expected);
     if (word_fixed(value, &text, &len))

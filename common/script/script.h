@@ -120,7 +120,7 @@ enum script_verb {
     SCRIPT_COUNT,
     SCRIPT_GET,
     SCRIPT_NOTES,  /* recall, remember, forget */
-    SCRIPT_PLACES, /* limit, free */
+    SCRIPT_LIMITS, /* limit, free */
     SCRIPT_DIALPLAN,
     SCRIPT_STREAM_FILE,
     SCRIPT_SAY_NUMBER,
@@ -142,7 +142,7 @@ struct script_step {
      * not come out empty, if it was given. */
     struct script_text option[VERB_OPTIONS];
     enum verb asks;                 /* the verb of its question; 0: it has none */
-    const struct script_text *note; /* SCRIPT_NOTES, SCRIPT_PLACES: the names */
+    const struct script_text *note; /* SCRIPT_NOTES, SCRIPT_LIMITS: the names */
     size_t notes; /* how many; 0: the arguments of AGI() say all of it */
     /* In milliseconds. wait: that long. Others: what the command may take beyond command-time, which is Asterisk's wait for a
      * key, and no limit (UINT_MAX) for exec. */
@@ -157,7 +157,7 @@ struct script_step {
 /* True if call/step_args.h reads the step. */
 static inline bool script_step_says(const struct script_step *step)
 {
-    return step->verb == SCRIPT_NOTES || step->verb == SCRIPT_PLACES;
+    return step->verb == SCRIPT_NOTES || step->verb == SCRIPT_LIMITS;
 }
 
 struct script_steps {
@@ -171,7 +171,7 @@ struct script {
     struct script_text counter;          /* for a URL that names none */
     const struct script_slot *slot;
     size_t slots;
-    bool has_places, runs_dialplan; /* it has a step SCRIPT_PLACES; SCRIPT_DIALPLAN */
+    bool has_limits, runs_dialplan; /* it has a step SCRIPT_LIMITS; SCRIPT_DIALPLAN */
 };
 
 #endif

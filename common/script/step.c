@@ -29,7 +29,7 @@ static enum err compile_hangup(struct compiler *c, struct step_draft *s)
 
 static enum err compile_places(struct compiler *c, struct step_draft *s)
 {
-    c->script->has_places = c->numbered = true;
+    c->script->has_limits = c->numbered = true;
     return ask_notes(c, s);
 }
 
@@ -37,7 +37,7 @@ static enum err compile_dialplan(struct compiler *c, struct step_draft *s)
 {
     (void)s;
     c->script->runs_dialplan = true;
-    return c->script->has_places
+    return c->script->has_limits
                ? ERR_OK
                : compiler_refuse(
                      c, ERR_MALFORMED,
@@ -213,12 +213,12 @@ static const struct step_row {
      .asks = VERB_FORGET,
      .compile = ask_notes},
     {.name = "limit",
-     .verb = SCRIPT_PLACES,
+     .verb = SCRIPT_LIMITS,
      .most = 1,
      .asks = VERB_LIMIT,
      .compile = compile_places},
     {.name = "free",
-     .verb = SCRIPT_PLACES,
+     .verb = SCRIPT_LIMITS,
      .most = SCRIPT_NOTES_MAX,
      .asks = VERB_FREE,
      .compile = compile_places},

@@ -251,7 +251,7 @@ static json_t *json_limits(const struct core *core)
         json_array_append_new(
             list,
             json_pack("{s:s, s:b, s:b, s:I, s:I, s:o, s:o}", "name", l->name, "quota",
-                      l->is_quota, "keyed", l->keyed, "places", (json_int_t)l->places,
+                      l->is_quota, "keyed", l->keyed, "places", (json_int_t)l->slots_used,
                       "max", (json_int_t)l->max, "refused", control_json_u64(l->refused),
                       "refused_at_ms",
                       l->refused > 0 ? control_json_u64(l->refused_ms) : json_null()));

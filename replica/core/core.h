@@ -188,16 +188,16 @@ const char *core_crowded(const struct core *core, uint8_t component, size_t *cou
 struct core_limit {
     const char *name; /* good until the state changes */
     bool is_quota;
-    bool keyed;     /* it was last asked with an `of`, so max is that of one key */
-    int64_t places; /* in use at all nodes; 0 for a quota */
-    int64_t max;    /* as it was last asked; 0: none */
+    bool keyed;         /* it was last asked with an `of`, so max is that of one key */
+    int64_t slots_used; /* in use at all nodes; 0 for a quota */
+    int64_t max;        /* as it was last asked; 0: none */
     /* How many callers this node has refused since its start, and when the last one, by the wall clock. */
     uint64_t refused, refused_ms;
 };
 /* Write those that are in use or were lately, `size` at most. Returns how many. */
 size_t core_limits(const struct core *core, struct core_limit *limits, size_t size);
 /* The places in use of the limit with this name; 0 if there is none. */
-int64_t core_places(const struct core *core, const char *name, size_t len);
+int64_t core_slots_used(const struct core *core, const char *name, size_t len);
 
 struct core_figures {
     struct id cluster, stream;

@@ -32,7 +32,7 @@ void core_set_members(struct core *core, size_t members, uint8_t reads);
 void core_set_least_read(struct core *core, uint8_t reads);
 /* What this node tells its peers that it reads. */
 uint8_t core_reads(const struct core *core);
-/* silent: the members that have not been heard for PLACE_KEPT_MS, as 1 << their place in core_trust(). Their calls' places are free
+/* silent: the members that have not been heard for LEASE_TTL_MS, as 1 << their place in core_trust(). Their calls' places are free
  * meanwhile. met_all: this run has caught up with each member at some time. */
 void core_set_presence(struct core *core, uint32_t silent, bool met_all);
 /* False until each member has spoken since the start. Until then this node cannot tell by which spelling of a number the others

@@ -112,7 +112,7 @@ uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
         if (peer->here || peer->agreement.here_ms == 0)
             peer->agreement.here_ms = now_ms;
         /* It is here for PEERS_SILENT_MS after its last word. */
-        if (now_ms - peer->agreement.here_ms >= PLACE_KEPT_MS - PEERS_SILENT_MS)
+        if (now_ms - peer->agreement.here_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
             silent |= UINT32_C(1) << i;
         met = met && peer->agreement.met;
         all = earlier(all, peer->agreement.agreed);

@@ -66,7 +66,7 @@ static void add_named(const struct control_view *view, const char *name, json_t 
     else
         json_array_append_new(
             list, json_pack("{s:s, s:I}", "name", name, "total",
-                            (json_int_t)core_places(view->core, name, strlen(name))));
+                            (json_int_t)core_slots_used(view->core, name, strlen(name))));
     json_decref(reply);
 }
 

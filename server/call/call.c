@@ -36,7 +36,7 @@ void call_free(struct call *call)
     free(call->why);
     free(call->said);
     free(call->key);
-    places_free(call->places);
+    limit_step_free(call->limit);
     free(call);
 }
 
@@ -119,12 +119,12 @@ static enum begun begin_said(struct call *call, const struct script_step *step,
     if (!step_args_begin(call, step, unix_s))
         return mistaken(call);
     switch (step->verb == SCRIPT_NOTES ? notes_next(call, &line)
-                                       : places_next(call, &line)) {
+                                       : limit_step_next(call, &line)) {
     case NEXT_ASK:
         return begin_question(call, todo);
     case NEXT_TELL:
         begin_telling(call, &line, todo);
-        call->listens = step->verb == SCRIPT_PLACES;
+        call->listens = step->verb == SCRIPT_LIMITS;
         return BEGUN;
     case NEXT_DONE:
         return DONE;
@@ -196,7 +196,7 @@ static enum begun begin_step(struct call *call, const struct script_step *step,
     case SCRIPT_GET:
         return begin_get(call, step, unix_s, todo);
     case SCRIPT_NOTES:
-    case SCRIPT_PLACES:
+    case SCRIPT_LIMITS:
         return begin_said(call, step, unix_s, todo);
     case SCRIPT_DIALPLAN:
         return begin_dialplan(call, todo);
@@ -290,8 +290,8 @@ static void told(struct call *call, const struct agi_response *r, int64_t unix_s
         close_call(call, CALL_END_HANGUP, todo);
         return;
     }
-    if (listens && steps_of(call)->step[call->step].verb == SCRIPT_PLACES)
-        places_heard(call, r);
+    if (listens && steps_of(call)->step[call->step].verb == SCRIPT_LIMITS)
+        limit_step_heard(call, r);
     else if (listens)
         dialplan_heard(call, r);
     advance(call, unix_s, todo);
@@ -496,7 +496,8 @@ void call_answered(struct call *call, const struct msg_answer *answer, int64_t u
     if (call->state != ASKING)
         return;
     if (script_step_says(&steps_of(call)->step[call->step])) {
-        (call->said->verb->for_calls ? places_answered : notes_answered)(call, answer);
+        (call->said->verb->for_calls ? limit_step_answered : notes_answered)(call,
+                                                                             answer);
         advance(call, unix_s, todo);
         return;
     }

@@ -44,16 +44,16 @@ static void put_number(struct agi_command *c, int64_t number)
 
 static void put_command(const struct call *call, struct agi_command *c)
 {
-    const struct places *p = call->places;
+    const struct limit_step *p = call->limit;
 
     switch ((enum stage)p->stage) {
     case MARK:
     case UNMARK:
         agi_puts(c, "SET VARIABLE ");
-        places_put_variable(call, c);
+        limit_step_put_variable(call, c);
         agi_puts(c, " \"");
         if (p->stage == MARK)
-            places_put_mark(p, c);
+            limit_step_put_mark(p, c);
         agi_puts(c, "\"");
         break;
     case WHERE:
@@ -97,7 +97,7 @@ static void put_command(const struct call *call, struct agi_command *c)
     }
 }
 
-static void forget_command(struct places *p)
+static void forget_command(struct limit_step *p)
 {
     free(p->command);
     p->command = NULL;
@@ -106,7 +106,7 @@ static void forget_command(struct places *p)
 
 enum dialplan_next dialplan_next(struct call *call, struct agi_text *line)
 {
-    struct places *p = call->places;
+    struct limit_step *p = call->limit;
     struct agi_command c;
 
     if (p == NULL || !p->any || p->joined || p->stage == DONE)
@@ -133,7 +133,7 @@ static enum stage give_up(struct call *call, enum stage next, const char *why)
 /* Begin a command for a later stage, or go on with it. Without memory it has no room. */
 static struct agi_command later_begin(const struct call *call)
 {
-    const struct places *p = call->places;
+    const struct limit_step *p = call->limit;
     char *room = malloc(call->command_max);
     struct agi_command c =
         agi_command_of(room, room != NULL ? call->command_max - 1U : 0);
@@ -144,7 +144,7 @@ static struct agi_command later_begin(const struct call *call)
 }
 
 /* Keep it in as many bytes as it has. False without memory, or if Asterisk would not take it. */
-static bool later_end(struct places *p, const struct agi_command *c)
+static bool later_end(struct limit_step *p, const struct agi_command *c)
 {
     forget_command(p);
     p->command = c->err == ERR_OK ? malloc(c->len) : NULL;
@@ -159,7 +159,7 @@ static bool later_end(struct places *p, const struct agi_command *c)
 static enum stage heard_where(struct call *call, const struct agi_response *r)
 {
     enum { PRIORITY, ARGC, CONTEXT, EXTEN, FIELDS };
-    struct places *p = call->places;
+    struct limit_step *p = call->limit;
     struct agi_text field[FIELDS];
     struct agi_command c;
 
@@ -167,7 +167,8 @@ static enum stage heard_where(struct call *call, const struct agi_response *r)
     if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &p->priority) ||
         p->priority < 0 || p->priority >= PARKED)
         return give_up(call, CONFESS, "Asterisk does not say where it stands");
-    if (places_misleads_gosub(&field[CONTEXT]) || places_misleads_gosub(&field[EXTEN]))
+    if (limit_step_misleads_gosub(&field[CONTEXT]) ||
+        limit_step_misleads_gosub(&field[EXTEN]))
         return give_up(call, CONFESS, "its extension has a comma or a bracket");
     if (!agi_number(field[ARGC].at, field[ARGC].len, &p->args) || p->args < 0)
         p->args = 0;
@@ -194,7 +195,7 @@ static bool add_word(struct call *call, const char *before, const struct agi_tex
     agi_puts(&c, " \"");
     agi_put_escaped(&c, word->at, word->len);
     agi_puts(&c, "\"");
-    return later_end(call->places, &c);
+    return later_end(call->limit, &c);
 }
 
 static enum stage heard_run(struct call *call, const struct agi_response *r)
@@ -237,7 +238,7 @@ static enum stage heard_whose(struct call *call, const struct agi_response *r)
 
 static enum stage next_stage(struct call *call, const struct agi_response *r)
 {
-    switch ((enum stage)call->places->stage) {
+    switch ((enum stage)call->limit->stage) {
     case MARK:
         return WHERE;
     case WHERE:
@@ -276,5 +277,5 @@ static enum stage next_stage(struct call *call, const struct agi_response *r)
 
 void dialplan_heard(struct call *call, const struct agi_response *r)
 {
-    call->places->stage = (uint8_t)next_stage(call, r);
+    call->limit->stage = (uint8_t)next_stage(call, r);
 }

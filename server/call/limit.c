@@ -16,57 +16,58 @@ static uint8_t keep(char *to, size_t size, const struct agi_text *text)
     return (uint8_t)len;
 }
 
-bool places_misleads_gosub(const struct agi_text *name)
+bool limit_step_misleads_gosub(const struct agi_text *name)
 {
     return name->len > 0 && (memchr(name->at, ',', name->len) != NULL ||
                              memchr(name->at, '(', name->len) != NULL);
 }
 
-bool places_begin(struct call *call, const struct agi_env *env)
+bool limit_step_begin(struct call *call, const struct agi_env *env)
 {
-    struct places *p;
+    struct limit_step *p;
 
-    if (!call->script->has_places)
+    if (!call->script->has_limits)
         return true;
-    p = call->places = calloc(1, sizeof *p);
+    p = call->limit = calloc(1, sizeof *p);
     if (p == NULL)
         return false;
     p->thread_len = keep(p->thread, sizeof p->thread, &env->value[AGI_THREADID]);
     p->channel_len = keep(p->channel, sizeof p->channel, &env->value[AGI_CHANNEL]);
-    p->misleads = places_misleads_gosub(&env->value[AGI_EXTENSION]) ||
-                  places_misleads_gosub(&env->value[AGI_CONTEXT]);
+    p->misleads = limit_step_misleads_gosub(&env->value[AGI_EXTENSION]) ||
+                  limit_step_misleads_gosub(&env->value[AGI_CONTEXT]);
     return true;
 }
 
-void places_free(struct places *places)
+void limit_step_free(struct limit_step *limit)
 {
-    if (places != NULL)
-        free(places->command);
-    free(places);
+    if (limit != NULL)
+        free(limit->command);
+    free(limit);
 }
 
 /* ---- the channel variable ---- */
 
-void places_put_variable(const struct call *call, struct agi_command *c)
+void limit_step_put_variable(const struct call *call, struct agi_command *c)
 {
     agi_puts(c, "TALLY_PLACES_");
     agi_puts(c, call->limits->node_mark);
 }
 
 /* ID/THREAD. A transfer can copy the variable to another channel, which does not run in this connection's thread. */
-void places_put_mark(const struct places *places, struct agi_command *c)
+void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c)
 {
     for (size_t i = 0; i < ID_BYTES; i++) {
         char hex[3];
 
-        snprintf(hex, sizeof hex, "%02x", places->id.byte[i]);
+        snprintf(hex, sizeof hex, "%02x", limit->id.byte[i]);
         agi_puts(c, hex);
     }
     agi_puts(c, "/");
-    agi_put_escaped(c, places->thread, places->thread_len);
+    agi_put_escaped(c, limit->thread, limit->thread_len);
 }
 
-static bool read_mark(const struct places *p, const struct agi_text *mark, struct id *id)
+static bool read_mark(const struct limit_step *p, const struct agi_text *mark,
+                      struct id *id)
 {
     static const char digits[16] = "0123456789abcdef";
     enum { HEX = 2 * ID_BYTES };
@@ -95,7 +96,7 @@ static bool ask_where(struct call *call, struct agi_text *line)
     if (!command_begin(call, &c))
         return false;
     agi_puts(&c, "GET FULL VARIABLE \"${");
-    places_put_variable(call, &c);
+    limit_step_put_variable(call, &c);
     agi_puts(
         &c,
         "}|${MACRO_DEPTH}|${DIALEDPEERNUMBER:0:1}|${DIALSTATUS:0:1}${BLINDTRANSFER:0:1}${ATTENDEDTRANSFER:0:1}|"
@@ -111,7 +112,7 @@ static bool is_text(const struct agi_text *text, const char *word)
 /* Asterisk does not say that Dial() runs a subroutine. But the channel is one that Dial() has made, it has neither dialled nor been
  * transferred, and its outermost subroutine returns to priority 1. The second half of a Local channel runs a dialplan of its own.
  * Source: apps/app_dial.c, dial_exec_full(); apps/app_stack.c, gosub_run(). */
-static bool is_dials_subroutine(const struct places *p,
+static bool is_dials_subroutine(const struct limit_step *p,
                                 const struct agi_text field[FIELDS])
 {
     const bool is_local_end =
@@ -124,9 +125,9 @@ static bool is_dials_subroutine(const struct places *p,
            (is_text(&field[outermost], "1") || outermost == FIELDS - 1);
 }
 
-void places_heard(struct call *call, const struct agi_response *r)
+void limit_step_heard(struct call *call, const struct agi_response *r)
 {
-    struct places *p = call->places;
+    struct limit_step *p = call->limit;
     struct agi_text field[FIELDS];
     struct id id = {{0}};
 
@@ -166,10 +167,10 @@ static enum step_next deny_extension(struct call *call)
 
 static enum step_next ask_limit(struct call *call)
 {
-    const struct places *p = call->places;
+    const struct limit_step *p = call->limit;
     const struct text *value = &call->said->value;
     struct msg_ask *ask = &call->out.ask;
-    const char *expected = verb_read_places(value->at, value->len, &ask->max);
+    const char *expected = verb_read_slots(value->at, value->len, &ask->max);
     char given[NAME_MAX_BYTES + 32];
 
     ask->text = (struct msg_text){p->channel, p->channel_len};
@@ -185,9 +186,9 @@ static enum step_next ask_limit(struct call *call)
     return p->misleads ? deny_extension(call) : NEXT_ASK;
 }
 
-enum step_next places_next(struct call *call, struct agi_text *line)
+enum step_next limit_step_next(struct call *call, struct agi_text *line)
 {
-    const struct places *p = call->places;
+    const struct limit_step *p = call->limit;
     const struct step_args *said = call->said;
 
     if (said->next == 0)
@@ -217,10 +218,10 @@ static const char *blame(enum status status)
     }
 }
 
-void places_answered(struct call *call, const struct msg_answer *answer)
+void limit_step_answered(struct call *call, const struct msg_answer *answer)
 {
     const struct msg_ask *ask = &call->out.ask;
-    struct places *p = call->places;
+    struct limit_step *p = call->limit;
 
     if (ask->verb == VERB_LIMIT && ask->max > 0 && status_has_number(answer->status)) {
         p->id = answer->id;

@@ -7,10 +7,13 @@
 #define SERVER_CALL_LIMIT_H
 #include "server/call/step_args.h"
 
-enum { PLACE_THREAD_MAX = 24, PLACE_CHANNEL_MAX = 80 }; /* bytes that are kept of these */
+enum {
+    LIMIT_STEP_THREAD_MAX = 24,
+    LIMIT_STEP_CHANNEL_MAX = 80
+}; /* bytes that are kept of these */
 
 /* What a call knows about its places. */
-struct places {
+struct limit_step {
     struct id id;      /* zero until a question is answered, or the call joins */
     bool asked;        /* Asterisk was asked where the call stands */
     bool joined;       /* another connection keeps the places */
@@ -24,25 +27,25 @@ struct places {
     size_t command_len;
 
     uint8_t thread_len, channel_len;
-    char thread[PLACE_THREAD_MAX], channel[PLACE_CHANNEL_MAX];
+    char thread[LIMIT_STEP_THREAD_MAX], channel[LIMIT_STEP_CHANNEL_MAX];
 };
 
 /* Set call->places, if the script has steps about places. False without memory. */
-bool places_begin(struct call *call, const struct agi_env *env);
-void places_free(struct places *places);
+bool limit_step_begin(struct call *call, const struct agi_env *env);
+void limit_step_free(struct limit_step *limit);
 
-/* After step_args_begin(). With NEXT_TELL, give Asterisk's response to places_heard(). */
-enum step_next places_next(struct call *call, struct agi_text *line);
-void places_heard(struct call *call, const struct agi_response *r);
+/* After step_args_begin(). With NEXT_TELL, give Asterisk's response to limit_step_heard(). */
+enum step_next limit_step_next(struct call *call, struct agi_text *line);
+void limit_step_heard(struct call *call, const struct agi_response *r);
 /* The answer's id is zero if none came. */
-void places_answered(struct call *call, const struct msg_answer *answer);
+void limit_step_answered(struct call *call, const struct msg_answer *answer);
 
 /* Asterisk joins the words of GOSUB, and splits them again at commas and brackets, quoted or not. So a caller who dials "0123,7" would
  * choose priority 7. Source: apps/app_stack.c, handle_gosub(). */
-bool places_misleads_gosub(const struct agi_text *name);
+bool limit_step_misleads_gosub(const struct agi_text *name);
 
 /* Write the name of the channel variable, and what it is to hold. */
-void places_put_variable(const struct call *call, struct agi_command *c);
-void places_put_mark(const struct places *places, struct agi_command *c);
+void limit_step_put_variable(const struct call *call, struct agi_command *c);
+void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c);
 
 #endif

@@ -78,7 +78,7 @@ static enum err take_variables(struct call *call, const struct agi_env *env)
 
     if (err == ERR_OK)
         err = step_args_read_arguments(call, env);
-    if (err == ERR_OK && !places_begin(call, env))
+    if (err == ERR_OK && !limit_step_begin(call, env))
         err = ERR_MEMORY;
     if (err != ERR_OK)
         return err;

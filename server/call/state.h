@@ -38,9 +38,9 @@ struct call {
     size_t scanned;  /* agi_env_parse()'s */
     char *long_line; /* a command that does not fit out.line, until it is answered */
     char *why; /* what failed last, in WHY_MAX bytes; NULL: nothing has failed yet */
-    const char *blamed;     /* the script in which that was */
-    struct step_args *said; /* step_args.h; NULL most of the time */
-    struct places *places;  /* limit.h; NULL if the script has no step about them */
+    const char *blamed;       /* the script in which that was */
+    struct step_args *said;   /* step_args.h; NULL most of the time */
+    struct limit_step *limit; /* limit.h; NULL if the script has no step about them */
     char *key; /* the `of` of a count or get, in OF_MAX_BYTES; NULL: there was none */
     int64_t number, total; /* of the last count or get; if has_number */
     int64_t say_most;      /* the largest number that Asterisk can say to this caller */

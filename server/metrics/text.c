@@ -139,7 +139,7 @@ static void put_limits(FILE *to, const struct gauges_totals *v, const char *name
 
 static int64_t places_of(const struct core_limit *limit)
 {
-    return limit->is_quota ? -1 : limit->places;
+    return limit->is_quota ? -1 : limit->slots_used;
 }
 
 static int64_t max_of(const struct core_limit *limit)

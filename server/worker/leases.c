@@ -6,7 +6,7 @@ void leases_add(struct leases *leases, struct call_leases *call, uint64_t now_ms
 {
     if (call->due_ms != 0)
         return;
-    call->due_ms = now_ms + PLACE_KEEP_MS;
+    call->due_ms = now_ms + LEASE_RENEW_MS;
     DL_APPEND(leases->first, call);
 }
 
@@ -42,7 +42,7 @@ void leases_renew(struct leases *leases, struct asks *asks, uint64_t now_ms)
         take_out(leases, call);
         leases_add(leases, call, now_ms);
         if (asks_connected(asks))
-            tell(asks, call, VERB_KEEP, now_ms);
+            tell(asks, call, VERB_RENEW, now_ms);
     }
 }
 

@@ -1,5 +1,5 @@
 /* server/worker/leases.h: the connections of a worker whose calls have places of limits. The state process frees a place that nobody names
- * for PLACE_KEPT_MS, so the worker names each such call every PLACE_KEEP_MS. No I/O, no clock. */
+ * for LEASE_TTL_MS, so the worker names each such call every LEASE_RENEW_MS. No I/O, no clock. */
 #ifndef SERVER_WORKER_LEASES_H
 #define SERVER_WORKER_LEASES_H
 #include "server/worker/asks.h"

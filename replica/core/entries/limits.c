@@ -276,7 +276,7 @@ static void keep_places(const struct core *core, const struct msg_ask *ask)
 static void look_or_keep(const struct core *core, const struct msg_ask *ask,
                          struct msg_answer *answer)
 {
-    if (ask->verb != VERB_KEEP) {
+    if (ask->verb != VERB_RENEW) {
         look(core, ask, answer);
         return;
     }
@@ -392,7 +392,7 @@ static void look_at(struct core *core, struct lease *lease)
 /* NULL: no share has waited for long enough. A dropped one is still here if its key had more entries than were dropped. */
 static struct lease *find_due(const struct core *core, const struct limit_index *s)
 {
-    const uint64_t wait_ms[QUEUES] = {[QUEUE_SLOTS] = PLACE_KEPT_MS,
+    const uint64_t wait_ms[QUEUES] = {[QUEUE_SLOTS] = LEASE_TTL_MS,
                                       [QUEUE_COUNTS] = core_quota_ids_ms(core),
                                       [QUEUE_DROPPED] = LOOK_MS};
 
@@ -479,7 +479,7 @@ static struct core_limit figures_of(const struct core *core,
     return (struct core_limit){.name = name->key + 1,
                                .is_quota = is_quota,
                                .keyed = name->keyed,
-                               .places =
+                               .slots_used =
                                    is_quota ? 0 : add_up(core, name, name->sums).amount,
                                .max = name->max,
                                .refused = name->refused,
@@ -499,12 +499,12 @@ size_t core_limits(const struct core *core, struct core_limit *limits, size_t si
     return count;
 }
 
-int64_t core_places(const struct core *core, const char *name, size_t len)
+int64_t core_slots_used(const struct core *core, const char *name, size_t len)
 {
     const struct limit_name *found =
         limit_index_name(limit_index_of(state_of(core)), LEASE_SLOT, name, len);
 
-    return found != NULL ? figures_of(core, found).places : 0;
+    return found != NULL ? figures_of(core, found).slots_used : 0;
 }
 
 /* True if this count or get is one of a quota, and not of a counter. */
@@ -521,7 +521,7 @@ static bool is_quota(const struct core *core, const struct msg_ask *ask)
 const struct component limits_component = {
     .name = "limits",
     .store = &limit_index_store,
-    .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_KEEP]},
+    .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_RENEW]},
     .reads = READS_LIMITS,
     .takes = is_quota,
     .look = look_or_keep,

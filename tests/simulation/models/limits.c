@@ -16,7 +16,7 @@ enum {
     TURN_MS = 200,
     QUOTA_MS = 20 * 1000,
     /* A node notices silence after 5 s, and its messages may be on their way for some more. */
-    SILENT_MS = PLACE_KEPT_MS + 20 * 1000,
+    SILENT_MS = LEASE_TTL_MS + 20 * 1000,
     FREED_MS = 60 * 1000, /* after the last fault */
     MORE = 3,             /* callers beyond the places, in the last check */
 };
@@ -273,7 +273,7 @@ static struct call *new_call(struct sim_limits *l, unsigned limit)
     l->calls++;
     *call = (struct call){.node = node,
                           .limit = limit,
-                          .keep_ms = c->now_ms + PLACE_KEEP_MS,
+                          .keep_ms = c->now_ms + LEASE_RENEW_MS,
                           .ends_ms = c->now_ms + rng_wide(&l->rng, 1, 8 * l->call_ms)};
     rng_bytes(&l->rng, &call->id, sizeof call->id);
     return call;
@@ -304,9 +304,9 @@ static void keep(struct sim_limits *l, struct call *call)
     /* A process that stands still finds the question when it goes on. */
     if (member_runs(m) && !answers(m))
         return;
-    call->keep_ms = l->cluster->now_ms + PLACE_KEEP_MS;
+    call->keep_ms = l->cluster->now_ms + LEASE_RENEW_MS;
     if (answers(m))
-        node_get(m->process, &(struct msg_ask){.verb = VERB_KEEP, .id = call->id},
+        node_get(m->process, &(struct msg_ask){.verb = VERB_RENEW, .id = call->id},
                  &answer);
 }
 
@@ -378,7 +378,7 @@ static void stall(struct sim_limits *l)
 {
     struct cluster *c = l->cluster;
     struct member *m = c->member[rng_below(&l->rng, c->plan.nodes)];
-    const uint64_t ms = rng_between(&l->rng, PLACE_KEPT_MS, 3 * (uint64_t)PLACE_KEPT_MS);
+    const uint64_t ms = rng_between(&l->rng, LEASE_TTL_MS, 3 * (uint64_t)LEASE_TTL_MS);
 
     if (m->process == NULL) {
         m->off_until_ms = c->now_ms + ms;

@@ -101,7 +101,7 @@ static const struct exchange {
       .max = 1,
       .text = TEXT("PJSIP/7")},
      {.status = STATUS_FINAL}},
-    {"keep", {.verb = VERB_KEEP, .id = {{10}}}, {.status = STATUS_FINAL}},
+    {"keep", {.verb = VERB_RENEW, .id = {{10}}}, {.status = STATUS_FINAL}},
     {"full",
      {.verb = VERB_LIMIT,
       .id = {{11}},

@@ -64,7 +64,7 @@ static enum status take(size_t node, uint64_t call, int64_t max)
 
 static int64_t in_use(size_t node)
 {
-    return core_places(core_at(node), "trunk", 5);
+    return core_slots_used(core_at(node), "trunk", 5);
 }
 
 /* Let time pass, while a worker of this node names these calls. */
@@ -72,12 +72,12 @@ static void last(uint64_t ms, size_t node, uint64_t first, uint64_t calls)
 {
     struct msg_answer answer;
 
-    for (uint64_t passed = 0; passed < ms; passed += PLACE_KEEP_MS) {
+    for (uint64_t passed = 0; passed < ms; passed += LEASE_RENEW_MS) {
         for (uint64_t call = first; call < first + calls; call++)
             core_look(core_at(node),
-                      &(struct msg_ask){.verb = VERB_KEEP, .id = history_id(call)},
+                      &(struct msg_ask){.verb = VERB_RENEW, .id = history_id(call)},
                       &answer);
-        cluster_run(c, least(PLACE_KEEP_MS, ms - passed));
+        cluster_run(c, least(LEASE_RENEW_MS, ms - passed));
     }
 }
 
@@ -129,9 +129,9 @@ Test(limits, a_place_lasts_while_its_call_is_named_and_30_s_longer)
     begin(NODES, 1);
     cr_assert_eq(take(0, 1, 2), STATUS_FINAL);
     cr_assert_eq(take(0, 2, 2), STATUS_FINAL);
-    last(PLACE_KEPT_MS - 2000, 0, 1, 1);
+    last(LEASE_TTL_MS - 2000, 0, 1, 1);
     cr_expect_eq(in_use(1), 2);
-    last(4 * (uint64_t)PLACE_KEPT_MS, 0, 1, 1);
+    last(4 * (uint64_t)LEASE_TTL_MS, 0, 1, 1);
     cr_expect_eq(in_use(1), 1);
     cr_expect_eq(take(2, 3, 2), STATUS_FINAL);
 }
@@ -142,12 +142,12 @@ Test(limits, in_a_cut_both_sides_say_PROVISIONAL_and_count_the_others_places_for
     cr_assert_eq(take(2, 1, 1), STATUS_FINAL);
     cut(2, true);
     cr_expect_eq(take(2, 2, 2), STATUS_PROVISIONAL);
-    last(PLACE_KEPT_MS - 3000, 2, 1, 2);
+    last(LEASE_TTL_MS - 3000, 2, 1, 2);
     cr_expect_eq(take(0, 3, 1), STATUS_DENIED);
     last(6000, 2, 1, 2);
     cr_expect_eq(take(0, 4, 1), STATUS_PROVISIONAL);
     cut(2, false);
-    last(PLACE_KEEP_MS, 2, 1, 2);
+    last(LEASE_RENEW_MS, 2, 1, 2);
     cr_expect_eq(in_use(0), 3, "no call is ended for it");
     cr_expect_eq(take(0, 4, 1), STATUS_PROVISIONAL, "and none is refused what it has");
     cr_expect_eq(take(1, 5, 3), STATUS_DENIED);
