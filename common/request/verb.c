@@ -70,30 +70,30 @@ const struct verb_row verb_rows[VERBS] = {
                     .writes = true,
                     .counts = true,
                     .refuse_name = refuse_counter,
-                    .places = {[OPTION_BY] = EVERYWHERE,
-                               [OPTION_ID] = EVERYWHERE,
-                               [OPTION_TAG] = EVERYWHERE,
-                               [OPTION_WAIT] = IN_CALL,
-                               [OPTION_LATE] = IN_CALL,
-                               [OPTION_ONCE] = EVERYWHERE,
-                               [OPTION_VOTE] = EVERYWHERE,
-                               [OPTION_MAX] = EVERYWHERE,
-                               [OPTION_OF] = EVERYWHERE,
-                               [OPTION_FOR] = EVERYWHERE}},
+                    .contexts = {[OPTION_BY] = EVERYWHERE,
+                                 [OPTION_ID] = EVERYWHERE,
+                                 [OPTION_TAG] = EVERYWHERE,
+                                 [OPTION_WAIT] = IN_CALL,
+                                 [OPTION_LATE] = IN_CALL,
+                                 [OPTION_ONCE] = EVERYWHERE,
+                                 [OPTION_VOTE] = EVERYWHERE,
+                                 [OPTION_MAX] = EVERYWHERE,
+                                 [OPTION_OF] = EVERYWHERE,
+                                 [OPTION_FOR] = EVERYWHERE}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
                   .subject = "name",
                   .words = "[COUNTER]",
                   .counts = true,
                   .refuse_name = refuse_counter,
-                  .places = {[OPTION_OF] = EVERYWHERE}},
+                  .contexts = {[OPTION_OF] = EVERYWHERE}},
     [VERB_RECALL] = {.number = VERB_RECALL,
                      .name = "recall",
                      .subject = "name",
                      .words = "[NOTE...]",
                      .noun = "note",
                      .refuse_name = note_refuse_name,
-                     .places = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
+                     .contexts = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
     [VERB_REMEMBER] = {.number = VERB_REMEMBER,
                        .name = "remember",
                        .subject = "name",
@@ -104,9 +104,9 @@ const struct verb_row verb_rows[VERBS] = {
                        .has_value = true,
                        .refuse_name = note_refuse_name,
                        .denied = note_denied,
-                       .places = {[OPTION_OF] = EVERYWHERE,
-                                  [OPTION_FOR] = EVERYWHERE,
-                                  [OPTION_IF] = EVERYWHERE}},
+                       .contexts = {[OPTION_OF] = EVERYWHERE,
+                                    [OPTION_FOR] = EVERYWHERE,
+                                    [OPTION_IF] = EVERYWHERE}},
     [VERB_FORGET] = {.number = VERB_FORGET,
                      .name = "forget",
                      .subject = "name",
@@ -115,7 +115,7 @@ const struct verb_row verb_rows[VERBS] = {
                      .writes = true,
                      .refuse_name = note_refuse_name,
                      .denied = note_denied,
-                     .places = {[OPTION_OF] = EVERYWHERE}},
+                     .contexts = {[OPTION_OF] = EVERYWHERE}},
     [VERB_LIMIT] = {.number = VERB_LIMIT,
                     .name = "limit",
                     .words = "[LIMIT=MAX]",
@@ -126,7 +126,7 @@ const struct verb_row verb_rows[VERBS] = {
                     .has_value = true,
                     .counts = true,
                     .refuse_name = refuse_limit,
-                    .places = {[OPTION_OF] = IN_CALL}},
+                    .contexts = {[OPTION_OF] = IN_CALL}},
     [VERB_FREE] = {.number = VERB_FREE,
                    .name = "free",
                    .words = "[LIMIT...]",
@@ -135,7 +135,7 @@ const struct verb_row verb_rows[VERBS] = {
                    .writes = true,
                    .counts = true,
                    .refuse_name = refuse_limit,
-                   .places = {[OPTION_OF] = IN_CALL}},
+                   .contexts = {[OPTION_OF] = IN_CALL}},
     [VERB_RENEW] = {.number = VERB_RENEW, .name = "keep", .for_calls = true},
 };
 
@@ -152,10 +152,10 @@ static const struct {
     {"timeout", OPTION_WAIT},
 };
 
-bool verb_takes(const struct verb_row *verb, enum verb_place place,
+bool verb_takes(const struct verb_row *verb, enum verb_context context,
                 enum verb_option option)
 {
-    return (verb->places[option] & place) != 0;
+    return (verb->contexts[option] & context) != 0;
 }
 
 bool verb_quota_takes(enum verb_option option)
@@ -316,14 +316,14 @@ const char verb_not_of_quotas[] =
     "a count with of or for takes by, id and max, and no other option";
 const char verb_lacks_once[] = "this needs once, which says who is counted once";
 
-void verb_refuse(enum verb_place place, enum verb_option option,
+void verb_refuse(enum verb_context context, enum verb_option option,
                  const struct voter_text *text, const char *expected,
                  char error[VERB_ERROR_SIZE])
 {
     const char *name = verb_options[option].name;
     int cited = (int)text_cut(text->at, text->len, CITED_MAX);
 
-    switch (place) {
+    switch (context) {
     case IN_CALL:
         snprintf(error, VERB_ERROR_SIZE, "%s=%.*s: %s", name, cited, text->at, expected);
         break;
@@ -391,7 +391,7 @@ static const char *read_of(struct verb_given *given, struct msg_ask *ask)
 }
 
 /* False: error says what is wrong. */
-static bool read_given(enum verb_place place, enum verb_option option,
+static bool read_given(enum verb_context context, enum verb_option option,
                        struct verb_given *given, struct msg_ask *ask,
                        char error[VERB_ERROR_SIZE])
 {
@@ -410,7 +410,7 @@ static bool read_given(enum verb_place place, enum verb_option option,
     else
         expected = verb_read_option(option, text->at, text->len, ask);
     if (expected != NULL)
-        verb_refuse(place, option, text, expected, error);
+        verb_refuse(context, option, text, expected, error);
     return expected == NULL;
 }
 
@@ -424,7 +424,7 @@ static const char *refuse_name(const struct verb_row *verb, const struct voter_t
     return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
 }
 
-static bool read_name(const struct verb_row *verb, enum verb_place place,
+static bool read_name(const struct verb_row *verb, enum verb_context context,
                       const struct voter_text *name, struct msg_ask *ask,
                       char error[VERB_ERROR_SIZE])
 {
@@ -435,7 +435,7 @@ static bool read_name(const struct verb_row *verb, enum verb_place place,
         ask->name_len = (uint8_t)name->len;
         return true;
     }
-    if (place == IN_REQUEST)
+    if (context == IN_REQUEST)
         snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb->subject, expected);
     else
         snprintf(error, VERB_ERROR_SIZE, "%.80s: %s", name->at, expected);
@@ -443,7 +443,7 @@ static bool read_name(const struct verb_row *verb, enum verb_place place,
 }
 
 /* What a note is to hold. */
-static bool read_value(enum verb_place place, const struct voter_text *value,
+static bool read_value(enum verb_context context, const struct voter_text *value,
                        struct msg_ask *ask, char error[VERB_ERROR_SIZE])
 {
     if (value->at != NULL && note_text_valid(value->at, value->len)) {
@@ -451,11 +451,11 @@ static bool read_value(enum verb_place place, const struct voter_text *value,
         return true;
     }
     snprintf(error, VERB_ERROR_SIZE, "%s: %s",
-             place == IN_REQUEST ? "\"value\"" : "the value", NOTE_EXPECTED_TEXT);
+             context == IN_REQUEST ? "\"value\"" : "the value", NOTE_EXPECTED_TEXT);
     return false;
 }
 
-bool verb_read(const struct verb_row *verb, enum verb_place place,
+bool verb_read(const struct verb_row *verb, enum verb_context context,
                struct verb_given *given, struct msg_ask *ask, char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *vote = &given->option[OPTION_VOTE];
@@ -466,22 +466,22 @@ bool verb_read(const struct verb_row *verb, enum verb_place place,
     *ask = verb->number == VERB_COUNT
                ? (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1}
                : (struct msg_ask){.verb = verb->number};
-    if (!read_name(verb, place, &given->name, ask, error) ||
-        (verb->has_value && !read_value(place, &given->value, ask, error)))
+    if (!read_name(verb, context, &given->name, ask, error) ||
+        (verb->has_value && !read_value(context, &given->value, ask, error)))
         return false;
     if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
-        verb_refuse(place, OPTION_VOTE, vote, verb_lacks_once, error);
+        verb_refuse(context, OPTION_VOTE, vote, verb_lacks_once, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
         if (given->option[o].at == NULL || verb_quota_takes(o))
             continue;
-        verb_refuse(place, o, &given->option[o], verb_not_of_quotas, error);
+        verb_refuse(context, o, &given->option[o], verb_not_of_quotas, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (o != OPTION_ONCE && !read_given(place, o, given, ask, error))
+        if (o != OPTION_ONCE && !read_given(context, o, given, ask, error))
             return false;
-    return read_given(place, OPTION_ONCE, given, ask,
+    return read_given(context, OPTION_ONCE, given, ask,
                       error); /* The vote's name is good. */
 }

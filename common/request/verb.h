@@ -11,7 +11,7 @@
 #include "common/request/voter.h"
 
 /* Where people write an option. */
-enum verb_place {
+enum verb_context {
     IN_CALL = 1,    /* step = count hits by=5, and AGI(agi://HOST/count,hits,by=5) */
     IN_REQUEST = 2, /* {"do": "count", "counter": "hits", "by": 5} */
     IN_CTL = 4,     /* tallyctl count hits --by 5 */
@@ -58,8 +58,8 @@ struct verb_row {
     const char *(*refuse_name)(const char *name, size_t len);
     /* What STATUS_DENIED means, for programs and people. Counts have replica/control/count.c for that. */
     const char *denied;
-    /* Where each option is offered: enum verb_place; 0: nowhere. */
-    uint8_t places[VERB_OPTIONS];
+    /* Where each option is offered: enum verb_context; 0: nowhere. */
+    uint8_t contexts[VERB_OPTIONS];
 };
 extern const struct verb_row verb_rows[VERBS]; /* by enum verb */
 
@@ -69,7 +69,7 @@ static inline bool verb_writes(uint8_t verb)
     return verb < VERBS && verb_rows[verb].writes;
 }
 
-bool verb_takes(const struct verb_row *verb, enum verb_place place,
+bool verb_takes(const struct verb_row *verb, enum verb_context context,
                 enum verb_option option);
 
 /* The option of this name, whatever letters are capital ones. VERB_OPTIONS: none. */
@@ -99,7 +99,7 @@ extern const char verb_not_of_quotas[];
 extern const char verb_lacks_once[];
 
 /* "by=0: expected a number from 1 to 2147483647", as that place writes options. `text` is what was given. */
-void verb_refuse(enum verb_place place, enum verb_option option,
+void verb_refuse(enum verb_context context, enum verb_option option,
                  const struct voter_text *text, const char *expected,
                  char error[VERB_ERROR_SIZE]);
 
@@ -111,7 +111,7 @@ struct verb_given {
 };
 
 /* Read all of a question. *ask points into *given, and to its texts. False: error says what is wrong. */
-bool verb_read(const struct verb_row *verb, enum verb_place place,
+bool verb_read(const struct verb_row *verb, enum verb_context context,
                struct verb_given *given, struct msg_ask *ask,
                char error[VERB_ERROR_SIZE]);
 

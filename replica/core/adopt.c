@@ -172,17 +172,18 @@ static bool order_own(struct core *core, const struct core *old)
 /* Of blocks that only the checkpoint has, the requests are not known: the memory reaches back to behind them. */
 static void move_reach(struct core *core, const struct core *old)
 {
-    struct own_place reach = core_move_place(core, old, requests_reach(old->requests));
+    struct own_position reach =
+        core_translate_position(core, old, requests_reach(old->requests));
 
     for (size_t i = 0; i < core->streams.own_count; i++) {
         const struct stream_end *end = &core->streams.own[i]->end;
-        struct own_place place = {i + 1, end->position.number};
+        struct own_position place = {i + 1, end->position.number};
 
         if (end->position.number > core_held(old, &end->position.stream) &&
-            !MUTANT(keep_reach) && own_place_before(reach, place))
+            !MUTANT(keep_reach) && own_position_before(reach, place))
             reach = place;
     }
-    if (own_place_before(requests_reach(core->requests), reach))
+    if (own_position_before(requests_reach(core->requests), reach))
         requests_set_reach(core->requests, reach);
 }
 
@@ -245,7 +246,7 @@ enum err core_adopt_requests(struct core *core, const struct core *old, size_t r
         request->item = core_item_here(core, request->item);
         if (request->item == NULL)
             return ERR_NOT_FOUND;
-        request->place = core_move_place(core, old, request->place);
+        request->place = core_translate_position(core, old, request->place);
         if (!MUTANT(forget_moved))
             move_request(core, old, request);
     }
@@ -269,7 +270,7 @@ static void move_waits(struct core *core, const struct core *old, struct waits *
     for (size_t i = 0; i < from->count; i++) {
         struct wait *wait = &from->list[from->first + i];
 
-        wait->place = core_move_place(core, old, wait->place);
+        wait->place = core_translate_position(core, old, wait->place);
         if (wait->ask == NULL)
             wait->item = core_item_here(core, wait->item);
         assert(wait->ask != NULL || wait->item != NULL);

@@ -17,18 +17,18 @@ bool core_awaits_agreement(const struct core *core)
 }
 
 /* Of a stream that forks, nobody can say who holds it. */
-static bool is_frozen(const struct core *core, struct own_place place)
+static bool is_frozen(const struct core *core, struct own_position place)
 {
     return place.stream > 0 && place.stream <= core->streams.own_count &&
            core->streams.own[place.stream - 1]->frozen;
 }
 
 /* Without peers there is nobody else to write. */
-static bool is_agreed(const struct core *core, struct own_place place,
-                      struct own_place agreed)
+static bool is_agreed(const struct core *core, struct own_position place,
+                      struct own_position agreed)
 {
     return core->trusted_count == 0 || MUTANT(agree_alone) ||
-           (!own_place_before(agreed, place) && !is_frozen(core, place));
+           (!own_position_before(agreed, place) && !is_frozen(core, place));
 }
 
 bool core_has_left(const struct core *core, const struct public_key *key)
@@ -68,7 +68,7 @@ bool core_all_alike(const struct core *core)
     return core->trusted_count == 0 || core->alike;
 }
 
-bool core_agreed(struct core *core, struct own_place here, struct own_place all,
+bool core_agreed(struct core *core, struct own_position here, struct own_position all,
                  bool alike)
 {
     const struct wait *first = waits_first(&core->settling);

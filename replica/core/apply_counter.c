@@ -4,7 +4,7 @@
 #include "replica/core/parts.h"
 
 void core_remember(struct core *core, const struct op *op, struct item *item,
-                   struct own_place place)
+                   struct own_position place)
 {
     struct request request = {.id = op->id,
                               .item = item,
@@ -20,11 +20,12 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
 
 /* What a peer gave back of a stream that this disk has lost is before everything that this node knows of itself: its
  * ids are known, but tell nothing of how far back the memory reaches. */
-static struct own_place place_of(const struct origin *from)
+static struct own_position place_of(const struct origin *from)
 {
     const uint64_t own = from->stream->own;
 
-    return own > 0 ? (struct own_place){own, from->at.number} : (struct own_place){0};
+    return own > 0 ? (struct own_position){own, from->at.number}
+                   : (struct own_position){0};
 }
 
 /* True if this node took a count back in a life of which its disk knows nothing, and holds the count. */

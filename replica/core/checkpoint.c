@@ -99,18 +99,18 @@ enum err core_decode_state(struct core *core, struct reader *r, size_t items)
 /* All but the requests, of which there are so many. */
 static void encode_own_head(const struct core *core, struct writer *w, size_t requests)
 {
-    struct own_place reach = requests_reach(core->requests);
+    struct own_position reach = requests_reach(core->requests);
 
     /* Those that are left out are forgotten after a restart. */
     for (size_t left = requests_count(core->requests); left > requests; left--) {
         const struct request *out =
             requests_at(core->requests, requests_count(core->requests) - left);
 
-        if (own_place_before(reach, out->place))
+        if (own_position_before(reach, out->place))
             reach = out->place;
     }
     if (MUTANT(forget_reach))
-        reach = (struct own_place){0};
+        reach = (struct own_position){0};
     streams_encode_own(&core->streams, w);
     write_varint(w, reach.stream);
     write_varint(w, reach.number);
@@ -354,7 +354,7 @@ static enum err decode_tail(struct core *core, struct reader *r, struct item **l
 
 enum err core_decode_own(struct core *core, struct reader *r)
 {
-    struct own_place reach;
+    struct own_position reach;
     size_t items = counters_count(core_counters(core));
     struct item **list = items_in_order(core, items);
     enum err err = list != NULL ? streams_decode_own(&core->streams, r) : ERR_MEMORY;
@@ -363,7 +363,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
     reach.stream = read_varint(r);
     reach.number = read_varint(r);
     count = read_varint(r);
-    if (err == ERR_OK && (r->bad || !core_has_place(core, reach)))
+    if (err == ERR_OK && (r->bad || !core_has_position(core, reach)))
         err = ERR_MALFORMED;
     for (uint64_t i = 0; i < count && err == ERR_OK; i++) {
         struct request request = {.state = NUMBER_OF_STREAM};
@@ -376,7 +376,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
         request.place.stream = read_varint(r);
         request.place.number = read_varint(r);
         /* A repeat of what is not written waits for that; it must not wait for ever. */
-        if (r->bad || item >= items || !core_has_place(core, request.place)) {
+        if (r->bad || item >= items || !core_has_position(core, request.place)) {
             err = ERR_MALFORMED;
             break;
         }
@@ -389,7 +389,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
         err = decode_tail(core, r, list, items, count);
     free(list);
     /* A smaller memory than the one that was saved has forgotten more. */
-    if (own_place_before(requests_reach(core->requests), reach))
+    if (own_position_before(requests_reach(core->requests), reach))
         requests_set_reach(core->requests, reach);
     return err == ERR_OK && r->bad ? ERR_MALFORMED : err;
 }

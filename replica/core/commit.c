@@ -123,7 +123,7 @@ enum err core_seal(struct core *core, uint64_t wall_ms, const uint8_t **bytes,
     return ERR_OK;
 }
 
-enum status core_place_status(const struct core *core, struct own_place place)
+enum status core_place_status(const struct core *core, struct own_position place)
 {
     if (place.stream == 0 || place.stream > core->streams.own_count)
         return core_status(core);
@@ -160,7 +160,7 @@ static bool is_first_copied(const struct core *core, const struct request *first
         const struct position *end = &core->streams.own[i]->end.position;
 
         if (vote_origin(&end->stream) == first->place.stream)
-            return core_is_copied(core, (struct own_place){i + 1, end->number});
+            return core_is_copied(core, (struct own_position){i + 1, end->number});
     }
     return true;
 }
@@ -353,7 +353,7 @@ bool core_copies_to_be_had(const struct core *core)
     return core->copies <= 1 || (core->nodes >= core->copies && !core->lags);
 }
 
-bool core_is_copied(const struct core *core, struct own_place place)
+bool core_is_copied(const struct core *core, struct own_position place)
 {
     return core->copies <= 1 || MUTANT(skip_copies) ||
            (place.stream > 0 &&

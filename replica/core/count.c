@@ -8,17 +8,17 @@
 
 /* The place in this node's own history that a worker had heard of. False if this log does not hold it. */
 static bool find_heard(const struct core *core, const struct position *heard,
-                       struct own_place *place)
+                       struct own_position *place)
 {
     const struct stream *stream;
 
-    *place = (struct own_place){0};
+    *place = (struct own_position){0};
     if (id_is_zero(&heard->stream))
         return true;
     stream = streams_find(&core->streams, &heard->stream);
     if (stream == NULL || stream->own == 0 || heard->number > stream->end.position.number)
         return false;
-    *place = (struct own_place){stream->own, heard->number};
+    *place = (struct own_position){stream->own, heard->number};
     return true;
 }
 
@@ -27,12 +27,12 @@ static bool find_heard(const struct core *core, const struct position *heard,
  * that position: then it was wiped or restored, and may have forgotten the count. Voters are never forgotten. */
 static bool memory_reaches(const struct core *core, const struct msg_ask *req)
 {
-    struct own_place place;
+    struct own_position place;
 
     if (MUTANT(ignore_heard))
         return true;
     return find_heard(core, &req->heard, &place) &&
-           (req->votes || !own_place_before(place, requests_reach(core->requests)));
+           (req->votes || !own_position_before(place, requests_reach(core->requests)));
 }
 
 /* True if another request was counted under this id. A request that is sent again may meet its own count, which then stands
@@ -40,10 +40,10 @@ static bool memory_reaches(const struct core *core, const struct msg_ask *req)
 static bool is_repeat(const struct core *core, const struct request *known,
                       const struct msg_ask *req)
 {
-    struct own_place heard;
+    struct own_position heard;
 
     return !req->resent || (find_heard(core, &req->heard, &heard) &&
-                            !own_place_before(heard, known->place));
+                            !own_position_before(heard, known->place));
 }
 
 /* A voter may ask for another candidate, and is counted for the first one. */
@@ -54,12 +54,12 @@ static bool is_same(const struct request *known, const struct msg_ask *req)
             memcmp(known->item->key, req->name, req->name_len) == 0);
 }
 
-struct own_place core_gathering_place(const struct core *core)
+struct own_position core_gathering_place(const struct core *core)
 {
     const struct stream *own = streams_find(&core->streams, &core->config.stream);
 
-    return (struct own_place){own != NULL ? own->own : core->streams.own_count + 1,
-                              core->sealed_end.position.number + 1};
+    return (struct own_position){own != NULL ? own->own : core->streams.own_count + 1,
+                                 core->sealed_end.position.number + 1};
 }
 
 /* How it waits for a FINAL number: as the request says, or this node. */
@@ -121,7 +121,8 @@ static enum core_verdict repeat(struct core *core, const struct request *known,
         return repeat_known(core, first, &wait, rep);
     if (known->state == NUMBER_GONE)
         return refuse(rep, STATUS_UNKNOWN); /* Also if it is forgotten meanwhile. */
-    if (own_place_before(core_last_place(core), known->place) && !MUTANT(answer_unsynced))
+    if (own_position_before(core_last_position(core), known->place) &&
+        !MUTANT(answer_unsynced))
         return waits_add(&core->unwritten_waits, &wait)
                    ? CORE_WAITS
                    : refuse(rep, STATUS_UNKNOWN); /* It may yet be counted. */
@@ -301,7 +302,7 @@ static enum core_verdict count(struct core *core, const struct msg_ask *req,
         return refuse(rep, STATUS_UNAVAILABLE);
     known = requests_find(core->requests, &wait.id);
     if (known != NULL && MUTANT(count_again) &&
-        own_place_before(core_last_place(core), known->place))
+        own_position_before(core_last_position(core), known->place))
         known = NULL;
     if (known != NULL)
         return repeat(core, known, req, ticket, rep);

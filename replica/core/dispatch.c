@@ -53,7 +53,7 @@ enum core_verdict core_await_again(struct core *core, const struct msg_ask *ask,
 {
     const struct stream *stream = streams_find(&core->streams, &at->stream);
     /* Of what was asked at another node, nobody says here who holds it. */
-    const struct own_place place = {
+    const struct own_position place = {
         stream != NULL && stream->own > 0 ? stream->own : UINT64_MAX, at->number};
     struct wait wait = {.ticket = ticket, .asked = ask->id, .place = place};
 

@@ -35,7 +35,7 @@ void core_hear_note(struct core *core, const struct op *op);
 void core_keep_block(struct core *core, const struct stream_end *end);
 /* An op of this node's own, in a block of the present epoch that stands there. False without memory. */
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_place place);
+                   struct own_position place);
 /* `leaving` is about to be forgotten; NULL: none is. */
 void core_forget_claim(struct core *core, struct request *leaving);
 /* The request was counted in that epoch; 0: in none, or no number is to come for it. */

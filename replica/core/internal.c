@@ -97,15 +97,15 @@ struct final *core_final(const struct core *core)
     return core->final;
 }
 
-struct own_place core_last_place(const struct core *core)
+struct own_position core_last_position(const struct core *core)
 {
     const struct stream *own = streams_last_own(&core->streams);
 
-    return own == NULL ? (struct own_place){0}
-                       : (struct own_place){own->own, own->end.position.number};
+    return own == NULL ? (struct own_position){0}
+                       : (struct own_position){own->own, own->end.position.number};
 }
 
-bool core_has_place(const struct core *core, struct own_place place)
+bool core_has_position(const struct core *core, struct own_position place)
 {
     const struct streams *s = &core->streams;
 
@@ -121,8 +121,9 @@ struct item *core_item_here(const struct core *core, const struct item *item)
                                                    item->key_len);
 }
 
-struct own_place core_move_place(const struct core *core, const struct core *old,
-                                 struct own_place place)
+struct own_position core_translate_position(const struct core *core,
+                                            const struct core *old,
+                                            struct own_position place)
 {
     const struct id *id;
 

@@ -53,20 +53,21 @@ struct requests *core_shared_requests(const struct core *core);
 void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
 /* Where this node's own history ends. */
-struct own_place core_last_place(const struct core *core);
+struct own_position core_last_position(const struct core *core);
 /* True if a copied machine went on from the same place as this node's stream: one of the two streams is its, and the log does not
  * tell which. */
 bool core_may_be_a_copys(const struct core *core, const struct stream *stream);
 /* Whether a block stands there, or it is before everything. */
-bool core_has_place(const struct core *core, struct own_place place);
+bool core_has_position(const struct core *core, struct own_position place);
 
 /* ---- going over to another core ---- */
 
 /* The same counter in this core. const is for those who only look. NULL: it has none. */
 struct item *core_item_here(const struct core *core, const struct item *item);
 /* A place in the old one's order of this node's streams, in the new one's. */
-struct own_place core_move_place(const struct core *core, const struct core *old,
-                                 struct own_place place);
+struct own_position core_translate_position(const struct core *core,
+                                            const struct core *old,
+                                            struct own_position place);
 
 /* ---- the block that gathers ---- */
 

@@ -119,9 +119,9 @@ struct core {
     bool again_changed;
     bool lags;             /* copies came too late, and have not caught up since */
     struct waits settling; /* answers that wait until all members agree */
-    struct own_place agreed_here, agreed; /* see core_agreed() */
-    bool alike, told;                     /* told: members are known */
-    uint32_t silent;                      /* see core_set_presence() */
+    struct own_position agreed_here, agreed; /* see core_agreed() */
+    bool alike, told;                        /* told: members are known */
+    uint32_t silent;                         /* see core_set_presence() */
     bool met_all;
     uint8_t least_read;       /* see core_set_least_read() */
     struct waits numbered;    /* answers that wait for a FINAL number */
@@ -151,7 +151,7 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
                            const struct origin *from);
 /* The answer to a request of this node's own, for when it is asked again. */
 void core_remember(struct core *core, const struct op *op, struct item *item,
-                   struct own_place place);
+                   struct own_position place);
 
 /* ---- apply.c ---- */
 
@@ -203,9 +203,9 @@ void core_answer_settling(struct core *core, core_reply_fn *reply, void *arg);
 /* ---- commit.c ---- */
 
 /* What a number is that was said there. */
-enum status core_place_status(const struct core *core, struct own_place place);
+enum status core_place_status(const struct core *core, struct own_position place);
 /* Do enough nodes hold a block of this node's own, which is durable here? */
-bool core_is_copied(const struct core *core, struct own_place place);
+bool core_is_copied(const struct core *core, struct own_position place);
 /* True if the caller is not to hear a PROVISIONAL number. */
 bool core_takes_final_only(const struct core *core, const struct wait *wait);
 /* What a caller hears whose request was counted at another node, or here long ago: `first` is that count. */
@@ -222,7 +222,7 @@ bool core_add_wait(struct core *core, struct wait *wait);
 /* ---- count.c ---- */
 
 /* The place that the block which gathers will have in this node's own history. */
-struct own_place core_gathering_place(const struct core *core);
+struct own_position core_gathering_place(const struct core *core);
 
 /* ---- checkpoint.c ---- */
 

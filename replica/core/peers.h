@@ -179,7 +179,7 @@ bool core_copies_to_be_had(const struct core *core);
 
 /* Say how far they agree on this node's blocks. here: the members that are heard; all: also those that are away. alike: all members
  * are heard, and lack nothing that this node holds. Returns true if core_answer() has something to give. */
-bool core_agreed(struct core *core, struct own_place here, struct own_place all,
+bool core_agreed(struct core *core, struct own_position here, struct own_position all,
                  bool alike);
 /* True if an answer waits for that. */
 bool core_awaits_agreement(const struct core *core);

@@ -8,15 +8,15 @@
 /* A HAVE waits so long for what this node lacks. It may never come: then a later HAVE takes its place. */
 enum { LACKS_MS = 1000 };
 
-static const struct own_place everything = {UINT64_MAX, UINT64_MAX};
+static const struct own_position everything = {UINT64_MAX, UINT64_MAX};
 
 /* How far the peer holds this node's own history. */
-static struct own_place held_by(const struct streams *streams, struct peer *peer)
+static struct own_position held_by(const struct streams *streams, struct peer *peer)
 {
     const struct stream *last = streams_last_own(streams);
 
     if (last == NULL)
-        return (struct own_place){0};
+        return (struct own_position){0};
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
         const struct stream *stream =
@@ -24,9 +24,9 @@ static struct own_place held_by(const struct streams *streams, struct peer *peer
 
         if (stream != NULL && stream->own > 0 && stream != last && !stream->frozen &&
             copies_of(peer, stream) < stream->end.position.number)
-            return (struct own_place){0};
+            return (struct own_position){0};
     }
-    return (struct own_place){last->own, copies_of(peer, last)};
+    return (struct own_position){last->own, copies_of(peer, last)};
 }
 
 /* What the peer's last HAVE comes to. */
@@ -72,12 +72,12 @@ static void forget_held(const struct core *core, struct agreement *a)
 
 void agreement_heard(struct peer *peer, const struct core *core)
 {
-    const struct own_place held = held_by(core_streams(core), peer);
+    const struct own_position held = held_by(core_streams(core), peer);
 
     peer->agreement.newer = true;
-    if (own_place_before(held, peer->agreement.held)) /* It has lost its disk. */
+    if (own_position_before(held, peer->agreement.held)) /* It has lost its disk. */
         peer->agreement.held = held;
-    if (own_place_before(held, peer->agreement.agreed))
+    if (own_position_before(held, peer->agreement.agreed))
         peer->agreement.agreed = held;
 }
 
@@ -93,15 +93,15 @@ static void look(const struct core *core, struct peer *peer, uint64_t now_ms)
     }
 }
 
-static struct own_place earlier(struct own_place a, struct own_place b)
+static struct own_position earlier(struct own_position a, struct own_position b)
 {
-    return own_place_before(a, b) ? a : b;
+    return own_position_before(a, b) ? a : b;
 }
 
 uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    struct own_place here = everything, all = everything;
+    struct own_position here = everything, all = everything;
     uint32_t silent = 0;
     bool alike = true, met = true;
 

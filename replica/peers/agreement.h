@@ -17,10 +17,10 @@ enum { AGREEMENT_LACKS = 8 };
 
 /* With one peer. Zero-initialised is none. */
 struct agreement {
-    struct own_place agreed; /* up to this place of this node's own history */
+    struct own_position agreed; /* up to this place of this node's own history */
     /* As an earlier HAVE said: the peer held this node's blocks up to there, and of other streams these blocks, which this node
      * lacked. */
-    struct own_place held;
+    struct own_position held;
     struct position lacks[AGREEMENT_LACKS];
     size_t count;
     uint64_t heard_ms; /* when that was looked at */

@@ -5,12 +5,12 @@
 #include <stdint.h>
 
 /* This node's streams are counted from 1, in the order in which they were written. {0, 0}: before everything. */
-struct own_place {
+struct own_position {
     uint64_t stream;
     uint64_t number; /* of the block */
 };
 
-static inline bool own_place_before(struct own_place a, struct own_place b)
+static inline bool own_position_before(struct own_position a, struct own_position b)
 {
     return a.stream < b.stream || (a.stream == b.stream && a.number < b.number);
 }

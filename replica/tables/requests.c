@@ -11,7 +11,7 @@
 struct requests {
     size_t size;            /* of the ring; the table has twice as many places */
     uint64_t added, oldest; /* ever; the ring index is the number modulo size */
-    struct own_place reach;
+    struct own_position reach;
     uint32_t *table; /* ring index + 1; 0: free */
     struct request ring[];
 };
@@ -92,7 +92,7 @@ static void forget_oldest(struct requests *r)
 
     assert(r->table[hole] != 0);
     /* A stream of ours that a peer gave back after a restore comes late, with an early place. */
-    if (own_place_before(r->reach, gone->place))
+    if (own_position_before(r->reach, gone->place))
         r->reach = gone->place;
     if (r->table[hole] != index + 1)
         return; /* The same id came again behind it. */
@@ -128,12 +128,12 @@ struct request *requests_add(struct requests *r, const struct request *request)
     return &r->ring[index];
 }
 
-struct own_place requests_reach(const struct requests *r)
+struct own_position requests_reach(const struct requests *r)
 {
     return r->reach;
 }
 
-void requests_set_reach(struct requests *r, struct own_place reach)
+void requests_set_reach(struct requests *r, struct own_position reach)
 {
     r->reach = reach;
 }

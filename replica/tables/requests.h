@@ -15,7 +15,7 @@ struct request {
     struct item *item; /* what it counted on; the component's */
     int64_t value;
     int64_t number; /* the total just after it: what was said */
-    struct own_place place;
+    struct own_position place;
     /* What the number is. OPEN: the present epoch is to give a FINAL one instead (claims.h). */
     enum request_number {
         NUMBER_OF_STREAM, /* what the stream says */
@@ -48,7 +48,7 @@ struct request *requests_leaving(const struct requests *r);
  * ops of a block do not stand in the order in which they came. Returns it in its place, where it stays. */
 struct request *requests_add(struct requests *r, const struct request *request);
 /* The place of the last one that was forgotten: of every block behind it, all requests are remembered. */
-struct own_place requests_reach(const struct requests *r);
+struct own_position requests_reach(const struct requests *r);
 
 /* The oldest is number 0; below requests_count(). */
 struct request *requests_at(struct requests *r, size_t number);
@@ -56,6 +56,6 @@ struct request *requests_at(struct requests *r, size_t number);
  * to be restored. */
 size_t requests_count(const struct requests *r);
 void requests_copy(const struct requests *r, struct request *to);
-void requests_set_reach(struct requests *r, struct own_place reach);
+void requests_set_reach(struct requests *r, struct own_position reach);
 
 #endif

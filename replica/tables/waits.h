@@ -21,8 +21,8 @@ struct wait {
     struct id id;    /* under which it is remembered: the same, or its voter's */
     int64_t number;  /* what will be said */
     int64_t max; /* above which nothing is said to be counted; 0 or less: any will do */
-    struct own_place place; /* of the block that has to be durable */
-    uint64_t due_ms;        /* when it is not waited for any longer */
+    struct own_position place; /* of the block that has to be durable */
+    uint64_t due_ms;           /* when it is not waited for any longer */
     uint32_t
         number_ms; /* that it may wait for a FINAL number of etcd's, once it could be answered */
     bool late_fails; /* if none comes, the answer is STATUS_UNKNOWN */

@@ -87,7 +87,7 @@ static enum core_verdict change(struct core *core, const struct msg_ask *ask,
     {                                                                       \
         .number = (verb), .name = (word), .subject = "set", .writes = true, \
         .counts = true, .denied = "it is not said which name",              \
-        .places = {[OPTION_OF] = IN_REQUEST | IN_CTL},                      \
+        .contexts = {[OPTION_OF] = IN_REQUEST | IN_CTL},                    \
     }
 static const struct verb_row enrol = CHANGE(VERB_ENROL, "enrol");
 static const struct verb_row strike = CHANGE(VERB_STRIKE, "strike");

@@ -26,14 +26,14 @@ static void note(struct core *core, struct claim *claim, const struct reg *reg,
 
 /* Of this node's own history; all zero if it does not know the block, or does not take it for its own, and so did not count that
  * in this life. */
-static struct own_place place_of(const struct core *core, const struct position *until)
+static struct own_position place_of(const struct core *core, const struct position *until)
 {
     const struct stream *stream = streams_find(core_streams(core), &until->stream);
 
     return stream != NULL && stream->own > 0 && !core_may_be_a_copys(core, stream) &&
                    until->number <= stream->end.position.number
-               ? (struct own_place){stream->own, until->number}
-               : (struct own_place){0};
+               ? (struct own_position){stream->own, until->number}
+               : (struct own_position){0};
 }
 
 /* What this node knows of its block there: the same, another one, or nothing, as it is too long ago. */
@@ -88,7 +88,7 @@ static void leave_old_counts(struct core *core, struct claim *claim)
     if (before == 0)
         return;
     claims_settle(&core_final(core)->claims, claim->item, &nothing,
-                  (struct own_place){
+                  (struct own_position){
                       before, core_streams(core)->own[before - 1]->end.position.number},
                   false);
 }
@@ -98,7 +98,7 @@ void core_take_keys(struct core *core, struct asked *asked,
 {
     struct claim *claim = asked->claim;
     bool present = sum->known && sum->own.epoch == core_final(core)->epoch;
-    struct own_place until;
+    struct own_position until;
 
     claim->known = claim->look_back == 0; /* Else the keys may have changed since. */
     claim->look_back = 0;
@@ -113,7 +113,7 @@ void core_take_keys(struct core *core, struct asked *asked,
     until = place_of(core, &sum->own.until);
     if (until.stream == 0)
         leave_old_counts(core, claim);
-    else if (own_place_before(claim->settled, until))
+    else if (own_position_before(claim->settled, until))
         take_unnoted(core, claim, sum);
 }
 

@@ -13,7 +13,7 @@ enum { SHARED_BIT = 4 };
 struct saved_claim {
     const struct item *item;
     int64_t amount;
-    struct own_place settled;
+    struct own_position settled;
 };
 
 enum err final_save(const struct core *core, struct final_saved *saved)
@@ -56,15 +56,15 @@ static enum err decode_claims(struct core *core, struct reader *r, struct item *
     for (uint64_t i = 0; i < count && !r->bad; i++) {
         uint64_t item = read_varint(r);
         int64_t amount = read_svarint(r);
-        struct own_place settled;
+        struct own_position settled;
 
         settled.stream = read_varint(r);
         settled.number = read_varint(r);
-        if (r->bad || item >= items || !core_has_place(core, settled) ||
+        if (r->bad || item >= items || !core_has_position(core, settled) ||
             list[item]->claim != NULL)
             return ERR_MALFORMED;
         if (!claims_restore(&core_final(core)->claims, list[item], amount, settled,
-                            core_last_place(core)))
+                            core_last_position(core)))
             return ERR_MEMORY;
     }
     return r->bad ? ERR_MALFORMED : ERR_OK;
@@ -125,8 +125,8 @@ enum err final_move_claims(struct core *core, const struct core *old)
         if (item == NULL)
             return ERR_NOT_FOUND;
         if (!claims_restore(&core_final(core)->claims, item, c->amount,
-                            core_move_place(core, old, c->settled),
-                            core_move_place(core, old, c->counted)))
+                            core_translate_position(core, old, c->settled),
+                            core_translate_position(core, old, c->counted)))
             return ERR_MEMORY;
     }
     return ERR_OK;

@@ -83,13 +83,13 @@ bool claims_remember(struct claims *c, struct request *request)
     return true;
 }
 
-bool claims_too_late(const struct item *item, struct own_place place)
+bool claims_too_late(const struct item *item, struct own_position place)
 {
     const struct claim *claim = item->claim;
 
     return claim != NULL &&
-           (own_place_before(place, claim->counted) ||
-            (claim->last != NULL && own_place_before(place, claim->last->place)));
+           (own_position_before(place, claim->counted) ||
+            (claim->last != NULL && own_position_before(place, claim->last->place)));
 }
 
 static void drop_first(struct claims *c, struct claim *claim)
@@ -155,26 +155,26 @@ static void change_amount(struct claim *claim, struct span *span, uint64_t chang
 }
 
 /* The span of a count that stands there. */
-static struct span *span_of(struct claim *claim, struct own_place place)
+static struct span *span_of(struct claim *claim, struct own_position place)
 {
     for (size_t i = 0; i < claim->span_count; i++)
-        if (!own_place_before(claim->spans[i].counted, place))
+        if (!own_position_before(claim->spans[i].counted, place))
             return &claim->spans[i];
     return add_span(claim, place.stream);
 }
 
 bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_place place)
+                struct own_position place)
 {
     struct span *span;
     struct claim *claim = claims_of(c, item);
 
     if (claim == NULL)
         return false;
-    if (own_place_before(place, claim->counted))
+    if (own_position_before(place, claim->counted))
         return true;
-    if (!claim->open && own_place_before(claim->settled, place))
-        claim->settled = (struct own_place){place.stream, place.number - 1};
+    if (!claim->open && own_position_before(claim->settled, place))
+        claim->settled = (struct own_position){place.stream, place.number - 1};
     span = claim->span_count == 0 || place.stream > claim->counted.stream
                ? add_span(claim, place.stream)
                : &claim->spans[claim->span_count - 1];
@@ -185,7 +185,7 @@ bool claims_add(struct claims *c, struct item *item, int64_t amount,
 }
 
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
-                    struct own_place settled, struct own_place counted)
+                    struct own_position settled, struct own_position counted)
 {
     struct claim *claim = claims_of(c, item);
 
@@ -205,12 +205,12 @@ size_t claims_count(const struct claims *c)
     return c->open_count;
 }
 
-static int64_t amount_until(const struct claim *claim, struct own_place until)
+static int64_t amount_until(const struct claim *claim, struct own_position until)
 {
     uint64_t amount = 0;
 
     for (const struct request *r = claim->first;
-         r != NULL && !own_place_before(until, r->place); r = r->next)
+         r != NULL && !own_position_before(until, r->place); r = r->next)
         if (r->state == NUMBER_OPEN)
             amount += (uint64_t)r->value;
     return (int64_t)amount;
@@ -221,19 +221,21 @@ static int64_t amount_until(const struct claim *claim, struct own_place until)
 static bool is_about(const struct note *note, const struct claim *claim, int64_t amount)
 {
     return amount == note->amount ||
-           (amount < note->amount && own_place_before(claim->settled, claim->forgotten));
+           (amount < note->amount &&
+            own_position_before(claim->settled, claim->forgotten));
 }
 
 /* The last request has the last number; those before it have theirs by what was counted since. Without a number they keep the
  * provisional ones. */
 static void settle_requests(struct claims *c, struct claim *claim,
-                            const struct note *note, struct own_place until, bool final)
+                            const struct note *note, struct own_position until,
+                            bool final)
 {
     const int64_t amount = amount_until(claim, until);
     int64_t number = (int64_t)((uint64_t)note->last - (uint64_t)amount);
 
     final = final && is_about(note, claim, amount);
-    while (claim->first != NULL && !own_place_before(until, claim->first->place)) {
+    while (claim->first != NULL && !own_position_before(until, claim->first->place)) {
         struct request *request = claim->first;
         bool is_open = request->state == NUMBER_OPEN;
 
@@ -251,13 +253,13 @@ static void settle_requests(struct claims *c, struct claim *claim,
  * behind those of the same stream that are. So spans that end before `until` go whole, and what is remembered tells more than a
  * difference. */
 static void settle_amount(struct claim *claim, const struct note *note,
-                          struct own_place until)
+                          struct own_position until)
 {
     uint64_t rest = (uint64_t)note->amount;
     struct span *first = claim->spans;
     size_t whole = 0;
 
-    for (; whole < claim->span_count && !own_place_before(until, first[whole].counted);
+    for (; whole < claim->span_count && !own_position_before(until, first[whole].counted);
          whole++) {
         rest -= (uint64_t)first[whole].amount;
         claim->amount =
@@ -267,7 +269,7 @@ static void settle_amount(struct claim *claim, const struct note *note,
     memmove(first, first + whole, claim->span_count * sizeof *first);
     if (claim->span_count == 0)
         return;
-    if (!own_place_before(until, claim->forgotten))
+    if (!own_position_before(until, claim->forgotten))
         change_amount(claim, first,
                       (uint64_t)claim->remembered - (uint64_t)claim->amount);
     else if (first->from <= until.stream)
@@ -275,15 +277,15 @@ static void settle_amount(struct claim *claim, const struct note *note,
 }
 
 void claims_settle(struct claims *c, struct item *item, const struct note *note,
-                   struct own_place until, bool final)
+                   struct own_position until, bool final)
 {
     struct claim *claim = item->claim;
     bool open;
 
     /* A copy of this node's disk may have noted the same counts, too. */
-    if (claim == NULL || !own_place_before(claim->settled, until))
+    if (claim == NULL || !own_position_before(claim->settled, until))
         return;
-    open = own_place_before(until, claim->counted);
+    open = own_position_before(until, claim->counted);
     settle_requests(c, claim, note, until, final);
     settle_amount(claim, note, until);
     claim->settled = until;

@@ -16,25 +16,25 @@ enum { CLAIMS_IDLE_MAX = 1 << 16 };
 enum { CLAIM_SPANS = 4 };
 
 struct claim {
-    struct item *item;        /* whose `claim` is this one */
-    bool open;                /* counts are durable that have no number */
-    int64_t amount;           /* of these */
-    struct own_place counted; /* where the last of them stands, or further on */
+    struct item *item;           /* whose `claim` is this one */
+    bool open;                   /* counts are durable that have no number */
+    int64_t amount;              /* of these */
+    struct own_position counted; /* where the last of them stands, or further on */
     /* The same by the streams in which they stand, the oldest first: a note may be about
      * a stream whose end this disk had lost. */
     struct span {
         uint64_t from; /* the stream of the first of them, or an earlier one */
-        struct own_place counted;
+        struct own_position counted;
         int64_t amount;
     } spans[CLAIM_SPANS];
     size_t span_count;
     /* All counts up to this place have their numbers, or will never get any. */
-    struct own_place settled;
+    struct own_position settled;
     /* Those that are remembered, durable or not, and were OPEN when all before them had no numbers. */
     struct request *first, *last;
     size_t requests;    /* of them still OPEN */
     int64_t remembered; /* amount of those */
-    struct own_place
+    struct own_position
         forgotten; /* where the last one stands that was forgotten while it was OPEN */
 
     /* The counter's keys in etcd, as they were last read or written. */
@@ -65,7 +65,7 @@ void claims_clear(
 struct claim *claims_of(struct claims *c, struct item *item);
 /* True for a count that comes behind later ones, because a peer gives back what this disk has lost. It is not claimed: a life
  * of which the disk knows nothing has done that. claims_add() looks for itself. */
-bool claims_too_late(const struct item *item, struct own_place place);
+bool claims_too_late(const struct item *item, struct own_position place);
 /* A count was admitted, and is remembered as this request. False without memory. */
 bool claims_remember(struct claims *c, struct request *request);
 /* The oldest request is about to be forgotten. */
@@ -75,14 +75,14 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
                       const struct first *first);
 /* A count stands in a block of this node's own at `place`, durable. False without memory. */
 bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_place place);
+                struct own_position place);
 /* As a checkpoint has it; the last count that it is about stands at `counted`, or before it. False without memory. */
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
-                    struct own_place settled, struct own_place counted);
+                    struct own_position settled, struct own_position counted);
 /* How many are open. */
 size_t claims_count(const struct claims *c);
 /* So does a note that all counts of the item up to `until` are settled. final: with the numbers that it gives. */
 void claims_settle(struct claims *c, struct item *item, const struct note *note,
-                   struct own_place until, bool final);
+                   struct own_position until, bool final);
 
 #endif

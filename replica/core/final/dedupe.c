@@ -9,9 +9,9 @@
 
 /* What a claim is to cover: all counts of its counter, or those up to a place, where more ids do not fit. */
 struct cover {
-    struct own_place until; /* {0, 0}: all */
-    size_t ids;             /* by which requests are known that may reach several nodes */
-    bool any;               /* it covers something */
+    struct own_position until; /* {0, 0}: all */
+    size_t ids; /* by which requests are known that may reach several nodes */
+    bool any;   /* it covers something */
 };
 
 /* A claim covers whole blocks. alone: no other claim is in the request. Then it covers the oldest block even if that has more ids
@@ -20,13 +20,13 @@ static struct cover cover_of(const struct core *core, const struct claim *claim,
                              size_t room, bool alone)
 {
     struct cover cover = {.any = true};
-    struct own_place block = {0}, before = {0};
+    struct own_position block = {0}, before = {0};
     size_t ids = 0, whole = 0;
 
     for (const struct request *r = claim->first; r != NULL; r = r->next) {
         if (r->state != NUMBER_OPEN)
             continue;
-        if (own_place_before(block, r->place)) {
+        if (own_position_before(block, r->place)) {
             before = block;
             block = r->place;
             whole = ids;
@@ -41,7 +41,7 @@ static struct cover cover_of(const struct core *core, const struct claim *claim,
 
 static bool is_covered(const struct cover *cover, const struct request *request)
 {
-    return cover->until.stream == 0 || !own_place_before(cover->until, request->place);
+    return cover->until.stream == 0 || !own_position_before(cover->until, request->place);
 }
 
 static uint64_t amount_of(const struct claim *claim, const struct cover *cover)
@@ -56,7 +56,7 @@ static uint64_t amount_of(const struct claim *claim, const struct cover *cover)
 }
 
 /* The hash is only known of the last blocks. Without it an answer that gets lost leaves the counts without FINAL numbers. */
-static struct stream_end end_of(const struct core *core, struct own_place place)
+static struct stream_end end_of(const struct core *core, struct own_position place)
 {
     const struct stream *stream = core_streams(core)->own[place.stream - 1];
     const struct stream_end *block =

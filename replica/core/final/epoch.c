@@ -136,7 +136,7 @@ static void take_note(struct core *core, const struct op *op, struct item *item)
         stream == NULL || stream->own == 0)
         return;
     claims_settle(&core_final(core)->claims, item, &note,
-                  (struct own_place){stream->own, note.until.number},
+                  (struct own_position){stream->own, note.until.number},
                   op->kind == OP_NUMBERED);
     f->changed = true;
 }
@@ -155,7 +155,7 @@ static void take_back(struct core *core, const struct op *op)
 }
 
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_place place)
+                   struct own_position place)
 {
     if (op_counts(op))
         return claims_add(&core_final(core)->claims, item, op->value, place);

@@ -14,7 +14,7 @@ static struct voter_text text_of(const char *text)
 }
 
 /* Give a count of hits this option, and `once` where the vote needs it. */
-static bool read_with(enum verb_place place, enum verb_option option, const char *text)
+static bool read_with(enum verb_context place, enum verb_option option, const char *text)
 {
     struct verb_given given = {.name = text_of("hits")};
 
@@ -62,7 +62,7 @@ Test(verb, a_voter_is_another_one_in_another_vote)
 Test(verb, a_mistake_is_told_as_people_write_options_in_that_place)
 {
     static const struct {
-        enum verb_place place;
+        enum verb_context place;
         enum verb_option option;
         const char *given, *said;
     } wrong[] = {

@@ -162,7 +162,7 @@ Test(requests, a_restored_reach_stays_until_more_is_forgotten)
     struct requests *r = requests_new(2);
     struct id id;
 
-    requests_set_reach(r, (struct own_place){3, 9});
+    requests_set_reach(r, (struct own_position){3, 9});
     id = history_id(1);
     add(r, &id, 1);
     cr_expect_eq(requests_reach(r).stream, 3);
@@ -172,8 +172,12 @@ Test(requests, a_restored_reach_stays_until_more_is_forgotten)
 
 Test(requests, places_are_ordered_by_stream_then_by_number)
 {
-    cr_expect(own_place_before((struct own_place){1, 9}, (struct own_place){2, 1}));
-    cr_expect(own_place_before((struct own_place){2, 1}, (struct own_place){2, 2}));
-    cr_expect_not(own_place_before((struct own_place){2, 2}, (struct own_place){2, 2}));
-    cr_expect_not(own_place_before((struct own_place){2, 1}, (struct own_place){1, 9}));
+    cr_expect(
+        own_position_before((struct own_position){1, 9}, (struct own_position){2, 1}));
+    cr_expect(
+        own_position_before((struct own_position){2, 1}, (struct own_position){2, 2}));
+    cr_expect_not(
+        own_position_before((struct own_position){2, 2}, (struct own_position){2, 2}));
+    cr_expect_not(
+        own_position_before((struct own_position){2, 1}, (struct own_position){1, 9}));
 }

@@ -317,7 +317,7 @@ Test(notes, what_is_forgotten_takes_no_room_for_long_unless_a_member_is_away)
     ask(&a, question(VERB_FORGET, ""));
     pass(&a, UINT64_C(2) * MINUTE_MS);
     cr_expect_eq(keys(&a), 1);
-    core_agreed(a.core, (struct own_place){0}, (struct own_place){0}, true);
+    core_agreed(a.core, (struct own_position){0}, (struct own_position){0}, true);
     pass(&a, 0);
     cr_expect_eq(keys(&a), 0);
 }

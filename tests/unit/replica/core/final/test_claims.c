@@ -16,9 +16,9 @@ static void end(void)
 
 TestSuite(claims, .fini = end);
 
-static struct own_place block(uint64_t number)
+static struct own_position block(uint64_t number)
 {
-    return (struct own_place){1, number};
+    return (struct own_position){1, number};
 }
 
 /* A count in a block of its own, with the provisional number -1. */
@@ -96,12 +96,12 @@ Test(claims, notes_of_a_lost_run_take_nothing_from_what_this_run_has_to_claim)
     const struct note one = {.last = 10, .amount = 1, .revision = 1},
                       more = {.last = 545, .amount = 535, .revision = 2};
 
-    cr_assert(claims_add(&claims, &hits, 1, (struct own_place){1, 1}));
-    cr_assert(claims_add(&claims, &hits, 5, (struct own_place){2, 2}));
-    hits.claim->forgotten = (struct own_place){2, 2};
-    claims_settle(&claims, &hits, &one, (struct own_place){1, 1}, true);
+    cr_assert(claims_add(&claims, &hits, 1, (struct own_position){1, 1}));
+    cr_assert(claims_add(&claims, &hits, 5, (struct own_position){2, 2}));
+    hits.claim->forgotten = (struct own_position){2, 2};
+    claims_settle(&claims, &hits, &one, (struct own_position){1, 1}, true);
     cr_expect_eq(claims.open->amount, 5);
-    claims_settle(&claims, &hits, &more, (struct own_place){1, 75}, true);
+    claims_settle(&claims, &hits, &more, (struct own_position){1, 75}, true);
     cr_expect_eq(claims.open->amount, 5);
 }
 
@@ -112,13 +112,13 @@ Test(claims, nor_from_what_was_counted_in_several_runs_since)
     const struct note first = {.last = 1776, .amount = 1678, .revision = 1},
                       second = {.last = 2430, .amount = 653, .revision = 2};
 
-    cr_assert(claims_add(&claims, &hits, 2, (struct own_place){1, 65}));
-    cr_assert(claims_add(&claims, &hits, 3, (struct own_place){2, 2}));
-    cr_assert(claims_add(&claims, &hits, 5, (struct own_place){3, 3}));
-    hits.claim->forgotten = (struct own_place){3, 3};
-    claims_settle(&claims, &hits, &first, (struct own_place){1, 79}, true);
+    cr_assert(claims_add(&claims, &hits, 2, (struct own_position){1, 65}));
+    cr_assert(claims_add(&claims, &hits, 3, (struct own_position){2, 2}));
+    cr_assert(claims_add(&claims, &hits, 5, (struct own_position){3, 3}));
+    hits.claim->forgotten = (struct own_position){3, 3};
+    claims_settle(&claims, &hits, &first, (struct own_position){1, 79}, true);
     cr_expect_eq(claims.open->amount, 8);
-    claims_settle(&claims, &hits, &second, (struct own_place){1, 82}, true);
+    claims_settle(&claims, &hits, &second, (struct own_position){1, 82}, true);
     cr_expect_eq(claims.open->amount, 8);
 }
 
@@ -128,11 +128,11 @@ Test(claims, more_runs_than_are_told_apart_lose_no_count)
                       rest = {.last = 40, .amount = 36, .revision = 2};
 
     for (uint64_t stream = 1; stream <= 10; stream++)
-        cr_assert(claims_add(&claims, &hits, 4, (struct own_place){stream, 1}));
-    hits.claim->forgotten = (struct own_place){10, 1};
-    claims_settle(&claims, &hits, &one, (struct own_place){1, 1}, true);
+        cr_assert(claims_add(&claims, &hits, 4, (struct own_position){stream, 1}));
+    hits.claim->forgotten = (struct own_position){10, 1};
+    claims_settle(&claims, &hits, &one, (struct own_position){1, 1}, true);
     cr_expect_eq(claims.open->amount, 36);
-    claims_settle(&claims, &hits, &rest, (struct own_place){10, 1}, true);
+    claims_settle(&claims, &hits, &rest, (struct own_position){10, 1}, true);
     cr_expect_eq(claims_count(&claims), 0);
 }
 
