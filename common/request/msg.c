@@ -79,8 +79,8 @@ enum {
     ASK_FLAGS = 255
 };
 
-void msg_name_ask(struct msg_ask *req, enum voter_use use,
-                  const struct voter_names *names)
+void msg_set_request_ids(struct msg_request *req, enum voter_use use,
+                         const struct voter_names *names)
 {
     if (use == VOTER_ONCE)
         req->voter = names->id;
@@ -100,10 +100,10 @@ static struct msg_text copy_text(char **to, const struct msg_text *text)
     return copy;
 }
 
-struct msg_ask *msg_copy_ask(const struct msg_ask *ask)
+struct msg_request *msg_copy_request(const struct msg_request *ask)
 {
     const size_t texts = (size_t)ask->of.len + ask->text.len + ask->old.len;
-    struct msg_ask *copy = malloc(sizeof *copy + texts);
+    struct msg_request *copy = malloc(sizeof *copy + texts);
     char *to = (char *)(copy + 1);
 
     if (copy == NULL)
@@ -121,7 +121,7 @@ static void put_text(struct writer *w, const char *bytes, uint8_t len)
     write_bytes(w, bytes, len);
 }
 
-static uint16_t ask_flags(const struct msg_ask *ask)
+static uint16_t ask_flags(const struct msg_request *ask)
 {
     return (uint16_t)((ask->shared ? ASK_SHARED : 0) | (ask->waits ? ASK_WAITS : 0) |
                       (ask->late_provisional ? ASK_PROVISIONAL : 0) |
@@ -130,13 +130,13 @@ static uint16_t ask_flags(const struct msg_ask *ask)
                       (ask->compares ? ASK_COMPARES : 0));
 }
 
-void msg_put_ask(struct writer *w, const struct msg_ask *ask)
+void msg_put_request(struct writer *w, const struct msg_request *ask)
 {
     assert(ask->name_len <= NAME_MAX_BYTES && ask->tag_len <= TAG_MAX_BYTES);
     assert(ask->of.len <= OF_MAX_BYTES && ask->spellings <= VOTER_SPELLINGS);
     write_u8(w, ask->verb);
     put_id(w, &ask->id);
-    write_u64(w, ask->question);
+    write_u64(w, ask->correlation_id);
     write_u16(w, ask_flags(ask));
     write_u32(w, (uint32_t)ask->amount);
     write_u64(w, (uint64_t)ask->max);
@@ -156,10 +156,10 @@ void msg_put_ask(struct writer *w, const struct msg_ask *ask)
         put_id(w, &ask->spelling[i]);
 }
 
-void msg_put_answer(struct writer *w, const struct msg_answer *answer)
+void msg_put_response(struct writer *w, const struct msg_response *answer)
 {
     put_id(w, &answer->id);
-    write_u64(w, answer->question);
+    write_u64(w, answer->correlation_id);
     write_u8(w, (uint8_t)answer->status);
     write_u8(w, (uint8_t)((answer->repeat ? ANSWER_REPEAT : 0) |
                           (answer->closed ? ANSWER_CLOSED : 0) |
@@ -262,7 +262,7 @@ enum err msg_read_position(struct reader *r, struct position *position)
     return reader_err(r);
 }
 
-static void get_flags(struct reader *r, struct msg_ask *ask)
+static void get_flags(struct reader *r, struct msg_request *ask)
 {
     uint16_t flags = read_u16(r);
 
@@ -279,7 +279,7 @@ static void get_flags(struct reader *r, struct msg_ask *ask)
 }
 
 /* A count's tag is kept with the question. A text that is too long for one is left where other verbs have theirs. */
-static void get_tag(struct msg_ask *ask)
+static void get_tag(struct msg_request *ask)
 {
     ask->tag_len = 0;
     if (ask->verb != VERB_COUNT || ask->text.len > TAG_MAX_BYTES)
@@ -289,13 +289,13 @@ static void get_tag(struct msg_ask *ask)
     ask->text = (struct msg_text){NULL, 0};
 }
 
-enum err msg_read_ask(struct reader *r, struct msg_ask *ask)
+enum err msg_read_request(struct reader *r, struct msg_request *ask)
 {
     struct msg_text name;
 
     ask->verb = read_u8(r);
     get_id(r, &ask->id);
-    ask->question = read_u64(r);
+    ask->correlation_id = read_u64(r);
     get_flags(r, ask);
     ask->amount = (int32_t)read_u32(r);
     ask->max = (int64_t)read_u64(r);
@@ -320,12 +320,12 @@ enum err msg_read_ask(struct reader *r, struct msg_ask *ask)
     return ERR_OK;
 }
 
-enum err msg_read_answer(struct reader *r, struct msg_answer *answer)
+enum err msg_read_response(struct reader *r, struct msg_response *answer)
 {
     uint8_t flags;
 
     get_id(r, &answer->id);
-    answer->question = read_u64(r);
+    answer->correlation_id = read_u64(r);
     answer->status = get_status(r);
     flags = read_u8(r);
     answer->repeat = (flags & ANSWER_REPEAT) != 0;

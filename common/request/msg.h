@@ -103,11 +103,11 @@ struct msg_text {
     uint8_t len;
 };
 
-struct msg_ask {
+struct msg_request {
     struct id id;
     /* The asker's number for this question. The answer repeats it, because several questions may have the same id. Askers begin
      * to number at random, so no two have the same. */
-    uint64_t question;
+    uint64_t correlation_id;
     struct position heard;
     uint8_t verb; /* enum verb, or what only a later version knows */
     /* The asker asks again, because there is no answer yet: what it asked before may have been counted. */
@@ -141,15 +141,15 @@ struct msg_ask {
 };
 
 /* Set the ids that voter_read() wrote. For a request that votes, those for VOTER_ONCE come last. */
-void msg_name_ask(struct msg_ask *req, enum voter_use use,
-                  const struct voter_names *names);
+void msg_set_request_ids(struct msg_request *req, enum voter_use use,
+                         const struct voter_names *names);
 
 /* With all its texts, in one piece for free(). NULL without memory. */
-struct msg_ask *msg_copy_ask(const struct msg_ask *ask);
+struct msg_request *msg_copy_request(const struct msg_request *ask);
 
-struct msg_answer {
+struct msg_response {
     struct id id;
-    uint64_t question; /* as in the struct msg_ask */
+    uint64_t correlation_id; /* as in the struct msg_request */
     int64_t number, total;
     enum status status;
     bool repeat;          /* it had been counted before this was asked */
@@ -164,8 +164,8 @@ void msg_begin(struct writer *w, enum msg_type type);
 void msg_put_hello(struct writer *w);
 void msg_put_welcome(struct writer *w, unsigned version, const struct position *position);
 void msg_put_position(struct writer *w, const struct position *position);
-void msg_put_ask(struct writer *w, const struct msg_ask *ask);
-void msg_put_answer(struct writer *w, const struct msg_answer *answer);
+void msg_put_request(struct writer *w, const struct msg_request *ask);
+void msg_put_response(struct writer *w, const struct msg_response *answer);
 /* Sets the count of items in the header, which stands at the writer's start. */
 void msg_end(struct writer *w, unsigned items);
 
@@ -180,7 +180,7 @@ enum err msg_read_header(struct reader *r, enum msg_type *type, unsigned *items)
 enum err msg_read_hello(struct reader *r, unsigned *version);
 enum err msg_read_welcome(struct reader *r, struct position *position);
 enum err msg_read_position(struct reader *r, struct position *position);
-enum err msg_read_ask(struct reader *r, struct msg_ask *ask);
-enum err msg_read_answer(struct reader *r, struct msg_answer *answer);
+enum err msg_read_request(struct reader *r, struct msg_request *ask);
+enum err msg_read_response(struct reader *r, struct msg_response *answer);
 
 #endif

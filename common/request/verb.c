@@ -224,7 +224,7 @@ static bool read_amount(const char *text, size_t len, int32_t *amount)
 }
 
 /* A longer wait than any is as good as the longest. */
-static bool read_wait(const char *text, struct msg_ask *ask)
+static bool read_wait(const char *text, struct msg_request *ask)
 {
     enum err err = conf_duration(text, &ask->wait_ms);
 
@@ -234,7 +234,7 @@ static bool read_wait(const char *text, struct msg_ask *ask)
     return ask->waits;
 }
 
-static bool read_late(const char *text, struct msg_ask *ask)
+static bool read_late(const char *text, struct msg_request *ask)
 {
     enum conf_late late = CONF_LATE_PROVISIONAL;
     bool good = conf_late(text, &late) == ERR_OK;
@@ -244,7 +244,7 @@ static bool read_late(const char *text, struct msg_ask *ask)
     return good;
 }
 
-static bool read_tag(const char *text, size_t len, struct msg_ask *ask)
+static bool read_tag(const char *text, size_t len, struct msg_request *ask)
 {
     if (!tag_valid(text, len))
         return false;
@@ -253,14 +253,14 @@ static bool read_tag(const char *text, size_t len, struct msg_ask *ask)
 }
 
 /* A time that ends after the year 10000 is refused, rather than taken for one that is over. */
-static bool read_for(const char *text, struct msg_ask *ask)
+static bool read_for(const char *text, struct msg_request *ask)
 {
     return value_number_parse(text, value_period, &ask->for_ms) == ERR_OK &&
            ask->for_ms > 0 && ask->for_ms <= NOTE_FOR_MAX_MS;
 }
 
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
-                             struct msg_ask *ask)
+                             struct msg_request *ask)
 {
     char word[32] = ""; /* Nothing longer is a duration or a word that is known. */
     bool good = true;
@@ -340,7 +340,7 @@ void verb_refuse(enum verb_context context, enum verb_option option,
 /* ---- a whole question ---- */
 
 /* Returns NULL, or what was expected. */
-static const char *read_id(const struct voter_text *text, struct msg_ask *ask)
+static const char *read_id(const struct voter_text *text, struct msg_request *ask)
 {
     struct voter_names names;
 
@@ -349,14 +349,14 @@ static const char *read_id(const struct voter_text *text, struct msg_ask *ask)
     if (voter_read(VOTER_ID, ask->name, ask->name_len, text, &names) != VOTER_KNOWN)
         return "this is the same for everybody, and all requests with it would be one: "
                "expected a text that no other count of this counter has";
-    msg_name_ask(ask, VOTER_ID, &names);
+    msg_set_request_ids(ask, VOTER_ID, &names);
     ask->shared = true;
     return NULL;
 }
 
 /* Of a vote with this name. */
 static const char *read_once(const struct voter_text *text, const struct voter_text *vote,
-                             struct msg_ask *ask)
+                             struct msg_request *ask)
 {
     struct voter_names names;
 
@@ -372,13 +372,13 @@ static const char *read_once(const struct voter_text *text, const struct voter_t
     case VOTER_KNOWN:
         break;
     }
-    msg_name_ask(ask, VOTER_ONCE, &names);
+    msg_set_request_ids(ask, VOTER_ONCE, &names);
     ask->votes = true;
     return NULL;
 }
 
 /* Whose the note is. Programs and people name somebody on purpose, so nobody is a mistake. */
-static const char *read_of(struct verb_given *given, struct msg_ask *ask)
+static const char *read_of(struct verb_given *given, struct msg_request *ask)
 {
     const struct voter_text *text = &given->option[OPTION_OF];
     const char *expected = note_read_key(text, given->key, &ask->of.len);
@@ -392,7 +392,7 @@ static const char *read_of(struct verb_given *given, struct msg_ask *ask)
 
 /* False: error says what is wrong. */
 static bool read_given(enum verb_context context, enum verb_option option,
-                       struct verb_given *given, struct msg_ask *ask,
+                       struct verb_given *given, struct msg_request *ask,
                        char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *text = &given->option[option],
@@ -425,7 +425,7 @@ static const char *refuse_name(const struct verb_row *verb, const struct voter_t
 }
 
 static bool read_name(const struct verb_row *verb, enum verb_context context,
-                      const struct voter_text *name, struct msg_ask *ask,
+                      const struct voter_text *name, struct msg_request *ask,
                       char error[VERB_ERROR_SIZE])
 {
     const char *expected = refuse_name(verb, name);
@@ -444,7 +444,7 @@ static bool read_name(const struct verb_row *verb, enum verb_context context,
 
 /* What a note is to hold. */
 static bool read_value(enum verb_context context, const struct voter_text *value,
-                       struct msg_ask *ask, char error[VERB_ERROR_SIZE])
+                       struct msg_request *ask, char error[VERB_ERROR_SIZE])
 {
     if (value->at != NULL && note_text_valid(value->at, value->len)) {
         ask->text = (struct msg_text){value->at, (uint8_t)value->len};
@@ -456,7 +456,8 @@ static bool read_value(enum verb_context context, const struct voter_text *value
 }
 
 bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *given, struct msg_ask *ask, char error[VERB_ERROR_SIZE])
+               struct verb_given *given, struct msg_request *ask,
+               char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *vote = &given->option[OPTION_VOTE];
     const bool is_quota =
@@ -464,8 +465,8 @@ bool verb_read(const struct verb_row *verb, enum verb_context context,
         (given->option[OPTION_OF].at != NULL || given->option[OPTION_FOR].at != NULL);
 
     *ask = verb->number == VERB_COUNT
-               ? (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1}
-               : (struct msg_ask){.verb = verb->number};
+               ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
+               : (struct msg_request){.verb = verb->number};
     if (!read_name(verb, context, &given->name, ask, error) ||
         (verb->has_value && !read_value(context, &given->value, ask, error)))
         return false;

@@ -50,7 +50,7 @@ static enum err check_option(struct compiler *c, enum verb_option option,
 {
     const char *text = word->draft.bytes, *expected;
     size_t len = word->draft.len;
-    struct msg_ask ask;
+    struct msg_request ask;
 
     if (!word_fixed(word, &text, &len) && (option != OPTION_VOTE || len == 0))
         return ERR_OK;

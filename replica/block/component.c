@@ -37,8 +37,8 @@ const struct component *component_by_verb(uint8_t verb)
     return NULL;
 }
 
-const struct component *component_asked(const struct core *core,
-                                        const struct msg_ask *ask)
+const struct component *component_for_request(const struct core *core,
+                                              const struct msg_request *ask)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
         if (components[i]->takes != NULL && components[i]->takes(core, ask))

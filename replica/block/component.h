@@ -20,8 +20,8 @@ struct core;
 struct stream;
 
 enum core_verdict {
-    CORE_ANSWERED,   /* *rep is the answer: refused, or known and durable */
-    CORE_WAITS,      /* core_written() or core_answer() will answer, under this ticket */
+    CORE_RESPONDED,  /* *rep is the answer: refused, or known and durable */
+    CORE_WAITS,      /* core_written() or core_respond() will answer, under this ticket */
     CORE_SEAL_FIRST, /* the block is full: seal, write, then ask again */
 };
 
@@ -95,18 +95,19 @@ struct component {
     uint8_t reads;
 
     /* True if it answers this question, although the verb is another component's. NULL: it never does. */
-    bool (*takes)(const struct core *core, const struct msg_ask *ask);
+    bool (*takes)(const struct core *core, const struct msg_request *ask);
     /* Answer a verb that does not write. */
-    void (*look)(const struct core *core, const struct msg_ask *ask,
-                 struct msg_answer *answer);
+    void (*read)(const struct core *core, const struct msg_request *ask,
+                 struct msg_response *answer);
     /* Answer a verb that writes, at the node that is asked. It may look at clocks and at who is there. CORE_WAITS: it has gathered
-     * ops, and has given the question to core_await(). room: as core_question(). */
-    enum core_verdict (*ask)(struct core *core, const struct msg_ask *ask,
-                             uint64_t ticket, size_t room, struct msg_answer *answer);
+     * ops, and has given the question to core_await(). room: as core_submit(). */
+    enum core_verdict (*submit)(struct core *core, const struct msg_request *ask,
+                                uint64_t ticket, size_t room,
+                                struct msg_response *answer);
     /* Answer a question that has waited: its ops are durable, and all nodes agree or one of them is away. *answer has the id
      * already, and the status: FINAL if they agree, else PROVISIONAL. */
-    void (*settle)(const struct core *core, const struct msg_ask *ask,
-                   struct msg_answer *answer);
+    void (*settle)(const struct core *core, const struct msg_request *ask,
+                   struct msg_response *answer);
     /* Find the first key above this one, in the order of bytes; key_len 0: the very first. Returns false if there is none.
      * NULL: the component has no such list. */
     bool (*next)(const struct core *core, const char *key, uint8_t key_len,
@@ -147,8 +148,8 @@ uint8_t component_reads(void);
 const struct component *component_by_number(uint8_t number);
 const struct component *component_by_verb(uint8_t verb);
 /* The one that takes the question, else the one that has its verb. */
-const struct component *component_asked(const struct core *core,
-                                        const struct msg_ask *ask);
+const struct component *component_for_request(const struct core *core,
+                                              const struct msg_request *ask);
 const struct verb_row *component_verb(uint8_t verb);
 const struct verb_row *component_verb_named(const char *name);
 

@@ -135,7 +135,7 @@ void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t 
     *next_ms = UINT64_MAX;
     if (f->etcd == NULL)
         return;
-    if (node_ask(f->config.node, now, &request)) {
+    if (node_submit(f->config.node, now, &request)) {
         f->asked_us = clock_mono_us();
         if (etcd_ask(f->etcd, &request, ANSWER_MS, on_answer, f) != ERR_OK)
             core_etcd_response(core, &unknown);

@@ -46,7 +46,7 @@ static json_t *json_why(const struct verb_row *verb, enum status status)
 }
 
 static void set_result(json_t *reply, const struct verb_row *verb,
-                       const struct msg_answer *answer)
+                       const struct msg_response *answer)
 {
     if (verb->counts)
         json_object_set_new(reply, "number", json_integer(answer->number));
@@ -54,7 +54,7 @@ static void set_result(json_t *reply, const struct verb_row *verb,
         json_object_set_new(reply, "value", json_text(&answer->text));
 }
 
-char *control_component_reply(uint8_t verb, const struct msg_answer *answer)
+char *control_component_reply(uint8_t verb, const struct msg_response *answer)
 {
     const struct verb_row *row = component_verb(verb);
     const bool good = status_has_number(answer->status);
@@ -101,8 +101,8 @@ static json_t *do_look(const struct control_view *view, const json_t *request)
 {
     const struct verb_row *verb = component_verb_named(wanted_by(request));
     struct control_given given;
-    struct msg_answer answer;
-    struct msg_ask ask;
+    struct msg_response answer;
+    struct msg_request ask;
     char error[VERB_ERROR_SIZE];
     json_t *reply;
 
@@ -112,7 +112,7 @@ static json_t *do_look(const struct control_view *view, const json_t *request)
         !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
         return wrong(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_look(view->core, &ask, &answer);
+    core_read(view->core, &ask, &answer);
     reply = json_pack("{s:s%}", "name", ask.name, (size_t)ask.name_len);
     set_result(reply, verb, &answer);
     return reply;
@@ -123,7 +123,7 @@ static json_t *do_write(const struct control_view *view, const json_t *request)
     const struct verb_row *verb = component_verb_named(wanted_by(request));
     const struct control_ask *node = &view->about.ask;
     struct control_given given;
-    struct msg_ask ask;
+    struct msg_request ask;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 

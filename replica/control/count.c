@@ -16,7 +16,7 @@ static bool refuse(char error[VERB_ERROR_SIZE], const char *why)
 }
 
 bool control_count_read(const json_t *request, struct control_given *given,
-                        struct msg_ask *req, unsigned *wait_ms,
+                        struct msg_request *req, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE])
 {
     if (!control_given_read(request, &verb_rows[VERB_COUNT], given, error) ||
@@ -33,7 +33,7 @@ bool control_count_read(const json_t *request, struct control_given *given,
 
 /* ---- what is answered ---- */
 
-static const char *why(const struct msg_answer *rep)
+static const char *why(const struct msg_response *rep)
 {
     if (rep->closed)
         return "nothing was counted: the vote is closed";
@@ -52,7 +52,7 @@ static const char *why(const struct msg_answer *rep)
     }
 }
 
-size_t control_count_reply(const struct msg_answer *rep,
+size_t control_count_reply(const struct msg_response *rep,
                            char text[CONTROL_COUNT_REPLY_SIZE])
 {
     const char *status = status_name(rep->status);
@@ -80,7 +80,7 @@ static json_t *do_count(const struct control_view *view, const json_t *request)
 {
     const struct control_ask *node = &view->about.ask;
     struct control_given given;
-    struct msg_ask req;
+    struct msg_request req;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 

@@ -17,11 +17,11 @@ struct json_t;
 
 /* Fill in *req, but for req->heard, and *wait_ms. False: error says what is wrong and what is expected. */
 bool control_count_read(const struct json_t *request, struct control_given *given,
-                        struct msg_ask *req, unsigned *wait_ms,
+                        struct msg_request *req, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE]);
 
 /* Returns the text's length. */
-size_t control_count_reply(const struct msg_answer *rep,
+size_t control_count_reply(const struct msg_response *rep,
                            char text[CONTROL_COUNT_REPLY_SIZE]);
 
 #endif

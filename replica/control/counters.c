@@ -73,15 +73,15 @@ static json_t *get_quota(const struct control_view *view, const json_t *request)
 {
     const struct verb_row *verb = &verb_rows[VERB_GET];
     struct control_given given;
-    struct msg_answer answer;
-    struct msg_ask ask;
+    struct msg_response answer;
+    struct msg_request ask;
     char error[VERB_ERROR_SIZE];
 
     if (!control_given_read(request, verb, &given, error) ||
         !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_look(view->core, &ask, &answer);
+    core_read(view->core, &ask, &answer);
     if (answer.total == 0 && ask.of.len == 0)
         return no_such_counter(view, given.given.name.at);
     return json_pack("{s:s, s:I}", "name", given.given.name.at, "total",

@@ -88,30 +88,30 @@ bool core_add_settling(struct core *core, struct wait *wait)
     return waits_add(&core->settling, wait);
 }
 
-struct msg_answer core_settled(const struct core *core, const struct wait *wait)
+struct msg_response core_settled(const struct core *core, const struct wait *wait)
 {
-    struct msg_answer answer = {.id = wait->asked,
-                                .status = is_agreed(core, wait->place, core->agreed)
-                                              ? STATUS_FINAL
-                                              : STATUS_PROVISIONAL};
+    struct msg_response answer = {.id = wait->asked,
+                                  .status = is_agreed(core, wait->place, core->agreed)
+                                                ? STATUS_FINAL
+                                                : STATUS_PROVISIONAL};
 
     core_asked(core, wait->ask)->settle(core, wait->ask, &answer);
     return answer;
 }
 
 void core_settle(const struct core *core, const struct wait *wait, bool known,
-                 core_reply_fn *reply, void *arg)
+                 core_respond_fn *reply, void *arg)
 {
-    const struct msg_answer answer =
+    const struct msg_response answer =
         known ? core_settled(core, wait)
-              : (struct msg_answer){.id = wait->asked, .status = STATUS_UNKNOWN};
+              : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 
     reply(arg, wait->ticket, &answer);
     free(wait->ask);
 }
 
 /* The oldest question comes first. That is also the order of the log, except for questions that were asked again. */
-void core_answer_settling(struct core *core, core_reply_fn *reply, void *arg)
+void core_answer_settling(struct core *core, core_respond_fn *reply, void *arg)
 {
     for (; core->settling.count > 0; waits_drop_first(&core->settling)) {
         const struct wait *first = waits_first(&core->settling);

@@ -165,33 +165,34 @@ static bool is_first_copied(const struct core *core, const struct request *first
     return true;
 }
 
-struct msg_answer core_known_answer(const struct core *core, const struct request *first,
-                                    const struct wait *wait)
+struct msg_response core_known_answer(const struct core *core,
+                                      const struct request *first,
+                                      const struct wait *wait)
 {
     const bool final = first->state == NUMBER_FINAL;
 
     if (!is_first_copied(core, first) || first->state == NUMBER_GONE ||
         (!final && core_takes_final_only(core, wait)))
-        return (struct msg_answer){
+        return (struct msg_response){
             .id = wait->asked, .status = STATUS_UNKNOWN, .repeat = true};
-    return (struct msg_answer){.id = wait->asked,
-                               .status = final ? STATUS_FINAL : STATUS_PROVISIONAL,
-                               .repeat = true,
-                               .number = first->number,
-                               .total = first->item->total};
+    return (struct msg_response){.id = wait->asked,
+                                 .status = final ? STATUS_FINAL : STATUS_PROVISIONAL,
+                                 .repeat = true,
+                                 .number = first->number,
+                                 .total = first->item->total};
 }
 
 /* Another count of the request came first, and etcd no longer tells its number. */
-static struct msg_answer answer_gone(const struct core *core, const struct wait *wait)
+static struct msg_response answer_gone(const struct core *core, const struct wait *wait)
 {
     const struct request *first = shared_requests_first(core->known, &wait->id);
 
     return first != NULL && !first->elsewhere
                ? core_known_answer(core, first, wait)
-               : (struct msg_answer){.id = wait->asked, .status = STATUS_UNKNOWN};
+               : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 }
 
-void core_keep_below(int64_t max, struct msg_answer *rep)
+void core_keep_below(int64_t max, struct msg_response *rep)
 {
     if (max > 0 && status_has_number(rep->status) && rep->number > max &&
         !MUTANT(pass_max))
@@ -199,9 +200,9 @@ void core_keep_below(int64_t max, struct msg_answer *rep)
 }
 
 static void give_count(const struct core *core, const struct wait *wait, bool known,
-                       core_reply_fn *reply, void *arg)
+                       core_respond_fn *reply, void *arg)
 {
-    struct msg_answer rep = {.id = wait->asked, .status = STATUS_UNKNOWN};
+    struct msg_response rep = {.id = wait->asked, .status = STATUS_UNKNOWN};
     const struct request *request = numbered_request(core, wait);
 
     if (known) {
@@ -218,18 +219,18 @@ static void give_count(const struct core *core, const struct wait *wait, bool kn
         rep.status = STATUS_FINAL;
     }
     if (rep.status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
-        rep = (struct msg_answer){.id = wait->asked, .status = STATUS_UNKNOWN};
+        rep = (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
     if (request != NULL && request->state == NUMBER_GONE)
         rep = answer_gone(core, wait);
     if (request != NULL && request->elsewhere && is_another(core, request))
-        rep = (struct msg_answer){
+        rep = (struct msg_response){
             .id = wait->asked, .status = STATUS_ERROR, .repeat = true};
     core_keep_below(wait->max, &rep);
     reply(arg, wait->ticket, &rep);
 }
 
 static void give(const struct core *core, const struct wait *wait, bool known,
-                 core_reply_fn *reply, void *arg)
+                 core_respond_fn *reply, void *arg)
 {
     (wait->ask != NULL ? core_settle : give_count)(core, wait, known, reply, arg);
 }
@@ -263,7 +264,7 @@ bool core_add_numbered(struct core *core, struct wait *wait)
 
 /* Enough nodes hold the count, or it waited for them in vain. */
 static void give_copied(struct core *core, struct wait *wait, bool copied,
-                        core_reply_fn *reply, void *arg)
+                        core_respond_fn *reply, void *arg)
 {
     bool waits = copied && (wait->ask != NULL ? core_add_settling(core, wait)
                                               : core_add_numbered(core, wait));
@@ -273,7 +274,7 @@ static void give_copied(struct core *core, struct wait *wait, bool copied,
 }
 
 /* Its block is durable here. */
-static void give_or_wait(struct core *core, struct wait *wait, core_reply_fn *reply,
+static void give_or_wait(struct core *core, struct wait *wait, core_respond_fn *reply,
                          void *arg)
 {
     bool copied = core_is_copied(core, wait->place);
@@ -282,7 +283,7 @@ static void give_or_wait(struct core *core, struct wait *wait, core_reply_fn *re
         give_copied(core, wait, copied, reply, arg);
 }
 
-enum err core_written(struct core *core, core_reply_fn *reply, void *arg)
+enum err core_written(struct core *core, core_respond_fn *reply, void *arg)
 {
     struct reader r = reader_of(core->unwritten_blocks, core->unwritten_len);
     enum err err;
@@ -374,7 +375,7 @@ bool core_add_wait(struct core *core, struct wait *wait)
 
 struct answering {
     struct core *core;
-    core_reply_fn *reply;
+    core_respond_fn *reply;
     void *arg;
 };
 
@@ -424,7 +425,7 @@ static void answer_numbered(struct answering *answering)
     waits_filter(&core->numbered, waits_for_number, answering);
 }
 
-void core_answer(struct core *core, core_reply_fn *reply, void *arg)
+void core_respond(struct core *core, core_respond_fn *reply, void *arg)
 {
     struct answering answering = {core, reply, arg};
     const struct wait *first;

@@ -127,11 +127,12 @@ bool core_is_foreign(const struct core *core, const struct id *cluster)
            !id_equal(cluster, &core->config.cluster);
 }
 
-void core_get(const struct core *core, const struct msg_ask *req, struct msg_answer *rep)
+void core_get(const struct core *core, const struct msg_request *req,
+              struct msg_response *rep)
 {
     const struct item *item;
 
-    *rep = (struct msg_answer){.id = req->id, .status = STATUS_ERROR};
+    *rep = (struct msg_response){.id = req->id, .status = STATUS_ERROR};
     if (!name_valid(req->name, req->name_len))
         return;
     rep->status = STATUS_UNAVAILABLE;

@@ -8,10 +8,10 @@
  *   holds   a node holds a block if that block is durable on its disk and applied to its state
  *
  * The way of a count:
- *   1. core_question() admits it, and gathers its op for the next block.
+ *   1. core_submit() admits it, and gathers its op for the next block.
  *   2. core_seal() makes that block. The caller appends it to the log, and syncs.
  *   3. core_written() applies the block to the state, and answers.
- *   4. core_answer() answers later if the count has to wait for other nodes or for etcd.
+ *   4. core_respond() answers later if the count has to wait for other nodes or for etcd.
  * So nothing is answered, and nothing can be read, before it is durable.
  *
  * This header has what a lone node needs for that. Three more have the rest: peers.h for other nodes, final.h for
@@ -86,26 +86,27 @@ void core_put_in_order(struct core *core);
 
 /* ---- time ---- */
 
-/* Set the clock that only grows, for waits. Call it before questions, core_written() and core_answer(). */
+/* Set the clock that only grows, for waits. Call it before questions, core_written() and core_respond(). */
 void core_time(struct core *core, uint64_t now_ms);
 /* Set the wall clock, for what expires. Call it before each question and each block. */
 void core_set_wall(struct core *core, uint64_t wall_ms);
 
 /* ---- 1. questions ---- */
 
-/* True if the verb changes nothing. core_look() answers such a question at once. */
-bool core_looks(uint8_t verb);
-void core_look(const struct core *core, const struct msg_ask *ask,
-               struct msg_answer *answer);
+/* True if the verb changes nothing. core_read() answers such a question at once. */
+bool core_is_read_only(uint8_t verb);
+void core_read(const struct core *core, const struct msg_request *ask,
+               struct msg_response *answer);
 /* Ask a verb that writes. block/component.h explains the verdicts.
  * ticket: any number of the caller's; it comes back with a later answer.
  * room:   the bytes that the log can take now. With 0, a repeat gets its answer, and a new question STATUS_UNAVAILABLE. */
-enum core_verdict core_question(struct core *core, const struct msg_ask *ask,
-                                uint64_t ticket, size_t room, struct msg_answer *answer);
+enum core_verdict core_submit(struct core *core, const struct msg_request *ask,
+                              uint64_t ticket, size_t room, struct msg_response *answer);
 /* The same two for counters alone. */
-void core_get(const struct core *core, const struct msg_ask *req, struct msg_answer *rep);
-enum core_verdict core_count(struct core *core, const struct msg_ask *req,
-                             uint64_t ticket, size_t room, struct msg_answer *rep);
+void core_get(const struct core *core, const struct msg_request *req,
+              struct msg_response *rep);
+enum core_verdict core_count(struct core *core, const struct msg_request *req,
+                             uint64_t ticket, size_t room, struct msg_response *rep);
 /* Load the counters of these ops into the processor's cache, since they will be asked for. At most COUNTERS_FETCH ops. */
 void core_fetch(const struct core *core, const struct op *ops, size_t count);
 /* STATUS_FINAL as long as this node has never had a peer, since its order of counts is then the only one. Else STATUS_PROVISIONAL. */
@@ -119,7 +120,7 @@ struct core_retirement {
     /* The caller's. They have passed name_valid() and tag_valid(). */
     const char *name, *reason;
 };
-/* Call it while nothing is gathered. CORE_WAITS: it is done after the next core_written(). CORE_ANSWERED: *status is core_status() if
+/* Call it while nothing is gathered. CORE_WAITS: it is done after the next core_written(). CORE_RESPONDED: *status is core_status() if
  * there was nothing to do. It is STATUS_ERROR if there is no such counter or it was retired 2^31 times, or STATUS_UNAVAILABLE. */
 enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
                               size_t room, enum status *status);
@@ -157,12 +158,12 @@ bool core_unwritten(const struct core *core);
 
 /* ---- 3. and 4. answers ---- */
 
-typedef void core_reply_fn(void *arg, uint64_t ticket, const struct msg_answer *rep);
+typedef void core_respond_fn(void *arg, uint64_t ticket, const struct msg_response *rep);
 /* All unwritten blocks are durable now. Apply them, and call reply() for each question that waited only for that.
  * Errors: ERR_MEMORY  the process has to stop, and recover */
-enum err core_written(struct core *core, core_reply_fn *reply, void *arg);
+enum err core_written(struct core *core, core_respond_fn *respond, void *arg);
 /* Call reply() for each question whose wait for other nodes or for etcd is over. */
-void core_answer(struct core *core, core_reply_fn *reply, void *arg);
+void core_respond(struct core *core, core_respond_fn *respond, void *arg);
 /* The time at which the next such wait runs out; UINT64_MAX if nothing waits. */
 uint64_t core_due(const struct core *core);
 

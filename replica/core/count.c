@@ -25,7 +25,7 @@ static bool find_heard(const struct core *core, const struct position *heard,
 /* Can it be told that a request which was first asked after `heard`, and whose id is not remembered, was never
  * counted? Not where the memory does not reach back so far, nor where this log does not hold
  * that position: then it was wiped or restored, and may have forgotten the count. Voters are never forgotten. */
-static bool memory_reaches(const struct core *core, const struct msg_ask *req)
+static bool memory_reaches(const struct core *core, const struct msg_request *req)
 {
     struct own_position place;
 
@@ -38,7 +38,7 @@ static bool memory_reaches(const struct core *core, const struct msg_ask *req)
 /* True if another request was counted under this id. A request that is sent again may meet its own count, which then stands
  * behind what the worker had heard of when it first asked. */
 static bool is_repeat(const struct core *core, const struct request *known,
-                      const struct msg_ask *req)
+                      const struct msg_request *req)
 {
     struct own_position heard;
 
@@ -47,7 +47,7 @@ static bool is_repeat(const struct core *core, const struct request *known,
 }
 
 /* A voter may ask for another candidate, and is counted for the first one. */
-static bool is_same(const struct request *known, const struct msg_ask *req)
+static bool is_same(const struct request *known, const struct msg_request *req)
 {
     return req->votes ||
            (known->value == req->amount && known->item->key_len == req->name_len &&
@@ -63,7 +63,7 @@ struct own_position core_gathering_place(const struct core *core)
 }
 
 /* How it waits for a FINAL number: as the request says, or this node. */
-static void set_number_wait(const struct core *core, const struct msg_ask *req,
+static void set_number_wait(const struct core *core, const struct msg_request *req,
                             struct wait *wait)
 {
     wait->number_ms =
@@ -72,18 +72,18 @@ static void set_number_wait(const struct core *core, const struct msg_ask *req,
         req->late_fails || (core_late_fails(core) && !req->late_provisional);
 }
 
-static enum core_verdict refuse(struct msg_answer *rep, enum status status)
+static enum core_verdict refuse(struct msg_response *rep, enum status status)
 {
     rep->status = status;
-    return CORE_ANSWERED;
+    return CORE_RESPONDED;
 }
 
 static enum core_verdict repeat_known(const struct core *core,
                                       const struct request *first,
-                                      const struct wait *wait, struct msg_answer *rep)
+                                      const struct wait *wait, struct msg_response *rep)
 {
     *rep = core_known_answer(core, first, wait);
-    return CORE_ANSWERED;
+    return CORE_RESPONDED;
 }
 
 /* What the request was counted as first, if this node knows it; else as its own count. */
@@ -97,8 +97,8 @@ static const struct request *first_of(const struct core *core,
 }
 
 static enum core_verdict repeat(struct core *core, const struct request *known,
-                                const struct msg_ask *req, uint64_t ticket,
-                                struct msg_answer *rep)
+                                const struct msg_request *req, uint64_t ticket,
+                                struct msg_response *rep)
 {
     const struct request *first = first_of(core, known);
     struct wait wait = {.ticket = ticket,
@@ -143,16 +143,16 @@ static enum core_verdict repeat(struct core *core, const struct request *known,
 
 /* Of a voter who was counted at another node, or long ago. The number that he got may still be on its way here. */
 static enum core_verdict repeat_vote(struct core *core, struct wait *wait,
-                                     struct msg_answer *rep)
+                                     struct msg_response *rep)
 {
     wait->again = wait->repeat = wait->elsewhere = true;
     wait->number = rep->number; /* The vote may be forgotten meanwhile. */
     if (rep->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
         return CORE_WAITS;
     if (rep->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
-        *rep =
-            (struct msg_answer){.id = rep->id, .status = STATUS_UNKNOWN, .repeat = true};
-    return CORE_ANSWERED;
+        *rep = (struct msg_response){
+            .id = rep->id, .status = STATUS_UNKNOWN, .repeat = true};
+    return CORE_RESPONDED;
 }
 
 /* True if etcd is to say which node has counted the request first, and so its number. */
@@ -231,8 +231,8 @@ bool core_fits(const struct core *core, size_t ops, size_t room)
 }
 
 /* Would the total pass what the request says? *rep has it. */
-static bool passes(const struct core *core, const struct msg_ask *req,
-                   struct msg_answer *rep)
+static bool passes(const struct core *core, const struct msg_request *req,
+                   struct msg_response *rep)
 {
     if (req->max <= 0)
         return false;
@@ -242,8 +242,9 @@ static bool passes(const struct core *core, const struct msg_ask *req,
 }
 
 /* The request is new. */
-static enum core_verdict count_new(struct core *core, const struct msg_ask *req,
-                                   struct wait *wait, size_t room, struct msg_answer *rep)
+static enum core_verdict count_new(struct core *core, const struct msg_request *req,
+                                   struct wait *wait, size_t room,
+                                   struct msg_response *rep)
 {
     const size_t ids = req->shared || req->votes ? core_ids_of(core, &wait->id) : 0;
     const bool shared = ids > 0 && core_epoch(core) > 0;
@@ -286,8 +287,8 @@ static enum core_verdict count_new(struct core *core, const struct msg_ask *req,
     return CORE_WAITS;
 }
 
-static enum core_verdict count(struct core *core, const struct msg_ask *req,
-                               uint64_t ticket, size_t room, struct msg_answer *rep)
+static enum core_verdict count(struct core *core, const struct msg_request *req,
+                               uint64_t ticket, size_t room, struct msg_response *rep)
 {
     struct wait wait = {.ticket = ticket,
                         .asked = req->id,
@@ -296,7 +297,7 @@ static enum core_verdict count(struct core *core, const struct msg_ask *req,
                         .place = core_gathering_place(core)};
     const struct request *known, *first;
 
-    *rep = (struct msg_answer){.id = req->id};
+    *rep = (struct msg_response){.id = req->id};
     set_number_wait(core, req, &wait);
     if ((req->votes && !core_may_vote(core)) || !core_find_asked(core, req, &wait.id))
         return refuse(rep, STATUS_UNAVAILABLE);
@@ -329,12 +330,12 @@ static enum core_verdict count(struct core *core, const struct msg_ask *req,
     return count_new(core, req, &wait, room, rep);
 }
 
-enum core_verdict core_count(struct core *core, const struct msg_ask *req,
-                             uint64_t ticket, size_t room, struct msg_answer *rep)
+enum core_verdict core_count(struct core *core, const struct msg_request *req,
+                             uint64_t ticket, size_t room, struct msg_response *rep)
 {
     const enum core_verdict verdict = count(core, req, ticket, room, rep);
 
-    if (verdict == CORE_ANSWERED)
+    if (verdict == CORE_RESPONDED)
         core_keep_below(req->max, rep);
     return verdict;
 }
@@ -356,17 +357,17 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
     assert(core->gathered_count == 0);
     *status = core_is_open(core) ? STATUS_ERROR : STATUS_UNAVAILABLE;
     if (!core_is_open(core) || item == NULL)
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     *status = core_status(core);
     if (item_hidden(item) != wanted->show)
-        return CORE_ANSWERED; /* It is so already. */
+        return CORE_RESPONDED; /* It is so already. */
     *status = STATUS_UNAVAILABLE;
     if (room < BLOCK_FIXED_MAX + BLOCK_GROUP_MAX + BLOCK_OP_MAX)
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     op.value = (int64_t)item->retirement.generation + 1;
     *status = counters_admit(core_counters(core), &op, &admitted);
     if (*status != STATUS_FINAL)
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     op.before = item->total + item->reserved;
     core_gather(core, &op, admitted);
     *status = core_status(core);
@@ -377,7 +378,7 @@ const struct component counters_component = {
     .name = "counters",
     .store = &counters_store,
     .verbs = {&verb_rows[VERB_COUNT], &verb_rows[VERB_GET]},
-    .look = core_get,
-    .ask = core_count,
+    .read = core_get,
+    .submit = core_count,
     .check = counters_check,
     .apply = core_apply_to_counter};

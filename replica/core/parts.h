@@ -183,22 +183,22 @@ enum err core_apply_record(struct core *core, const uint8_t *bytes, size_t len);
 
 /* Which component answers the question. NULL: none has its verb. */
 static inline const struct component *core_asked(const struct core *core,
-                                                 const struct msg_ask *ask)
+                                                 const struct msg_request *ask)
 {
     if (ask->verb == VERB_COUNT && ask->of.len == 0 && ask->for_ms == 0)
         return &counters_component;
-    return component_asked(core, ask);
+    return component_for_request(core, ask);
 }
 
 /* What was asked of another component than counters has written what is durable here, and on as many nodes as are wanted. False:
  * nothing is to be waited for, or there is no memory. */
 bool core_add_settling(struct core *core, struct wait *wait);
 /* The answer to it, as things are now. */
-struct msg_answer core_settled(const struct core *core, const struct wait *wait);
+struct msg_response core_settled(const struct core *core, const struct wait *wait);
 /* Give it, and free the question. Not known: too few nodes hold what it wrote. */
 void core_settle(const struct core *core, const struct wait *wait, bool known,
-                 core_reply_fn *reply, void *arg);
-void core_answer_settling(struct core *core, core_reply_fn *reply, void *arg);
+                 core_respond_fn *reply, void *arg);
+void core_answer_settling(struct core *core, core_respond_fn *reply, void *arg);
 
 /* ---- commit.c ---- */
 
@@ -209,11 +209,12 @@ bool core_is_copied(const struct core *core, struct own_position place);
 /* True if the caller is not to hear a PROVISIONAL number. */
 bool core_takes_final_only(const struct core *core, const struct wait *wait);
 /* What a caller hears whose request was counted at another node, or here long ago: `first` is that count. */
-struct msg_answer core_known_answer(const struct core *core, const struct request *first,
-                                    const struct wait *wait);
+struct msg_response core_known_answer(const struct core *core,
+                                      const struct request *first,
+                                      const struct wait *wait);
 /* Others may have counted at the same time, and etcd put them first. Then the count stays, but its caller hears that there are `max`
  * already. */
-void core_keep_below(int64_t max, struct msg_answer *rep);
+void core_keep_below(int64_t max, struct msg_response *rep);
 /* The count is durable, and waits for its FINAL number. False if none is to come soon. */
 bool core_add_numbered(struct core *core, struct wait *wait);
 /* What is durable here waits for copies. False without memory, or where too many wait. */

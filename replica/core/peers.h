@@ -178,7 +178,7 @@ bool core_copies_to_be_had(const struct core *core);
  * settle() answer then. Their answer is PROVISIONAL if a member is away, or does not agree within half a second. */
 
 /* Say how far they agree on this node's blocks. here: the members that are heard; all: also those that are away. alike: all members
- * are heard, and lack nothing that this node holds. Returns true if core_answer() has something to give. */
+ * are heard, and lack nothing that this node holds. Returns true if core_respond() has something to give. */
 bool core_agreed(struct core *core, struct own_position here, struct own_position all,
                  bool alike);
 /* True if an answer waits for that. */

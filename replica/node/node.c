@@ -136,10 +136,10 @@ static size_t count_room(const struct node *node)
     return core_joins(node->core) ? 0 : wal_room(node->wal);
 }
 
-enum err node_count(struct node *node, const struct msg_ask *req, uint64_t ticket,
+enum err node_count(struct node *node, const struct msg_request *req, uint64_t ticket,
                     struct node_time now)
 {
-    struct msg_answer rep;
+    struct msg_response rep;
     enum core_verdict verdict;
     enum err err = log_member(node);
 
@@ -147,22 +147,23 @@ enum err node_count(struct node *node, const struct msg_ask *req, uint64_t ticke
         return err;
     core_time(node->core, now.mono_ms);
     core_set_wall(node->core, now.wall_ms);
-    verdict = core_question(node->core, req, ticket, count_room(node), &rep);
+    verdict = core_submit(node->core, req, ticket, count_room(node), &rep);
     if (verdict == CORE_SEAL_FIRST) {
         err = node_commit(node, now);
         if (err != ERR_OK)
             return err;
-        verdict = core_question(node->core, req, ticket, count_room(node), &rep);
+        verdict = core_submit(node->core, req, ticket, count_room(node), &rep);
         assert(verdict != CORE_SEAL_FIRST);
     }
-    if (verdict == CORE_ANSWERED)
+    if (verdict == CORE_RESPONDED)
         node->config.reply(node->config.reply_arg, ticket, &rep);
     return ERR_OK;
 }
 
-void node_get(const struct node *node, const struct msg_ask *req, struct msg_answer *rep)
+void node_get(const struct node *node, const struct msg_request *req,
+              struct msg_response *rep)
 {
-    core_look(node->core, req, rep);
+    core_read(node->core, req, rep);
 }
 
 /* Whether so many records of so many bytes in all can go into the log, and what is gathered still behind them: that was
@@ -364,7 +365,7 @@ static enum err commit(struct node *node, struct node_time now)
 static void answer(struct node *node, struct node_time now)
 {
     core_time(node->core, now.mono_ms);
-    core_answer(node->core, node->config.reply, node->config.reply_arg);
+    core_respond(node->core, node->config.reply, node->config.reply_arg);
 }
 
 enum err node_flush(struct node *node, struct node_time now)
@@ -404,7 +405,7 @@ enum err node_end_vote(struct node *node, const struct core_closing *wanted,
     if (err == ERR_OK)
         err = log_member(node);
     if (err != ERR_OK ||
-        core_close(node->core, wanted, wal_room(node->wal), status) == CORE_ANSWERED)
+        core_close(node->core, wanted, wal_room(node->wal), status) == CORE_RESPONDED)
         return err;
     *changed = true;
     return node_commit(node, now);
@@ -419,14 +420,14 @@ enum err node_retire(struct node *node, const struct core_retirement *wanted,
     if (err == ERR_OK)
         err = log_member(node);
     if (err != ERR_OK ||
-        core_retire(node->core, wanted, wal_room(node->wal), status) == CORE_ANSWERED)
+        core_retire(node->core, wanted, wal_room(node->wal), status) == CORE_RESPONDED)
         return err;
     return node_commit(node, now);
 }
 
 /* ---- FINAL numbers ---- */
 
-bool node_ask(struct node *node, struct node_time now, struct kv_request *request)
+bool node_submit(struct node *node, struct node_time now, struct kv_request *request)
 {
     core_time(node->core, now.mono_ms);
     return core_etcd_request(node->core, request);

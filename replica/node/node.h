@@ -41,7 +41,7 @@ struct node_config {
     size_t slice; /* items of a checkpoint encoded or decoded at a time; 0: NODE_SLICE */
     bool
         rejoin; /* it is of a backup: with peers no number is said before it has caught up */
-    core_reply_fn
+    core_respond_fn
         *reply; /* called from node_commit(), node_count() and node_maintain() */
     void *reply_arg;
     /* For a new stream where this run's own was written to by somebody else. */
@@ -70,17 +70,18 @@ void node_set_format(struct node *node, uint8_t format);
 
 /* One count; its answer comes through reply(), at once or out of node_commit(). May commit what was gathered
  * before. Errors: as node_commit(). */
-enum err node_count(struct node *node, const struct msg_ask *req, uint64_t ticket,
+enum err node_count(struct node *node, const struct msg_request *req, uint64_t ticket,
                     struct node_time now);
 /* As core_close() and core_retire(), durable when they return. *changed: it was not so already. Commits what was gathered before. Errors: as node_commit(). */
 enum err node_end_vote(struct node *node, const struct core_closing *wanted,
                        struct node_time now, enum status *status, bool *changed);
 enum err node_retire(struct node *node, const struct core_retirement *wanted,
                      struct node_time now, enum status *status);
-void node_get(const struct node *node, const struct msg_ask *req, struct msg_answer *rep);
+void node_get(const struct node *node, const struct msg_request *req,
+              struct msg_response *rep);
 
 /* As core_etcd_request(): true if there is something to ask etcd. To be called after each commit, and at core_etcd_request_due(). */
-bool node_ask(struct node *node, struct node_time now, struct kv_request *request);
+bool node_submit(struct node *node, struct node_time now, struct kv_request *request);
 /* As core_etcd_response(); what follows from the answer is durable when this returns. Commits what was gathered before.
  * Errors: as node_commit(). */
 enum err node_etcd_response(struct node *node, const struct kv_answer *answer,

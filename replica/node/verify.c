@@ -334,8 +334,8 @@ static void misnumber(struct verify *v, const struct block *block, const struct 
 
 static void check_number(struct verify *v, const struct block *block, const struct op *op)
 {
-    struct msg_ask req = {.name_len = op->key_len};
-    struct msg_answer rep;
+    struct msg_request req = {.name_len = op->key_len};
+    struct msg_response rep;
 
     memcpy(req.name, op->key, op->key_len);
     core_get(v->core, &req, &rep);

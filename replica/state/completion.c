@@ -5,7 +5,7 @@ uint64_t completion_to_id(struct completion *completion)
     return (uint64_t)(uintptr_t)completion;
 }
 
-void completion_deliver(void *arg, uint64_t number, const struct msg_answer *rep)
+void completion_deliver(void *arg, uint64_t number, const struct msg_response *rep)
 {
     struct completion *completion = (struct completion *)(uintptr_t)number;
 

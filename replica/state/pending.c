@@ -113,13 +113,13 @@ static struct outbox *find_outbox(struct pending *q, uint64_t worker)
 }
 
 static void answer(struct pending *q, uint64_t worker, uint64_t number,
-                   const struct msg_answer *given)
+                   const struct msg_response *given)
 {
     struct outbox *box = find_outbox(q, worker);
-    struct msg_answer answer = *given;
+    struct msg_response answer = *given;
 
-    answer.question = number;
-    msg_put_answer(&box->answers, &answer);
+    answer.correlation_id = number;
+    msg_put_response(&box->answers, &answer);
     box->items++;
     if (box->items == MSG_ITEMS_MAX ||
         box->answers.size - box->answers.len < MSG_ANSWER_SIZE + TEXT_MAX_BYTES)
@@ -127,7 +127,7 @@ static void answer(struct pending *q, uint64_t worker, uint64_t number,
 }
 
 /* For completion_deliver(). */
-static void answered(struct completion *ticket, const struct msg_answer *given)
+static void answered(struct completion *ticket, const struct msg_response *given)
 {
     struct pending_request *question = (struct pending_request *)ticket;
     struct pending *q = question->pending;
@@ -142,7 +142,7 @@ static void answered(struct completion *ticket, const struct msg_answer *given)
 /* ---- questions ---- */
 
 /* False if only a later version knows the verb, or an option that is given. */
-static bool is_known(const struct msg_ask *ask)
+static bool is_known(const struct msg_request *ask)
 {
     const bool of_notes = ask->compares || ask->text.len > 0 || ask->old.len > 0;
 
@@ -157,12 +157,13 @@ static bool is_known(const struct msg_ask *ask)
 
 /* NULL if it is asked for the first time, or was answered. */
 static struct pending_request *find_open(const struct pending *q,
-                                         const struct msg_ask *ask)
+                                         const struct msg_request *ask)
 {
     struct pending_request *question = NULL;
 
     if (ask->resent)
-        HASH_FIND(hh, q->open, &ask->question, sizeof ask->question, question);
+        HASH_FIND(hh, q->open, &ask->correlation_id, sizeof ask->correlation_id,
+                  question);
     return question;
 }
 
@@ -184,19 +185,19 @@ static struct pending_request *question_new(struct pending *q, uint64_t worker,
 }
 
 /* False: the node wants no more now. */
-static bool take_new(struct pending *q, uint64_t worker, const struct msg_ask *ask,
+static bool take_new(struct pending *q, uint64_t worker, const struct msg_request *ask,
                      enum err *err)
 {
     struct pending_request *question;
 
     if (!is_known(ask)) {
-        answer(q, worker, ask->question,
-               &(struct msg_answer){.id = ask->id, .status = STATUS_ERROR});
+        answer(q, worker, ask->correlation_id,
+               &(struct msg_response){.id = ask->id, .status = STATUS_ERROR});
         return true;
     }
-    question = question_new(q, worker, ask->question);
+    question = question_new(q, worker, ask->correlation_id);
     if (question != NULL)
-        return q->config.ask(q->config.arg, ask, completion_to_id(&question->ticket));
+        return q->config.submit(q->config.arg, ask, completion_to_id(&question->ticket));
     *err = ERR_MEMORY;
     return false;
 }
@@ -205,12 +206,12 @@ enum err pending_receive(struct pending *q, uint64_t worker, struct reader *r,
                          unsigned items)
 {
     enum err err = ERR_OK;
-    struct msg_ask ask;
+    struct msg_request ask;
 
     for (unsigned i = 0; i < items; i++) {
         struct pending_request *question;
 
-        err = msg_read_ask(r, &ask);
+        err = msg_read_request(r, &ask);
         if (err != ERR_OK)
             return err;
         question = find_open(q, &ask);

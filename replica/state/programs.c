@@ -23,7 +23,7 @@ struct waiting {
     uint64_t due_ms;
     bool asked; /* of the node */
     uint8_t verb;
-    struct msg_ask *ask; /* NULL: the node has it */
+    struct msg_request *ask; /* NULL: the node has it */
     struct waiting *prev, *next;
 };
 
@@ -47,7 +47,7 @@ struct programs {
 /* ---- answers ---- */
 
 static void tell_of_component(struct programs *p, uint64_t guest, uint8_t verb,
-                              const struct msg_answer *answer)
+                              const struct msg_response *answer)
 {
     char *text = control_component_reply(verb, answer);
 
@@ -59,7 +59,7 @@ static void tell_of_component(struct programs *p, uint64_t guest, uint8_t verb,
 }
 
 static void tell(struct programs *p, uint64_t guest, uint8_t verb,
-                 const struct msg_answer *answer)
+                 const struct msg_response *answer)
 {
     char text[CONTROL_COUNT_REPLY_SIZE];
 
@@ -74,7 +74,7 @@ static void tell(struct programs *p, uint64_t guest, uint8_t verb,
 static void tell_status(struct programs *p, uint64_t guest, uint8_t verb,
                         enum status status)
 {
-    tell(p, guest, verb, &(struct msg_answer){.status = status});
+    tell(p, guest, verb, &(struct msg_response){.status = status});
 }
 
 static void forget(struct waiting *w)
@@ -92,7 +92,7 @@ static void forget(struct waiting *w)
         free(p);
 }
 
-static void answered(struct completion *ticket, const struct msg_answer *rep)
+static void answered(struct completion *ticket, const struct msg_response *rep)
 {
     struct waiting *w = (struct waiting *)ticket;
 
@@ -104,7 +104,7 @@ static void answered(struct completion *ticket, const struct msg_answer *rep)
 
 /* A number that does not become FINAL in time is to be told as it is, before the program is told that nothing is known. */
 static void limit_number_wait(const struct waiting *w, struct node_time now,
-                              struct msg_ask *req)
+                              struct msg_request *req)
 {
     uint64_t left = w->due_ms > now.mono_ms ? w->due_ms - now.mono_ms : 0,
              most = left / 4 * 3;
@@ -119,7 +119,7 @@ static void limit_number_wait(const struct waiting *w, struct node_time now,
 static enum err ask(struct waiting *w, struct node_time now)
 {
     struct programs *p = w->programs;
-    struct msg_ask *asked = w->ask; /* w may be gone before node_count() returns */
+    struct msg_request *asked = w->ask; /* w may be gone before node_count() returns */
     enum err err;
 
     DL_DELETE(p->kept, w);
@@ -134,11 +134,11 @@ static enum err ask(struct waiting *w, struct node_time now)
 }
 
 /* For control_answer(). */
-static void take_question(void *arg, const struct msg_ask *asked, unsigned wait_ms)
+static void take_question(void *arg, const struct msg_request *asked, unsigned wait_ms)
 {
     struct programs *p = arg;
     struct waiting *w = p->count < PROGRAMS_COUNTS_MAX ? malloc(sizeof *w) : NULL;
-    struct msg_ask *copy = w != NULL ? msg_copy_ask(asked) : NULL;
+    struct msg_request *copy = w != NULL ? msg_copy_request(asked) : NULL;
 
     p->taken = true;
     if (copy == NULL) {

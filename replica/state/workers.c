@@ -26,7 +26,7 @@ enum {
 /* A count that waits until the node is ready for it. */
 struct kept {
     uint64_t ticket;
-    struct msg_ask *ask;
+    struct msg_request *ask;
     struct kept *prev, *next;
 };
 
@@ -85,9 +85,9 @@ static void log_denied(void *arg)
         figures.core.items, log_more(more, text));
 }
 
-static void count(struct workers *w, const struct msg_ask *asked, uint64_t ticket)
+static void count(struct workers *w, const struct msg_request *asked, uint64_t ticket)
 {
-    struct msg_ask ask = *asked;
+    struct msg_request ask = *asked;
 
     /* Nobody has counted what is asked for the first time. Its worker may have been idle for longer than the node
      * remembers requests. */
@@ -96,13 +96,13 @@ static void count(struct workers *w, const struct msg_ask *asked, uint64_t ticke
     w->err = node_count(w->node, &ask, ticket, w->now);
 }
 
-static void keep(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
+static void keep(struct workers *w, const struct msg_request *ask, uint64_t ticket)
 {
     struct kept *kept = malloc(sizeof *kept);
-    struct msg_ask *copy = msg_copy_ask(ask);
+    struct msg_request *copy = msg_copy_request(ask);
 
     if (kept == NULL || copy == NULL) {
-        const struct msg_answer none = {
+        const struct msg_response none = {
             .id = ask->id, .status = ask->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE};
 
         completion_deliver(NULL, ticket, &none);
@@ -114,9 +114,9 @@ static void keep(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
     DL_APPEND(w->kept, kept);
 }
 
-static void get(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
+static void get(struct workers *w, const struct msg_request *ask, uint64_t ticket)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
 
     core_set_wall(node_core(w->node), w->now.wall_ms);
     node_get(w->node, ask, &answer);
@@ -124,11 +124,11 @@ static void get(struct workers *w, const struct msg_ask *ask, uint64_t ticket)
 }
 
 /* For pending.c. A get waits for nothing. */
-static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket)
+static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
 {
     struct workers *w = arg;
 
-    if (core_looks(ask->verb))
+    if (core_is_read_only(ask->verb))
         get(w, ask, ticket);
     else if (w->ready && w->kept == NULL && !node_short(w->node))
         count(w, ask, ticket);

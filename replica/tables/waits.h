@@ -9,14 +9,14 @@
 #include "replica/block/component.h"
 #include "replica/tables/requests.h"
 
-struct msg_ask;
+struct msg_request;
 
 struct wait {
     uint64_t ticket;         /* the caller's, given back with the answer */
     const struct item *item; /* that it counts on */
     /* A question to another component than counters, for free(). Then nothing else of this matters but ticket, asked, place and
      * due_ms. NULL: a count. */
-    struct msg_ask *ask;
+    struct msg_request *ask;
     struct id asked; /* the request's */
     struct id id;    /* under which it is remembered: the same, or its voter's */
     int64_t number;  /* what will be said */

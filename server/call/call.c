@@ -80,7 +80,7 @@ static enum begun begin_question(struct call *call, struct call_todo *todo)
 {
     call->state = ASKING;
     *todo = (struct call_todo){
-        .what = CALL_ASK, .ms = call->limits->answer_ms, .ask = &call->out.ask};
+        .what = CALL_REQUEST, .ms = call->limits->answer_ms, .ask = &call->out.ask};
     return BEGUN;
 }
 
@@ -440,14 +440,14 @@ static void blame_status(struct call *call, enum status status)
 /* True if the caller was to get a FINAL number or none. */
 static bool wants_final(const struct call *call)
 {
-    const struct msg_ask *req = &call->out.ask;
+    const struct msg_request *req = &call->out.ask;
 
     return call->limits->uses_etcd &&
            (req->late_fails || (call->limits->late_fails && !req->late_provisional));
 }
 
 /* Why the state process gave no number, if more is known than the status says. Else NULL. */
-static const char *count_fault(const struct call *call, const struct msg_answer *rep)
+static const char *count_fault(const struct call *call, const struct msg_response *rep)
 {
     if (rep->closed)
         return "the vote is closed";
@@ -487,7 +487,7 @@ static void numbered(struct call *call, enum status status, int64_t number, int6
     advance(call, unix_s, todo);
 }
 
-void call_answered(struct call *call, const struct msg_answer *answer, int64_t unix_s,
+void call_answered(struct call *call, const struct msg_response *answer, int64_t unix_s,
                    struct call_todo *todo)
 {
     const bool counted = call->out.ask.verb == VERB_COUNT;
@@ -519,9 +519,9 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
         advance(call, unix_s, todo);
     } else {
         /* What nobody answered may have been written. */
-        const struct msg_answer none = {.status = verb_writes(call->out.ask.verb)
-                                                      ? STATUS_UNKNOWN
-                                                      : STATUS_UNAVAILABLE};
+        const struct msg_response none = {.status = verb_writes(call->out.ask.verb)
+                                                        ? STATUS_UNKNOWN
+                                                        : STATUS_UNAVAILABLE};
 
         call_answered(call, &none, unix_s, todo);
     }

@@ -20,8 +20,8 @@ enum call_do {
     CALL_READ, /* nothing: wait for bytes, within the limit already running */
     CALL_SEND, /* write todo->bytes in one write, then wait for bytes, at most todo->ms; UINT_MAX: no limit */
     CALL_WAIT, /* wait todo->ms, then call_timeout(); bytes may come meanwhile */
-    CALL_ASK,  /* ask the state process, then call_answered() within todo->ms */
-    CALL_CLOSE, /* close the connection; the call is over, todo->end says how */
+    CALL_REQUEST, /* ask the state process, then call_answered() within todo->ms */
+    CALL_CLOSE,   /* close the connection; the call is over, todo->end says how */
 };
 
 /* How a call ended, for the figures and the log. */
@@ -61,10 +61,10 @@ struct call_todo {
     unsigned ms;
     const char *bytes; /* CALL_SEND: good until the next event of this call */
     size_t len;
-    /* CALL_ASK: the question. The worker fills in `heard`, and draws the id if that is zero. All
+    /* CALL_REQUEST: the question. The worker fills in `heard`, and draws the id if that is zero. All
      * questions about places get the same id; once one has asked for a place, the worker keeps that id's places. Good until the next
      * event of this call. */
-    const struct msg_ask *ask;
+    const struct msg_request *ask;
     enum call_end end;
     /* A mistake for the log, with the name of its script ("" if there is no such script). NULL most of the time. Both are
      * good until the next event of this call. */
@@ -85,12 +85,12 @@ void call_free(struct call *call);
  * not live on. */
 void call_received(struct call *call, const char *bytes, size_t len, int64_t unix_s,
                    struct call_todo *todo);
-/* The time of the last CALL_SEND, CALL_WAIT or CALL_ASK is over, or that of the environment or of the whole call, which are the
+/* The time of the last CALL_SEND, CALL_WAIT or CALL_REQUEST is over, or that of the environment or of the whole call, which are the
  * worker's: then `whole` is set. */
 void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo *todo);
 /* The answer; its id is zero if none came. One that comes after its time was over is left alone. After CALL_CLOSE nothing but
  * call_free() may follow. */
-void call_answered(struct call *call, const struct msg_answer *answer, int64_t unix_s,
+void call_answered(struct call *call, const struct msg_response *answer, int64_t unix_s,
                    struct call_todo *todo);
 /* Asterisk closed or reset the connection. Always CALL_CLOSE. */
 void call_eof(struct call *call, struct call_todo *todo);

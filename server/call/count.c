@@ -38,7 +38,8 @@ bool question_name(struct call *call, const char *what, const struct script_text
 
 /* Put an option together, and read it. What comes out empty was not given. */
 static bool expand_option(struct call *call, const struct script_step *step,
-                          enum verb_option option, int64_t unix_s, struct msg_ask *req)
+                          enum verb_option option, int64_t unix_s,
+                          struct msg_request *req)
 {
     char word[32]; /* Nothing longer makes sense. */
     size_t len;
@@ -58,7 +59,7 @@ static bool expand_option(struct call *call, const struct script_step *step,
 
 /* Whatever the caller is called, the call counts. */
 static void expand_tag(const struct call *call, const struct script_text *text,
-                       int64_t unix_s, struct msg_ask *req)
+                       int64_t unix_s, struct msg_request *req)
 {
     char tag[TAG_MAX_BYTES + 1]; /* One more shows what has to be cut. */
     bool gap = false;
@@ -70,7 +71,7 @@ static void expand_tag(const struct call *call, const struct script_text *text,
 
 /* Whose quota it is. A caller without a number must not share one with all others of his kind. */
 static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
-                      struct msg_ask *req)
+                      struct msg_request *req)
 {
     char word[OF_MAX_BYTES + 1]; /* One more shows that it is too long. */
     struct voter_text given = {.at = word,
@@ -96,7 +97,7 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
 }
 
 static bool fits_quota(struct call *call, const struct script_step *step,
-                       const struct msg_ask *req)
+                       const struct msg_request *req)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS && (req->of.len > 0 || req->for_ms > 0);
          o++) {
@@ -109,11 +110,11 @@ static bool fits_quota(struct call *call, const struct script_step *step,
 }
 
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
-                    struct msg_ask *req)
+                    struct msg_request *req)
 {
     const unsigned most = call->limits->answer_ms / 4 * 3; /* of what a count may take */
 
-    *req = (struct msg_ask){.verb = VERB_COUNT, .amount = 1, .max = -1};
+    *req = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
     if (!question_name(call, "counter", &step->text, unix_s, req->name, &req->name_len) ||
         !expand_option(call, step, OPTION_BY, unix_s, req) ||
         !call_name_request(call, &step->option[OPTION_ID], unix_s, req) ||
@@ -131,9 +132,9 @@ bool question_count(struct call *call, const struct script_step *step, int64_t u
 }
 
 bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
-                  struct msg_ask *req)
+                  struct msg_request *req)
 {
-    *req = (struct msg_ask){.verb = VERB_GET};
+    *req = (struct msg_request){.verb = VERB_GET};
     return question_name(call, "counter", &step->text, unix_s, req->name,
                          &req->name_len) &&
            expand_of(call, &step->option[OPTION_OF], unix_s, req);

@@ -169,7 +169,7 @@ static enum step_next ask_limit(struct call *call)
 {
     const struct limit_step *p = call->limit;
     const struct text *value = &call->said->value;
-    struct msg_ask *ask = &call->out.ask;
+    struct msg_request *ask = &call->out.ask;
     const char *expected = verb_read_slots(value->at, value->len, &ask->max);
     char given[NAME_MAX_BYTES + 32];
 
@@ -218,9 +218,9 @@ static const char *blame(enum status status)
     }
 }
 
-void limit_step_answered(struct call *call, const struct msg_answer *answer)
+void limit_step_answered(struct call *call, const struct msg_response *answer)
 {
-    const struct msg_ask *ask = &call->out.ask;
+    const struct msg_request *ask = &call->out.ask;
     struct limit_step *p = call->limit;
 
     if (ask->verb == VERB_LIMIT && ask->max > 0 && status_has_number(answer->status)) {

@@ -88,7 +88,7 @@ static void blame(struct call *call, enum status status)
     }
 }
 
-void notes_answered(struct call *call, const struct msg_answer *answer)
+void notes_answered(struct call *call, const struct msg_response *answer)
 {
     struct step_args *notes = call->said;
 

@@ -70,8 +70,8 @@ struct call {
     char counter[NAME_MAX_BYTES];
     /* What todo points to; never more than one of them at a time. */
     union {
-        struct msg_ask ask;
-        char line[sizeof(struct msg_ask)];
+        struct msg_request ask;
+        char line[sizeof(struct msg_request)];
     } out;
 };
 static_assert(sizeof(struct call) <= 608, "10,000 calls wait at once");

@@ -167,7 +167,7 @@ static bool expand_key(struct call *call, const struct use *use,
 
 /* Callers without a number would all have the same id=agi_callerid, so they have none. */
 bool call_name_request(struct call *call, const struct script_text *id, int64_t unix_s,
-                       struct msg_ask *req)
+                       struct msg_request *req)
 {
     const struct use use = {VOTER_ID, "id", req->name, req->name_len};
     struct voter_names names;
@@ -179,7 +179,7 @@ bool call_name_request(struct call *call, const struct script_text *id, int64_t 
         return false;
     if (kind != VOTER_KNOWN)
         return true;
-    msg_name_ask(req, VOTER_ID, &names);
+    msg_set_request_ids(req, VOTER_ID, &names);
     req->shared = true;
     return true;
 }
@@ -202,7 +202,7 @@ static bool lacks_voter(struct call *call, const struct script_text *vote, int64
 
 /* Which vote it is: one for each counter, unless the script names another. */
 static bool expand_vote(struct call *call, const struct script_text *text, int64_t unix_s,
-                        const struct msg_ask *req, char name[NAME_MAX_BYTES],
+                        const struct msg_request *req, char name[NAME_MAX_BYTES],
                         uint8_t *len)
 {
     struct agi_text cited = {name, 0};
@@ -225,7 +225,7 @@ static bool expand_vote(struct call *call, const struct script_text *text, int64
 
 /* A caller without a number is nobody in particular: he must not vote as often as he likes, nor for all others of his kind. */
 bool call_name_voter(struct call *call, const struct script_step *step, int64_t unix_s,
-                     struct msg_ask *req)
+                     struct msg_request *req)
 {
     char vote[NAME_MAX_BYTES];
     struct use use = {VOTER_ONCE, "once", vote, 0};
@@ -238,7 +238,7 @@ bool call_name_voter(struct call *call, const struct script_step *step, int64_t 
                      &use.name_len) ||
         !expand_key(call, &use, &step->option[OPTION_ONCE], unix_s, &kind, &names))
         return false;
-    msg_name_ask(req, VOTER_ONCE, &names);
+    msg_set_request_ids(req, VOTER_ONCE, &names);
     req->votes = true;
     return true;
 }

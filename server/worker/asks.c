@@ -20,7 +20,7 @@ struct ask {
     struct ask *older, *younger;
     struct ask *prev, *next;
     UT_hash_handle hh;
-    struct msg_ask ask;
+    struct msg_request ask;
     char texts[]; /* of, text and old of the question */
 };
 
@@ -92,7 +92,7 @@ static void dequeue(struct asks *asks, struct ask *ask)
     asks->queue_len--;
 }
 
-struct ask *asks_ask(struct asks *asks, const struct msg_ask *asked, void *owner,
+struct ask *asks_ask(struct asks *asks, const struct msg_request *asked, void *owner,
                      uint64_t now_ms)
 {
     size_t texts = (size_t)asked->of.len + asked->text.len + asked->old.len;
@@ -101,8 +101,9 @@ struct ask *asks_ask(struct asks *asks, const struct msg_ask *asked, void *owner
     if (ask == NULL)
         return NULL;
     ask->ask = *asked;
-    ask->ask.question = asks->question;
-    HASH_ADD(hh, asks->by_number, ask.question, sizeof ask->ask.question, ask);
+    ask->ask.correlation_id = asks->question;
+    HASH_ADD(hh, asks->by_number, ask.correlation_id, sizeof ask->ask.correlation_id,
+             ask);
     if (ask->hh.tbl == NULL) {
         free(ask);
         return NULL;
@@ -187,7 +188,7 @@ static void ask_write(struct asks *asks, struct ask *ask, struct writer *w)
     if (!ask->sent)
         ask->ask.heard = asks->heard;
     ask->sent = true;
-    msg_put_ask(w, &ask->ask);
+    msg_put_request(w, &ask->ask);
 }
 
 bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_ms)
@@ -213,7 +214,8 @@ bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_m
 /* ---- what is answered ---- */
 
 /* The ask is removed before its owner is told, because the owner may ask again. */
-static void answered(struct asks *asks, struct ask *ask, const struct msg_answer *answer)
+static void answered(struct asks *asks, struct ask *ask,
+                     const struct msg_response *answer)
 {
     void *owner = ask->owner;
 
@@ -222,18 +224,19 @@ static void answered(struct asks *asks, struct ask *ask, const struct msg_answer
         asks->answered(owner, answer);
 }
 
-static void take_answer(struct asks *asks, const struct msg_answer *answer)
+static void take_answer(struct asks *asks, const struct msg_response *answer)
 {
     struct ask *ask;
 
-    HASH_FIND(hh, asks->by_number, &answer->question, sizeof answer->question, ask);
+    HASH_FIND(hh, asks->by_number, &answer->correlation_id, sizeof answer->correlation_id,
+              ask);
     if (ask != NULL)
         answered(asks, ask, answer);
 }
 
 static enum err take_item(struct asks *asks, enum msg_type type, struct reader *r)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
     struct position heard;
     enum err err;
 
@@ -249,7 +252,7 @@ static enum err take_item(struct asks *asks, enum msg_type type, struct reader *
             welcome(asks, &heard);
         return err;
     case MSG_ANSWER:
-        err = msg_read_answer(r, &answer);
+        err = msg_read_response(r, &answer);
         if (err == ERR_OK)
             take_answer(asks, &answer);
         return err;
@@ -281,8 +284,8 @@ void asks_expire(struct asks *asks, uint64_t now_ms)
     while (asks->by_age != NULL && asks_expiry_ms(asks) <= now_ms) {
         struct ask *ask = asks->by_age;
         bool may_be_written = verb_writes(ask->ask.verb) && ask->sent;
-        const struct msg_answer none = {.status = may_be_written ? STATUS_UNKNOWN
-                                                                 : STATUS_UNAVAILABLE};
+        const struct msg_response none = {.status = may_be_written ? STATUS_UNKNOWN
+                                                                   : STATUS_UNAVAILABLE};
 
         answered(asks, ask, &none);
     }

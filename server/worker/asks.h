@@ -31,7 +31,7 @@ struct ask; /* one question: asks owns it, until it is answered or given up */
 /* An answer, given from within asks_answer() and asks_expire(); the ask is no more. The owner may ask again. A count that is
  * given up is STATUS_UNKNOWN if it was ever sent, because it may have been counted. All else that is given up is
  * STATUS_UNAVAILABLE. The id of such an answer is zero: the state process did not give it. */
-typedef void asks_answered(void *owner, const struct msg_answer *answer);
+typedef void asks_answered(void *owner, const struct msg_response *answer);
 
 /* Times are milliseconds of any clock that only grows. answer_ms: when an ask is given up. first: the number of the first
  * question (common/request/msg.h), random. NULL without memory. */
@@ -41,7 +41,7 @@ void asks_free(struct asks *asks);
 
 /* ask->question and ask->heard are filled in here; its texts are copied. Ids need not be unique: a dialplan may repeat one on
  * purpose. NULL without memory. */
-struct ask *asks_ask(struct asks *asks, const struct msg_ask *ask, void *owner,
+struct ask *asks_ask(struct asks *asks, const struct msg_request *ask, void *owner,
                      uint64_t now_ms);
 /* The owner is no more. A count goes on being asked until it is answered or given up,
  * because its call was told nothing and the caller did call; a get is dropped. */

@@ -20,7 +20,7 @@ static void take_out(struct leases *leases, struct call_leases *call)
 static void tell(struct asks *asks, const struct call_leases *call, enum verb verb,
                  uint64_t now_ms)
 {
-    asks_ask(asks, &(struct msg_ask){.verb = (uint8_t)verb, .id = call->id}, NULL,
+    asks_ask(asks, &(struct msg_request){.verb = (uint8_t)verb, .id = call->id}, NULL,
              now_ms);
 }
 

@@ -371,7 +371,7 @@ static void conn_probe(const struct conn *c, const struct probing *p)
 }
 
 /* The id of the connection's places. It becomes their holder when it first asks for one. */
-static struct id conn_hold(struct conn *c, const struct msg_ask *ask)
+static struct id conn_hold(struct conn *c, const struct msg_request *ask)
 {
     struct worker *w = c->worker;
 
@@ -385,10 +385,10 @@ static struct id conn_hold(struct conn *c, const struct msg_ask *ask)
 }
 
 /* asks.c bounds the time for an answer. False without memory. */
-static bool ask(struct conn *c, const struct msg_ask *asked)
+static bool ask(struct conn *c, const struct msg_request *asked)
 {
     struct worker *w = c->worker;
-    struct msg_ask ask = *asked;
+    struct msg_request ask = *asked;
 
     if (id_is_zero(&ask.id))
         ask.id = verb_rows[ask.verb].for_calls ? conn_hold(c, &ask) : draw_id(w);
@@ -413,7 +413,7 @@ static void log_mistake(const struct conn *c, const struct call_todo *todo)
 /* Do what the call wants; it is over when that is done, or waits for the next event. */
 static void conn_act(struct conn *c, struct call_todo *todo)
 {
-    static const struct msg_answer none = {.status = STATUS_UNAVAILABLE};
+    static const struct msg_response none = {.status = STATUS_UNAVAILABLE};
     struct worker *w = c->worker;
 
     for (;;) {
@@ -435,7 +435,7 @@ static void conn_act(struct conn *c, struct call_todo *todo)
         case CALL_WAIT:
             conn_wait(c, todo->ms == UINT_MAX ? UINT64_MAX : w->now_ms + todo->ms, NULL);
             return;
-        case CALL_ASK:
+        case CALL_REQUEST:
             if (ask(c, todo->ask))
                 return;
             call_answered(c->call, &none, w->unix_s, todo);
@@ -448,7 +448,7 @@ static void conn_act(struct conn *c, struct call_todo *todo)
 }
 
 /* For asks.c. */
-static void on_answered(void *owner, const struct msg_answer *answer)
+static void on_answered(void *owner, const struct msg_response *answer)
 {
     struct conn *c = owner;
     struct call_todo todo;

@@ -63,7 +63,7 @@ static void notify(void *arg)
     sem_post(&made);
 }
 
-static void ignore_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void ignore_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -85,7 +85,7 @@ static void settle(struct node *node, struct node_time now)
 
 static void call(struct node *node, struct node_time now, uint64_t number)
 {
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .amount = 1, .tag_len = 11, .heard = node_position(node)};
 
     randombytes_buf(&req.id, sizeof req.id);

@@ -145,20 +145,20 @@ static uint64_t next_random(struct door *d)
 
 static void put_count(struct door *d, struct writer *w, const char *name)
 {
-    struct msg_ask req = {.verb = VERB_COUNT,
-                          .question = d->question++,
-                          .heard = d->heard,
-                          .amount = 1,
-                          .max = -1};
+    struct msg_request req = {.verb = VERB_COUNT,
+                              .correlation_id = d->question++,
+                              .heard = d->heard,
+                              .amount = 1,
+                              .max = -1};
     uint64_t words[2] = {next_random(d), next_random(d)};
 
     memcpy(req.id.byte, words, sizeof req.id.byte);
     req.name_len = (uint8_t)snprintf(req.name, sizeof req.name, "%s", name);
-    msg_put_ask(w, &req);
+    msg_put_request(w, &req);
 }
 
 /* The answers that came in one message. *last is one of them. */
-static unsigned door_hear(struct door *d, struct msg_answer *last)
+static unsigned door_hear(struct door *d, struct msg_response *last)
 {
     struct reader r = door_receive(d);
     enum msg_type type;
@@ -169,7 +169,7 @@ static unsigned door_hear(struct door *d, struct msg_answer *last)
         msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_ANSWER)
         fail("ask", "not the answer");
     for (unsigned i = 0; i < items; i++) {
-        if (msg_read_answer(&r, last) != ERR_OK || !status_has_number(last->status))
+        if (msg_read_response(&r, last) != ERR_OK || !status_has_number(last->status))
             fail("ask", status_name(last->status));
         d->finals += last->status == STATUS_FINAL;
     }
@@ -177,10 +177,10 @@ static unsigned door_hear(struct door *d, struct msg_answer *last)
 }
 
 /* Send questions, and wait for their answers. Returns the last of them. */
-static struct msg_answer door_answers(struct door *d, const struct writer *w,
-                                      unsigned asked)
+static struct msg_response door_answers(struct door *d, const struct writer *w,
+                                        unsigned asked)
 {
-    struct msg_answer last = {.number = 0};
+    struct msg_response last = {.number = 0};
 
     door_send(d, w);
     for (unsigned heard = 0; heard < asked;)
@@ -201,12 +201,13 @@ static int64_t door_count(struct door *d, const char *name)
 static int64_t door_get(struct door *d, const char *name)
 {
     struct writer w = writer_of(d->bytes, sizeof d->bytes);
-    struct msg_ask req = {
-        .verb = VERB_GET, .question = d->question++, .name_len = (uint8_t)strlen(name)};
+    struct msg_request req = {.verb = VERB_GET,
+                              .correlation_id = d->question++,
+                              .name_len = (uint8_t)strlen(name)};
 
     memcpy(req.name, name, req.name_len);
     msg_begin(&w, MSG_ASK);
-    msg_put_ask(&w, &req);
+    msg_put_request(&w, &req);
     msg_end(&w, 1);
     return door_answers(d, &w, 1).total;
 }

@@ -76,7 +76,7 @@ static void notify(void *arg)
     sem_post(&made);
 }
 
-static void ignore_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void ignore_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -104,8 +104,8 @@ static void make_segment(struct disk *disk, struct wal *wal)
 
 static void count_one(struct core *core)
 {
-    struct msg_ask req = {.amount = 1, .heard = core_position(core)};
-    struct msg_answer rep;
+    struct msg_request req = {.amount = 1, .heard = core_position(core)};
+    struct msg_response rep;
 
     randombytes_buf(&req.id, sizeof req.id);
     req.name_len = (uint8_t)snprintf(req.name, sizeof req.name, "counter-%u",

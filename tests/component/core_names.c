@@ -35,7 +35,7 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 }
 
 /* The keys of a set stand behind one another, right behind its name. */
-static int64_t count_members(const struct core *core, const struct msg_ask *ask)
+static int64_t count_members(const struct core *core, const struct msg_request *ask)
 {
     struct listed at = {.key = ask->name, .key_len = ask->name_len};
     int64_t count = 0;
@@ -46,27 +46,27 @@ static int64_t count_members(const struct core *core, const struct msg_ask *ask)
     return count;
 }
 
-static void settle(const struct core *core, const struct msg_ask *ask,
-                   struct msg_answer *answer)
+static void settle(const struct core *core, const struct msg_request *ask,
+                   struct msg_response *answer)
 {
     answer->number = count_members(core, ask);
 }
 
-static void look(const struct core *core, const struct msg_ask *ask,
-                 struct msg_answer *answer)
+static void look(const struct core *core, const struct msg_request *ask,
+                 struct msg_response *answer)
 {
-    *answer = (struct msg_answer){.id = ask->id, .status = entries_status(core, ask)};
+    *answer = (struct msg_response){.id = ask->id, .status = entries_status(core, ask)};
     settle(core, ask, answer);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_ask *ask,
-                                uint64_t ticket, size_t room, struct msg_answer *answer)
+static enum core_verdict change(struct core *core, const struct msg_request *ask,
+                                uint64_t ticket, size_t room, struct msg_response *answer)
 {
     char key[ENTRIES_KEY_MAX];
     const uint8_t key_len = entries_key(ask, key);
     const struct entry entry = {.id = ask->id, .when_ms = 1, .text = ""};
     const struct op put = entries_put(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
-    enum core_verdict verdict = CORE_ANSWERED;
+    enum core_verdict verdict = CORE_RESPONDED;
 
     look(core, ask, answer);
     if (ask->of.len == 0)
@@ -98,8 +98,8 @@ const struct component names_component = {.name = "names",
                                           .store = &entries_store,
                                           .verbs = {&enrol, &strike, &enrolled},
                                           .reads = READS_LIMITS + 1,
-                                          .look = look,
-                                          .ask = change,
+                                          .read = look,
+                                          .submit = change,
                                           .settle = settle,
                                           .next = next,
                                           .check = entries_check,

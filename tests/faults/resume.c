@@ -18,9 +18,9 @@
 
 enum { SEGMENT_BYTES = 1024 * 1024 };
 
-static struct msg_answer answer;
+static struct msg_response answer;
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg, (void)ticket;
     answer = *rep;
@@ -42,13 +42,13 @@ static uint64_t wall_ms(void)
 static bool count(struct node *node, const char *counter)
 {
     const struct node_time now = {.mono_ms = 1, .wall_ms = wall_ms()};
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .amount = 1, .name_len = (uint8_t)strlen(counter)};
 
     randombytes_buf(&req.id, sizeof req.id);
     memcpy(req.name, counter, req.name_len);
     req.heard = node_position(node);
-    answer = (struct msg_answer){.status = STATUS_UNKNOWN};
+    answer = (struct msg_response){.status = STATUS_UNKNOWN};
     if (node_count(node, &req, 0, now) != ERR_OK || node_commit(node, now) != ERR_OK ||
         !status_has_number(answer.status))
         return false;

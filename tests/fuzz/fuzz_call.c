@@ -135,7 +135,7 @@ static void check(struct run *run)
     case CALL_WAIT:
         assert(todo->ms > 0);
         break;
-    case CALL_ASK:
+    case CALL_REQUEST:
         assert(name_valid(todo->ask->name, todo->ask->name_len));
         assert(tag_valid(todo->ask->tag, todo->ask->tag_len));
         if (todo->ask->verb == VERB_COUNT)
@@ -166,9 +166,9 @@ static void receive(struct run *run, const char *bytes, size_t len)
 
 static void answer(struct run *run, uint8_t how)
 {
-    const struct msg_answer counted = {
+    const struct msg_response counted = {
         .status = how % 7, .number = how, .total = INT64_MAX};
-    const struct msg_answer got = {
+    const struct msg_response got = {
         .id = {{1}}, .status = how % 7, .total = -(int64_t)how, .text = {"a \"\\b", 5}};
 
     call_answered(run->call, (how & 0x80) != 0 ? &counted : &got, 0, &run->todo);

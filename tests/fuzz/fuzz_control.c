@@ -45,7 +45,7 @@ static struct core *some_state(void)
     return core;
 }
 
-static void count(void *arg, const struct msg_ask *req, unsigned wait_ms)
+static void count(void *arg, const struct msg_request *req, unsigned wait_ms)
 {
     if (!name_valid(req->name, req->name_len) || !tag_valid(req->tag, req->tag_len) ||
         wait_ms < CONTROL_WAIT_MIN_MS || wait_ms > CONTROL_WAIT_MAX_MS)

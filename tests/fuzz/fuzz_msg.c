@@ -10,8 +10,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type)
 {
     struct position position;
-    struct msg_ask ask;
-    struct msg_answer answer;
+    struct msg_request ask;
+    struct msg_response answer;
     enum err err = ERR_MALFORMED;
     unsigned version;
 
@@ -25,12 +25,12 @@ static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type
             msg_put_welcome(w, MSG_VERSION, &position);
         break;
     case MSG_ASK:
-        if ((err = msg_read_ask(r, &ask)) == ERR_OK)
-            msg_put_ask(w, &ask);
+        if ((err = msg_read_request(r, &ask)) == ERR_OK)
+            msg_put_request(w, &ask);
         break;
     case MSG_ANSWER:
-        if ((err = msg_read_answer(r, &answer)) == ERR_OK)
-            msg_put_answer(w, &answer);
+        if ((err = msg_read_response(r, &answer)) == ERR_OK)
+            msg_put_response(w, &answer);
         break;
     case MSG_POSITION:
         if ((err = msg_read_position(r, &position)) == ERR_OK)

@@ -66,7 +66,7 @@ static struct node_time now(void)
     return (struct node_time){.mono_ms = scene.now_ms, .wall_ms = scene.now_ms};
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -150,7 +150,7 @@ static void raw(const uint8_t *bytes, size_t len)
 
 static void count(const uint8_t *name, size_t len)
 {
-    struct msg_ask req = history_req(++scene.asked, "", 1);
+    struct msg_request req = history_req(++scene.asked, "", 1);
 
     req.name_len = (uint8_t)(len < NAME_MAX_BYTES ? len : NAME_MAX_BYTES);
     memcpy(req.name, name, req.name_len);

@@ -77,7 +77,7 @@ static void save(struct core *core)
     free(again);
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -86,8 +86,8 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
 
 static void count(struct core *core, struct history *h, uint64_t id, const char *name)
 {
-    struct msg_ask req = history_req(id, name, 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(id, name, 1);
+    struct msg_response rep;
 
     if (core_count(core, &req, 0, BLOCK_MAX, &rep) == CORE_WAITS)
         history_commit(h, core, 1000, on_reply, NULL);

@@ -21,7 +21,7 @@ enum {
 /* What was asked by cluster_ask(), and answered. */
 struct asked {
     unsigned answers;
-    struct msg_answer rep;
+    struct msg_response rep;
 };
 
 struct packet {
@@ -44,7 +44,7 @@ struct member {
     size_t listed[CLUSTER_MAX]; /* the peers' list: members' indices */
     size_t listed_count;
     uint64_t next_ms;
-    struct msg_answer rep;
+    struct msg_response rep;
     unsigned copies; /* 0: it was not told */
     uint64_t copies_wait_ms;
     struct asked asked[TICKETS_MAX]; /* by ticket; 0 is not looked for */
@@ -131,7 +131,7 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
         packet_add(c, to, bytes, len);
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     struct member *m = arg;
 
@@ -390,10 +390,10 @@ uint64_t cluster_wakes(const struct cluster *c)
     return c->wakes;
 }
 
-struct msg_answer cluster_count(struct cluster *c, size_t node, const char *name)
+struct msg_response cluster_count(struct cluster *c, size_t node, const char *name)
 {
     struct member *m = &c->member[node];
-    struct msg_ask req = history_req(++c->requests, name, 1);
+    struct msg_request req = history_req(++c->requests, name, 1);
     enum err err;
 
     req.heard = node_position(m->node);
@@ -403,11 +403,11 @@ struct msg_answer cluster_count(struct cluster *c, size_t node, const char *name
     return m->rep;
 }
 
-struct msg_answer cluster_repeat(struct cluster *c, size_t node, const char *name,
-                                 const struct id *id)
+struct msg_response cluster_repeat(struct cluster *c, size_t node, const char *name,
+                                   const struct id *id)
 {
     struct member *m = &c->member[node];
-    struct msg_ask req = history_req(0, name, 1);
+    struct msg_request req = history_req(0, name, 1);
     enum err err;
 
     req.id = *id;
@@ -417,7 +417,7 @@ struct msg_answer cluster_repeat(struct cluster *c, size_t node, const char *nam
     return m->rep;
 }
 
-static uint64_t ask(struct member *m, const struct msg_ask *req)
+static uint64_t ask(struct member *m, const struct msg_request *req)
 {
     uint64_t ticket = ++m->tickets;
     enum err err;
@@ -432,7 +432,7 @@ static uint64_t ask(struct member *m, const struct msg_ask *req)
 uint64_t cluster_ask(struct cluster *c, size_t node, const char *name, struct id *id)
 {
     struct member *m = &c->member[node];
-    struct msg_ask req = history_req(++c->requests, name, 1);
+    struct msg_request req = history_req(++c->requests, name, 1);
 
     req.heard = node_position(m->node);
     *id = req.id;
@@ -442,19 +442,20 @@ uint64_t cluster_ask(struct cluster *c, size_t node, const char *name, struct id
 uint64_t cluster_ask_again(struct cluster *c, size_t node, const char *name,
                            const struct id *id)
 {
-    struct msg_ask req = history_req(0, name, 1);
+    struct msg_request req = history_req(0, name, 1);
 
     req.id = *id;
     return ask(&c->member[node], &req);
 }
 
-uint64_t cluster_question(struct cluster *c, size_t node, const struct msg_ask *question)
+uint64_t cluster_question(struct cluster *c, size_t node,
+                          const struct msg_request *question)
 {
     return ask(&c->member[node], question);
 }
 
 unsigned cluster_answers(struct cluster *c, size_t node, uint64_t ticket,
-                         struct msg_answer *rep)
+                         struct msg_response *rep)
 {
     const struct asked *asked = &c->member[node].asked[ticket];
 
@@ -470,7 +471,7 @@ void cluster_fill(struct cluster *c, size_t node, const char *name, bool spread,
 
     for (unsigned b = 0; b < blocks; b++) {
         for (unsigned i = 0; i < CLUSTER_BLOCK; i++) {
-            struct msg_ask req = history_req(++c->requests, name, 1);
+            struct msg_request req = history_req(++c->requests, name, 1);
 
             req.heard = node_position(m->node);
             req.tag_len = TAG_MAX_BYTES;
@@ -489,8 +490,8 @@ void cluster_fill(struct cluster *c, size_t node, const char *name, bool spread,
 
 int64_t cluster_total(struct cluster *c, size_t node, const char *name)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
-    struct msg_answer rep;
+    struct msg_request req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
+    struct msg_response rep;
 
     memcpy(req.name, name, req.name_len);
     node_get(c->member[node].node, &req, &rep);

@@ -36,10 +36,10 @@ void cluster_run(struct cluster *c, uint64_t ms);
 uint64_t cluster_wakes(const struct cluster *c);
 
 /* Count at one node, and commit; the number that was said. */
-struct msg_answer cluster_count(struct cluster *c, size_t node, const char *name);
+struct msg_response cluster_count(struct cluster *c, size_t node, const char *name);
 /* Ask once more for a count, with the id of its answer, as who had heard nothing before it. */
-struct msg_answer cluster_repeat(struct cluster *c, size_t node, const char *name,
-                                 const struct id *id);
+struct msg_response cluster_repeat(struct cluster *c, size_t node, const char *name,
+                                   const struct id *id);
 /* Of how many nodes a node wants to hold a count before it answers, and how long it waits for that: at once, and when it
  * starts. */
 void cluster_set_copies(struct cluster *c, size_t node, unsigned copies,
@@ -50,10 +50,11 @@ uint64_t cluster_ask(struct cluster *c, size_t node, const char *name, struct id
 uint64_t cluster_ask_again(struct cluster *c, size_t node, const char *name,
                            const struct id *id);
 /* Ask anything else in the same way. */
-uint64_t cluster_question(struct cluster *c, size_t node, const struct msg_ask *question);
+uint64_t cluster_question(struct cluster *c, size_t node,
+                          const struct msg_request *question);
 /* How many answers came for what was asked; the last one, whose text is gone. */
 unsigned cluster_answers(struct cluster *c, size_t node, uint64_t ticket,
-                         struct msg_answer *rep);
+                         struct msg_response *rep);
 /* Count so many blocks of CLUSTER_BLOCK counts, each 64 KiB of log or more, with some time between them. spread: on as many
  * counters, whose names begin with this one. */
 enum { CLUSTER_BLOCK = 700 };

@@ -10,7 +10,7 @@ static void put_text_6(struct writer *w, struct msg_text text)
     write_bytes(w, text.bytes, text.len);
 }
 
-static void put_ask_6(struct writer *w, const struct msg_ask *a)
+static void put_ask_6(struct writer *w, const struct msg_request *a)
 {
     const bool flags[] = {a->shared,     a->waits,   a->late_provisional,
                           a->late_fails, a->resent,  a->votes,
@@ -21,7 +21,7 @@ static void put_ask_6(struct writer *w, const struct msg_ask *a)
         bits |= (unsigned)flags[i] << i;
     write_u8(w, a->verb);
     write_bytes(w, &a->id, 16);
-    write_u64(w, a->question);
+    write_u64(w, a->correlation_id);
     write_u16(w, (uint16_t)bits);
     write_u32(w, (uint32_t)a->amount);
     write_u64(w, (uint64_t)a->max);
@@ -47,7 +47,7 @@ static struct position read_position_6(struct reader *r)
     return position;
 }
 
-static bool read_answer_6(struct reader *r, struct msg_answer *a)
+static bool read_answer_6(struct reader *r, struct msg_response *a)
 {
     static const enum status statuses[] = {STATUS_FINAL,       STATUS_PROVISIONAL,
                                            STATUS_UNAVAILABLE, STATUS_UNKNOWN,
@@ -55,7 +55,7 @@ static bool read_answer_6(struct reader *r, struct msg_answer *a)
     uint8_t status, flags;
 
     read_copy(r, &a->id, 16);
-    a->question = read_u64(r);
+    a->correlation_id = read_u64(r);
     status = read_u8(r);
     flags = read_u8(r);
     a->number = (int64_t)read_u64(r);
@@ -74,7 +74,7 @@ static bool read_answer_6(struct reader *r, struct msg_answer *a)
 static void send_6(struct reader *r, struct writer *out)
 {
     enum msg_type type;
-    struct msg_ask ask;
+    struct msg_request ask;
     unsigned items;
 
     if (msg_read_header(r, &type, &items) != ERR_OK)
@@ -84,7 +84,7 @@ static void send_6(struct reader *r, struct writer *out)
     if (type == MSG_HELLO)
         write_u16(out, 6);
     for (unsigned i = 0; i < items && type != MSG_HELLO; i++) {
-        if (msg_read_ask(r, &ask) != ERR_OK)
+        if (msg_read_request(r, &ask) != ERR_OK)
             abort();
         put_ask_6(out, &ask);
     }
@@ -92,13 +92,13 @@ static void send_6(struct reader *r, struct writer *out)
 
 static bool receive_item_6(enum msg_type type, struct reader *r, struct writer *out)
 {
-    struct msg_answer answer = {.question = 0};
+    struct msg_response answer = {.correlation_id = 0};
     struct position position;
 
     if (type == MSG_ANSWER) {
         if (!read_answer_6(r, &answer))
             return false;
-        msg_put_answer(out, &answer);
+        msg_put_response(out, &answer);
         return true;
     }
     if (type == MSG_WELCOME && read_u16(r) != 6)

@@ -43,9 +43,9 @@ struct core_config history_config(uint8_t node, uint64_t stream)
     return config;
 }
 
-struct msg_ask history_req(uint64_t id, const char *name, int32_t amount)
+struct msg_request history_req(uint64_t id, const char *name, int32_t amount)
 {
-    struct msg_ask req = {.verb = VERB_COUNT, .id = history_id(id), .amount = amount};
+    struct msg_request req = {.verb = VERB_COUNT, .id = history_id(id), .amount = amount};
 
     assert(strlen(name) <= NAME_MAX_BYTES);
     req.name_len = (uint8_t)strlen(name);
@@ -81,7 +81,7 @@ enum err history_replay(const struct history *h, struct core *core)
 }
 
 void history_commit(struct history *h, struct core *core, uint64_t wall_ms,
-                    core_reply_fn *reply, void *arg)
+                    core_respond_fn *reply, void *arg)
 {
     const uint8_t *bytes;
     size_t len;
@@ -93,7 +93,7 @@ void history_commit(struct history *h, struct core *core, uint64_t wall_ms,
     assert(err == ERR_OK);
 }
 
-void history_no_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+void history_no_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -102,8 +102,8 @@ void history_no_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
 
 void history_write(struct history *h, struct core *core, uint64_t id)
 {
-    struct msg_ask req = history_req(id, "hits", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(id, "hits", 1);
+    struct msg_response rep;
     enum core_verdict verdict;
 
     req.heard = core_position(core);
@@ -115,8 +115,8 @@ void history_write(struct history *h, struct core *core, uint64_t id)
 static void golden_count(struct core *core, uint64_t id, const char *name, int32_t amount,
                          const char *tag)
 {
-    struct msg_ask req = history_req(id, name, amount);
-    struct msg_answer rep;
+    struct msg_request req = history_req(id, name, amount);
+    struct msg_response rep;
     enum core_verdict verdict;
 
     req.heard = core_position(core);

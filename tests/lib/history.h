@@ -22,7 +22,7 @@ struct key_pair history_key(uint8_t node);
 struct core_config history_config(uint8_t node, uint64_t stream);
 
 /* A count that has heard nothing yet. */
-struct msg_ask history_req(uint64_t id, const char *name, int32_t amount);
+struct msg_request history_req(uint64_t id, const char *name, int32_t amount);
 
 /* Blocks in their order, to be freed by history_free(). Zero-initialised is empty. */
 struct history {
@@ -38,9 +38,9 @@ enum err history_replay(const struct history *h, struct core *core);
 
 /* Seal what is gathered, keep the block in h, and apply it. */
 void history_commit(struct history *h, struct core *core, uint64_t wall_ms,
-                    core_reply_fn *reply, void *arg);
+                    core_respond_fn *reply, void *arg);
 /* For core_written() where nobody waits. */
-void history_no_reply(void *arg, uint64_t ticket, const struct msg_answer *rep);
+void history_no_reply(void *arg, uint64_t ticket, const struct msg_response *rep);
 /* A block of one count: 1 for `hits`, under this id. */
 void history_write(struct history *h, struct core *core, uint64_t id);
 

@@ -11,13 +11,13 @@ struct store *store;
 struct node a = {.name = 1}, b = {.name = 2};
 uint64_t now_ms = 100000;
 static bool names_members = true;
-struct msg_answer heard[CALLS];
+struct msg_response heard[CALLS];
 size_t requests_kept = 256;
 uint8_t peer_reads = READS_LIMITS;
 
 /* ---- nodes ---- */
 
-static void reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     cr_assert_eq(heard[ticket].status, 0, "caller %d hears one answer", (int)ticket);
@@ -51,7 +51,7 @@ void commit(struct node *node)
         core_unite_epochs(node->core);
         history_commit(&node->log, node->core, now_ms, reply, NULL);
     }
-    core_answer(node->core, reply, NULL);
+    core_respond(node->core, reply, NULL);
 }
 
 void share(struct node *from, struct node *to)
@@ -130,13 +130,13 @@ void pass(uint64_t ms)
 
 /* ---- callers ---- */
 
-void call_with(struct node *node, uint64_t caller, struct msg_ask req)
+void call_with(struct node *node, uint64_t caller, struct msg_request req)
 {
-    struct msg_answer rep = {.status = 0};
+    struct msg_response rep = {.status = 0};
 
     req.heard = core_position(node->core);
     heard[caller].status = 0;
-    if (core_count(node->core, &req, caller, BLOCK_MAX, &rep) == CORE_ANSWERED)
+    if (core_count(node->core, &req, caller, BLOCK_MAX, &rep) == CORE_RESPONDED)
         heard[caller] = rep;
     commit(node);
 }
@@ -148,7 +148,7 @@ void call(struct node *node, uint64_t caller, const char *counter, int32_t amoun
 
 void call_for(struct node *node, uint64_t caller, uint32_t wait_ms)
 {
-    struct msg_ask req = history_req(caller, "hits", 1);
+    struct msg_request req = history_req(caller, "hits", 1);
 
     req.waits = true;
     req.wait_ms = wait_ms;
@@ -158,7 +158,7 @@ void call_for(struct node *node, uint64_t caller, uint32_t wait_ms)
 void call_anywhere(struct node *node, uint64_t caller, const char *counter,
                    int32_t amount)
 {
-    struct msg_ask req = history_req(caller, counter, amount);
+    struct msg_request req = history_req(caller, counter, amount);
 
     req.shared = true;
     call_with(node, caller, req);
@@ -166,7 +166,7 @@ void call_anywhere(struct node *node, uint64_t caller, const char *counter,
 
 void call_to_vote(struct node *node, uint64_t caller, uint64_t voter, const char *counter)
 {
-    struct msg_ask req = history_req(caller, counter, 1);
+    struct msg_request req = history_req(caller, counter, 1);
 
     req.votes = true;
     req.voter = id_of_voter("final", 5, (const char *)&voter, sizeof voter);

@@ -23,7 +23,7 @@ struct node {
 extern struct store *store;
 extern struct node a, b;
 extern uint64_t now_ms;
-extern struct msg_answer heard[CALLS]; /* by caller; status 0: nothing yet */
+extern struct msg_response heard[CALLS]; /* by caller; status 0: nothing yet */
 /* A node remembers so many requests. Change it before begin(). */
 extern size_t requests_kept;
 extern uint8_t
@@ -62,7 +62,7 @@ void copy_end(struct node *copy);
 
 /* ---- callers ---- */
 
-void call_with(struct node *node, uint64_t caller, struct msg_ask req);
+void call_with(struct node *node, uint64_t caller, struct msg_request req);
 void call(struct node *node, uint64_t caller, const char *counter, int32_t amount);
 /* One who waits for a FINAL number for so long. */
 void call_for(struct node *node, uint64_t caller, uint32_t wait_ms);

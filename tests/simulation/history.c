@@ -586,7 +586,7 @@ static size_t names_known(const struct history *h)
 /* What must happen where the id is not known. */
 static void expect_new(const struct history *h, struct expected *e)
 {
-    const struct msg_ask *req = &e->req;
+    const struct msg_request *req = &e->req;
     int64_t reach = history_reach(h), heard = heard_frame(h, &req->heard);
     uint32_t counter = history_counter(req->name, req->name_len);
 
@@ -613,7 +613,7 @@ static void expect_known(struct expected *e, uint32_t counter, int64_t value)
         e->refusal = STATUS_ERROR;
 }
 
-void history_expect(struct history *h, const struct msg_ask *req, struct expected *e)
+void history_expect(struct history *h, const struct msg_request *req, struct expected *e)
 {
     const struct pending *p = pending_find(h, &req->id);
     int64_t index = idmap_get(&h->ids, &req->id), frame, reach = history_reach(h);
@@ -659,7 +659,7 @@ bool history_has(const struct history *h, const struct id *id, size_t frame,
 }
 
 /* Does this number of this request stand in the log? */
-static bool stands(const struct history *h, const struct msg_ask *req, int64_t number)
+static bool stands(const struct history *h, const struct msg_request *req, int64_t number)
 {
     uint32_t counter = history_counter(req->name, req->name_len);
 
@@ -671,7 +671,7 @@ static bool stands(const struct history *h, const struct msg_ask *req, int64_t n
 }
 
 static void answered_final(const struct history *h, const struct expected *e,
-                           const struct msg_answer *rep)
+                           const struct msg_response *rep)
 {
     uint32_t counter = history_counter(e->req.name, e->req.name_len);
 
@@ -688,7 +688,7 @@ static void answered_final(const struct history *h, const struct expected *e,
 }
 
 void history_answered(struct history *h, const struct expected *e,
-                      const struct msg_answer *rep, bool has_room)
+                      const struct msg_response *rep, bool has_room)
 {
     if (!id_equal(&rep->id, &e->req.id))
         broken("an answer has another id than its question");
@@ -717,8 +717,8 @@ void history_answered(struct history *h, const struct expected *e,
     broken("status %d is answered", (int)rep->status);
 }
 
-void history_got(const struct history *h, const struct msg_ask *req,
-                 const struct msg_answer *rep)
+void history_got(const struct history *h, const struct msg_request *req,
+                 const struct msg_response *rep)
 {
     uint32_t counter = history_counter(req->name, req->name_len);
 

@@ -95,20 +95,20 @@ size_t history_copy_frames(const struct history_copy *copy);
 
 /* What must be answered to a count. */
 struct expected {
-    struct msg_ask req;
+    struct msg_request req;
     bool may_count, may_know, may_be_unknown; /* one of these, or a refusal: */
     enum status refusal;                      /* or 0 */
     int64_t number;                           /* where may_count */
 };
-void history_expect(struct history *h, const struct msg_ask *req,
+void history_expect(struct history *h, const struct msg_request *req,
                     struct expected *expected);
 /* It was not answered at once: it is gathered, or waits for the first of its id. */
 void history_gathers(struct history *h, const struct expected *expected);
 /* Whether what was answered is what must be; room: whether the log had room for it. */
 void history_answered(struct history *h, const struct expected *expected,
-                      const struct msg_answer *rep, bool room);
-void history_got(const struct history *h, const struct msg_ask *req,
-                 const struct msg_answer *rep);
+                      const struct msg_response *rep, bool room);
+void history_got(const struct history *h, const struct msg_request *req,
+                 const struct msg_response *rep);
 
 /* The counter whose name this is. */
 uint32_t history_counter(const char *name, size_t len);

@@ -21,7 +21,7 @@ struct node_folder {
     struct disk *disk;
     struct node *node;
     struct node_config config;
-    struct msg_answer rep; /* the last answer */
+    struct msg_response rep; /* the last answer */
 };
 
 static inline void node_folder_notify(void *arg)
@@ -32,7 +32,7 @@ static inline void node_folder_notify(void *arg)
 }
 
 static inline void node_folder_reply(void *arg, uint64_t ticket,
-                                     const struct msg_answer *rep)
+                                     const struct msg_response *rep)
 {
     struct node_folder *f = arg;
 
@@ -123,10 +123,10 @@ static inline void node_folder_remove(struct node_folder *f)
 static inline int64_t node_folder_count(struct node_folder *f, const char *name,
                                         int32_t amount, const char *tag)
 {
-    struct msg_ask req = {.verb = VERB_COUNT,
-                          .amount = amount,
-                          .name_len = (uint8_t)strlen(name),
-                          .tag_len = (uint8_t)strlen(tag)};
+    struct msg_request req = {.verb = VERB_COUNT,
+                              .amount = amount,
+                              .name_len = (uint8_t)strlen(name),
+                              .tag_len = (uint8_t)strlen(tag)};
     struct node_time now = {f->now_ms, f->now_ms};
 
     randombytes_buf(&req.id, sizeof req.id);

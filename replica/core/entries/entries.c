@@ -245,7 +245,7 @@ struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
 
 /* ---- questions ---- */
 
-uint8_t entries_key(const struct msg_ask *ask, char key[ENTRIES_KEY_MAX])
+uint8_t entries_key(const struct msg_request *ask, char key[ENTRIES_KEY_MAX])
 {
     memcpy(key, ask->name, ask->name_len);
     if (ask->of.len == 0)
@@ -255,16 +255,16 @@ uint8_t entries_key(const struct msg_ask *ask, char key[ENTRIES_KEY_MAX])
     return (uint8_t)(ask->name_len + 1 + ask->of.len);
 }
 
-enum status entries_status(const struct core *core, const struct msg_ask *ask)
+enum status entries_status(const struct core *core, const struct msg_request *ask)
 {
     if (!name_valid(ask->name, ask->name_len))
         return STATUS_ERROR;
     return core_is_open(core) ? core_status(core) : STATUS_UNAVAILABLE;
 }
 
-bool entries_is_repeat(struct core *core, uint8_t component, const struct msg_ask *ask,
-                       uint64_t ticket, struct msg_answer *answer,
-                       enum core_verdict *verdict)
+bool entries_is_repeat(struct core *core, uint8_t component,
+                       const struct msg_request *ask, uint64_t ticket,
+                       struct msg_response *answer, enum core_verdict *verdict)
 {
     char key[ENTRIES_KEY_MAX];
     const uint8_t key_len = entries_key(ask, key);
@@ -330,14 +330,14 @@ bool entries_fit(const struct core *core, size_t ops, size_t room)
 }
 
 bool entries_lack_room(const struct core *core, size_t ops, size_t room,
-                       struct msg_answer *answer, enum core_verdict *verdict)
+                       struct msg_response *answer, enum core_verdict *verdict)
 {
     const bool copied = core_copies_to_be_had(core);
 
     if (copied && entries_fit(core, ops, room))
         return false;
     answer->status = STATUS_UNAVAILABLE;
-    *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_ANSWERED;
+    *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_RESPONDED;
     return true;
 }
 

@@ -11,7 +11,7 @@ enum {
 
 /* ---- keys and texts ---- */
 
-struct lease_key lease_key_of(const struct msg_ask *ask, enum lease_kind kind)
+struct lease_key lease_key_of(const struct msg_request *ask, enum lease_kind kind)
 {
     struct lease_key key;
     struct writer w = writer_of(key.bytes, sizeof key.bytes);

@@ -28,7 +28,7 @@ static struct ordered_map *state_of(const struct core *core)
     return core_held_by(core, COMPONENT_LIMITS);
 }
 
-static enum lease_kind kind_of(const struct msg_ask *ask)
+static enum lease_kind kind_of(const struct msg_request *ask)
 {
     return ask->verb == VERB_COUNT || ask->verb == VERB_GET ? LEASE_QUOTA : LEASE_SLOT;
 }
@@ -87,7 +87,7 @@ static int64_t taken_above(const struct core *core, const struct lease *lease)
 
 /* A quota begins again at 0 when the time since its first count has passed. */
 static uint64_t end_of(const struct core *core, const struct limit *limit,
-                       const struct msg_ask *ask)
+                       const struct msg_request *ask)
 {
     uint64_t ends_ms = ask->for_ms > 0 ? core_wall(core) + ask->for_ms : 0;
 
@@ -100,12 +100,12 @@ static uint64_t end_of(const struct core *core, const struct limit *limit,
 
 /* ---- questions ---- */
 
-static void look(const struct core *core, const struct msg_ask *ask,
-                 struct msg_answer *answer)
+static void look(const struct core *core, const struct msg_request *ask,
+                 struct msg_response *answer)
 {
     const struct lease_key key = lease_key_of(ask, kind_of(ask));
 
-    *answer = (struct msg_answer){.id = ask->id, .status = entries_status(core, ask)};
+    *answer = (struct msg_response){.id = ask->id, .status = entries_status(core, ask)};
     answer->number = answer->total =
         taken_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
 }
@@ -125,8 +125,8 @@ static void give_up(const struct core *core, struct lease *lease)
     s->due_ms = 0;
 }
 
-static void deny(const struct core *core, const struct msg_ask *ask,
-                 struct msg_answer *answer)
+static void deny(const struct core *core, const struct msg_request *ask,
+                 struct msg_response *answer)
 {
     struct limit_name *name = limit_index_add_name(
         limit_index_of(state_of(core)), kind_of(ask), ask->name, ask->name_len);
@@ -167,7 +167,7 @@ static uint64_t next_rank(struct limit_index *s)
     return s->top_rank;
 }
 
-static void put_share(struct core *core, const struct msg_ask *ask,
+static void put_share(struct core *core, const struct msg_request *ask,
                       const struct lease_key *key)
 {
     struct limit_index *s = limit_index_of(state_of(core));
@@ -192,24 +192,24 @@ static void put_share(struct core *core, const struct msg_ask *ask,
 }
 
 /* The same call or request has its share already. A question that is sent again is judged again. A new one keeps the share, even above max. */
-static enum core_verdict ask_again(struct core *core, const struct msg_ask *ask,
+static enum core_verdict ask_again(struct core *core, const struct msg_request *ask,
                                    const struct lease *lease, uint64_t ticket,
-                                   struct msg_answer *answer)
+                                   struct msg_response *answer)
 {
-    struct msg_ask again = *ask;
+    struct msg_request again = *ask;
 
     again.held = !ask->resent;
     return core_await_again(core, &again, ticket, &lease->at, answer);
 }
 
-static enum core_verdict take(struct core *core, const struct msg_ask *ask,
-                              uint64_t ticket, size_t room, struct msg_answer *answer)
+static enum core_verdict take(struct core *core, const struct msg_request *ask,
+                              uint64_t ticket, size_t room, struct msg_response *answer)
 {
     const struct lease_key key = lease_key_of(ask, kind_of(ask));
     struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
     const int64_t amount = ask->verb == VERB_COUNT ? ask->amount : 1;
     const int64_t max = ask->max > 0 ? ask->max : TOTAL_MAX;
-    enum core_verdict verdict = CORE_ANSWERED;
+    enum core_verdict verdict = CORE_RESPONDED;
 
     if (mine != NULL && !is_leaving(mine) && !has_ended(core, mine->ends_ms) &&
         !MUTANT(take_twice))
@@ -231,7 +231,7 @@ static enum core_verdict take(struct core *core, const struct msg_ask *ask,
 }
 
 /* Of all places of the call, or of the one that the question names. */
-static void free_places(const struct core *core, const struct msg_ask *ask)
+static void free_places(const struct core *core, const struct msg_request *ask)
 {
     const struct limit_index *s = limit_index_of(state_of(core));
     const struct lease_key key = lease_key_of(ask, LEASE_SLOT);
@@ -243,8 +243,8 @@ static void free_places(const struct core *core, const struct msg_ask *ask)
             give_up(core, lease);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_ask *ask,
-                                uint64_t ticket, size_t room, struct msg_answer *answer)
+static enum core_verdict change(struct core *core, const struct msg_request *ask,
+                                uint64_t ticket, size_t room, struct msg_response *answer)
 {
     look(core, ask, answer);
     if (ask->verb == VERB_FREE && ask->name_len == 0)
@@ -252,18 +252,18 @@ static enum core_verdict change(struct core *core, const struct msg_ask *ask,
     if (ask->verb == VERB_COUNT && (ask->amount <= 0 || ask->votes))
         answer->status = STATUS_ERROR;
     if (!status_has_number(answer->status) || (ask->verb == VERB_LIMIT && ask->max <= 0))
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     /* What the call asked a moment ago is in the index once it is written. */
     if (core_gathers(core, &ask->id) && !MUTANT(miss_gathered))
         return CORE_SEAL_FIRST;
     if (ask->verb != VERB_FREE)
         return take(core, ask, ticket, room, answer);
     free_places(core, ask);
-    return CORE_ANSWERED;
+    return CORE_RESPONDED;
 }
 
 /* The call still lasts. */
-static void keep_places(const struct core *core, const struct msg_ask *ask)
+static void keep_places(const struct core *core, const struct msg_request *ask)
 {
     struct limit_index *s = limit_index_of(state_of(core));
 
@@ -273,15 +273,15 @@ static void keep_places(const struct core *core, const struct msg_ask *ask)
             limit_index_queue(s, lease, QUEUE_SLOTS);
 }
 
-static void look_or_keep(const struct core *core, const struct msg_ask *ask,
-                         struct msg_answer *answer)
+static void look_or_keep(const struct core *core, const struct msg_request *ask,
+                         struct msg_response *answer)
 {
     if (ask->verb != VERB_RENEW) {
         look(core, ask, answer);
         return;
     }
     keep_places(core, ask);
-    *answer = (struct msg_answer){.id = ask->id, .status = core_status(core)};
+    *answer = (struct msg_response){.id = ask->id, .status = core_status(core)};
 }
 
 /* A node that was restored from a backup has forgotten places, and ranks new ones below them until it has met its peers. So such a
@@ -295,8 +295,8 @@ static bool may_have_jumped(const struct core *core, const struct lease *lease,
            (sure_rank == 0 || lease->rank < sure_rank) && !MUTANT(trust_rank);
 }
 
-static void settle(const struct core *core, const struct msg_ask *ask,
-                   struct msg_answer *answer)
+static void settle(const struct core *core, const struct msg_request *ask,
+                   struct msg_response *answer)
 {
     const struct lease_key key = lease_key_of(ask, kind_of(ask));
     struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
@@ -508,7 +508,7 @@ int64_t core_slots_used(const struct core *core, const char *name, size_t len)
 }
 
 /* True if this count or get is one of a quota, and not of a counter. */
-static bool is_quota(const struct core *core, const struct msg_ask *ask)
+static bool is_quota(const struct core *core, const struct msg_request *ask)
 {
     if (ask->of.len > 0 || ask->for_ms > 0)
         return ask->verb == VERB_COUNT || ask->verb == VERB_GET;
@@ -524,8 +524,8 @@ const struct component limits_component = {
     .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_RENEW]},
     .reads = READS_LIMITS,
     .takes = is_quota,
-    .look = look_or_keep,
-    .ask = change,
+    .read = look_or_keep,
+    .submit = change,
     .settle = settle,
     .next = next,
     .check = entries_check,

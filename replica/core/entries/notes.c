@@ -79,24 +79,24 @@ static bool is_same(const struct msg_text *a, const struct msg_text *b)
 
 /* ---- questions ---- */
 
-static struct msg_answer answer_of(const struct core *core, const struct msg_ask *ask,
-                                   enum status status)
+static struct msg_response answer_of(const struct core *core,
+                                     const struct msg_request *ask, enum status status)
 {
     char key[ENTRIES_KEY_MAX];
 
-    return (struct msg_answer){.id = ask->id,
-                               .status = status,
-                               .text = value_of(core, key, entries_key(ask, key))};
+    return (struct msg_response){.id = ask->id,
+                                 .status = status,
+                                 .text = value_of(core, key, entries_key(ask, key))};
 }
 
-static void look(const struct core *core, const struct msg_ask *ask,
-                 struct msg_answer *answer)
+static void look(const struct core *core, const struct msg_request *ask,
+                 struct msg_response *answer)
 {
     const enum status status = entries_status(core, ask);
 
     *answer = status != STATUS_ERROR
                   ? answer_of(core, ask, status)
-                  : (struct msg_answer){.id = ask->id, .status = status};
+                  : (struct msg_response){.id = ask->id, .status = status};
 }
 
 /* Where nothing is, others may still have what was there, until they hear that it is over. That is older than this; and what others
@@ -125,12 +125,12 @@ static uint64_t next_rank(const struct core *core, const char *key, uint8_t key_
     return claims && !MUTANT(claim_by_clock) ? rank : most(rank, now_ms);
 }
 
-static bool is_forgotten(const struct msg_ask *ask)
+static bool is_forgotten(const struct msg_request *ask)
 {
     return ask->verb == VERB_FORGET || ask->text.len == 0;
 }
 
-static void put(struct core *core, const struct msg_ask *ask, const char *key,
+static void put(struct core *core, const struct msg_request *ask, const char *key,
                 uint8_t key_len)
 {
     const bool forgets = is_forgotten(ask);
@@ -148,8 +148,8 @@ static void put(struct core *core, const struct msg_ask *ask, const char *key,
 }
 
 /* Of two that wrote over the same value, one has it. If it has been written over since, nobody can tell which. */
-static void settle(const struct core *core, const struct msg_ask *ask,
-                   struct msg_answer *answer)
+static void settle(const struct core *core, const struct msg_request *ask,
+                   struct msg_response *answer)
 {
     char key[ENTRIES_KEY_MAX];
     const uint8_t key_len = entries_key(ask, key);
@@ -164,9 +164,9 @@ static void settle(const struct core *core, const struct msg_ask *ask,
         answer->status = STATUS_DENIED;
 }
 
-static enum core_verdict write_note(struct core *core, const struct msg_ask *ask,
+static enum core_verdict write_note(struct core *core, const struct msg_request *ask,
                                     uint64_t ticket, size_t room,
-                                    struct msg_answer *answer)
+                                    struct msg_response *answer)
 {
     char key[ENTRIES_KEY_MAX];
     enum core_verdict verdict;
@@ -175,19 +175,19 @@ static enum core_verdict write_note(struct core *core, const struct msg_ask *ask
 
     look(core, ask, answer);
     if (!status_has_number(answer->status))
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     key_len = entries_key(ask, key);
     if (entries_is_repeat(core, COMPONENT_NOTES, ask, ticket, answer, &verdict))
         return verdict;
     if (ask->compares && !is_same(&ask->old, &answer->text)) {
         answer->status = STATUS_DENIED;
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     }
     if (is_forgotten(ask) && !ask->compares && !find_holder(core, key, key_len, &e))
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     if (!entries_have_room(core, COMPONENT_NOTES, key, key_len)) {
         answer->status = STATUS_DENIED;
-        return CORE_ANSWERED;
+        return CORE_RESPONDED;
     }
     if (entries_lack_room(core, DROPS_MAX + 1, room, answer, &verdict))
         return verdict;
@@ -242,8 +242,8 @@ const struct component notes_component = {.name = "notes",
                                                     &verb_rows[VERB_REMEMBER],
                                                     &verb_rows[VERB_FORGET]},
                                           .reads = READS_ENTRIES,
-                                          .look = look,
-                                          .ask = write_note,
+                                          .read = look,
+                                          .submit = write_note,
                                           .settle = settle,
                                           .next = next,
                                           .check = entries_check,

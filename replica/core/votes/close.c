@@ -53,7 +53,7 @@ enum core_verdict core_close(struct core *core, const struct core_closing *wante
     assert(!core_gathered(core));
     *status = core_status(core);
     if (known != NULL && (!wanted->forget || !id_is_zero(&known->forgotten)))
-        return CORE_ANSWERED; /* It is so already. */
+        return CORE_RESPONDED; /* It is so already. */
     memcpy(sums.vote, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
     good = core_is_open(core) && core_may_vote(core) &&
            (!wanted->forget ||
@@ -64,5 +64,5 @@ enum core_verdict core_close(struct core *core, const struct core_closing *wante
     else
         *status = STATUS_UNAVAILABLE;
     free(sums.voids);
-    return good ? CORE_WAITS : CORE_ANSWERED;
+    return good ? CORE_WAITS : CORE_RESPONDED;
 }

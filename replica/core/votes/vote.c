@@ -81,7 +81,7 @@ static const struct item *voted_for(const struct core *core, const struct vote *
 }
 
 const struct item *core_find_vote(const struct core *core, const struct id *voter,
-                                  struct msg_answer *rep)
+                                  struct msg_response *rep)
 {
     const struct item *item;
     struct vote vote;

@@ -104,7 +104,7 @@ static bool is_voter(const struct core *core, const struct id *key, struct id *i
     return false;
 }
 
-static bool is_known(const struct core *core, const struct msg_ask *req,
+static bool is_known(const struct core *core, const struct msg_request *req,
                      const struct id *key, struct id *id)
 {
     if (req->votes)
@@ -114,7 +114,7 @@ static bool is_known(const struct core *core, const struct msg_ask *req,
 }
 
 /* Nodes of earlier versions know somebody by the text that was given. So he gets that id as long as there is one. */
-static const struct id *key_of_new(const struct core *core, const struct msg_ask *req)
+static const struct id *key_of_new(const struct core *core, const struct msg_request *req)
 {
     if (req->spellings > 0 && core_is_any_older(core))
         return &req->spelling[0];
@@ -122,7 +122,8 @@ static const struct id *key_of_new(const struct core *core, const struct msg_ask
 }
 
 /* Another node may count him by the first spelling. Etcd is told of that id, too, so that only one of both gives him a number. */
-static void note_other(struct core *core, const struct msg_ask *req, const struct id *id)
+static void note_other(struct core *core, const struct msg_request *req,
+                       const struct id *id)
 {
     const struct id other =
         req->votes ? voter_of(core, &core_voting(core)->own[0], &req->spelling[0])
@@ -131,7 +132,7 @@ static void note_other(struct core *core, const struct msg_ask *req, const struc
     core_note_other(core, id, &other);
 }
 
-bool core_find_asked(struct core *core, const struct msg_ask *req, struct id *id)
+bool core_find_asked(struct core *core, const struct msg_request *req, struct id *id)
 {
     const struct id *key;
 

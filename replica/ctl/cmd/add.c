@@ -40,7 +40,7 @@ static bool read_id(const char *text, struct id *id)
            len == sizeof id->byte && strlen(text) == ID_HEX && !id_is_zero(id);
 }
 
-static enum ctl_exit read_words(const struct ctl *ctl, struct msg_ask *req)
+static enum ctl_exit read_words(const struct ctl *ctl, struct msg_request *req)
 {
     const struct ctl_words *words = ctl->words;
     const char *reason = words->option[CTL_OPT_REASON];
@@ -66,8 +66,8 @@ static enum ctl_exit read_words(const struct ctl *ctl, struct msg_ask *req)
 /* ---- what came of it ---- */
 
 struct answer {
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
 };
 
 static void print_json(const struct answer *a, const char *id, bool is_new)

@@ -23,7 +23,7 @@ static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wa
 {
     struct verb_given *given = &wanted->given;
     char error[VERB_ERROR_SIZE];
-    struct msg_ask ask;
+    struct msg_request ask;
 
     *wanted = (struct wanted){.counter = words->arg[0], .id = words->option[CTL_OPT_ID]};
     given->name =

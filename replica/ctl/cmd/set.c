@@ -17,9 +17,9 @@ struct setting {
     const char *name, *reason;
     int64_t wanted, was;
     struct unknown_name newcomer;
-    struct msg_ask req;
-    struct msg_answer rep; /* if there is a difference; of the last correction */
-    int64_t left;          /* of the difference, beside that correction */
+    struct msg_request req;
+    struct msg_response rep; /* if there is a difference; of the last correction */
+    int64_t left;            /* of the difference, beside that correction */
 };
 
 static bool read_total(const char *text, int64_t *total)

@@ -87,7 +87,7 @@ static bool is_of_this_run(const struct member *m, const struct archived_count *
 }
 
 static bool is_this(const struct member *m, const struct archived_count *counted,
-                    const struct msg_ask *req)
+                    const struct msg_request *req)
 {
     const struct cluster *c = m->cluster;
 
@@ -123,7 +123,7 @@ static void check_copies(const struct member *m, const struct archived *block)
                m->cluster->plan.copies);
 }
 
-static bool asks_too(const struct asks *asks, const struct msg_ask *req)
+static bool asks_too(const struct asks *asks, const struct msg_request *req)
 {
     for (const struct ask *ask = asks->first; ask != NULL; ask = ask->next)
         if (id_equal(&ask->req.id, &req->id) &&
@@ -136,7 +136,7 @@ static bool asks_too(const struct asks *asks, const struct msg_ask *req)
 /* A count of a life that this disk has lost, which came back with a checkpoint: nobody here knows its id, but its worker had
  * heard of nothing behind it when it asked, and then it must not be counted. Somebody else who asks the same, and had heard of
  * more, may have it counted, and then both are told (seed 4574). */
-static void check_heard(const struct member *m, const struct msg_ask *req,
+static void check_heard(const struct member *m, const struct msg_request *req,
                         const struct archived_count *counted)
 {
     const struct archive *a = m->cluster->archive;
@@ -164,7 +164,8 @@ static void check_heard(const struct member *m, const struct msg_ask *req,
 }
 
 /* True if the number is FINAL by the order of this node, from when it had no peer. */
-static bool was_alone(const struct member *m, const struct msg_ask *req, int64_t number)
+static bool was_alone(const struct member *m, const struct msg_request *req,
+                      int64_t number)
 {
     const struct archive *a = m->cluster->archive;
     const struct archived_count *counted;
@@ -179,8 +180,8 @@ static bool was_alone(const struct member *m, const struct msg_ask *req, int64_t
 }
 
 /* True if a block of any node says it, and this node holds that: a caller who was led here from another node is not counted again. */
-static bool is_said_elsewhere(const struct member *m, const struct msg_ask *req,
-                              const struct msg_answer *rep)
+static bool is_said_elsewhere(const struct member *m, const struct msg_request *req,
+                              const struct msg_response *rep)
 {
     const struct archive *a = m->cluster->archive;
     const struct archived_count *counted;
@@ -196,8 +197,8 @@ static bool is_said_elsewhere(const struct member *m, const struct msg_ask *req,
 }
 
 /* A number that is said stands in a block of this node's, which is durable on its disk. */
-static void check_said(struct member *m, const struct msg_ask *req,
-                       const struct msg_answer *rep)
+static void check_said(struct member *m, const struct msg_request *req,
+                       const struct msg_response *rep)
 {
     struct archive *a = m->cluster->archive;
     const struct archived_count *counted;
@@ -244,7 +245,7 @@ static void check_total(const struct member *m, uint32_t counter, int64_t total)
                counter, total, held_total(m->cluster->archive, &m->ledger.held, counter));
 }
 
-static void check_unknown(const struct member *m, const struct msg_ask *req)
+static void check_unknown(const struct member *m, const struct msg_request *req)
 {
     const struct cluster *c = m->cluster;
 
@@ -267,8 +268,8 @@ static void check_unavailable(struct member *m)
 }
 
 /* A voter hears a number that one of his calls got. He may have to wait until his node has the secret. */
-static void check_vote(struct member *m, const struct msg_ask *req,
-                       const struct msg_answer *rep)
+static void check_vote(struct member *m, const struct msg_request *req,
+                       const struct msg_response *rep)
 {
     const struct archive *a = m->cluster->archive;
     unsigned person = ballots_person(req->tag, req->tag_len);
@@ -287,7 +288,7 @@ static void check_vote(struct member *m, const struct msg_ask *req,
 }
 
 /* With the most that the counter may have. */
-static void check_max(const struct msg_ask *req, const struct msg_answer *rep)
+static void check_max(const struct msg_request *req, const struct msg_response *rep)
 {
     if (status_has_number(rep->status) && rep->number > req->max)
         broken("somebody hears number %" PRId64 ", and there are %" PRId64, rep->number,
@@ -297,9 +298,9 @@ static void check_max(const struct msg_ask *req, const struct msg_answer *rep)
         broken("a count is refused with %" PRId64 " of %" PRId64, rep->total, req->max);
 }
 
-void check_number(struct member *m, const struct ask *ask, const struct msg_answer *rep)
+void check_number(struct member *m, const struct ask *ask, const struct msg_response *rep)
 {
-    const struct msg_ask *req = &ask->req;
+    const struct msg_request *req = &ask->req;
 
     if (!id_equal(&rep->id, &req->id))
         broken("an answer has another id than its question");
@@ -329,7 +330,8 @@ void check_number(struct member *m, const struct ask *ask, const struct msg_answ
     }
 }
 
-void check_got(struct member *m, const struct msg_ask *req, const struct msg_answer *rep)
+void check_got(struct member *m, const struct msg_request *req,
+               const struct msg_response *rep)
 {
     if (rep->status == STATUS_UNAVAILABLE && !core_is_open(node_core(m->process)))
         return;

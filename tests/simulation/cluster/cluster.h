@@ -150,7 +150,7 @@ struct packet {
 
 /* A count that somebody waits for. */
 struct ask {
-    struct msg_ask req;
+    struct msg_request req;
     unsigned tries;
     uint64_t taken_ms, held_up_ms, most_ms; /* when the process took it: deadlines.h */
     bool patient;                           /* a number must be FINAL */
@@ -223,8 +223,8 @@ struct member {
 
     /* Its worker: counts that the process has not taken yet, that it has taken, and that got no answer. */
     struct asks queue, taken, lost;
-    struct position position; /* what it heard last */
-    struct msg_ask old[16];   /* answered; some are asked again */
+    struct position position;   /* what it heard last */
+    struct msg_request old[16]; /* answered; some are asked again */
     size_t old_count;
 
     struct packet **packets;
@@ -280,7 +280,7 @@ struct cluster {
     size_t rest_from_blocks; /* that had been written by then */
     bool settled;            /* that was looked at */
     unsigned tidy;
-    struct msg_ask shared[64]; /* asked at some node, and perhaps at others */
+    struct msg_request shared[64]; /* asked at some node, and perhaps at others */
     size_t shared_count;
     struct sim_etcd *etcd;     /* NULL: there is none */
     struct numbers *numbers;   /* NULL without an etcd */
@@ -330,13 +330,13 @@ void load_count(struct member *m);
 /* The same, of somebody who waits so long for his number. */
 void load_waiting(struct member *m, uint32_t wait_ms, bool patient);
 /* A question to another component than counters. Its texts stay. */
-void load_ask(struct member *m, const struct msg_ask *question);
+void load_ask(struct member *m, const struct msg_request *question);
 /* The process takes up to `most` of the counts that wait for it, and answers. */
 enum err load_take(struct member *m, size_t most);
 /* Now and then retire a counter, or show it again. Nothing may be gathered. */
 enum err load_retire(struct member *m);
 enum err load_end_vote(struct member *m);
-void load_answered(struct member *m, struct ask *ask, const struct msg_answer *rep);
+void load_answered(struct member *m, struct ask *ask, const struct msg_response *rep);
 /* The process is there, or is gone. */
 void load_connected(struct member *m);
 void load_gone(struct member *m);
@@ -377,8 +377,10 @@ void forgotten_check(struct cluster *c);
 /* check.c */
 void check_joins(struct member *m); /* after each commit */
 enum node_stuck check_stuck(const struct member *m);
-void check_number(struct member *m, const struct ask *ask, const struct msg_answer *rep);
-void check_got(struct member *m, const struct msg_ask *req, const struct msg_answer *rep);
+void check_number(struct member *m, const struct ask *ask,
+                  const struct msg_response *rep);
+void check_got(struct member *m, const struct msg_request *req,
+               const struct msg_response *rep);
 void check_member(struct member *m);
 /* It goes over to another's checkpoint; before: what its disk held. */
 void check_adopted(const struct member *m, const struct held *before);

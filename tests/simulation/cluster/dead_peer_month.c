@@ -67,7 +67,7 @@ struct month {
     struct machine machine[MACHINES];
     int64_t answered[COUNTERS];
     uint64_t waiting; /* calls without an answer */
-    struct msg_ask ask;
+    struct msg_request ask;
 };
 
 static struct rng drawn;
@@ -131,7 +131,7 @@ static void count_fills(struct machine *m)
 
 /* ---- the node ---- */
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *answer)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *answer)
 {
     struct machine *m = arg;
 
@@ -320,9 +320,9 @@ static void second(struct month *x, unsigned calls)
 
 static int64_t total(const struct machine *m, unsigned counter)
 {
-    struct msg_ask ask = {
+    struct msg_request ask = {
         .verb = VERB_GET, .name_len = 1, .name = {(char)('a' + counter)}};
-    struct msg_answer answer;
+    struct msg_response answer;
 
     node_get(m->node, &ask, &answer);
     return answer.total;

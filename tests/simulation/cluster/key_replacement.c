@@ -10,9 +10,9 @@
  * has another spelling, and the one under which he is known is among the older ones. */
 static bool may_vote(struct core *core, unsigned person, bool respelled)
 {
-    struct msg_ask req = {.amount = 1, .votes = true, .name_len = 4, .name = "heir"};
+    struct msg_request req = {.amount = 1, .votes = true, .name_len = 4, .name = "heir"};
     char key[TAG_MAX_BYTES];
-    struct msg_answer rep;
+    struct msg_response rep;
     uint8_t len = ballots_tag(person, key);
 
     req.id.byte[0] = (uint8_t)person;
@@ -24,7 +24,7 @@ static bool may_vote(struct core *core, unsigned person, bool respelled)
         key[len++] = '+';
         req.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
     }
-    return core_count(core, &req, 0, BLOCK_MAX, &rep) != CORE_ANSWERED;
+    return core_count(core, &req, 0, BLOCK_MAX, &rep) != CORE_RESPONDED;
 }
 
 void heir_check(struct core *core, struct core *heir, const struct key_pair *former)

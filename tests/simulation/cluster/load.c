@@ -52,7 +52,8 @@ static void clear(struct asks *list)
 
 /* ---- callers ---- */
 
-static void name_counter(const struct cluster *c, struct rng *rng, struct msg_ask *req)
+static void name_counter(const struct cluster *c, struct rng *rng,
+                         struct msg_request *req)
 {
     /* Few are counted often, most now and then. */
     uint64_t most = rng_between(rng, 1, c->plan.counters);
@@ -66,7 +67,7 @@ static void name_counter(const struct cluster *c, struct rng *rng, struct msg_as
 }
 
 /* A caller who is led to another node asks the same there. */
-static bool ask_elsewhere(struct cluster *c, struct msg_ask *req)
+static bool ask_elsewhere(struct cluster *c, struct msg_request *req)
 {
     if (!c->plan.etcd || !rng_chance(&c->load, 1, 2))
         return false;
@@ -78,7 +79,7 @@ static bool ask_elsewhere(struct cluster *c, struct msg_ask *req)
     return false;
 }
 
-static void may_ask_elsewhere(struct cluster *c, const struct msg_ask *req)
+static void may_ask_elsewhere(struct cluster *c, const struct msg_request *req)
 {
     const size_t max = sizeof c->shared / sizeof *c->shared;
 
@@ -88,7 +89,7 @@ static void may_ask_elsewhere(struct cluster *c, const struct msg_ask *req)
 }
 
 /* Every second person calls over several trunks, which write the number in different ways. */
-static void name_voter(unsigned person, struct msg_ask *req)
+static void name_voter(unsigned person, struct msg_request *req)
 {
     enum { TRUNKS = 3 };
     const unsigned trunk = person % 2 * (req->id.byte[0] % TRUNKS);
@@ -104,7 +105,7 @@ static void name_voter(unsigned person, struct msg_ask *req)
 }
 
 /* Persons call again and again, at any node, and try other candidates. */
-static void may_vote(struct cluster *c, struct msg_ask *req)
+static void may_vote(struct cluster *c, struct msg_request *req)
 {
     if (!c->plan.votes || !rng_chance(&c->vote, 1, 3))
         return;
@@ -177,7 +178,7 @@ void load_waiting(struct member *m, uint32_t wait_ms, bool patient)
     member_turn_soon(m);
 }
 
-void load_ask(struct member *m, const struct msg_ask *question)
+void load_ask(struct member *m, const struct msg_request *question)
 {
     struct ask *ask = calloc(1, sizeof *ask);
 
@@ -202,9 +203,9 @@ static struct member *any(struct cluster *c)
 static void get(struct member *m)
 {
     struct cluster *c = m->cluster;
-    struct msg_ask counter = {.amount = 0};
-    struct msg_ask req = {.verb = VERB_GET};
-    struct msg_answer rep;
+    struct msg_request counter = {.amount = 0};
+    struct msg_request req = {.verb = VERB_GET};
+    struct msg_response rep;
 
     name_counter(c, &c->load, &counter);
     req.name_len = counter.name_len;
@@ -316,7 +317,7 @@ enum err load_retire(struct member *m)
 {
     struct cluster *c = m->cluster;
     struct core_retirement wanted = {.reason = ""};
-    struct msg_ask counter = {.amount = 0};
+    struct msg_request counter = {.amount = 0};
     enum status status;
     enum err err;
 
@@ -365,7 +366,7 @@ static void remember(struct member *m, const struct ask *ask)
         m->old[at] = ask->req;
 }
 
-void load_answered(struct member *m, struct ask *ask, const struct msg_answer *rep)
+void load_answered(struct member *m, struct ask *ask, const struct msg_response *rep)
 {
     struct cluster *c = m->cluster;
     bool number = status_has_number(rep->status);

@@ -160,7 +160,7 @@ void member_free(struct member *m)
 
 /* ---- start ---- */
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     struct ask *ask = (struct ask *)(uintptr_t)ticket;
     struct member *m = arg;
@@ -173,7 +173,7 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
     trace(TRACE_ANSWER, rep->status, (uint64_t)rep->number);
     patience_answered(m, ask, rep);
     if (sim_limits_asked(&ask->req))
-        trace(TRACE_GET, (uint64_t)rep->total, ask->req.question);
+        trace(TRACE_GET, (uint64_t)rep->total, ask->req.correlation_id);
     else if (ask->req.verb == VERB_COUNT)
         check_number(m, ask, rep);
     else if (sim_further_verb(ask->req.verb))

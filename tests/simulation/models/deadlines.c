@@ -15,7 +15,7 @@ enum {
     SLACK_MS = 5, /* clocks of nodes count whole milliseconds */
 };
 
-void patience_draw(struct cluster *c, struct msg_ask *req)
+void patience_draw(struct cluster *c, struct msg_request *req)
 {
     if (!cluster_has(c, CLUSTER_impatient) || rng_chance(&c->wait, 1, 3))
         return;
@@ -26,13 +26,13 @@ void patience_draw(struct cluster *c, struct msg_ask *req)
     req->late_provisional = !req->late_fails && rng_chance(&c->wait, 1, 2);
 }
 
-bool patience_late_fails(const struct member *m, const struct msg_ask *req)
+bool patience_late_fails(const struct member *m, const struct msg_request *req)
 {
     return req->late_fails || (m->cluster->plan.late_fails && !req->late_provisional);
 }
 
 /* By a clock that is a tenth too slow. */
-static uint64_t most_ms(const struct member *m, const struct msg_ask *req)
+static uint64_t most_ms(const struct member *m, const struct msg_request *req)
 {
     const struct cluster_plan *plan = &m->cluster->plan;
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
@@ -52,7 +52,7 @@ void patience_taken(const struct member *m, struct ask *ask)
 }
 
 void patience_answered(const struct member *m, const struct ask *ask,
-                       const struct msg_answer *rep)
+                       const struct msg_response *rep)
 {
     uint64_t waited_ms = m->cluster->now_ms - ask->taken_ms,
              held_up_ms = m->held_up_ms - ask->held_up_ms, most = most_ms(m, &ask->req);

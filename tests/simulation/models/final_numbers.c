@@ -282,7 +282,7 @@ static void on_note(void *arg, const struct archived *block, uint32_t counter,
 
 /* True if etcd may have forgotten the request, and this node has not read a block that counts it. */
 static bool may_be_new(const struct numbers *n, const struct member *m,
-                       const struct msg_ask *req)
+                       const struct msg_request *req)
 {
     const struct archive *a = n->cluster->archive;
     const struct archived_count *counted;
@@ -303,7 +303,7 @@ static bool may_be_new(const struct numbers *n, const struct member *m,
 
 /* Wherever it is asked, it was counted once. */
 static void check_shared(struct numbers *n, const struct member *m,
-                         const struct msg_ask *req, int64_t number, uint32_t given,
+                         const struct msg_request *req, int64_t number, uint32_t given,
                          uint32_t name)
 {
     const struct cluster *c = n->cluster;
@@ -332,7 +332,7 @@ static void check_shared(struct numbers *n, const struct member *m,
     n->shared[n->shared_count++] = (struct shared_number){number, counts, given, name};
 }
 
-void numbers_said(const struct member *m, uint32_t counter, const struct msg_ask *req,
+void numbers_said(const struct member *m, uint32_t counter, const struct msg_request *req,
                   int64_t number)
 {
     struct numbers *n = m->cluster->numbers;
@@ -366,12 +366,12 @@ void numbers_said(const struct member *m, uint32_t counter, const struct msg_ask
 }
 
 void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
-                   const struct msg_answer *rep)
+                   const struct msg_response *rep)
 {
     struct numbers *n = m->cluster->numbers;
     const uint32_t name = (uint32_t)core_epoch(node_core(m->process));
     const uint64_t who = ((uint64_t)person + 1) << 8;
-    struct msg_ask req = {.verb = VERB_COUNT, .shared = true};
+    struct msg_request req = {.verb = VERB_COUNT, .shared = true};
 
     memcpy(req.id.byte, &who, sizeof who);
     /* A node that has not heard yet that the vote is forgotten may count him again. */

@@ -20,11 +20,12 @@ static bool offers(const struct verb_row *verb, enum verb_option option)
     return verb_takes(verb, EVERYWHERE, option);
 }
 
-static struct msg_ask draw_question(const struct component *component, struct rng *rng)
+static struct msg_request draw_question(const struct component *component,
+                                        struct rng *rng)
 {
     const struct msg_text name = draw_word(rng);
     const struct verb_row *verb;
-    struct msg_ask ask = {.name_len = name.len};
+    struct msg_request ask = {.name_len = name.len};
     size_t count = 0;
 
     while (component->verbs[count] != NULL)
@@ -54,8 +55,8 @@ bool sim_further_verb(uint8_t verb)
     return sim_further_component(verb / VERBS_OF(1));
 }
 
-void sim_further_answered(struct member *m, const struct msg_ask *ask,
-                          const struct msg_answer *answer)
+void sim_further_answered(struct member *m, const struct msg_request *ask,
+                          const struct msg_response *answer)
 {
     if (!id_equal(&answer->id, &ask->id))
         broken("an answer has another id than its question");
@@ -67,13 +68,13 @@ void sim_further_answered(struct member *m, const struct msg_ask *ask,
 static void call(struct cluster *c, const struct component *component, struct rng *rng)
 {
     struct member *m = c->member[rng_below(rng, c->plan.nodes)];
-    const struct msg_ask ask = draw_question(component, rng);
-    struct msg_answer answer;
+    const struct msg_request ask = draw_question(component, rng);
+    struct msg_response answer;
 
     if (m->node == c->plan.witness || alone_is_unknown(m))
         return;
     trace_actor(m->name);
-    if (!core_looks(ask.verb)) {
+    if (!core_is_read_only(ask.verb)) {
         load_ask(m, &ask);
     } else if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
         core_set_wall(node_core(m->process), member_time(m).wall_ms);

@@ -57,12 +57,13 @@ struct sim_limits {
 
 /* ---- questions ---- */
 
-static struct msg_ask question(const struct sim_limits *l, enum verb verb, unsigned limit)
+static struct msg_request question(const struct sim_limits *l, enum verb verb,
+                                   unsigned limit)
 {
     static const char *const keys[QUOTAS] = {"small", "endless", "timed"};
     const bool counts = verb == VERB_COUNT || verb == VERB_GET;
     const char *of = counts ? keys[limit] : limit == 1 ? "customer" : "";
-    struct msg_ask ask = {
+    struct msg_request ask = {
         .verb = (uint8_t)verb, .of = {of, (uint8_t)strlen(of)}, .name_len = 5};
 
     memcpy(ask.name, counts ? "faxes" : "trunk", ask.name_len);
@@ -78,10 +79,10 @@ static struct msg_ask question(const struct sim_limits *l, enum verb verb, unsig
 static void ask(struct sim_limits *l, const struct call *call, enum verb verb, bool all)
 {
     struct member *m = l->cluster->member[call->node];
-    struct msg_ask ask = question(l, verb, call->limit);
+    struct msg_request ask = question(l, verb, call->limit);
 
     ask.id = call->id;
-    ask.question = (uint64_t)(call - l->call);
+    ask.correlation_id = (uint64_t)(call - l->call);
     ask.amount = call->amount;
     if (all)
         ask.name_len = ask.of.len = 0;
@@ -103,11 +104,11 @@ static bool answers(const struct member *m)
 static int64_t taken_at(const struct sim_limits *l, struct member *m, enum verb verb,
                         unsigned limit)
 {
-    struct msg_ask ask = question(l, verb, limit);
-    struct msg_answer answer;
+    struct msg_request ask = question(l, verb, limit);
+    struct msg_response answer;
 
     core_set_wall(node_core(m->process), member_time(m).wall_ms);
-    limits_component.look(node_core(m->process), &ask, &answer);
+    limits_component.read(node_core(m->process), &ask, &answer);
     return answer.total;
 }
 
@@ -193,7 +194,7 @@ static void watch_nodes(struct sim_limits *l)
 /* ---- answers ---- */
 
 static void counted(struct sim_limits *l, struct member *m, struct call *call,
-                    const struct msg_ask *ask, const struct msg_answer *answer)
+                    const struct msg_request *ask, const struct msg_response *answer)
 {
     struct bounds *b = &l->bounds[call->limit];
 
@@ -210,7 +211,7 @@ static void counted(struct sim_limits *l, struct member *m, struct call *call,
 }
 
 static void placed(struct sim_limits *l, struct member *m, struct call *call,
-                   const struct msg_ask *ask, const struct msg_answer *answer)
+                   const struct msg_request *ask, const struct msg_response *answer)
 {
     const bool again = call->again;
 
@@ -235,11 +236,11 @@ static void placed(struct sim_limits *l, struct member *m, struct call *call,
         check_final(l, m, call->limit);
 }
 
-void sim_limits_answered(struct member *m, const struct msg_ask *ask,
-                         const struct msg_answer *answer)
+void sim_limits_answered(struct member *m, const struct msg_request *ask,
+                         const struct msg_response *answer)
 {
     struct sim_limits *l = m->cluster->limits;
-    struct call *call = &l->call[ask->question];
+    struct call *call = &l->call[ask->correlation_id];
 
     if (!id_equal(&answer->id, &ask->id))
         broken("an answer has another id than its question");
@@ -299,14 +300,14 @@ static void hang_up(struct sim_limits *l, struct call *call)
 static void keep(struct sim_limits *l, struct call *call)
 {
     struct member *m = l->cluster->member[call->node];
-    struct msg_answer answer;
+    struct msg_response answer;
 
     /* A process that stands still finds the question when it goes on. */
     if (member_runs(m) && !answers(m))
         return;
     call->keep_ms = l->cluster->now_ms + LEASE_RENEW_MS;
     if (answers(m))
-        node_get(m->process, &(struct msg_ask){.verb = VERB_RENEW, .id = call->id},
+        node_get(m->process, &(struct msg_request){.verb = VERB_RENEW, .id = call->id},
                  &answer);
 }
 

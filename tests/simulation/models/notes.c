@@ -314,7 +314,7 @@ static void check_everywhere(const struct member *m, struct key *key,
     }
 }
 
-static void check_winner(struct member *m, struct key *key, const struct msg_ask *ask)
+static void check_winner(struct member *m, struct key *key, const struct msg_request *ask)
 {
     const struct put *mine = find(key, &ask->id, NULL, NULL, 0),
                      *winner = key->winner >= 0 ? &key->puts[key->winner] : NULL;
@@ -346,8 +346,8 @@ static bool may_be_dropped(const struct member *m, const struct put *mine)
            (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
 }
 
-void sim_notes_answered(struct member *m, const struct msg_ask *ask,
-                        const struct msg_answer *answer)
+void sim_notes_answered(struct member *m, const struct msg_request *ask,
+                        const struct msg_response *answer)
 {
     struct cluster *c = m->cluster;
     const unsigned number = key_number(ask->name, ask->name_len);
@@ -416,7 +416,7 @@ static struct msg_text keep(struct sim_notes *n, const struct msg_text *text)
 }
 
 static void draw_write(struct sim_notes *n, unsigned number, const struct msg_text *now,
-                       struct msg_ask *ask)
+                       struct msg_request *ask)
 {
     ask->verb = VERB_REMEMBER;
     ask->text = new_value(n);
@@ -438,8 +438,8 @@ static void call(struct sim_notes *n, unsigned number)
 {
     struct cluster *c = n->cluster;
     struct member *m = c->member[rng_below(&n->rng, c->plan.nodes)];
-    struct msg_ask ask = {.verb = VERB_RECALL, .name_len = 4};
-    struct msg_answer answer = {.status = 0};
+    struct msg_request ask = {.verb = VERB_RECALL, .name_len = 4};
+    struct msg_response answer = {.status = 0};
     char name[16];
 
     if (m->node == c->plan.witness || alone_is_unknown(m))
@@ -461,7 +461,7 @@ static void call(struct sim_notes *n, unsigned number)
     load_ask(m, &ask);
 }
 
-void sim_notes_draw_max(struct cluster *c, struct msg_ask *count)
+void sim_notes_draw_max(struct cluster *c, struct msg_request *count)
 {
     if (c->notes != NULL && count->amount > 0 && !count->votes &&
         rng_chance(&c->notes->rng, 1, 2))

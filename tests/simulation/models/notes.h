@@ -15,11 +15,11 @@ void sim_notes_free(struct sim_notes *n);
 /* What these histories, and those with limits, draw otherwise. */
 void sim_notes_plan(struct cluster *c);
 /* Some who count name the most that the counter may have. */
-void sim_notes_draw_max(struct cluster *c, struct msg_ask *count);
+void sim_notes_draw_max(struct cluster *c, struct msg_request *count);
 /* EVENT_NOTE: somebody writes, or reads. */
 void sim_notes_call(struct cluster *c);
-void sim_notes_answered(struct member *m, const struct msg_ask *ask,
-                        const struct msg_answer *answer);
+void sim_notes_answered(struct member *m, const struct msg_request *ask,
+                        const struct msg_response *answer);
 /* How long an answer may take, beyond copies. */
 uint64_t sim_notes_wait_ms(void);
 

@@ -34,7 +34,7 @@ static void retry_later(struct call *call)
 }
 
 /* What a caller does when he has his answer. */
-static void on_counted(struct call *call, const struct msg_answer *rep)
+static void on_counted(struct call *call, const struct msg_response *rep)
 {
     struct sim *s = call->sim;
     bool good = rep->status == STATUS_FINAL;
@@ -52,7 +52,7 @@ static void on_counted(struct call *call, const struct msg_answer *rep)
     retry_later(call);
 }
 
-static void on_answered(void *owner, const struct msg_answer *rep)
+static void on_answered(void *owner, const struct msg_response *rep)
 {
     struct call *call = owner;
 
@@ -290,7 +290,7 @@ static unsigned ask(struct sim *s, struct call *call)
 {
     unsigned worker;
     struct worker *w;
-    struct msg_ask get = {
+    struct msg_request get = {
         .verb = VERB_GET, .id = call->req.id, .name_len = call->req.name_len};
 
     call->worker = worker = (unsigned)rng_below(&s->clients, s->plan.workers);
@@ -315,7 +315,7 @@ static unsigned ask(struct sim *s, struct call *call)
     return worker;
 }
 
-static void name_counter(struct sim *s, struct msg_ask *req)
+static void name_counter(struct sim *s, struct msg_request *req)
 {
     /* Few are counted often, most now and then. */
     uint64_t most = rng_between(&s->clients, 1, s->plan.counters);

@@ -126,7 +126,7 @@ static bool log_has_room(struct sim *s)
 }
 
 static void count_answer(struct sim *s, const struct expected *expected,
-                         const struct msg_answer *rep)
+                         const struct msg_response *rep)
 {
     bool unavailable = rep->status == STATUS_UNAVAILABLE;
 
@@ -139,7 +139,7 @@ static void count_answer(struct sim *s, const struct expected *expected,
     s->result->repeats += rep->status == STATUS_FINAL && !expected->may_count;
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     struct counting *c = (struct counting *)(uintptr_t)ticket;
     struct sim *s = arg;
@@ -153,7 +153,7 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
     counting_free(s, c);
 }
 
-static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket);
+static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket);
 
 /* ---- start ---- */
 
@@ -264,7 +264,7 @@ static void take_cut(struct sim *s, const struct verdict *v, uint64_t end)
 static void recovered(struct sim *s, const struct verdict *v)
 {
     const struct pending_config config = {
-        .ask = ask, .position = position, .send = send_answers, .arg = s};
+        .submit = ask, .position = position, .send = send_answers, .arg = s};
     struct node_figures figures;
 
     s->process.questions = pending_new(&config);
@@ -488,7 +488,7 @@ static enum err commit_early(struct sim *s)
     return node_commit(s->process.node, process_time(s));
 }
 
-static enum err count(struct sim *s, const struct msg_ask *ask, uint64_t ticket)
+static enum err count(struct sim *s, const struct msg_request *ask, uint64_t ticket)
 {
     struct counting *c = counting_new(s, ticket);
     const struct counting *newest;
@@ -507,10 +507,10 @@ static enum err count(struct sim *s, const struct msg_ask *ask, uint64_t ticket)
 }
 
 /* For replica/state/pending.c. */
-static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket)
+static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
 {
     struct sim *s = arg;
-    struct msg_answer rep;
+    struct msg_response rep;
 
     if (ask->verb == VERB_COUNT) {
         s->process.failed = count(s, ask, ticket);

@@ -101,7 +101,7 @@ struct worker {
 
 struct call {
     struct sim *sim;
-    struct msg_ask req;
+    struct msg_request req;
     unsigned worker, tries;
     bool get;
     struct ask *ask;

@@ -94,7 +94,7 @@ static enum ctl_exit add_total(struct adding *a, const char *name, int64_t total
         const int64_t part = total > INT32_MAX    ? INT32_MAX
                              : total < -INT32_MAX ? -INT32_MAX
                                                   : total;
-        struct msg_ask ask =
+        struct msg_request ask =
             correct_request(name, (int32_t)part, "counted before the node joined");
         char text[80];
         const int len =

@@ -100,10 +100,10 @@ static int64_t next_total(const struct entry *e)
     return e->total - (e->total - e->now - 1) / INT32_MAX * INT32_MAX;
 }
 
-static struct msg_ask request_of(const struct import *import, const struct entry *e)
+static struct msg_request request_of(const struct import *import, const struct entry *e)
 {
     const int64_t total = next_total(e);
-    struct msg_ask req =
+    struct msg_request req =
         correct_request(e->name, (int32_t)(total - e->now), import->reason);
     char text[40];
     int len = snprintf(text, sizeof text, "import\n%" PRId64, total);
@@ -131,7 +131,7 @@ static enum ctl_exit look_again(struct ctl *ctl, struct entry *e)
 }
 
 static enum ctl_exit take_answer(struct ctl *ctl, struct entry *e,
-                                 const struct msg_answer *answer)
+                                 const struct msg_response *answer)
 {
     if (answer->repeat && answer->status != STATUS_UNKNOWN)
         return look_again(ctl, e);

@@ -44,19 +44,19 @@ static bool add(void *arg, const json_t *note)
     struct forgetting *f = arg;
     const char *of = json_get_text(note, "of", "");
     const size_t len = strlen(of);
-    struct msg_ask *question = &f->asked[f->count].ask;
+    struct msg_request *question = &f->asked[f->count].ask;
 
     if (f->dry) {
         f->all++;
         return !interrupt_seen();
     }
-    *question = (struct msg_ask){.verb = VERB_FORGET,
-                                 .name_len = (uint8_t)strlen(f->name),
-                                 .of = {f->of[f->count], (uint8_t)len}};
+    *question = (struct msg_request){.verb = VERB_FORGET,
+                                     .name_len = (uint8_t)strlen(f->name),
+                                     .of = {f->of[f->count], (uint8_t)len}};
     memcpy(question->name, f->name, question->name_len);
     memcpy(f->of[f->count], of, len);
     randombytes_buf(&question->id, sizeof question->id);
-    randombytes_buf(&question->question, sizeof question->question);
+    randombytes_buf(&question->correlation_id, sizeof question->correlation_id);
     if (++f->count == TOGETHER)
         ask(f);
     return f->code == CTL_FINE && !interrupt_seen();

@@ -45,7 +45,8 @@ static struct voter_text text_of(const struct import *import, struct piece text)
                                .country = import->country};
 }
 
-static bool read_until(const struct import *import, struct noted *n, struct msg_ask *ask)
+static bool read_until(const struct import *import, struct noted *n,
+                       struct msg_request *ask)
 {
     const uint64_t now_ms = clock_wall_ms();
     const bool utc = import->ctl->words->option[CTL_OPT_UTC] != NULL;
@@ -63,7 +64,8 @@ static bool read_until(const struct import *import, struct noted *n, struct msg_
 }
 
 /* Make the question that writes the note. False: the line is refused. */
-static bool read_noted(const struct import *import, struct noted *n, struct msg_ask *ask)
+static bool read_noted(const struct import *import, struct noted *n,
+                       struct msg_request *ask)
 {
     n->wrong[0] = n->was[0] = '\0';
     if (n->row.wrong != NULL) {
@@ -113,7 +115,8 @@ static enum ctl_exit ask_all(struct import *import, enum verb verb)
         return CTL_FINE;
     for (size_t i = 0; i < import->good; i++)
         import->asked[i].ask.verb = (uint8_t)verb;
-    randombytes_buf(&import->asked[0].ask.question, sizeof import->asked[0].ask.question);
+    randombytes_buf(&import->asked[0].ask.correlation_id,
+                    sizeof import->asked[0].ask.correlation_id);
     code = ctl_ask_many(import->asked, import->good);
     for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
         const struct noted *n = &import->noted[i];

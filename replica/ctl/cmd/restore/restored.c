@@ -31,7 +31,7 @@ static void on_made(void *arg)
     sem_post(arg);
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     struct writing *s = arg;
 
@@ -111,7 +111,7 @@ static enum err list_names(struct writing *s, const char *pattern)
 
 static enum err correct(struct writing *s, const struct name *name, int32_t numbers)
 {
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .amount = numbers, .heard = node_position(s->node)};
 
     randombytes_buf(&req.id, sizeof req.id);

@@ -40,14 +40,14 @@ static enum err send_asks(struct asking *a, uint64_t end_ms)
         return ERR_MEMORY;
     msg_begin(&w, MSG_ASK);
     for (size_t i = 0; i < a->count; i++) {
-        struct msg_ask *ask = &a->list[i].ask;
+        struct msg_request *ask = &a->list[i].ask;
 
         if (a->list[i].answered)
             continue;
         if (!a->sent)
             ask->heard = a->position;
         ask->resent = a->sent;
-        msg_put_ask(&w, ask);
+        msg_put_request(&w, ask);
     }
     msg_end(&w, (unsigned)(a->count - a->answered));
     a->sent = true; /* Even if this fails, all may have gone. */
@@ -57,9 +57,9 @@ static enum err send_asks(struct asking *a, uint64_t end_ms)
 }
 
 /* Their questions have numbers one after another. */
-static void take_one(struct asking *a, const struct msg_answer *answer)
+static void take_one(struct asking *a, const struct msg_response *answer)
 {
-    const uint64_t i = answer->question - a->list[0].ask.question;
+    const uint64_t i = answer->correlation_id - a->list[0].ask.correlation_id;
 
     if (i >= a->count || a->list[i].answered)
         return;
@@ -73,7 +73,7 @@ static void take_one(struct asking *a, const struct msg_answer *answer)
 
 static void take_item(struct asking *a, enum msg_type type, struct reader *r)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
     enum err err;
 
     switch (type) {
@@ -86,7 +86,7 @@ static void take_item(struct asking *a, enum msg_type type, struct reader *r)
         r->bad = msg_read_position(r, &a->position) != ERR_OK;
         break;
     case MSG_ANSWER:
-        r->bad = msg_read_answer(r, &answer) != ERR_OK;
+        r->bad = msg_read_response(r, &answer) != ERR_OK;
         if (!r->bad)
             take_one(a, &answer);
         break;
@@ -157,8 +157,8 @@ enum ctl_exit ctl_ask_many(struct asked *list, size_t count)
     enum err err;
 
     for (size_t i = 0; i < count; i++) {
-        list[i].ask.question = list[0].ask.question + i;
-        list[i].answer = (struct msg_answer){.status = STATUS_UNKNOWN};
+        list[i].ask.correlation_id = list[0].ask.correlation_id + i;
+        list[i].answer = (struct msg_response){.status = STATUS_UNKNOWN};
         list[i].answered = false;
     }
     err = ask(&asking);

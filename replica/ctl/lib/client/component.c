@@ -23,7 +23,7 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
     const char *equals = row->has_value ? strchr(word, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - word) : strlen(word));
     char error[VERB_ERROR_SIZE];
-    struct msg_ask ask;
+    struct msg_request ask;
 
     if (row->writes && !ctl->node.running) {
         ctl_complain("the node does not run: only a running node writes its log");

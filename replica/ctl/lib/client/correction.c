@@ -9,31 +9,31 @@
 /* A correction waits so long for a FINAL number, since its total is good without one. */
 enum { NUMBER_WAIT_MS = 1000 };
 
-void correct_need_no_number(struct msg_ask *req)
+void correct_need_no_number(struct msg_request *req)
 {
     req->wait_ms = 0;
 }
 
-struct msg_ask correct_request(const char *name, int32_t amount, const char *reason)
+struct msg_request correct_request(const char *name, int32_t amount, const char *reason)
 {
-    struct msg_ask req = {.verb = VERB_COUNT,
-                          .max = -1,
-                          .amount = amount,
-                          .waits = true,
-                          .wait_ms = NUMBER_WAIT_MS,
-                          .late_provisional =
-                              true, /* whatever tally.conf has for callers */
-                          .name_len = (uint8_t)strlen(name)};
+    struct msg_request req = {.verb = VERB_COUNT,
+                              .max = -1,
+                              .amount = amount,
+                              .waits = true,
+                              .wait_ms = NUMBER_WAIT_MS,
+                              .late_provisional =
+                                  true, /* whatever tally.conf has for callers */
+                              .name_len = (uint8_t)strlen(name)};
 
     randombytes_buf(&req.id, sizeof req.id);
     id_mark_correction(&req.id);
-    randombytes_buf(&req.question, sizeof req.question);
+    randombytes_buf(&req.correlation_id, sizeof req.correlation_id);
     memcpy(req.name, name, req.name_len);
     req.tag_len = tag_write(reason, strlen(reason), req.tag);
     return req;
 }
 
-enum ctl_exit correct_ask(const struct msg_ask *req, struct msg_answer *rep)
+enum ctl_exit correct_ask(const struct msg_request *req, struct msg_response *rep)
 {
     struct asked one = {.ask = *req};
     enum ctl_exit code = ctl_ask_many(&one, 1);

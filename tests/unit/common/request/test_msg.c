@@ -21,11 +21,11 @@ static const struct id id = {{0xc0, 0xc1, 0xc2, 0xc3, 0xc4, 0xc5, 0xc6, 0xc7, 0x
     0xb0, 0xb1, 0xb2, 0xb3, 0xb4, 0xb5, 0xb6, 0xb7, 0xb8, 0xb9, 0xba, 0xbb, 0xbc, 0xbd, \
         0xbe, 0xbf
 
-static const struct msg_ask count = {
+static const struct msg_request count = {
     .verb = VERB_COUNT,
     .id = {{0xc0, 0xc1, 0xc2, 0xc3, 0xc4, 0xc5, 0xc6, 0xc7, 0xc8, 0xc9, 0xca, 0xcb, 0xcc,
             0xcd, 0xce, 0xcf}},
-    .question = 0x1817161514131211,
+    .correlation_id = 0x1817161514131211,
     .heard = {{{0xa0, 0xa1, 0xa2, 0xa3, 0xa4, 0xa5, 0xa6, 0xa7, 0xa8, 0xa9, 0xaa, 0xab,
                 0xac, 0xad, 0xae, 0xaf}},
               0x0807060504030201},
@@ -49,9 +49,9 @@ static const struct msg_ask count = {
 };
 
 /* A verb that this version does not know, with all that is not of a count. */
-static const struct msg_ask other = {
+static const struct msg_request other = {
     .verb = 6,
-    .question = 9,
+    .correlation_id = 9,
     .held = true,
     .compares = true,
     .max = 0x2122,
@@ -89,8 +89,8 @@ static uint8_t buf[MSG_MAX];
 
 /* Reads a whole message; what is read goes to where the tests look. */
 static struct position got_position;
-static struct msg_ask got_ask[2];
-static struct msg_answer got_answer;
+static struct msg_request got_ask[2];
+static struct msg_response got_answer;
 
 static enum err read_item(struct reader *r, enum msg_type type, unsigned item)
 {
@@ -102,9 +102,9 @@ static enum err read_item(struct reader *r, enum msg_type type, unsigned item)
     case MSG_POSITION:
         return msg_read_position(r, &got_position);
     case MSG_ASK:
-        return msg_read_ask(r, &got_ask[item]);
+        return msg_read_request(r, &got_ask[item]);
     case MSG_ANSWER:
-        return msg_read_answer(r, &got_answer);
+        return msg_read_response(r, &got_answer);
     }
     return ERR_MALFORMED;
 }
@@ -126,15 +126,15 @@ static enum err read_message(struct reader *r, enum msg_type type)
 
 static void write_message(struct writer *w, enum msg_type type)
 {
-    const struct msg_answer answer = {.id = id,
-                                      .question = count.question,
-                                      .number = 0x1011,
-                                      .total = -1,
-                                      .status = STATUS_PROVISIONAL,
-                                      .repeat = true,
-                                      .closed = true,
-                                      .joined = true,
-                                      .text = {"ok", 2}};
+    const struct msg_response answer = {.id = id,
+                                        .correlation_id = count.correlation_id,
+                                        .number = 0x1011,
+                                        .total = -1,
+                                        .status = STATUS_PROVISIONAL,
+                                        .repeat = true,
+                                        .closed = true,
+                                        .joined = true,
+                                        .text = {"ok", 2}};
 
     msg_begin(w, type);
     switch (type) {
@@ -148,11 +148,11 @@ static void write_message(struct writer *w, enum msg_type type)
         msg_put_position(w, &place);
         break;
     case MSG_ASK:
-        msg_put_ask(w, &count);
-        msg_put_ask(w, &other);
+        msg_put_request(w, &count);
+        msg_put_request(w, &other);
         break;
     case MSG_ANSWER:
-        msg_put_answer(w, &answer);
+        msg_put_response(w, &answer);
         break;
     }
     msg_end(w, type == MSG_ASK ? 2 : 1);
@@ -191,7 +191,7 @@ static bool is_text(const struct msg_text *text, const char *expected)
 
 Test(msg, what_was_written_is_read_back)
 {
-    const struct msg_ask *ask = &got_ask[0];
+    const struct msg_request *ask = &got_ask[0];
 
     for (size_t i = 0; i < ALL; i++) {
         struct reader r = reader_of(all[i].bytes, all[i].len);
@@ -205,7 +205,7 @@ Test(msg, what_was_written_is_read_back)
     cr_expect(id_equal(&got_ask[0].spelling[0], &id));
     cr_expect_eq(ask->verb, VERB_COUNT);
     cr_expect(id_equal(&ask->id, &id));
-    cr_expect_eq(ask->question, count.question);
+    cr_expect_eq(ask->correlation_id, count.correlation_id);
     cr_expect(id_equal(&ask->heard.stream, &place.stream));
     cr_expect_eq(ask->heard.number, place.number);
     cr_expect_eq(ask->amount, -2);
@@ -220,7 +220,7 @@ Test(msg, what_was_written_is_read_back)
     cr_expect_arr_eq(ask->tag, "vi", 2);
     cr_expect_eq(ask->of.len + ask->text.len + ask->old.len, 0);
     cr_expect(id_equal(&got_answer.id, &id));
-    cr_expect_eq(got_answer.question, count.question);
+    cr_expect_eq(got_answer.correlation_id, count.correlation_id);
     cr_expect_eq(got_answer.number, 0x1011);
     cr_expect_eq(got_answer.total, -1);
     cr_expect_eq(got_answer.status, STATUS_PROVISIONAL);
@@ -231,7 +231,7 @@ Test(msg, what_was_written_is_read_back)
 Test(msg, a_verb_that_is_not_known_here_is_read_with_all_that_it_says)
 {
     struct reader r = reader_of(ask_bytes, sizeof ask_bytes);
-    const struct msg_ask *ask = &got_ask[1];
+    const struct msg_request *ask = &got_ask[1];
 
     cr_assert_eq(read_message(&r, MSG_ASK), ERR_OK);
     cr_expect_eq(ask->verb, other.verb);
@@ -245,13 +245,13 @@ Test(msg, a_verb_that_is_not_known_here_is_read_with_all_that_it_says)
 Test(msg, a_count_s_text_that_is_too_long_for_a_tag_is_no_tag)
 {
     static const char text[TEXT_MAX_BYTES];
-    struct msg_ask ask = {.verb = VERB_COUNT, .text = {text, TAG_MAX_BYTES + 1}};
+    struct msg_request ask = {.verb = VERB_COUNT, .text = {text, TAG_MAX_BYTES + 1}};
     struct writer w = writer_of(buf, sizeof buf);
     struct reader r;
 
-    msg_put_ask(&w, &ask);
+    msg_put_request(&w, &ask);
     r = reader_of(buf, w.len);
-    cr_assert_eq(msg_read_ask(&r, &got_ask[0]), ERR_OK);
+    cr_assert_eq(msg_read_request(&r, &got_ask[0]), ERR_OK);
     cr_expect_eq(got_ask[0].tag_len, 0);
     cr_expect_eq(got_ask[0].text.len, TAG_MAX_BYTES + 1);
 }
@@ -290,7 +290,7 @@ Test(msg, flags_that_are_none_or_contradict_each_other_are_malformed)
                                       [FLAGS_AT + 1] = (uint8_t)(bad[i] >> 8)};
         struct reader r = reader_of(item, sizeof item);
 
-        cr_expect_eq(msg_read_ask(&r, &got_ask[0]), ERR_MALFORMED);
+        cr_expect_eq(msg_read_request(&r, &got_ask[0]), ERR_MALFORMED);
     }
 }
 
@@ -300,12 +300,12 @@ Test(msg, flags_and_statuses_of_an_answer_that_are_none_are_malformed)
         uint8_t item[MSG_ANSWER_SIZE] = {[24] = STATUS_FINAL, [25] = (uint8_t)value};
         struct reader r = reader_of(item, sizeof item);
 
-        cr_expect_eq(msg_read_answer(&r, &got_answer),
+        cr_expect_eq(msg_read_response(&r, &got_answer),
                      value < 8 ? ERR_OK : ERR_MALFORMED);
         item[24] = (uint8_t)value;
         item[25] = 0;
         r = reader_of(item, sizeof item);
-        cr_expect_eq(msg_read_answer(&r, &got_answer),
+        cr_expect_eq(msg_read_response(&r, &got_answer),
                      value >= STATUS_FINAL && value <= STATUS_ERROR ? ERR_OK
                                                                     : ERR_MALFORMED);
     }
@@ -348,22 +348,22 @@ Test(msg, a_length_above_its_limit_is_malformed_even_where_the_bytes_are_there)
 
         item[NAME_AT + i] = most[i];
         r = reader_of(item, sizeof item);
-        cr_expect_eq(msg_read_ask(&r, &got_ask[0]), ERR_OK);
+        cr_expect_eq(msg_read_request(&r, &got_ask[0]), ERR_OK);
         item[NAME_AT + i]++;
         r = reader_of(item, sizeof item);
-        cr_expect_eq(msg_read_ask(&r, &got_ask[0]), ERR_MALFORMED);
+        cr_expect_eq(msg_read_request(&r, &got_ask[0]), ERR_MALFORMED);
     }
 }
 
 Test(msg, the_largest_message_holds_the_most_items_of_the_largest_size)
 {
     static const char text[TEXT_MAX_BYTES];
-    const struct msg_ask ask = {.verb = 6,
-                                .name_len = NAME_MAX_BYTES,
-                                .of = {text, OF_MAX_BYTES},
-                                .text = {text, TEXT_MAX_BYTES},
-                                .old = {text, TEXT_MAX_BYTES},
-                                .spellings = VOTER_SPELLINGS};
+    const struct msg_request ask = {.verb = 6,
+                                    .name_len = NAME_MAX_BYTES,
+                                    .of = {text, OF_MAX_BYTES},
+                                    .text = {text, TEXT_MAX_BYTES},
+                                    .old = {text, TEXT_MAX_BYTES},
+                                    .spellings = VOTER_SPELLINGS};
     struct writer w = writer_of(buf, sizeof buf);
     struct reader r;
     enum msg_type type;
@@ -371,14 +371,14 @@ Test(msg, the_largest_message_holds_the_most_items_of_the_largest_size)
 
     msg_begin(&w, MSG_ASK);
     for (unsigned i = 0; i < MSG_ITEMS_MAX; i++)
-        msg_put_ask(&w, &ask);
+        msg_put_request(&w, &ask);
     msg_end(&w, MSG_ITEMS_MAX);
     cr_expect_not(w.full);
     cr_expect_eq(w.len, MSG_MAX);
     r = reader_of(buf, w.len);
     cr_expect_eq(msg_read_header(&r, &type, &items), ERR_OK);
     for (unsigned i = 0; i < items; i++)
-        cr_assert_eq(msg_read_ask(&r, &got_ask[0]), ERR_OK);
+        cr_assert_eq(msg_read_request(&r, &got_ask[0]), ERR_OK);
     cr_expect(reader_done(&r));
 }
 

@@ -5,7 +5,7 @@
 
 #include "common/request/verb.h"
 
-static struct msg_ask ask;
+static struct msg_request ask;
 static char error[VERB_ERROR_SIZE];
 
 static struct voter_text text_of(const char *text)

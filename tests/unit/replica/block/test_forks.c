@@ -378,8 +378,8 @@ static void gather_and_receive(struct history *own, bool first)
 {
     const struct core_config config = history_config(2, 2);
     struct core *writer = core_new(&config);
-    struct msg_ask req = history_req(99, "hits", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(99, "hits", 1);
+    struct msg_response rep;
 
     if (!first)
         history_write(own, writer, 1);

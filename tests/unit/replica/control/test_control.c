@@ -248,7 +248,8 @@ Test(control, status_tells_how_long_answers_and_commits_took)
 
 Test(control, a_count_that_is_not_durable_yet_is_not_seen)
 {
-    struct msg_ask req = {.verb = VERB_COUNT, .amount = 1, .name_len = 4, .name = "hits"};
+    struct msg_request req = {
+        .verb = VERB_COUNT, .amount = 1, .name_len = 4, .name = "hits"};
 
     cr_assert_eq(node_count(folder.node, &req, 1, (struct node_time){1, 1}), ERR_OK);
     expect("{\"do\": \"counters\"}", "{\"counters\":[],\"more\":false}");
@@ -263,7 +264,8 @@ Test(control, the_largest_page_fits_into_a_reply)
     char name[65], *reply;
 
     for (int i = 0; i < CONTROL_PAGE_MAX + 1; i++) {
-        struct msg_ask req = {.verb = VERB_COUNT, .amount = INT32_MIN, .name_len = 64};
+        struct msg_request req = {
+            .verb = VERB_COUNT, .amount = INT32_MIN, .name_len = 64};
 
         snprintf(name, sizeof name, "%064d", i);
         memcpy(req.name, name, 64);
@@ -284,10 +286,10 @@ Test(control, notes_come_in_pages_each_of_them_once)
     bool more = true;
 
     for (int i = 0; i < CONTROL_LISTED_MAX + 3; i++) {
-        struct msg_ask ask = {.verb = VERB_REMEMBER,
-                              .of = {"J\xfcrgen", 6},
-                              .text = {"x", 1},
-                              .name_len = 4};
+        struct msg_request ask = {.verb = VERB_REMEMBER,
+                                  .of = {"J\xfcrgen", 6},
+                                  .text = {"x", 1},
+                                  .name_len = 4};
 
         snprintf(request, sizeof request, "%04d", i);
         memcpy(ask.name, request, 4);
@@ -426,10 +428,10 @@ Test(control, a_request_that_makes_no_sense_is_answered_with_a_sentence)
 
 static struct {
     unsigned times, wait_ms;
-    struct msg_ask req;
+    struct msg_request req;
 } counted;
 
-static void count(void *arg, const struct msg_ask *req, unsigned wait_ms)
+static void count(void *arg, const struct msg_request *req, unsigned wait_ms)
 {
     (void)arg;
     counted.times++;

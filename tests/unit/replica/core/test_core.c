@@ -23,11 +23,11 @@ static uint64_t next_stream = 1;
 
 static struct {
     uint64_t ticket;
-    struct msg_answer rep;
+    struct msg_response rep;
 } replies[REPLIES_MAX];
 static size_t reply_count;
 
-static void reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     cr_assert_lt(reply_count, REPLIES_MAX);
@@ -78,8 +78,8 @@ static void have_peers(size_t peers)
     core_open(core);
 }
 
-static enum core_verdict ask(const struct msg_ask *req, uint64_t ticket,
-                             struct msg_answer *rep)
+static enum core_verdict ask(const struct msg_request *req, uint64_t ticket,
+                             struct msg_response *rep)
 {
     return core_count(core, req, ticket, ROOM, rep);
 }
@@ -91,9 +91,9 @@ static void commit(void)
 }
 
 /* A request that has heard all that there is to hear. */
-static struct msg_ask req_now(uint64_t id, const char *name, int32_t amount)
+static struct msg_request req_now(uint64_t id, const char *name, int32_t amount)
 {
-    struct msg_ask req = history_req(id, name, amount);
+    struct msg_request req = history_req(id, name, amount);
 
     req.heard = core_position(core);
     return req;
@@ -102,8 +102,8 @@ static struct msg_ask req_now(uint64_t id, const char *name, int32_t amount)
 /* Gather one that must be taken. */
 static void gather(uint64_t id, const char *name, int32_t amount)
 {
-    struct msg_ask req = req_now(id, name, amount);
-    struct msg_answer rep;
+    struct msg_request req = req_now(id, name, amount);
+    struct msg_response rep;
 
     cr_assert_eq(ask(&req, id, &rep), CORE_WAITS);
 }
@@ -119,24 +119,24 @@ static int64_t count(uint64_t id, const char *name, int32_t amount)
 }
 
 /* One that is answered at once. */
-static struct msg_answer answer_with_room(const struct msg_ask *req, size_t room)
+static struct msg_response answer_with_room(const struct msg_request *req, size_t room)
 {
-    struct msg_answer rep;
+    struct msg_response rep;
 
-    cr_assert_eq(core_count(core, req, 0, room, &rep), CORE_ANSWERED);
+    cr_assert_eq(core_count(core, req, 0, room, &rep), CORE_RESPONDED);
     cr_assert(id_equal(&rep.id, &req->id));
     return rep;
 }
 
-static enum status answered(const struct msg_ask *req)
+static enum status answered(const struct msg_request *req)
 {
     return answer_with_room(req, ROOM).status;
 }
 
-static struct msg_answer get(const char *name)
+static struct msg_response get(const char *name)
 {
-    struct msg_ask req = {.id = history_id(77), .name_len = (uint8_t)strlen(name)};
-    struct msg_answer rep;
+    struct msg_request req = {.id = history_id(77), .name_len = (uint8_t)strlen(name)};
+    struct msg_response rep;
 
     memcpy(req.name, name, req.name_len);
     core_get(core, &req, &rep);
@@ -228,8 +228,8 @@ Test(core, a_counter_that_nobody_counted_has_the_total_0)
 
 Test(core, a_full_block_is_sealed_first_and_none_is_lost)
 {
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
     uint64_t taken = 0, blocks = 0;
 
     config.requests = CORE_REQUESTS;
@@ -263,8 +263,8 @@ Test(core, a_full_block_is_sealed_first_and_none_is_lost)
 
 Test(core, no_more_than_a_bounded_number_of_counts_waits_for_the_disk)
 {
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
     const uint8_t *bytes;
     size_t len;
     uint64_t i = 0;
@@ -288,8 +288,8 @@ Test(core, no_more_than_a_bounded_number_of_counts_waits_for_the_disk)
 
 Test(core, a_repeat_gets_the_first_answer)
 {
-    struct msg_ask req = req_now(1, "a", 3);
-    struct msg_answer rep;
+    struct msg_request req = req_now(1, "a", 3);
+    struct msg_response rep;
 
     cr_expect_eq(count(1, "a", 3), 3);
     count(2, "a", 10);
@@ -302,8 +302,8 @@ Test(core, a_repeat_gets_the_first_answer)
 
 Test(core, a_repeat_of_what_is_not_durable_yet_waits_for_it_and_counts_once)
 {
-    struct msg_ask req = req_now(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = req_now(1, "a", 1);
+    struct msg_response rep;
     const uint8_t *bytes;
     size_t len;
 
@@ -324,8 +324,8 @@ Test(core, a_repeat_of_what_is_not_durable_yet_waits_for_it_and_counts_once)
 
 Test(core, only_another_caller_s_request_is_told_that_it_is_a_repeat)
 {
-    struct msg_ask first = req_now(1, "a", 3), again;
-    struct msg_answer rep;
+    struct msg_request first = req_now(1, "a", 3), again;
+    struct msg_response rep;
 
     cr_assert_eq(ask(&first, 10, &rep), CORE_WAITS);
     cr_assert_eq(ask(&first, 11, &rep), CORE_WAITS);
@@ -349,7 +349,7 @@ Test(core, only_another_caller_s_request_is_told_that_it_is_a_repeat)
 
 Test(core, a_repeat_after_a_restart_gets_the_first_answer)
 {
-    struct msg_ask first = req_now(1, "a", 3), second;
+    struct msg_request first = req_now(1, "a", 3), second;
 
     count(1, "a", 3);
     second = req_now(2, "a", 4);
@@ -365,8 +365,8 @@ Test(core, a_repeat_after_a_restart_gets_the_first_answer)
 
 Test(core, a_count_that_did_not_become_durable_is_counted_when_it_is_repeated)
 {
-    struct msg_ask req = req_now(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = req_now(1, "a", 1);
+    struct msg_response rep;
     const uint8_t *bytes;
     size_t len;
 
@@ -381,8 +381,8 @@ Test(core, a_count_that_did_not_become_durable_is_counted_when_it_is_repeated)
 
 Test(core, the_same_id_with_another_amount_or_counter_is_an_error)
 {
-    struct msg_ask amount = req_now(1, "a", 2), name = req_now(1, "b", 1),
-                   longer = req_now(1, "aa", 1), same = req_now(1, "a", 1);
+    struct msg_request amount = req_now(1, "a", 2), name = req_now(1, "b", 1),
+                       longer = req_now(1, "aa", 1), same = req_now(1, "a", 1);
 
     for (int when = 0; when < 3; when++) {
         if (when == 0)
@@ -404,7 +404,7 @@ Test(core, the_same_id_with_another_amount_or_counter_is_an_error)
 
 Test(core, an_unknown_id_that_was_first_asked_before_the_memory_begins_is_unknown)
 {
-    struct msg_ask lost = req_now(1, "a", 1), old;
+    struct msg_request lost = req_now(1, "a", 1), old;
 
     for (uint64_t i = 1; i <= 64; i++)
         count(i, "a", 1);
@@ -422,8 +422,8 @@ Test(core, an_unknown_id_that_was_first_asked_before_the_memory_begins_is_unknow
 
 Test(core, the_memory_reaches_back_exactly_to_the_last_one_forgotten)
 {
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
 
     for (uint64_t i = 1; i <= 64 + 10; i++)
         count(i, "a", 1);
@@ -436,7 +436,7 @@ Test(core, the_memory_reaches_back_exactly_to_the_last_one_forgotten)
 
 Test(core, a_position_that_this_log_does_not_hold_is_unknown)
 {
-    struct msg_ask req;
+    struct msg_request req;
 
     count(1, "a", 1);
     req = req_now(2, "a", 1);
@@ -450,8 +450,8 @@ Test(core, a_position_that_this_log_does_not_hold_is_unknown)
 
 Test(core, a_position_in_an_earlier_run_s_stream_is_held)
 {
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
 
     count(1, "a", 1);
     req = req_now(2, "a", 1);
@@ -467,8 +467,8 @@ Test(core, a_position_in_another_node_s_stream_is_none_of_ours)
 {
     struct core_config other = history_config(2, 500);
     struct core *there = core_new(&other);
-    struct msg_ask req = history_req(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(1, "a", 1);
+    struct msg_response rep;
 
     cr_assert_eq(core_count(there, &req, 0, ROOM, &rep), CORE_WAITS);
     history_commit(&history, there, 1, reply, NULL);
@@ -486,8 +486,8 @@ Test(core, the_same_id_at_two_nodes_counts_twice_in_provisional_totals)
 {
     struct core_config other = history_config(2, 500);
     struct core *there = core_new(&other);
-    struct msg_ask req = history_req(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(1, "a", 1);
+    struct msg_response rep;
 
     cr_assert_eq(core_count(there, &req, 0, ROOM, &rep), CORE_WAITS);
     history_commit(&history, there, 1, reply, NULL);
@@ -510,7 +510,7 @@ static enum status counted(uint64_t id)
 
 static enum status repeated(uint64_t id)
 {
-    struct msg_ask req = history_req(id, "a", 1);
+    struct msg_request req = history_req(id, "a", 1);
 
     return answered(&req);
 }
@@ -544,8 +544,8 @@ Test(core, a_repeat_is_FINAL_or_PROVISIONAL_as_its_first_answer_was)
 Test(core, a_repeat_of_a_FINAL_number_that_waits_for_copies_stays_FINAL)
 {
     struct id first = config.stream;
-    struct msg_ask req = history_req(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(1, "a", 1);
+    struct msg_response rep;
 
     counted(1);
     have_peers(1);
@@ -553,7 +553,7 @@ Test(core, a_repeat_of_a_FINAL_number_that_waits_for_copies_stays_FINAL)
     cr_assert_eq(ask(&req, 5, &rep), CORE_WAITS);
     core_copied(core, &first, 1);
     reply_count = 0;
-    core_answer(core, reply, NULL);
+    core_respond(core, reply, NULL);
     cr_assert_eq(reply_count, 1);
     cr_expect_eq(replies[0].rep.number, 1);
     cr_expect_eq(replies[0].rep.status, STATUS_FINAL);
@@ -662,7 +662,7 @@ Test(core, a_HAVE_names_as_many_ended_streams_as_fit_and_says_so_only_where_othe
 
 Test(core, totals_stop_at_2_to_the_62_on_both_sides)
 {
-    struct msg_ask up = history_req(90, "up", 1), down = history_req(91, "down", -1);
+    struct msg_request up = history_req(90, "up", 1), down = history_req(91, "down", -1);
     const struct id id = history_id(1234);
     uint8_t bytes[1024];
     struct writer w = writer_of(bytes, sizeof bytes);
@@ -705,7 +705,7 @@ Test(core, totals_stop_at_2_to_the_62_on_both_sides)
 
 Test(core, this_node_brings_no_more_names_into_being_than_it_may)
 {
-    struct msg_ask req;
+    struct msg_request req;
 
     config.items_max = 2;
     restart();
@@ -727,9 +727,9 @@ Test(core, this_node_brings_no_more_names_into_being_than_it_may)
 Test(core, an_invalid_name_or_tag_is_an_error_and_nothing_is_counted)
 {
     static const char *const bad[] = {"", "a b", "a/b", "\xc3\xa4", "a\nb", "a\"", "%"};
-    struct msg_ask req;
-    struct msg_ask ask_for = {.name_len = 0};
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_request ask_for = {.name_len = 0};
+    struct msg_response rep;
 
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         req = history_req(i, bad[i], 1);
@@ -747,7 +747,7 @@ Test(core, an_invalid_name_or_tag_is_an_error_and_nothing_is_counted)
 
 Test(core, with_a_full_disk_new_counts_are_unavailable_while_repeats_and_gets_work)
 {
-    struct msg_ask known = req_now(1, "a", 1), other = req_now(1, "a", 2), fresh;
+    struct msg_request known = req_now(1, "a", 1), other = req_now(1, "a", 2), fresh;
 
     count(1, "a", 1);
     fresh = req_now(2, "a", 1);
@@ -763,11 +763,11 @@ Test(core, with_a_full_disk_new_counts_are_unavailable_while_repeats_and_gets_wo
 Test(core, a_block_does_not_outgrow_the_room_that_the_log_has)
 {
     const size_t room = 2000;
-    struct msg_answer rep;
+    struct msg_response rep;
     const uint8_t *bytes;
     size_t len;
     uint64_t i = 0;
-    struct msg_ask req;
+    struct msg_request req;
 
     do {
         req = req_now(++i, "a", 1);
@@ -820,9 +820,9 @@ static void two_histories(struct history *a, struct history *b)
 
         for (uint64_t block = 0; block < 3; block++) {
             for (uint64_t i = 0; i < 4; i++) {
-                struct msg_ask req = history_req(node * 1000 + block * 10 + i,
-                                                 names[i < 3 ? i : 2u + node], 1);
-                struct msg_answer rep;
+                struct msg_request req = history_req(node * 1000 + block * 10 + i,
+                                                     names[i < 3 ? i : 2u + node], 1);
+                struct msg_response rep;
 
                 req.heard = core_position(there);
                 cr_assert_eq(core_count(there, &req, 0, ROOM, &rep), CORE_WAITS);
@@ -887,7 +887,7 @@ Test(core, counting_and_reading_back_give_the_same_bytes)
  * state. */
 Test(core, what_only_waits_or_was_refused_is_not_in_the_state)
 {
-    struct msg_ask req;
+    struct msg_request req;
     uint8_t *before, *after;
     size_t before_len, after_len;
 
@@ -945,8 +945,8 @@ Test(core, blocks_of_another_cluster_are_refused)
 {
     struct core_config other = history_config(2, 500);
     struct core *there;
-    struct msg_ask req = history_req(1, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(1, "a", 1);
+    struct msg_response rep;
     struct history foreign = {0};
 
     count(1, "a", 1);
@@ -1056,7 +1056,7 @@ static enum err reload(size_t requests)
 
 Test(core, what_was_saved_is_restored_repeats_included)
 {
-    struct msg_ask first = req_now(1, "b", 2), lost = req_now(999, "a", 1);
+    struct msg_request first = req_now(1, "b", 2), lost = req_now(999, "a", 1);
     uint8_t *before, *after;
     size_t before_len, after_len;
 
@@ -1079,7 +1079,7 @@ Test(core, what_was_saved_is_restored_repeats_included)
 
 Test(core, the_end_of_memory_is_restored)
 {
-    struct msg_ask old;
+    struct msg_request old;
 
     for (uint64_t i = 1; i <= 70; i++)
         count(i, "a", 1);
@@ -1088,13 +1088,13 @@ Test(core, the_end_of_memory_is_restored)
     old.heard.number = 5;
     cr_expect_eq(answered(&old), STATUS_UNKNOWN, "block 6's request is forgotten");
     old.heard.number = 6;
-    cr_expect_eq(ask(&old, 0, &(struct msg_answer){0}), CORE_WAITS);
+    cr_expect_eq(ask(&old, 0, &(struct msg_response){0}), CORE_WAITS);
 }
 
 /* Count 40 times, and go on with the last 16 requests. */
 static void expect_last_16(size_t saved, size_t requests)
 {
-    struct msg_ask old, kept;
+    struct msg_request old, kept;
 
     for (uint64_t i = 1; i <= 40; i++)
         count(i, "a", 1);
@@ -1105,7 +1105,7 @@ static void expect_last_16(size_t saved, size_t requests)
     old.heard.number = 23;
     cr_expect_eq(answered(&old), STATUS_UNKNOWN);
     old.heard.number = 24;
-    cr_expect_eq(ask(&old, 0, &(struct msg_answer){0}), CORE_WAITS);
+    cr_expect_eq(ask(&old, 0, &(struct msg_response){0}), CORE_WAITS);
 }
 
 Test(core, a_smaller_memory_than_the_one_saved_has_forgotten_more)
@@ -1212,7 +1212,7 @@ Test(core, a_saved_request_in_a_block_that_is_not_held_is_malformed)
  * log, holds both. */
 Test(core, an_id_that_was_counted_twice_is_saved_and_restored_as_it_was_counted_last)
 {
-    struct msg_ask again;
+    struct msg_request again;
 
     for (uint64_t i = 1; i <= 65; i++)
         count(i, "a", 1);
@@ -1228,7 +1228,7 @@ Test(core, an_id_that_was_counted_twice_is_saved_and_restored_as_it_was_counted_
     cr_expect_eq(answer_with_room(&again, ROOM).number, 66, "the first one is forgotten");
     cr_assert_eq(reload(64), ERR_OK);
     again.heard = core_position(core);
-    cr_expect_eq(ask(&again, 0, &(struct msg_answer){0}), CORE_WAITS);
+    cr_expect_eq(ask(&again, 0, &(struct msg_response){0}), CORE_WAITS);
 }
 
 /* Two streams of this node that its disk has lost, as a peer gives them back: one count in each. */
@@ -1236,8 +1236,8 @@ static void lost_streams(struct history *lost)
 {
     for (uint64_t i = 0; i < 2; i++) {
         struct core_config other = config;
-        struct msg_ask req = history_req(7000 + i, "hits", 1);
-        struct msg_answer rep;
+        struct msg_request req = history_req(7000 + i, "hits", 1);
+        struct msg_response rep;
         struct core *before;
 
         other.stream = history_id(5000 + i);
@@ -1253,8 +1253,8 @@ Test(core, a_lost_stream_of_ours_that_comes_back_makes_no_count_durable_that_is_
 {
     struct history lost = {0};
     struct core_record record;
-    struct msg_answer rep;
-    struct msg_ask req;
+    struct msg_response rep;
+    struct msg_request req;
 
     lost_streams(&lost);
     req = req_now(1, "hits", 1);
@@ -1288,13 +1288,13 @@ static void want_copies(unsigned copies, unsigned nodes)
 static void copied(uint64_t number)
 {
     core_copied(core, &config.stream, number);
-    core_answer(core, reply, NULL);
+    core_respond(core, reply, NULL);
 }
 
 static void at(uint64_t ms)
 {
     core_time(core, ms);
-    core_answer(core, reply, NULL);
+    core_respond(core, reply, NULL);
 }
 
 Test(core, who_waits_for_copies_is_answered_in_order_up_to_what_is_copied)
@@ -1324,8 +1324,8 @@ Test(core, who_waits_for_copies_is_answered_in_order_up_to_what_is_copied)
 
 Test(core, a_peer_that_holds_less_again_is_believed_until_the_answer)
 {
-    struct msg_answer rep;
-    struct msg_ask req;
+    struct msg_response rep;
+    struct msg_request req;
 
     want_copies(2, 2);
     gather(1, "a", 1);
@@ -1346,7 +1346,7 @@ Test(core, a_peer_that_holds_less_again_is_believed_until_the_answer)
 
 Test(core, who_has_waited_long_enough_is_told_UNKNOWN_once_and_new_counts_are_refused)
 {
-    struct msg_ask req;
+    struct msg_request req;
 
     want_copies(2, 2);
     gather(1, "a", 1);
@@ -1376,7 +1376,7 @@ Test(core, a_count_waits_for_copies_from_when_its_block_is_durable)
 
 Test(core, with_fewer_nodes_than_copies_nothing_new_is_counted)
 {
-    struct msg_ask req = req_now(1, "a", 1);
+    struct msg_request req = req_now(1, "a", 1);
 
     want_copies(3, 2);
     cr_expect_eq(answered(&req), STATUS_UNAVAILABLE);
@@ -1388,8 +1388,8 @@ Test(core, with_fewer_nodes_than_copies_nothing_new_is_counted)
 Test(core, only_so_many_counts_and_repeats_wait_for_copies)
 {
     enum { ROUND = 1024 };
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
     uint64_t id = 0;
 
     core_free(core);
@@ -1464,8 +1464,8 @@ Test(core, who_waits_for_copies_is_answered_by_the_core_that_takes_over)
     struct core_config second = history_config(2, 900);
     struct core *other = core_new(&second), *new = core_new(&config);
     struct history others = {0};
-    struct msg_ask req;
-    struct msg_answer rep;
+    struct msg_request req;
+    struct msg_response rep;
     struct reader r;
     struct writer w;
 
@@ -1508,7 +1508,7 @@ Test(core, a_state_with_more_of_this_runs_stream_says_so_with_its_first_piece)
 {
     struct core *copy = core_new(&config), *new = core_new(&config);
     struct history theirs = {0};
-    struct msg_answer rep;
+    struct msg_response rep;
     struct reader r;
     struct writer w;
 
@@ -1516,7 +1516,7 @@ Test(core, a_state_with_more_of_this_runs_stream_says_so_with_its_first_piece)
     commit();
     for (uint64_t i = 1; i <= 10; i++) {
         const char name[] = {(char)('a' + i - 1), 0};
-        struct msg_ask req = history_req(i, name, 1);
+        struct msg_request req = history_req(i, name, 1);
 
         req.heard = core_position(copy);
         cr_assert_eq(core_count(copy, &req, 0, ROOM, &rep), CORE_WAITS);
@@ -1537,13 +1537,13 @@ Test(core, a_state_with_more_of_this_runs_stream_says_so_with_its_first_piece)
 
 Test(core, nothing_is_counted_that_would_pass_the_most_that_its_caller_names)
 {
-    struct msg_ask one = history_req(1, "orders", 3);
-    struct msg_answer rep;
+    struct msg_request one = history_req(1, "orders", 3);
+    struct msg_response rep;
 
     one.max = 5;
     cr_assert_eq(core_count(core, &one, 1, BLOCK_MAX, &rep), CORE_WAITS);
     one.id = history_id(2);
-    cr_expect_eq(core_count(core, &one, 2, BLOCK_MAX, &rep), CORE_ANSWERED,
+    cr_expect_eq(core_count(core, &one, 2, BLOCK_MAX, &rep), CORE_RESPONDED,
                  "also what is not durable yet counts");
     cr_expect_eq(rep.status, STATUS_DENIED);
     cr_expect_eq(rep.total, 3);

@@ -28,12 +28,12 @@ static struct node *node;
 static struct node_config config;
 static struct node_time now = {.mono_ms = 5000, .wall_ms = 1700000000000};
 static uint64_t next_stream = 1, next_id = 1;
-static struct msg_answer answer;
+static struct msg_response answer;
 static struct core *peer;
 static struct history theirs, thirds;
 static int64_t counted; /* by this node, of "hits" */
 
-static void reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     (void)ticket;
@@ -74,17 +74,17 @@ static void crash(void)
     node = NULL;
 }
 
-static struct msg_ask request(const char *name)
+static struct msg_request request(const char *name)
 {
-    struct msg_ask req = history_req(next_id++, name, 1);
+    struct msg_request req = history_req(next_id++, name, 1);
 
     req.heard = node_position(node);
     return req;
 }
 
-static int64_t ask(const struct msg_ask *req)
+static int64_t ask(const struct msg_request *req)
 {
-    answer = (struct msg_answer){.status = STATUS_ERROR};
+    answer = (struct msg_response){.status = STATUS_ERROR};
     cr_assert_eq(node_count(node, req, 7, now), ERR_OK);
     cr_assert_eq(node_commit(node, now), ERR_OK);
     cr_assert_eq(answer.status, STATUS_PROVISIONAL);
@@ -93,15 +93,15 @@ static int64_t ask(const struct msg_ask *req)
 
 static void count_here(void)
 {
-    const struct msg_ask req = request("hits");
+    const struct msg_request req = request("hits");
 
     cr_assert_eq(ask(&req), ++counted);
 }
 
 static int64_t total(const char *name)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
-    struct msg_answer rep;
+    struct msg_request req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
+    struct msg_response rep;
 
     memcpy(req.name, name, req.name_len);
     node_get(node, &req, &rep);
@@ -111,8 +111,8 @@ static int64_t total(const char *name)
 
 static void count_there(struct core *core, struct history *h, const char *name)
 {
-    struct msg_ask req = history_req(next_id++, name, 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(next_id++, name, 1);
+    struct msg_response rep;
 
     req.heard = core_position(core);
     cr_assert_eq(core_count(core, &req, 7, BLOCK_MAX, &rep), CORE_WAITS);
@@ -222,7 +222,7 @@ static void expect_all(void)
 
 Test(adoption, what_is_counted_between_two_slices_is_in_the_new_state_and_so_are_its_ids)
 {
-    static struct msg_ask asked[SLICES_MAX];
+    static struct msg_request asked[SLICES_MAX];
     size_t slices = 0;
 
     cr_assert_eq(offer(), ERR_OK);
@@ -292,7 +292,7 @@ Test(adoption,
     settle();
     cr_assert_eq(offer(), ERR_OK);
     while (slice()) {
-        const struct msg_ask req = request("mine");
+        const struct msg_request req = request("mine");
 
         cr_assert_lt(mine, SLICES_MAX);
         if (!has_theirs())
@@ -505,7 +505,7 @@ static void grow(uint64_t segments)
 
     while (wal_mark(node_wal(node)).lsn < end) {
         for (int i = 0; i < 500; i++) {
-            struct msg_ask req = request("hits");
+            struct msg_request req = request("hits");
 
             req.tag_len = TAG_MAX_BYTES;
             memset(req.tag, 't', TAG_MAX_BYTES);

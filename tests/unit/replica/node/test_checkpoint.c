@@ -87,8 +87,8 @@ static enum err load_only(uint64_t number)
 
 static int64_t total(const struct core *of, const char *name)
 {
-    struct msg_ask req = {.name_len = (uint8_t)strlen(name)};
-    struct msg_answer rep;
+    struct msg_request req = {.name_len = (uint8_t)strlen(name)};
+    struct msg_response rep;
 
     memcpy(req.name, name, req.name_len);
     core_get(of, &req, &rep);
@@ -97,9 +97,9 @@ static int64_t total(const struct core *of, const char *name)
 
 static void expect_golden_state(struct core *of)
 {
-    struct msg_ask repeat = history_req(0x16, "hits", -300);
+    struct msg_request repeat = history_req(0x16, "hits", -300);
     struct core_figures figures;
-    struct msg_answer rep;
+    struct msg_response rep;
 
     cr_expect_eq(total(of, "hits"), (int64_t)INT32_MAX + 2 - 300);
     cr_expect_eq(total(of, "votes-7.a_b"), (int64_t)INT32_MIN + 5);
@@ -107,7 +107,7 @@ static void expect_golden_state(struct core *of)
     cr_expect_eq(figures.streams, 2);
     cr_expect_eq(figures.end.position.number, 1);
     cr_expect_eq(figures.requests, 6);
-    cr_assert_eq(core_count(of, &repeat, 0, BLOCK_MAX, &rep), CORE_ANSWERED);
+    cr_assert_eq(core_count(of, &repeat, 0, BLOCK_MAX, &rep), CORE_RESPONDED);
     cr_expect_eq(rep.status, STATUS_FINAL);
     cr_expect_eq(rep.number, (int64_t)INT32_MAX + 2 - 300);
 }
@@ -174,10 +174,10 @@ static void make_numbered(void)
 static void expect_repeat(struct core *of, uint64_t id, const char *name, int32_t amount,
                           enum status status, int64_t number)
 {
-    struct msg_ask repeat = history_req(id, name, amount);
-    struct msg_answer rep;
+    struct msg_request repeat = history_req(id, name, amount);
+    struct msg_response rep;
 
-    cr_assert_eq(core_count(of, &repeat, 0, BLOCK_MAX, &rep), CORE_ANSWERED);
+    cr_assert_eq(core_count(of, &repeat, 0, BLOCK_MAX, &rep), CORE_RESPONDED);
     cr_expect_eq(rep.status, status, "%x", (unsigned)id);
     cr_expect_eq(rep.number, number, "%x", (unsigned)id);
 }

@@ -26,11 +26,11 @@ static uint64_t next_stream = 1, next_id = 1;
 
 static struct {
     uint64_t ticket;
-    struct msg_answer rep;
+    struct msg_response rep;
 } replies[REPLIES_MAX];
 static size_t reply_count;
 
-static void reply(void *arg, uint64_t ticket, const struct msg_answer *rep)
+static void reply(void *arg, uint64_t ticket, const struct msg_response *rep)
 {
     (void)arg;
     replies[reply_count % REPLIES_MAX].ticket = ticket;
@@ -100,15 +100,15 @@ static void tear_down(void)
 
 TestSuite(node, .init = set_up, .fini = tear_down);
 
-static struct msg_ask request(const char *name)
+static struct msg_request request(const char *name)
 {
-    struct msg_ask req = history_req(history_spread(next_id++), name, 1);
+    struct msg_request req = history_req(history_spread(next_id++), name, 1);
 
     req.heard = node_position(node);
     return req;
 }
 
-static void gather(const struct msg_ask *req)
+static void gather(const struct msg_request *req)
 {
     cr_assert_eq(node_count(node, req, 7, now), ERR_OK);
 }
@@ -119,7 +119,7 @@ static void commit(void)
 }
 
 /* One count and its answer. */
-static struct msg_answer ask(const struct msg_ask *req)
+static struct msg_response ask(const struct msg_request *req)
 {
     reply_count = 0;
     gather(req);
@@ -131,8 +131,8 @@ static struct msg_answer ask(const struct msg_ask *req)
 
 static int64_t count(const char *name)
 {
-    struct msg_ask req = request(name);
-    struct msg_answer rep = ask(&req);
+    struct msg_request req = request(name);
+    struct msg_response rep = ask(&req);
 
     cr_assert_eq(rep.status, STATUS_FINAL);
     return rep.number;
@@ -140,8 +140,8 @@ static int64_t count(const char *name)
 
 static int64_t total(const char *name)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
-    struct msg_answer rep;
+    struct msg_request req = {.verb = VERB_GET, .name_len = (uint8_t)strlen(name)};
+    struct msg_response rep;
 
     memcpy(req.name, name, req.name_len);
     node_get(node, &req, &rep);
@@ -172,7 +172,7 @@ static void commit_crowd(const char *counter, uint8_t tag_len)
 {
     reply_count = 0;
     for (int i = 0; i < 500; i++) {
-        struct msg_ask req = request(counter);
+        struct msg_request req = request(counter);
 
         req.tag_len = tag_len;
         memset(req.tag, 't', tag_len);
@@ -234,7 +234,7 @@ static void damage_checkpoint(uint64_t number)
 
 Test(node, a_count_is_answered_only_when_it_is_durable_and_survives_a_crash)
 {
-    struct msg_ask req = request("a");
+    struct msg_request req = request("a");
 
     reply_count = 0;
     gather(&req);
@@ -251,7 +251,7 @@ Test(node, a_count_is_answered_only_when_it_is_durable_and_survives_a_crash)
 
 Test(node, what_was_not_committed_is_not_answered_and_counts_when_it_is_asked_again)
 {
-    struct msg_ask req = request("a");
+    struct msg_request req = request("a");
 
     reply_count = 0;
     gather(&req);
@@ -276,7 +276,7 @@ Test(node, more_counts_than_a_block_holds_are_committed_in_several)
 {
     reply_count = 0;
     for (int i = 0; i < 15000; i++) {
-        struct msg_ask req = request("a");
+        struct msg_request req = request("a");
 
         gather(&req);
     }
@@ -289,7 +289,7 @@ Test(node, more_counts_than_a_block_holds_are_committed_in_several)
 
 Test(node, after_a_failed_sync_nothing_is_answered_and_a_restart_recovers)
 {
-    struct msg_ask req = request("a");
+    struct msg_request req = request("a");
 
     reply_count = 0;
     gather(&req);
@@ -307,11 +307,11 @@ Test(node, after_a_failed_sync_nothing_is_answered_and_a_restart_recovers)
  * one written anyhow. */
 Test(node, what_a_failed_sync_left_in_the_cache_is_durable_before_its_repeat_is_answered)
 {
-    struct msg_ask req = request("a");
+    struct msg_request req = request("a");
 
     gather(&req);
     for (int i = 0; i < 1000; i++) {
-        struct msg_ask more = request("a");
+        struct msg_request more = request("a");
 
         gather(&more);
     }
@@ -349,7 +349,7 @@ Test(node, each_start_that_counts_writes_a_new_stream)
 
 Test(node, until_its_first_segment_is_made_new_counts_are_unavailable)
 {
-    struct msg_ask req;
+    struct msg_request req;
     uint64_t next_ms;
 
     stop();
@@ -386,7 +386,7 @@ Test(node, segments_are_made_ahead_so_that_no_count_waits_for_one)
 /* Count until the log is full: no further segment can be made. */
 static void fill_disk(void)
 {
-    struct msg_ask req;
+    struct msg_request req;
 
     memory_disk_set_room(disk, 0);
     for (;;) {
@@ -402,7 +402,7 @@ static void fill_disk(void)
 
 Test(node, with_a_full_disk_new_counts_are_refused_and_the_rest_works_until_there_is_room)
 {
-    struct msg_ask first = request("a"), refused;
+    struct msg_request first = request("a"), refused;
     int64_t counted;
     uint64_t next_ms;
 
@@ -438,11 +438,11 @@ static void write_blocks(struct history *h, size_t blocks, unsigned counts)
 {
     const struct core_config theirs = history_config(2, 900);
     struct core *peer = core_new(&theirs);
-    struct msg_answer rep;
+    struct msg_response rep;
 
     for (size_t i = 0; i < blocks; i++) {
         for (unsigned n = 0; n < counts; n++) {
-            struct msg_ask req = history_req(history_spread(next_id++), "theirs", 1);
+            struct msg_request req = history_req(history_spread(next_id++), "theirs", 1);
 
             req.heard = core_position(peer);
             cr_assert_eq(core_count(peer, &req, 7, SIZE_MAX, &rep), CORE_WAITS);
@@ -465,7 +465,7 @@ Test(node, blocks_of_peers_leave_the_log_s_last_room_to_the_counts_it_was_promis
     memory_disk_hold_make(disk, true);
     now.mono_ms += 60000;
     for (int i = 0; i < 1000; i++) {
-        struct msg_ask req = request("hits");
+        struct msg_request req = request("hits");
 
         gather(&req);
     }
@@ -497,8 +497,8 @@ static uint64_t syncs(void)
 
 static int64_t theirs_held(void)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = 6, .name = "theirs"};
-    struct msg_answer rep;
+    struct msg_request req = {.verb = VERB_GET, .name_len = 6, .name = "theirs"};
+    struct msg_response rep;
 
     node_get(node, &req, &rep);
     return rep.total;
@@ -517,7 +517,7 @@ static void receive(const struct history *h, size_t i)
 static void follow(struct history *theirs)
 {
     const struct public_key peer = history_key(2).public;
-    struct msg_ask req = request("hits");
+    struct msg_request req = request("hits");
 
     write_blocks(theirs, 3, 1);
     cr_assert_eq(core_trust(node_core(node), &peer, 1), ERR_OK);
@@ -528,7 +528,7 @@ static void follow(struct history *theirs)
 
 Test(node, blocks_alone_share_the_next_count_s_sync)
 {
-    struct msg_ask req = request("hits");
+    struct msg_request req = request("hits");
     struct history theirs = {0};
     uint64_t before;
 
@@ -596,7 +596,7 @@ Test(node, a_checkpoint_holds_what_was_put_off)
 
 Test(node, a_checkpoint_that_is_due_when_another_ends_waits_for_what_was_put_off)
 {
-    struct msg_ask req = request("hits");
+    struct msg_request req = request("hits");
     struct history theirs = {0};
     uint64_t next_ms;
 
@@ -732,7 +732,7 @@ Test(node, nobody_waits_while_the_log_is_read_for_a_half)
     cr_assert_eq(node_flush(node, now), ERR_OK);
     cr_assert_eq(hear_half(others.blocks[0].bytes, others.blocks[0].len), CORE_HELD);
     for (; node_has_slice(node); slices++) {
-        struct msg_ask req = request("hits");
+        struct msg_request req = request("hits");
 
         cr_assert_eq(node_maintain(node, now, &next_ms), ERR_OK);
         if (slices < 20)
@@ -803,7 +803,7 @@ Test(node, the_log_is_read_once_for_forks_that_follow_one_another_closely)
 Test(node, a_crash_with_a_full_disk_needs_no_room_to_recover)
 {
     int64_t counted;
-    struct msg_ask req;
+    struct msg_request req;
 
     fill_disk();
     counted = total("a");
@@ -1129,7 +1129,7 @@ static uint64_t checkpoints_of_a_minute(void)
 
 Test(node, a_full_disk_gets_no_checkpoints_that_let_no_log_go)
 {
-    struct msg_ask req;
+    struct msg_request req;
 
     stop();
     config.core.requests = 4096; /* A small checkpoint. */
@@ -1155,7 +1155,7 @@ Test(node, a_full_disk_gets_no_checkpoints_that_let_no_log_go)
 
 Test(node, recovery_reads_only_what_is_newer_than_the_checkpoint)
 {
-    struct msg_ask first = request("a"), second;
+    struct msg_request first = request("a"), second;
 
     ask(&first);
     count("b");
@@ -1296,7 +1296,7 @@ Test(node, log_that_was_kept_for_a_peer_goes_one_segment_at_a_time)
 
 Test(node, a_damaged_newest_checkpoint_falls_back_to_the_one_before_it)
 {
-    struct msg_ask first = request("a"), last;
+    struct msg_request first = request("a"), last;
     uint64_t numbers[8];
 
     ask(&first);
@@ -1627,7 +1627,7 @@ Test(node,
      a_checkpoint_is_of_the_place_where_it_began_whatever_is_counted_between_its_slices)
 {
     size_t max, slices = 0;
-    struct msg_ask asked[64];
+    struct msg_request asked[64];
     struct writer w;
 
     begin_slices();
@@ -1756,8 +1756,8 @@ static void append_block(const void *bytes, size_t len)
 Test(node, a_block_of_another_cluster_in_the_log_is_refused)
 {
     struct core_config other = history_config(2, 999);
-    struct msg_ask req = history_req(4711, "a", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(4711, "a", 1);
+    struct msg_response rep;
     struct core *there;
     const uint8_t *bytes;
     size_t len;

@@ -119,10 +119,10 @@ static void count_together(int counts)
     struct node_time now = {folder.now_ms, folder.now_ms};
 
     for (int i = 0; i < counts; i++) {
-        struct msg_ask req = {.verb = VERB_COUNT,
-                              .amount = 1 - i,
-                              .name_len = 1,
-                              .name = {(char)('a' + i % 3)}};
+        struct msg_request req = {.verb = VERB_COUNT,
+                                  .amount = 1 - i,
+                                  .name_len = 1,
+                                  .name = {(char)('a' + i % 3)}};
 
         req.tag_len = TAG_MAX_BYTES;
         memset(req.tag, 't', req.tag_len);
@@ -149,13 +149,13 @@ Test(verify, a_log_with_a_closed_vote_is_good)
         {.id = {{1}}, .name_len = 4, .name = "song"},
         {.id = {{2}}, .forget = true, .name_len = 4, .name = "song"},
     };
-    struct msg_ask vote = {.verb = VERB_COUNT,
-                           .id = {{3}},
-                           .amount = 1,
-                           .name_len = 4,
-                           .name = "song",
-                           .votes = true,
-                           .voter = id_of_voter("song", 4, "anna", 4)};
+    struct msg_request vote = {.verb = VERB_COUNT,
+                               .id = {{3}},
+                               .amount = 1,
+                               .name_len = 4,
+                               .name = "song",
+                               .votes = true,
+                               .voter = id_of_voter("song", 4, "anna", 4)};
     struct node_time now = {folder.now_ms, folder.now_ms};
 
     cr_assert_eq(node_count(folder.node, &vote, 1, now), ERR_OK);

@@ -11,26 +11,26 @@ enum { NODES = 3, SEEDS = 40 };
 
 static uint64_t asked;
 
-static struct msg_ask question(enum verb verb, const char *value, bool compares)
+static struct msg_request question(enum verb verb, const char *value, bool compares)
 {
-    return (struct msg_ask){.verb = (uint8_t)verb,
-                            .id = history_id(++asked),
-                            .name_len = 4,
-                            .name = "lock",
-                            .compares = compares,
-                            .text = {value, (uint8_t)strlen(value)}};
+    return (struct msg_request){.verb = (uint8_t)verb,
+                                .id = history_id(++asked),
+                                .name_len = 4,
+                                .name = "lock",
+                                .compares = compares,
+                                .text = {value, (uint8_t)strlen(value)}};
 }
 
 static uint64_t remember(struct cluster *c, size_t node, const char *value, bool compares)
 {
-    const struct msg_ask ask = question(VERB_REMEMBER, value, compares);
+    const struct msg_request ask = question(VERB_REMEMBER, value, compares);
 
     return cluster_question(c, node, &ask);
 }
 
 static enum status status(struct cluster *c, size_t node, uint64_t ticket)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
 
     cr_assert_leq(cluster_answers(c, node, ticket, &answer), 1);
     return answer.status;
@@ -38,10 +38,10 @@ static enum status status(struct cluster *c, size_t node, uint64_t ticket)
 
 static bool reads(struct cluster *c, size_t node, const char *value)
 {
-    const struct msg_ask ask = question(VERB_RECALL, "", false);
-    struct msg_answer answer;
+    const struct msg_request ask = question(VERB_RECALL, "", false);
+    struct msg_response answer;
 
-    core_look(node_core(cluster_node(c, node)), &ask, &answer);
+    core_read(node_core(cluster_node(c, node)), &ask, &answer);
     return answer.text.len == strlen(value) &&
            (answer.text.len == 0 ||
             memcmp(answer.text.bytes, value, answer.text.len) == 0);
@@ -143,7 +143,7 @@ Test(agreement, a_node_out_of_reach_costs_half_a_second_and_later_nothing)
 Test(agreement, who_asks_again_hears_the_same_also_after_a_restart)
 {
     struct cluster *c = cluster(1);
-    const struct msg_ask ask = question(VERB_REMEMBER, "mine", true);
+    const struct msg_request ask = question(VERB_REMEMBER, "mine", true);
     uint64_t ticket = cluster_question(c, 0, &ask);
 
     cluster_run(c, 100);

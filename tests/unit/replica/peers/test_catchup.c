@@ -341,7 +341,7 @@ Test(catchup, counts_made_before_while_and_after_it_goes_over_are_kept)
 Test(catchup, a_repeat_of_a_count_made_before_it_went_over_gets_the_first_answer)
 {
     struct cluster *c = without_third(1);
-    struct msg_answer first, again;
+    struct msg_response first, again;
 
     cluster_start(c, 2);
     first = cluster_count(c, 2, "mine");

@@ -8,9 +8,9 @@
 enum { WAIT_MS = 2000 };
 
 /* The answer to what was asked; none yet is status 0. More than one is never right. */
-static struct msg_answer answer(struct cluster *c, size_t node, uint64_t ticket)
+static struct msg_response answer(struct cluster *c, size_t node, uint64_t ticket)
 {
-    struct msg_answer rep;
+    struct msg_response rep;
     unsigned count = cluster_answers(c, node, ticket, &rep);
 
     cr_assert_leq(count, 1, "answered %u times", count);
@@ -49,7 +49,7 @@ Test(copies, a_count_is_answered_once_so_many_nodes_hold_it_and_no_sooner)
 {
     for (unsigned copies = 1; copies <= 3; copies++) {
         struct cluster *c = cluster(3, copies);
-        struct msg_answer rep = {0};
+        struct msg_response rep = {0};
         struct id id;
         uint64_t ticket = cluster_ask(c, 0, "hits", &id);
 
@@ -309,7 +309,7 @@ Test(copies, many_counts_are_answered_once_each_in_their_order_under_loss)
     }
     cluster_run(c, WAIT_MS + 100);
     for (size_t i = 0; i < COUNTS; i++) {
-        struct msg_answer rep = answer(c, 0, tickets[i]);
+        struct msg_response rep = answer(c, 0, tickets[i]);
 
         cr_assert_neq(rep.status, 0);
         if (rep.status != STATUS_PROVISIONAL)

@@ -996,7 +996,7 @@ Test(peers,
      what_a_node_counted_before_its_disk_was_lost_is_not_counted_again_once_it_is_back)
 {
     struct cluster *c = cluster_new(2, 1);
-    struct msg_answer first = cluster_count(c, 0, "hits"), again;
+    struct msg_response first = cluster_count(c, 0, "hits"), again;
 
     cluster_run(c, 3000);
     cluster_crash(c, 0);

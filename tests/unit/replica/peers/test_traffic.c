@@ -174,8 +174,8 @@ static void say_blocks_as(struct member *m, uint8_t type, unsigned count)
     size_t first = m->history.count;
 
     for (unsigned i = 0; i < count; i++) {
-        struct msg_ask req = history_req(1000 + first + i, "theirs", 1);
-        struct msg_answer rep;
+        struct msg_request req = history_req(1000 + first + i, "theirs", 1);
+        struct msg_response rep;
 
         cr_assert_eq(core_count(m->core, &req, 0, BLOCK_MAX, &rep), CORE_WAITS);
         history_commit(&m->history, m->core, 1000, history_no_reply, NULL);

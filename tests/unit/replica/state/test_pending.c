@@ -11,7 +11,7 @@ enum { ONE = 7, OTHER = 8, ASKED_MAX = 4096, MESSAGES_MAX = 64 };
 static struct pending *questions;
 
 /* The node: what it was asked, and the tickets to answer. */
-static struct msg_ask asked[ASKED_MAX];
+static struct msg_request asked[ASKED_MAX];
 static uint64_t tickets[ASKED_MAX];
 static unsigned asked_count, denials;
 static bool answers_at_once;
@@ -20,20 +20,20 @@ static bool answers_at_once;
 static struct {
     uint64_t worker;
     unsigned items;
-    struct msg_answer first;
+    struct msg_response first;
 } sent[MESSAGES_MAX];
 static unsigned sent_count;
 static uint64_t number; /* where the log stands */
 
 static void reply(unsigned which, enum status status, int64_t total)
 {
-    const struct msg_answer answer = {
+    const struct msg_response answer = {
         .id = asked[which].id, .status = status, .number = total, .total = total};
 
     completion_deliver(NULL, tickets[which], &answer);
 }
 
-static bool ask(void *arg, const struct msg_ask *ask, uint64_t ticket)
+static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
 {
     (void)arg;
     cr_assert_lt(asked_count, ASKED_MAX);
@@ -53,7 +53,7 @@ static struct position position(void *arg)
 static void take_sent(void *arg, uint64_t worker, const void *message, size_t len)
 {
     struct reader r = reader_of(message, len);
-    struct msg_answer answer;
+    struct msg_response answer;
     struct position heard;
     enum msg_type type;
     unsigned items;
@@ -70,7 +70,7 @@ static void take_sent(void *arg, uint64_t worker, const void *message, size_t le
     sent[sent_count].worker = worker;
     sent[sent_count].items = items;
     for (unsigned i = 0; i < items; i++) {
-        cr_assert_eq(msg_read_answer(&r, &answer), ERR_OK);
+        cr_assert_eq(msg_read_response(&r, &answer), ERR_OK);
         if (i == 0)
             sent[sent_count].first = answer;
     }
@@ -87,7 +87,7 @@ static void denied(void *arg)
 static void begin(void)
 {
     const struct pending_config config = {
-        .ask = ask, .position = position, .send = take_sent, .denied = denied};
+        .submit = ask, .position = position, .send = take_sent, .denied = denied};
 
     questions = pending_new(&config);
     cr_assert_not_null(questions);
@@ -100,37 +100,37 @@ static void end(void)
 
 TestSuite(questions, .init = begin, .fini = end);
 
-static struct msg_ask count(uint64_t question)
+static struct msg_request count(uint64_t question)
 {
-    return (struct msg_ask){.verb = VERB_COUNT,
-                            .id = {{1}},
-                            .question = question,
-                            .amount = 1,
-                            .max = -1,
-                            .name_len = 4,
-                            .name = "hits"};
+    return (struct msg_request){.verb = VERB_COUNT,
+                                .id = {{1}},
+                                .correlation_id = question,
+                                .amount = 1,
+                                .max = -1,
+                                .name_len = 4,
+                                .name = "hits"};
 }
 
-static enum err take(uint64_t worker, const struct msg_ask *asks, unsigned items)
+static enum err take(uint64_t worker, const struct msg_request *asks, unsigned items)
 {
     static uint8_t bytes[MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
     struct reader r;
 
     for (unsigned i = 0; i < items; i++)
-        msg_put_ask(&w, &asks[i]);
+        msg_put_request(&w, &asks[i]);
     r = reader_of(bytes, w.len);
     return pending_receive(questions, worker, &r, items);
 }
 
-static void take_one(uint64_t worker, const struct msg_ask *ask)
+static void take_one(uint64_t worker, const struct msg_request *ask)
 {
     cr_assert_eq(take(worker, ask, 1), ERR_OK);
 }
 
 Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
 {
-    const struct msg_ask asks[] = {count(1), count(2), count(3)};
+    const struct msg_request asks[] = {count(1), count(2), count(3)};
 
     cr_assert_eq(take(ONE, asks, 3), ERR_OK);
     cr_assert_eq(asked_count, 3);
@@ -139,7 +139,7 @@ Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
     cr_assert_eq(sent_count, 1);
     cr_assert_eq(sent[0].worker, ONE);
     cr_assert_eq(sent[0].items, 1);
-    cr_assert_eq(sent[0].first.question, 2);
+    cr_assert_eq(sent[0].first.correlation_id, 2);
     cr_assert_eq(sent[0].first.total, 5);
     reply(0, STATUS_FINAL, 6);
     reply(2, STATUS_FINAL, 7);
@@ -151,7 +151,7 @@ Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
 Test(questions,
      one_that_comes_again_while_it_waits_waits_once_and_the_answer_goes_the_new_way)
 {
-    struct msg_ask ask = count(1);
+    struct msg_request ask = count(1);
 
     take_one(ONE, &ask);
     ask.resent = true;
@@ -161,12 +161,12 @@ Test(questions,
     pending_flush(questions);
     cr_assert_eq(sent_count, 1);
     cr_assert_eq(sent[0].worker, OTHER);
-    cr_assert_eq(sent[0].first.question, 1);
+    cr_assert_eq(sent[0].first.correlation_id, 1);
 }
 
 Test(questions, one_that_comes_again_after_its_answer_got_lost_is_asked_again)
 {
-    struct msg_ask ask = count(1);
+    struct msg_request ask = count(1);
 
     take_one(ONE, &ask);
     reply(0, STATUS_FINAL, 5);
@@ -179,7 +179,7 @@ Test(questions, one_that_comes_again_after_its_answer_got_lost_is_asked_again)
 
 Test(questions, two_with_one_id_are_two)
 {
-    const struct msg_ask first = count(1), second = count(2);
+    const struct msg_request first = count(1), second = count(2);
 
     take_one(ONE, &first);
     take_one(OTHER, &second);
@@ -187,16 +187,17 @@ Test(questions, two_with_one_id_are_two)
     reply(1, STATUS_UNKNOWN, 0);
     pending_flush(questions);
     cr_assert_eq(sent[0].worker, OTHER);
-    cr_assert_eq(sent[0].first.question, 2);
+    cr_assert_eq(sent[0].first.correlation_id, 2);
     reply(0, STATUS_FINAL, 5);
     pending_flush(questions);
     cr_assert_eq(sent[1].worker, ONE);
-    cr_assert_eq(sent[1].first.question, 1);
+    cr_assert_eq(sent[1].first.correlation_id, 1);
 }
 
 Test(questions, a_verb_or_an_option_that_is_not_known_here_is_an_error)
 {
-    struct msg_ask asks[] = {count(1), count(2), count(3), count(4), count(5), count(6)};
+    struct msg_request asks[] = {count(1), count(2), count(3),
+                                 count(4), count(5), count(6)};
 
     asks[0].verb = UINT8_MAX;
     asks[1].old = (struct msg_text){"old", 3};
@@ -211,7 +212,7 @@ Test(questions, a_verb_or_an_option_that_is_not_known_here_is_an_error)
         take_one(ONE, &asks[i]);
         pending_flush(questions);
         cr_assert_eq(sent_count, i + 1);
-        cr_expect_eq(sent[i].first.question, i + 1);
+        cr_expect_eq(sent[i].first.correlation_id, i + 1);
         cr_expect_eq(sent[i].first.status, STATUS_ERROR, "%u", i + 1);
         cr_expect(id_equal(&sent[i].first.id, &asks[i].id));
     }
@@ -222,11 +223,11 @@ Test(questions, nothing_is_asked_from_a_bad_item_on)
 {
     uint8_t bytes[3 * MSG_ITEM_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    const struct msg_ask first = count(1), second = count(2);
+    const struct msg_request first = count(1), second = count(2);
     struct reader r;
 
-    msg_put_ask(&w, &first);
-    msg_put_ask(&w, &second);
+    msg_put_request(&w, &first);
+    msg_put_request(&w, &second);
     r = reader_of(bytes, w.len - 1);
     cr_assert_eq(pending_receive(questions, ONE, &r, 2), ERR_MALFORMED);
     cr_assert_eq(asked_count, 1);
@@ -237,7 +238,7 @@ Test(questions, nothing_is_asked_from_a_bad_item_on)
 
 Test(questions, more_answers_than_a_message_holds_go_in_several)
 {
-    static struct msg_ask asks[MSG_ITEMS_MAX];
+    static struct msg_request asks[MSG_ITEMS_MAX];
     unsigned items = 0;
 
     answers_at_once = true;
@@ -255,20 +256,20 @@ Test(questions, more_workers_than_answers_gather_for_all_get_theirs)
 {
     answers_at_once = true;
     for (unsigned i = 0; i < MESSAGES_MAX; i++) {
-        const struct msg_ask ask = count(i);
+        const struct msg_request ask = count(i);
 
         take_one(i, &ask);
     }
     pending_flush(questions);
     cr_assert_eq(sent_count, MESSAGES_MAX);
     for (unsigned i = 0; i < sent_count; i++)
-        cr_expect_eq(sent[i].worker, sent[i].first.question);
+        cr_expect_eq(sent[i].worker, sent[i].first.correlation_id);
 }
 
 Test(questions, a_limit_of_the_node_is_told_and_the_end_of_a_vote_is_not)
 {
-    const struct msg_answer closed = {.status = STATUS_DENIED, .closed = true};
-    const struct msg_ask asks[] = {count(1), count(2)};
+    const struct msg_response closed = {.status = STATUS_DENIED, .closed = true};
+    const struct msg_request asks[] = {count(1), count(2)};
 
     cr_assert_eq(take(ONE, asks, 2), ERR_OK);
     completion_deliver(NULL, tickets[0], &closed);

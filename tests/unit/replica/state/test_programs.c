@@ -104,8 +104,8 @@ static void expect_no_answer(void)
 
 static int64_t total(void)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
-    struct msg_answer rep;
+    struct msg_request req = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
+    struct msg_response rep;
 
     node_get(folder.node, &req, &rep);
     return rep.total;

@@ -31,8 +31,8 @@ enum { SOON_MS = 10000, ROOM = 4096 };
 /* What a worker asks, one after another, and what it has to hear. The bytes are in tests/golden/worker-VERSION-NAME.hex. */
 static const struct exchange {
     const char *name;
-    struct msg_ask ask;
-    struct msg_answer answer;
+    struct msg_request ask;
+    struct msg_response answer;
 } exchanges[] = {
     {"count",
      {.verb = VERB_COUNT,
@@ -224,14 +224,14 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
 {
     uint8_t bytes[ROOM];
     struct writer w = writer_of(bytes, ROOM);
-    struct msg_ask asked = e->ask;
+    struct msg_request asked = e->ask;
     struct position position;
-    struct msg_answer got;
+    struct msg_response got;
     struct reader r;
 
-    asked.question = question;
+    asked.correlation_id = question;
     msg_begin(&w, MSG_ASK);
-    msg_put_ask(&w, &asked);
+    msg_put_request(&w, &asked);
     msg_end(&w, 1);
     r = converse(version, e->name, &w);
     expect_header(&r, MSG_POSITION);
@@ -239,8 +239,8 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
     cr_expect(position.number > 0 && position.number <= node_position(folder.node).number,
               "%s", e->name);
     expect_header(&r, MSG_ANSWER);
-    cr_assert_eq(msg_read_answer(&r, &got), ERR_OK);
-    cr_expect_eq(got.question, question, "%s", e->name);
+    cr_assert_eq(msg_read_response(&r, &got), ERR_OK);
+    cr_expect_eq(got.correlation_id, question, "%s", e->name);
     cr_expect_eq(got.status, e->answer.status, "%s: %s", e->name,
                  status_name(got.status));
     cr_expect_eq(got.repeat, e->answer.repeat, "%s", e->name);

@@ -50,20 +50,20 @@ TestSuite(workers, .init = begin, .fini = end);
 static void ask(struct dial *from, enum verb verb, uint64_t question, bool resent,
                 bool ready)
 {
-    const struct msg_ask ask = {.verb = (uint8_t)verb,
-                                .id = {{1}},
-                                .question = question,
-                                .resent = resent,
-                                .amount = verb == VERB_COUNT,
-                                .max = verb == VERB_COUNT ? -1 : 0,
-                                .name_len = 4,
-                                .name = "hits"};
+    const struct msg_request ask = {.verb = (uint8_t)verb,
+                                    .id = {{1}},
+                                    .correlation_id = question,
+                                    .resent = resent,
+                                    .amount = verb == VERB_COUNT,
+                                    .max = verb == VERB_COUNT ? -1 : 0,
+                                    .name_len = 4,
+                                    .name = "hits"};
     const uint64_t end_ms = clock_mono_ms() + SOON_MS;
     uint8_t bytes[MSG_HEADER_SIZE + MSG_ITEM_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
     msg_begin(&w, MSG_ASK);
-    msg_put_ask(&w, &ask);
+    msg_put_request(&w, &ask);
     msg_end(&w, 1);
     cr_assert_eq(dial_connect(from, end_ms), ERR_OK);
     cr_assert_eq(dial_send(from, w.start, w.len, end_ms), ERR_OK);
@@ -72,9 +72,9 @@ static void ask(struct dial *from, enum verb verb, uint64_t question, bool resen
 }
 
 /* The answer that has come; its question is 0 if there is none. */
-static struct msg_answer hear(struct dial *at, unsigned within_ms)
+static struct msg_response hear(struct dial *at, unsigned within_ms)
 {
-    struct msg_answer answer = {.question = 0};
+    struct msg_response answer = {.correlation_id = 0};
     struct position position;
     const uint8_t *bytes;
     enum msg_type type;
@@ -90,7 +90,7 @@ static struct msg_answer hear(struct dial *at, unsigned within_ms)
     cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
     cr_assert(type == MSG_ANSWER && items == 1);
-    cr_assert_eq(msg_read_answer(&r, &answer), ERR_OK);
+    cr_assert_eq(msg_read_response(&r, &answer), ERR_OK);
     return answer;
 }
 
@@ -107,7 +107,7 @@ Test(workers, while_the_node_takes_no_counts_they_are_kept_and_gets_are_answered
     ask(&worker, VERB_COUNT, 1, false, false);
     cr_expect(workers_keep(workers));
     ask(&worker, VERB_GET, 2, false, false);
-    cr_expect_eq(hear(&worker, SOON_MS).question, 2);
+    cr_expect_eq(hear(&worker, SOON_MS).correlation_id, 2);
     cr_assert_eq(workers_ask(workers), ERR_OK);
     cr_expect_not(workers_keep(workers));
     commit();
@@ -122,5 +122,5 @@ Test(workers,
     ask(&other, VERB_COUNT, 1, true, true);
     commit();
     cr_expect_eq(hear(&other, SOON_MS).number, 1);
-    cr_expect_eq(hear(&other, AT_ONCE_MS).question, 0, "it was asked once");
+    cr_expect_eq(hear(&other, AT_ONCE_MS).correlation_id, 0, "it was asked once");
 }

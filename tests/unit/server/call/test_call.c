@@ -81,7 +81,7 @@ static void assert_closes(enum call_end how)
 
 static void assert_counts(const char *name, int32_t amount, const char *tag)
 {
-    cr_assert_eq(todo.what, CALL_ASK, "%d instead of counting %s", todo.what, name);
+    cr_assert_eq(todo.what, CALL_REQUEST, "%d instead of counting %s", todo.what, name);
     cr_assert_eq(todo.ask->name_len, strlen(name));
     cr_assert_arr_eq(todo.ask->name, name, strlen(name), "%.*s instead of %s",
                      todo.ask->name_len, todo.ask->name, name);
@@ -93,7 +93,7 @@ static void assert_counts(const char *name, int32_t amount, const char *tag)
 
 static void counted(enum status status, int64_t number, int64_t total)
 {
-    struct msg_answer rep = {.status = status, .number = number, .total = total};
+    struct msg_response rep = {.status = status, .number = number, .total = total};
 
     call_answered(call, &rep, now, &todo);
 }
@@ -486,7 +486,7 @@ Test(count, each_failure_has_a_reason_for_the_dialplan)
 /* The node's answer without a number: TALLY_ERROR is this. */
 static void assert_reason(const char *arguments, enum status status, const char *why)
 {
-    struct msg_answer rep = {.status = status};
+    struct msg_response rep = {.status = status};
 
     begin("");
     greet("count", arguments);
@@ -524,7 +524,7 @@ Test(count, a_count_without_its_final_number_is_known_to_be_counted)
 
 Test(count, a_vote_that_is_closed_is_the_reason)
 {
-    struct msg_answer rep = {.status = STATUS_DENIED, .closed = true};
+    struct msg_response rep = {.status = STATUS_DENIED, .closed = true};
 
     begin("");
     greet("count", "agi_arg_1: t\nagi_arg_2: once=55\n");
@@ -551,7 +551,7 @@ Test(count, a_vote_that_cannot_be_counted_yet_names_the_cluster_as_a_cause)
 
 Test(count, the_dialplan_is_told_that_this_call_was_counted_before)
 {
-    struct msg_answer rep = {.status = STATUS_FINAL, .number = 3, .total = 7};
+    struct msg_response rep = {.status = STATUS_FINAL, .number = 3, .total = 7};
 
     for (int repeat = 0; repeat < 2; repeat++) {
         begin("");
@@ -577,7 +577,7 @@ static struct id id_for(const char *counter, const char *id)
              id);
     begin("");
     greet("count", arguments);
-    cr_assert_eq(todo.what, CALL_ASK);
+    cr_assert_eq(todo.what, CALL_REQUEST);
     made = todo.ask->id;
     end();
     return made;
@@ -604,7 +604,7 @@ Test(arguments, a_wait_for_a_number_is_cut_to_what_a_count_may_take_however_long
         snprintf(lines, sizeof lines, "agi_arg_1: t\nagi_arg_2: wait=%s\n", waits[i]);
         begin("");
         greet("count", lines);
-        cr_assert_eq(todo.what, CALL_ASK, "%s", waits[i]);
+        cr_assert_eq(todo.what, CALL_REQUEST, "%s", waits[i]);
         cr_expect_eq(todo.ask->wait_ms, 7500, "%s", waits[i]);
         end();
     }
@@ -788,10 +788,10 @@ Test(arguments, the_tag_may_come_from_the_environment)
 }
 
 /* What the caller's count asks, once the script has come to it. */
-static struct msg_ask asked_by(const char *scripts, const char *path, const char *number,
-                               const char *arguments)
+static struct msg_request asked_by(const char *scripts, const char *path,
+                                   const char *number, const char *arguments)
 {
-    struct msg_ask asked = {0};
+    struct msg_request asked = {0};
     char text[1024];
 
     snprintf(text, sizeof text,
@@ -800,8 +800,8 @@ static struct msg_ask asked_by(const char *scripts, const char *path, const char
              path, number, number, arguments);
     begin(scripts);
     receive(text);
-    cr_assert_eq(todo.what, CALL_ASK, "%s for %s: %.*s", arguments, number, (int)todo.len,
-                 todo.bytes);
+    cr_assert_eq(todo.what, CALL_REQUEST, "%s for %s: %.*s", arguments, number,
+                 (int)todo.len, todo.bytes);
     asked = *todo.ask;
     end();
     return asked;
@@ -822,9 +822,9 @@ Test(environment, a_variable_that_asterisk_sends_stands_for_the_callers_value)
     };
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        struct msg_ask one =
+        struct msg_request one =
             asked_by(cases[i].scripts, cases[i].path, "111", cases[i].arguments);
-        struct msg_ask other =
+        struct msg_request other =
             asked_by(cases[i].scripts, cases[i].path, "222", cases[i].arguments);
         const struct id id = id_of_text("t", 1, "17.111", 6);
         const struct id voter = id_of_voter("t", 1, "111", 3);
@@ -839,7 +839,7 @@ Test(environment, a_variable_that_asterisk_sends_stands_for_the_callers_value)
 
 Test(environment, the_tag_of_a_script_may_be_one_of_its_variables)
 {
-    const struct msg_ask req =
+    const struct msg_request req =
         asked_by("[script s]\ntag = agi_uniqueid\n", "s/t", "111", "");
 
     cr_assert_eq(req.tag_len, 6);
@@ -927,11 +927,11 @@ Test(environment, one_phone_is_one_voter_however_its_number_arrives)
                  {"[script count]\nonce = ${callerid}-${arg1}\n", ""}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const struct msg_ask first =
+        const struct msg_request first =
             asked_by(cases[i].scripts, "count/t", numbers[0], cases[i].arguments);
 
         for (size_t j = 0; j < sizeof numbers / sizeof *numbers; j++) {
-            const struct msg_ask asked =
+            const struct msg_request asked =
                 asked_by(cases[i].scripts, "count/t", numbers[j], cases[i].arguments);
             const struct id before = id_of_voter("t", 1, numbers[j], strlen(numbers[j]));
 
@@ -985,7 +985,7 @@ Test(script, with_the_same_id_for_all_callers_counts_nobody)
         snprintf(scripts, sizeof scripts, "[script s]\nstep = count t id=%s\n", ids[i]);
         begin(scripts);
         greet("s", "");
-        cr_assert_neq(todo.what, CALL_ASK, "%s", ids[i]);
+        cr_assert_neq(todo.what, CALL_REQUEST, "%s", ids[i]);
         cr_expect(strstr(todo.why, "this is the same for all callers") != NULL, "%s",
                   todo.why);
         end();
@@ -1037,7 +1037,7 @@ Test(environment, callers_without_a_number_are_known_by_their_call)
         "[script count]\nid = ${callerid}-${extension}\n"};
     const struct id id = id_of_text("t", 1, "anonymous-17.anonymous", 22);
 
-    struct msg_ask asked = asked_by(scripts[0], "count/t", "anonymous", "");
+    struct msg_request asked = asked_by(scripts[0], "count/t", "anonymous", "");
 
     cr_expect(id_equal(&asked.id, &id));
     asked = asked_by(scripts[1], "count/t", "anonymous", "");
@@ -1113,11 +1113,11 @@ Test(count, no_command_of_it_needs_a_living_channel)
 
 Test(get, its_number_is_the_total)
 {
-    struct msg_answer rep = {.status = STATUS_FINAL, .total = 12};
+    struct msg_response rep = {.status = STATUS_FINAL, .total = 12};
 
     begin("");
     greet("get", "agi_arg_1: tickets\n");
-    cr_assert_eq(todo.what, CALL_ASK);
+    cr_assert_eq(todo.what, CALL_REQUEST);
     cr_assert_eq(todo.ask->name_len, 7);
     cr_assert_arr_eq(todo.ask->name, "tickets", 7);
     call_answered(call, &rep, now, &todo);
@@ -1172,9 +1172,9 @@ Test(vote, a_key_counts_for_its_own_counter)
 }
 
 /* The request of the ready-made script for this caller, who presses 5 where he is asked. */
-static struct msg_ask ready_made_asks(const char *script, const char *number)
+static struct msg_request ready_made_asks(const char *script, const char *number)
 {
-    struct msg_ask asked;
+    struct msg_request asked;
     char text[512];
 
     begin("");
@@ -1187,7 +1187,7 @@ static struct msg_ask ready_made_asks(const char *script, const char *number)
     wait_over();
     if (strcmp(script, "vote") == 0)
         receive("200 result=5\n");
-    cr_assert_eq(todo.what, CALL_ASK);
+    cr_assert_eq(todo.what, CALL_REQUEST);
     asked = *todo.ask;
     end();
     return asked;
@@ -1199,8 +1199,8 @@ Test(vote, the_ready_made_scripts_count_a_caller_once_if_asked_to)
     const struct id voter = id_of_voter("final", 5, "111", 3);
 
     for (size_t i = 0; i < 2; i++) {
-        const struct msg_ask one = ready_made_asks(scripts[i], "111");
-        const struct msg_ask other = ready_made_asks(scripts[i], "222");
+        const struct msg_request one = ready_made_asks(scripts[i], "111");
+        const struct msg_request other = ready_made_asks(scripts[i], "222");
 
         cr_expect(one.votes, "%s", scripts[i]);
         cr_expect(id_equal(&one.voter, &voter), "%s", scripts[i]);
@@ -1739,7 +1739,7 @@ Test(greeting, byte_by_byte_is_the_same_as_at_once)
     for (size_t i = 0; i + 1 < sizeof text; i++) {
         cr_assert_not(call_greeted(call));
         receive_bytes(text + i, 1);
-        cr_assert_eq(todo.what, i + 2 < sizeof text ? CALL_READ : CALL_ASK);
+        cr_assert_eq(todo.what, i + 2 < sizeof text ? CALL_READ : CALL_REQUEST);
     }
     cr_assert(call_greeted(call));
     assert_counts("tickets", 1, "");
@@ -1845,7 +1845,7 @@ Test(bytes, junk_and_answers_that_nobody_asked_for_are_stepped_over)
     receive("200 result=0\n");
     cr_assert_eq(todo.what, CALL_READ);
     call_timeout(call, 0, now, &todo);
-    cr_assert_eq(todo.what, CALL_ASK);
+    cr_assert_eq(todo.what, CALL_REQUEST);
     end();
 }
 

@@ -63,10 +63,11 @@ static void begin(const char *channel, const char *where)
 
 static void answer(enum status status)
 {
-    cr_assert_eq(todo.what, CALL_ASK);
+    cr_assert_eq(todo.what, CALL_REQUEST);
     cr_assert_eq(todo.ask->max, 30);
-    call_answered(call, &(struct msg_answer){.id = {{1}}, .status = status, .number = 7},
-                  0, &todo);
+    call_answered(call,
+                  &(struct msg_response){.id = {{1}}, .status = status, .number = 7}, 0,
+                  &todo);
     for (int i = 0; i < 4; i++)
         exchange("SET VARIABLE TALLY_", "200 result=1\n");
 }
@@ -151,7 +152,7 @@ Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)
         const char *why = cases[i].why;
 
         begin(cases[i].channel, cases[i].where);
-        cr_assert_eq(todo.what, why != NULL ? CALL_SEND : CALL_ASK, "%zu", i);
+        cr_assert_eq(todo.what, why != NULL ? CALL_SEND : CALL_REQUEST, "%zu", i);
         cr_expect(why == NULL || memmem(todo.bytes, todo.len, why, strlen(why)) != NULL,
                   "%zu", i);
     }
@@ -169,8 +170,8 @@ Test(call_place, a_step_does_not_take_the_arguments_that_were_read_for_another_v
     table = compiled("[script s]\nstep = count\nstep = limit\non-error = recall\n");
     call = call_new(table, &limits);
     receive("agi_network: yes\nagi_network_script: s\nagi_arg_1: trunk=30\n\n");
-    cr_assert_eq(todo.what, CALL_ASK);
-    call_answered(call, &(struct msg_answer){.status = STATUS_UNAVAILABLE}, 0, &todo);
+    cr_assert_eq(todo.what, CALL_REQUEST);
+    call_answered(call, &(struct msg_response){.status = STATUS_UNAVAILABLE}, 0, &todo);
     for (int i = 0; i < 5 && todo.what == CALL_SEND; i++)
         receive("200 result=1\n");
     cr_expect_eq(todo.what, CALL_CLOSE);

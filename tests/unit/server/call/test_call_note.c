@@ -64,7 +64,7 @@ static void assert_text(const struct msg_text *text, const char *expected)
 
 static void assert_asks(enum verb verb, const char *name, const char *of)
 {
-    cr_assert_eq(todo.what, CALL_ASK, "%.*s", (int)todo.len, todo.bytes);
+    cr_assert_eq(todo.what, CALL_REQUEST, "%.*s", (int)todo.len, todo.bytes);
     cr_assert_eq(todo.ask->verb, verb);
     cr_assert_eq(todo.ask->name_len, strlen(name));
     cr_assert_arr_eq(todo.ask->name, name, strlen(name));
@@ -73,7 +73,7 @@ static void assert_asks(enum verb verb, const char *name, const char *of)
 
 static void answer(enum status status, const char *stored)
 {
-    const struct msg_answer answer = {
+    const struct msg_response answer = {
         .id = {{1}}, .status = status, .text = {stored, (uint8_t)strlen(stored)}};
 
     call_answered(call, &answer, now, &todo);
@@ -243,7 +243,7 @@ Test(call_note, on_error_lines_run_if_it_was_not_written)
 
 Test(call_note, the_last_count_s_number_stays)
 {
-    const struct msg_answer counted = {
+    const struct msg_response counted = {
         .id = {{1}}, .status = STATUS_FINAL, .number = 42, .total = 42};
 
     begin_call(

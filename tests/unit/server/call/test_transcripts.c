@@ -346,8 +346,8 @@ static const int64_t now = 1795407734;
 /* What needs no bytes from Asterisk happens at once. */
 static void play_own(struct play *p)
 {
-    while (p->todo.what == CALL_WAIT || p->todo.what == CALL_ASK) {
-        struct msg_answer rep = {.status = STATUS_FINAL, .number = 42, .total = 42};
+    while (p->todo.what == CALL_WAIT || p->todo.what == CALL_REQUEST) {
+        struct msg_response rep = {.status = STATUS_FINAL, .number = 42, .total = 42};
         if (p->todo.what == CALL_WAIT && p->todo.ms > 5000)
             return; /* Long waits are there for a hangup to end them. */
         if (p->todo.what == CALL_WAIT)

@@ -12,13 +12,13 @@ static uint8_t buffer[MSG_MAX];
 /* An owner is the address of one of these. */
 struct caller {
     int answers;
-    struct msg_answer answer;
+    struct msg_response answer;
     bool asks_again;
 };
 
 static struct ask *count(uint8_t id, struct caller *caller, uint64_t now_ms)
 {
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
 
     memset(req.id.byte, id, sizeof req.id.byte);
@@ -27,13 +27,13 @@ static struct ask *count(uint8_t id, struct caller *caller, uint64_t now_ms)
 
 static struct ask *get(uint8_t id, struct caller *caller)
 {
-    struct msg_ask req = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
+    struct msg_request req = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
 
     memset(req.id.byte, id, sizeof req.id.byte);
     return asks_ask(asks, &req, caller, 0);
 }
 
-static void answered(void *owner, const struct msg_answer *answer)
+static void answered(void *owner, const struct msg_response *answer)
 {
     struct caller *caller = owner;
 
@@ -80,7 +80,7 @@ static void welcome(uint64_t number)
 static size_t calls = 2; /* of the worker: with so few, nothing is worth gathering for */
 
 /* The questions to send now: how many, 0 for none. */
-static unsigned next(uint64_t now_ms, struct msg_ask *reqs)
+static unsigned next(uint64_t now_ms, struct msg_request *reqs)
 {
     struct writer w = writer_of(buffer, sizeof buffer);
     enum msg_type type;
@@ -93,21 +93,21 @@ static unsigned next(uint64_t now_ms, struct msg_ask *reqs)
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
     cr_assert_eq(type, MSG_ASK);
     for (unsigned i = 0; i < items; i++)
-        cr_assert_eq(msg_read_ask(&r, &reqs[i]), ERR_OK);
+        cr_assert_eq(msg_read_request(&r, &reqs[i]), ERR_OK);
     return items;
 }
 
-static void answer(const struct msg_ask *ask, int64_t number)
+static void answer(const struct msg_request *ask, int64_t number)
 {
-    const struct msg_answer rep = {.id = ask->id,
-                                   .question = ask->question,
-                                   .number = number,
-                                   .total = number,
-                                   .status = STATUS_FINAL};
+    const struct msg_response rep = {.id = ask->id,
+                                     .correlation_id = ask->correlation_id,
+                                     .number = number,
+                                     .total = number,
+                                     .status = STATUS_FINAL};
     struct writer w = writer_of(buffer, sizeof buffer);
 
     msg_begin(&w, MSG_ANSWER);
-    msg_put_answer(&w, &rep);
+    msg_put_response(&w, &rep);
     msg_end(&w, 1);
     cr_assert_eq(asks_answer(asks, buffer, w.len), ERR_OK);
 }
@@ -125,7 +125,7 @@ static void tell_position(uint64_t number)
 
 Test(asks, nothing_is_sent_before_the_first_welcome)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     count(1, &a, 0);
@@ -138,7 +138,7 @@ Test(asks, nothing_is_sent_before_the_first_welcome)
 Test(asks, however_many_counts_wait_the_next_question_is_sent_and_answered_at_once)
 {
     static struct caller waiting[3 * MSG_ITEMS_MAX], caller;
-    static struct msg_ask reqs[MSG_ITEMS_MAX];
+    static struct msg_request reqs[MSG_ITEMS_MAX];
 
     welcome(0);
     for (size_t i = 0; i < sizeof waiting / sizeof *waiting; i++) {
@@ -154,7 +154,7 @@ Test(asks, however_many_counts_wait_the_next_question_is_sent_and_answered_at_on
 
 Test(asks, the_second_question_with_an_id_gets_its_own_answer_and_not_that_of_the_first)
 {
-    struct msg_ask first[4], second[4];
+    struct msg_request first[4], second[4];
     struct caller a = {0}, b = {0};
 
     welcome(0);
@@ -172,7 +172,7 @@ Test(asks, the_second_question_with_an_id_gets_its_own_answer_and_not_that_of_th
 
 Test(asks, an_answer_to_a_question_that_was_given_up_is_not_taken_for_the_next_one)
 {
-    struct msg_ask first[4], second[4];
+    struct msg_request first[4], second[4];
     struct caller a = {0}, b = {0};
 
     welcome(0);
@@ -189,7 +189,7 @@ Test(asks, an_answer_to_a_question_that_was_given_up_is_not_taken_for_the_next_o
 
 Test(asks, a_question_without_an_answer_is_not_sent_again_on_the_same_connection)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -201,7 +201,7 @@ Test(asks, a_question_without_an_answer_is_not_sent_again_on_the_same_connection
 
 Test(asks, what_has_no_answer_when_the_connection_ends_is_asked_again_first_and_as_it_was)
 {
-    struct msg_ask first[4] = {0}, again[4] = {0};
+    struct msg_request first[4] = {0}, again[4] = {0};
     struct caller a = {0}, b = {0}, c = {0}, d = {0};
 
     welcome(7);
@@ -217,10 +217,10 @@ Test(asks, what_has_no_answer_when_the_connection_ends_is_asked_again_first_and_
     cr_assert_eq(asks_due_ms(asks), 0);
     cr_assert_eq(next(5000, again), 3);
     for (size_t i = 0; i < 2; i++) {
-        const struct msg_ask *before = &first[2 * i];
+        const struct msg_request *before = &first[2 * i];
 
         cr_expect(id_equal(&again[i].id, &before->id));
-        cr_expect_eq(again[i].question, before->question);
+        cr_expect_eq(again[i].correlation_id, before->correlation_id);
         cr_expect_eq(again[i].heard.number, 7, "what it heard when it was first asked");
         cr_expect(again[i].resent && !before->resent,
                   "else its own count would look like a repeat");
@@ -236,9 +236,9 @@ Test(asks, what_has_no_answer_when_the_connection_ends_is_asked_again_first_and_
 Test(asks, the_texts_of_a_question_need_not_live_on)
 {
     char of[] = "key", text[] = "new", old[] = "was";
-    const struct msg_ask ask = {
+    const struct msg_request ask = {
         .verb = 6, .of = {of, 3}, .text = {text, 3}, .old = {old, 3}};
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -252,7 +252,7 @@ Test(asks, the_texts_of_a_question_need_not_live_on)
 
 Test(asks, a_question_takes_the_position_heard_last_before_it_is_first_sent)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0}, b = {0};
 
     welcome(7);
@@ -266,7 +266,7 @@ Test(asks, a_question_takes_the_position_heard_last_before_it_is_first_sent)
 
 Test(asks, a_count_given_up_after_it_was_sent_is_unknown)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -309,7 +309,7 @@ Test(asks, nothing_is_given_up_while_it_is_held)
 
 Test(asks, a_get_that_is_given_up_is_unavailable)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -321,7 +321,7 @@ Test(asks, a_get_that_is_given_up_is_unavailable)
 
 Test(asks, a_count_whose_caller_left_is_asked_until_it_is_answered_and_tells_nobody)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -337,7 +337,7 @@ Test(asks, a_count_whose_caller_left_is_asked_until_it_is_answered_and_tells_nob
 
 Test(asks, a_get_whose_caller_left_is_not_asked_any_more)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);
@@ -348,7 +348,7 @@ Test(asks, a_get_whose_caller_left_is_not_asked_any_more)
 
 Test(asks, a_message_takes_no_more_than_its_most_items_and_the_rest_follows_at_once)
 {
-    static struct msg_ask reqs[MSG_ITEMS_MAX];
+    static struct msg_request reqs[MSG_ITEMS_MAX];
     static struct caller callers[MSG_ITEMS_MAX + 10];
 
     welcome(0);
@@ -361,7 +361,7 @@ Test(asks, a_message_takes_no_more_than_its_most_items_and_the_rest_follows_at_o
 
 Test(asks, a_caller_may_ask_again_from_within_his_answer)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {.asks_again = true};
 
     welcome(0);
@@ -375,7 +375,7 @@ Test(asks, a_caller_may_ask_again_from_within_his_answer)
 /* One of a hundred calls has its answer, so others may ask soon. */
 static void one_counted_of_many(struct caller *caller)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
 
     calls = 100;
     welcome(0);
@@ -386,7 +386,7 @@ static void one_counted_of_many(struct caller *caller)
 
 Test(asks, a_worker_of_many_calls_gathers_for_a_while_after_a_message)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     one_counted_of_many(&a);
@@ -399,7 +399,7 @@ Test(asks, a_worker_of_many_calls_gathers_for_a_while_after_a_message)
 
 Test(asks, questions_wait_only_while_more_calls_could_still_ask)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     one_counted_of_many(&a);
@@ -418,7 +418,7 @@ Test(asks, questions_wait_only_while_more_calls_could_still_ask)
 
 Test(asks, a_question_after_a_pause_is_sent_at_once)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     one_counted_of_many(&a);
@@ -429,22 +429,22 @@ Test(asks, a_question_after_a_pause_is_sent_at_once)
 Test(asks, a_position_and_the_answers_it_covers_may_come_in_one_piece)
 {
     const struct position p = place(20);
-    struct msg_answer rep = {.number = 3, .status = STATUS_FINAL};
+    struct msg_response rep = {.number = 3, .status = STATUS_FINAL};
     struct writer w, second;
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0}, b = {0};
 
     welcome(0);
     count(1, &a, 0);
     next(0, reqs);
-    rep.question = reqs[0].question;
+    rep.correlation_id = reqs[0].correlation_id;
     w = writer_of(buffer, sizeof buffer);
     msg_begin(&w, MSG_POSITION);
     msg_put_position(&w, &p);
     msg_end(&w, 1);
     second = writer_of(buffer + w.len, sizeof buffer - w.len);
     msg_begin(&second, MSG_ANSWER);
-    msg_put_answer(&second, &rep);
+    msg_put_response(&second, &rep);
     msg_end(&second, 1);
     cr_assert_eq(asks_answer(asks, buffer, w.len + second.len), ERR_OK);
     cr_assert_eq(a.answer.number, 3);
@@ -455,7 +455,7 @@ Test(asks, a_position_and_the_answers_it_covers_may_come_in_one_piece)
 
 Test(asks, bytes_that_are_no_message_are_malformed_and_answer_nothing)
 {
-    struct msg_ask reqs[4];
+    struct msg_request reqs[4];
     struct caller a = {0};
 
     welcome(0);

@@ -9,7 +9,7 @@ static int no_memory;
 Test(asks_memory, a_question_that_there_is_no_memory_for_is_refused_and_leaves_nothing)
 {
     static uint8_t buffer[MSG_MAX];
-    const struct msg_ask req = {
+    const struct msg_request req = {
         .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
     struct asks *asks = asks_new(10000, 1, NULL);
     struct writer w = writer_of(buffer, sizeof buffer);

@@ -26,9 +26,9 @@ static enum err failed;
 static unsigned hellos, asked, welcome_version = MSG_VERSION;
 static unsigned items_expected = 1;
 static bool welcomes = true, answers = true;
-static struct msg_ask request;
+static struct msg_request request;
 
-static void on_counted(void *owner, const struct msg_answer *rep)
+static void on_counted(void *owner, const struct msg_response *rep)
 {
     cr_assert_eq(owner, &counted);
     cr_assert_eq(rep->number, 7);
@@ -89,16 +89,16 @@ static void answer_hello(uint64_t worker)
 
 static void answer_count(uint64_t worker)
 {
-    const struct msg_answer rep = {.id = request.id,
-                                   .question = request.question,
-                                   .number = 7,
-                                   .total = 7,
-                                   .status = STATUS_FINAL};
+    const struct msg_response rep = {.id = request.id,
+                                     .correlation_id = request.correlation_id,
+                                     .number = 7,
+                                     .total = 7,
+                                     .status = STATUS_FINAL};
     uint8_t bytes[MSG_HEADER_SIZE + MSG_ANSWER_SIZE];
     struct writer w = writer_of(bytes, sizeof bytes);
 
     msg_begin(&w, MSG_ANSWER);
-    msg_put_answer(&w, &rep);
+    msg_put_response(&w, &rep);
     msg_end(&w, 1);
     door_send(door, worker, bytes, w.len);
 }
@@ -119,7 +119,7 @@ static bool take(void *arg, uint64_t worker, const uint8_t *message, size_t len)
     }
     cr_assert_eq(type, MSG_ASK);
     cr_assert_eq(items, items_expected);
-    cr_assert_eq(msg_read_ask(&r, &request), ERR_OK);
+    cr_assert_eq(msg_read_request(&r, &request), ERR_OK);
     asked++;
     if (answers)
         answer_count(worker);
@@ -148,7 +148,7 @@ static void turn(void)
 
 static void count(void)
 {
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
 
     memset(req.id.byte, 1, sizeof req.id.byte);
@@ -262,7 +262,7 @@ Test(client, a_state_process_that_stands_still_keeps_no_worker_busy)
 /* What the socket does not take at once is written when there is room, and meanwhile nothing else is due. */
 Test(client, a_message_that_is_half_written_makes_nothing_due_before_a_count_is_given_up)
 {
-    struct msg_ask req = {
+    struct msg_request req = {
         .verb = VERB_COUNT, .tag_len = TAG_MAX_BYTES, .name_len = 4, .name = "hits"};
     uint64_t now = clock_mono_ms(), end = now + ANSWER_MS;
 

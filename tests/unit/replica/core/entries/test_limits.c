@@ -32,23 +32,23 @@ static struct core *core_at(size_t node)
     return node_core(cluster_node(c, node));
 }
 
-static struct msg_ask question(enum verb verb, uint64_t call, int64_t max)
+static struct msg_request question(enum verb verb, uint64_t call, int64_t max)
 {
-    return (struct msg_ask){.verb = (uint8_t)verb,
-                            .id = history_id(call),
-                            .name_len = 5,
-                            .name = "trunk",
-                            .max = max};
+    return (struct msg_request){.verb = (uint8_t)verb,
+                                .id = history_id(call),
+                                .name_len = 5,
+                                .name = "trunk",
+                                .max = max};
 }
 
-static uint64_t begin_asking(size_t node, struct msg_ask ask)
+static uint64_t begin_asking(size_t node, struct msg_request ask)
 {
     return cluster_question(c, node, &ask);
 }
 
-static struct msg_answer answer_to(size_t node, uint64_t ticket)
+static struct msg_response answer_to(size_t node, uint64_t ticket)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
 
     for (unsigned ms = 0; cluster_answers(c, node, ticket, &answer) == 0; ms++) {
         cr_assert_lt(ms, ANSWER_MS, "no answer");
@@ -70,12 +70,12 @@ static int64_t in_use(size_t node)
 /* Let time pass, while a worker of this node names these calls. */
 static void last(uint64_t ms, size_t node, uint64_t first, uint64_t calls)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
 
     for (uint64_t passed = 0; passed < ms; passed += LEASE_RENEW_MS) {
         for (uint64_t call = first; call < first + calls; call++)
-            core_look(core_at(node),
-                      &(struct msg_ask){.verb = VERB_RENEW, .id = history_id(call)},
+            core_read(core_at(node),
+                      &(struct msg_request){.verb = VERB_RENEW, .id = history_id(call)},
                       &answer);
         cluster_run(c, least(LEASE_RENEW_MS, ms - passed));
     }
@@ -155,7 +155,7 @@ Test(limits, in_a_cut_both_sides_say_PROVISIONAL_and_count_the_others_places_for
 
 Test(limits, a_node_that_is_restored_does_not_say_FINAL_of_a_place_that_is_taken)
 {
-    struct msg_ask other = question(VERB_LIMIT, 1, 1);
+    struct msg_request other = question(VERB_LIMIT, 1, 1);
 
     begin(NODES, 1);
     other.name[0] = 'x';
@@ -194,9 +194,9 @@ Test(limits,
     cr_expect_eq(take(0, 3, 9), STATUS_PROVISIONAL);
 }
 
-static struct msg_answer count(size_t node, uint64_t id, const char *of)
+static struct msg_response count(size_t node, uint64_t id, const char *of)
 {
-    struct msg_ask ask = question(VERB_COUNT, id, -1);
+    struct msg_request ask = question(VERB_COUNT, id, -1);
 
     ask.amount = 2;
     ask.of = (struct msg_text){of, (uint8_t)strlen(of)};
@@ -222,11 +222,11 @@ Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
 Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_fit)
 {
     char of[OF_MAX_BYTES], channel[TEXT_MAX_BYTES];
-    struct msg_ask ask = {.verb = VERB_LIMIT,
-                          .max = 50,
-                          .name_len = NAME_MAX_BYTES,
-                          .of = {of, sizeof of},
-                          .text = {channel, sizeof channel}};
+    struct msg_request ask = {.verb = VERB_LIMIT,
+                              .max = 50,
+                              .name_len = NAME_MAX_BYTES,
+                              .of = {of, sizeof of},
+                              .text = {channel, sizeof channel}};
     const struct limit *limit;
     struct lease_key key;
     uint64_t rank = 0;
@@ -254,7 +254,7 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
 
 Test(limits, a_share_is_written_as_FORMAT_md_says)
 {
-    struct msg_ask ask = question(VERB_LIMIT, 1, 30);
+    struct msg_request ask = question(VERB_LIMIT, 1, 30);
     struct lease_text text = {.amount = 1, .max = 300, .since_s = 5, .call = {"A/b", 3}};
     char bytes[LEASE_TEXT_MAX];
     struct lease_key key;
@@ -277,11 +277,11 @@ Test(limits, names_that_are_no_longer_used_do_not_add_up)
 
     begin(1, 1);
     for (uint64_t call = 1; call <= 400; call++) {
-        struct msg_ask ask = question(VERB_LIMIT, call, 1);
+        struct msg_request ask = question(VERB_LIMIT, call, 1);
 
         ask.name_len = (uint8_t)snprintf(ask.name, sizeof ask.name, "day-%d", (int)call);
         cr_assert_eq(answer_to(0, begin_asking(0, ask)).status, STATUS_FINAL);
-        begin_asking(0, (struct msg_ask){.verb = VERB_FREE, .id = ask.id});
+        begin_asking(0, (struct msg_request){.verb = VERB_FREE, .id = ask.id});
     }
     cr_expect_leq(core_limits(core_at(0), limits, 1000), 257);
     cr_expect_str_eq(limits[0].name, "day-400");

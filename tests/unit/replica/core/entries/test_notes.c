@@ -19,7 +19,7 @@ struct node {
 
 static struct node a, b;
 static uint64_t now_ms, asked;
-static struct msg_answer heard;
+static struct msg_response heard;
 static char text[TEXT_MAX_BYTES + 1];
 
 static struct core *core_of(uint8_t name, uint64_t stream)
@@ -49,14 +49,14 @@ static void tear_down(void)
 
 TestSuite(notes, .init = set_up, .fini = tear_down);
 
-static void hear(const struct msg_answer *answer)
+static void hear(const struct msg_response *answer)
 {
     heard = *answer;
     memcpy(text, answer->text.len > 0 ? answer->text.bytes : "", answer->text.len);
     text[answer->text.len] = '\0';
 }
 
-static void reply(void *arg, uint64_t ticket, const struct msg_answer *answer)
+static void reply(void *arg, uint64_t ticket, const struct msg_response *answer)
 {
     (void)arg;
     (void)ticket;
@@ -68,25 +68,25 @@ static struct msg_text text_of(const char *value)
     return (struct msg_text){value, (uint8_t)strlen(value)};
 }
 
-static struct msg_ask question(enum verb verb, const char *value)
+static struct msg_request question(enum verb verb, const char *value)
 {
-    return (struct msg_ask){.verb = (uint8_t)verb,
-                            .id = history_id(++asked),
-                            .name_len = 5,
-                            .name = "color",
-                            .text = text_of(value)};
+    return (struct msg_request){.verb = (uint8_t)verb,
+                                .id = history_id(++asked),
+                                .name_len = 5,
+                                .name = "color",
+                                .text = text_of(value)};
 }
 
-static void ask(struct node *at, struct msg_ask ask)
+static void ask(struct node *at, struct msg_request ask)
 {
-    struct msg_answer answer;
+    struct msg_response answer;
 
     core_set_wall(at->core, now_ms);
     heard.status = 0;
-    if (core_looks(ask.verb)) {
-        core_look(at->core, &ask, &answer);
+    if (core_is_read_only(ask.verb)) {
+        core_read(at->core, &ask, &answer);
         hear(&answer);
-    } else if (core_question(at->core, &ask, 1, BLOCK_MAX, &answer) == CORE_ANSWERED)
+    } else if (core_submit(at->core, &ask, 1, BLOCK_MAX, &answer) == CORE_RESPONDED)
         hear(&answer);
     if (core_gathered(at->core))
         history_commit(&at->log, at->core, now_ms, reply, NULL);
@@ -141,7 +141,7 @@ Test(notes, what_was_written_last_is_read)
 
 Test(notes, each_of_has_a_note_of_its_own)
 {
-    struct msg_ask one = question(VERB_REMEMBER, "red");
+    struct msg_request one = question(VERB_REMEMBER, "red");
 
     one.of = text_of("+4930 1");
     ask(&a, one);
@@ -153,7 +153,7 @@ Test(notes, each_of_has_a_note_of_its_own)
 
 Test(notes, one_that_ends_is_gone_then_and_leaves_nothing)
 {
-    struct msg_ask one = question(VERB_REMEMBER, "red");
+    struct msg_request one = question(VERB_REMEMBER, "red");
 
     one.for_ms = 1000;
     ask(&a, one);
@@ -166,7 +166,7 @@ Test(notes, one_that_ends_is_gone_then_and_leaves_nothing)
 
 Test(notes, one_that_is_written_over_a_value_needs_that_value)
 {
-    struct msg_ask voucher = question(VERB_REMEMBER, "used");
+    struct msg_request voucher = question(VERB_REMEMBER, "used");
 
     voucher.compares = true;
     ask(&a, voucher);
@@ -183,7 +183,7 @@ Test(notes, one_that_is_written_over_a_value_needs_that_value)
 
 Test(notes, who_asks_again_because_his_answer_was_lost_hears_the_same)
 {
-    struct msg_ask voucher = question(VERB_REMEMBER, "used");
+    struct msg_request voucher = question(VERB_REMEMBER, "used");
 
     voucher.compares = true;
     ask(&a, voucher);
@@ -213,7 +213,7 @@ Test(notes, of_two_nodes_that_did_not_see_each_other_the_last_one_holds)
 
 Test(notes, but_of_those_that_wrote_over_nothing_the_first)
 {
-    struct msg_ask voucher = question(VERB_REMEMBER, "one");
+    struct msg_request voucher = question(VERB_REMEMBER, "one");
 
     voucher.compares = true;
     ask(&a, voucher);
@@ -229,7 +229,7 @@ Test(notes, but_of_those_that_wrote_over_nothing_the_first)
 
 Test(notes, who_writes_where_nothing_is_has_it_also_where_others_still_have_what_ended)
 {
-    struct msg_ask old = question(VERB_REMEMBER, "red"), one;
+    struct msg_request old = question(VERB_REMEMBER, "red"), one;
     struct node third = {.core = core_of(3, 103)};
 
     old.for_ms = 1000;
@@ -272,7 +272,7 @@ Test(notes, what_was_forgotten_does_not_come_back_with_a_late_block)
 static enum status remember_of(const char *name, unsigned of)
 {
     char key[16];
-    struct msg_ask one = question(VERB_REMEMBER, "red");
+    struct msg_request one = question(VERB_REMEMBER, "red");
 
     one.name_len = (uint8_t)strlen(name);
     memcpy(one.name, name, one.name_len);

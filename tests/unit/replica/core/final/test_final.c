@@ -203,8 +203,8 @@ enum { VOTERS = 160 }; /* FINAL_IDS is 120 */
 /* So many vote at b, and their block is not written yet. Returns how many it has room for. */
 static uint64_t gather_voters(uint64_t voters)
 {
-    struct msg_ask req = history_req(0, "song", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(0, "song", 1);
+    struct msg_response rep;
 
     commit(&b); /* With the secret that hides voters. */
     req.votes = true;
@@ -349,8 +349,8 @@ Test(final, an_old_copy_of_the_disk_gets_numbers_of_its_own)
 
 Test(final, what_gathers_when_an_epoch_begins_is_counted_once_in_that)
 {
-    struct msg_ask req = history_req(3, "hits", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(3, "hits", 1);
+    struct msg_response rep;
 
     req.shared = true;
     cr_assert_eq(core_count(a.core, &req, 3, BLOCK_MAX, &rep), CORE_WAITS);
@@ -367,8 +367,8 @@ Test(final, what_gathers_when_an_epoch_begins_is_counted_once_in_that)
 /* A node that starts again reads the same from its log. */
 Test(epoch, etcd_is_told_of_a_voter_whose_vote_gathers_when_it_begins)
 {
-    struct msg_ask req = history_req(3, "song", 1);
-    struct msg_answer rep;
+    struct msg_request req = history_req(3, "song", 1);
+    struct msg_response rep;
 
     commit(&b); /* With the secret that hides voters. */
     req.votes = true;

@@ -17,8 +17,8 @@ TestSuite(final_votes, .init = begin_numbers, .fini = end);
 
 static int64_t total(const struct node *node, const char *counter)
 {
-    struct msg_ask req = {.name_len = (uint8_t)strlen(counter)};
-    struct msg_answer rep;
+    struct msg_request req = {.name_len = (uint8_t)strlen(counter)};
+    struct msg_response rep;
 
     memcpy(req.name, counter, req.name_len);
     core_get(node->core, &req, &rep);

@@ -106,8 +106,8 @@ static void expect_totals(int64_t first, int64_t second)
     const int64_t totals[] = {first, second};
 
     for (size_t i = 0; i < 2; i++) {
-        struct msg_ask req = {.name_len = 6};
-        struct msg_answer rep;
+        struct msg_request req = {.name_len = 6};
+        struct msg_response rep;
 
         memcpy(req.name, names[i], 6);
         core_get(a.core, &req, &rep);

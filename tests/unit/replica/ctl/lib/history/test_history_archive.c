@@ -45,11 +45,11 @@ enum ctl_exit ctl_usage(const char *format, ...)
 static void count_together(int counts)
 {
     struct node_time now = {folder.now_ms, folder.now_ms};
-    struct msg_ask req = {.verb = VERB_COUNT,
-                          .amount = 1,
-                          .name_len = 4,
-                          .name = "hits",
-                          .tag_len = TAG_MAX_BYTES};
+    struct msg_request req = {.verb = VERB_COUNT,
+                              .amount = 1,
+                              .name_len = 4,
+                              .name = "hits",
+                              .tag_len = TAG_MAX_BYTES};
 
     memset(req.tag, 't', TAG_MAX_BYTES);
     for (int i = 0; i < counts; i++) {
