@@ -63,10 +63,10 @@ void msg_put_position(struct writer *w, const struct position *position)
     put_position(w, position);
 }
 
-/* Of an ANSWER. */
+/* Of a RESPONSE. */
 enum { ANSWER_REPEAT = 1, ANSWER_CLOSED = 2, ANSWER_JOINED = 4, ANSWER_FLAGS = 7 };
 
-/* Of an ASK. */
+/* Of a REQUEST. */
 enum {
     ASK_SHARED = 1,
     ASK_WAITS = 2,
@@ -79,15 +79,15 @@ enum {
     ASK_FLAGS = 255
 };
 
-void msg_set_request_ids(struct msg_request *req, enum voter_use use,
+void msg_set_request_ids(struct msg_request *request, enum voter_use use,
                          const struct voter_names *names)
 {
     if (use == VOTER_ONCE)
-        req->voter = names->id;
+        request->voter = names->id;
     else
-        req->id = names->id;
-    req->spellings = names->count;
-    memcpy(req->spelling, names->spelling, sizeof req->spelling);
+        request->id = names->id;
+    request->spellings = names->count;
+    memcpy(request->spelling, names->spelling, sizeof request->spelling);
 }
 
 static struct msg_text copy_text(char **to, const struct msg_text *text)
@@ -100,18 +100,18 @@ static struct msg_text copy_text(char **to, const struct msg_text *text)
     return copy;
 }
 
-struct msg_request *msg_copy_request(const struct msg_request *ask)
+struct msg_request *msg_copy_request(const struct msg_request *request)
 {
-    const size_t texts = (size_t)ask->of.len + ask->text.len + ask->old.len;
+    const size_t texts = (size_t)request->of.len + request->text.len + request->old.len;
     struct msg_request *copy = malloc(sizeof *copy + texts);
     char *to = (char *)(copy + 1);
 
     if (copy == NULL)
         return NULL;
-    *copy = *ask;
-    copy->of = copy_text(&to, &ask->of);
-    copy->text = copy_text(&to, &ask->text);
-    copy->old = copy_text(&to, &ask->old);
+    *copy = *request;
+    copy->of = copy_text(&to, &request->of);
+    copy->text = copy_text(&to, &request->text);
+    copy->old = copy_text(&to, &request->old);
     return copy;
 }
 
@@ -121,52 +121,54 @@ static void put_text(struct writer *w, const char *bytes, uint8_t len)
     write_bytes(w, bytes, len);
 }
 
-static uint16_t ask_flags(const struct msg_request *ask)
+static uint16_t ask_flags(const struct msg_request *request)
 {
-    return (uint16_t)((ask->shared ? ASK_SHARED : 0) | (ask->waits ? ASK_WAITS : 0) |
-                      (ask->late_provisional ? ASK_PROVISIONAL : 0) |
-                      (ask->late_fails ? ASK_FAILS : 0) | (ask->resent ? ASK_RESENT : 0) |
-                      (ask->votes ? ASK_VOTES : 0) | (ask->held ? ASK_HELD : 0) |
-                      (ask->compares ? ASK_COMPARES : 0));
+    return (uint16_t)((request->shared ? ASK_SHARED : 0) |
+                      (request->waits ? ASK_WAITS : 0) |
+                      (request->late_provisional ? ASK_PROVISIONAL : 0) |
+                      (request->late_fails ? ASK_FAILS : 0) |
+                      (request->resent ? ASK_RESENT : 0) |
+                      (request->votes ? ASK_VOTES : 0) | (request->held ? ASK_HELD : 0) |
+                      (request->compares ? ASK_COMPARES : 0));
 }
 
-void msg_put_request(struct writer *w, const struct msg_request *ask)
+void msg_put_request(struct writer *w, const struct msg_request *request)
 {
-    assert(ask->name_len <= NAME_MAX_BYTES && ask->tag_len <= TAG_MAX_BYTES);
-    assert(ask->of.len <= OF_MAX_BYTES && ask->spellings <= VOTER_SPELLINGS);
-    write_u8(w, ask->verb);
-    put_id(w, &ask->id);
-    write_u64(w, ask->correlation_id);
-    write_u16(w, ask_flags(ask));
-    write_u32(w, (uint32_t)ask->amount);
-    write_u64(w, (uint64_t)ask->max);
-    write_u64(w, ask->for_ms);
-    put_text(w, ask->name, ask->name_len);
-    put_text(w, ask->of.bytes, ask->of.len);
-    if (ask->tag_len > 0)
-        put_text(w, ask->tag, ask->tag_len);
+    assert(request->name_len <= NAME_MAX_BYTES && request->tag_len <= TAG_MAX_BYTES);
+    assert(request->of.len <= OF_MAX_BYTES && request->spellings <= VOTER_SPELLINGS);
+    write_u8(w, request->verb);
+    put_id(w, &request->id);
+    write_u64(w, request->correlation_id);
+    write_u16(w, ask_flags(request));
+    write_u32(w, (uint32_t)request->amount);
+    write_u64(w, (uint64_t)request->max);
+    write_u64(w, request->for_ms);
+    put_text(w, request->name, request->name_len);
+    put_text(w, request->of.bytes, request->of.len);
+    if (request->tag_len > 0)
+        put_text(w, request->tag, request->tag_len);
     else
-        put_text(w, ask->text.bytes, ask->text.len);
-    put_text(w, ask->old.bytes, ask->old.len);
-    put_position(w, &ask->heard);
-    write_u32(w, ask->wait_ms);
-    put_id(w, &ask->voter);
-    write_u8(w, ask->spellings);
-    for (size_t i = 0; i < ask->spellings; i++)
-        put_id(w, &ask->spelling[i]);
+        put_text(w, request->text.bytes, request->text.len);
+    put_text(w, request->old.bytes, request->old.len);
+    put_position(w, &request->heard);
+    write_u32(w, request->wait_ms);
+    put_id(w, &request->voter);
+    write_u8(w, request->spellings);
+    for (size_t i = 0; i < request->spellings; i++)
+        put_id(w, &request->spelling[i]);
 }
 
-void msg_put_response(struct writer *w, const struct msg_response *answer)
+void msg_put_response(struct writer *w, const struct msg_response *response)
 {
-    put_id(w, &answer->id);
-    write_u64(w, answer->correlation_id);
-    write_u8(w, (uint8_t)answer->status);
-    write_u8(w, (uint8_t)((answer->repeat ? ANSWER_REPEAT : 0) |
-                          (answer->closed ? ANSWER_CLOSED : 0) |
-                          (answer->joined ? ANSWER_JOINED : 0)));
-    write_u64(w, (uint64_t)answer->number);
-    write_u64(w, (uint64_t)answer->total);
-    put_text(w, answer->text.bytes, answer->text.len);
+    put_id(w, &response->id);
+    write_u64(w, response->correlation_id);
+    write_u8(w, (uint8_t)response->status);
+    write_u8(w, (uint8_t)((response->repeat ? ANSWER_REPEAT : 0) |
+                          (response->closed ? ANSWER_CLOSED : 0) |
+                          (response->joined ? ANSWER_JOINED : 0)));
+    write_u64(w, (uint64_t)response->number);
+    write_u64(w, (uint64_t)response->total);
+    put_text(w, response->text.bytes, response->text.len);
 }
 
 enum err msg_read_header(struct reader *r, enum msg_type *type, unsigned *items)
@@ -262,79 +264,79 @@ enum err msg_read_position(struct reader *r, struct position *position)
     return reader_err(r);
 }
 
-static void get_flags(struct reader *r, struct msg_request *ask)
+static void get_flags(struct reader *r, struct msg_request *request)
 {
     uint16_t flags = read_u16(r);
 
-    ask->shared = (flags & ASK_SHARED) != 0;
-    ask->waits = (flags & ASK_WAITS) != 0;
-    ask->late_provisional = (flags & ASK_PROVISIONAL) != 0;
-    ask->late_fails = (flags & ASK_FAILS) != 0;
-    ask->resent = (flags & ASK_RESENT) != 0;
-    ask->votes = (flags & ASK_VOTES) != 0;
-    ask->held = (flags & ASK_HELD) != 0;
-    ask->compares = (flags & ASK_COMPARES) != 0;
-    if (flags > ASK_FLAGS || (ask->late_provisional && ask->late_fails))
+    request->shared = (flags & ASK_SHARED) != 0;
+    request->waits = (flags & ASK_WAITS) != 0;
+    request->late_provisional = (flags & ASK_PROVISIONAL) != 0;
+    request->late_fails = (flags & ASK_FAILS) != 0;
+    request->resent = (flags & ASK_RESENT) != 0;
+    request->votes = (flags & ASK_VOTES) != 0;
+    request->held = (flags & ASK_HELD) != 0;
+    request->compares = (flags & ASK_COMPARES) != 0;
+    if (flags > ASK_FLAGS || (request->late_provisional && request->late_fails))
         r->bad = true;
 }
 
 /* A count's tag is kept with the question. A text that is too long for one is left where other verbs have theirs. */
-static void get_tag(struct msg_request *ask)
+static void get_tag(struct msg_request *request)
 {
-    ask->tag_len = 0;
-    if (ask->verb != VERB_COUNT || ask->text.len > TAG_MAX_BYTES)
+    request->tag_len = 0;
+    if (request->verb != VERB_COUNT || request->text.len > TAG_MAX_BYTES)
         return;
-    ask->tag_len = ask->text.len;
-    memcpy(ask->tag, ask->text.bytes, ask->text.len);
-    ask->text = (struct msg_text){NULL, 0};
+    request->tag_len = request->text.len;
+    memcpy(request->tag, request->text.bytes, request->text.len);
+    request->text = (struct msg_text){NULL, 0};
 }
 
-enum err msg_read_request(struct reader *r, struct msg_request *ask)
+enum err msg_read_request(struct reader *r, struct msg_request *request)
 {
     struct msg_text name;
 
-    ask->verb = read_u8(r);
-    get_id(r, &ask->id);
-    ask->correlation_id = read_u64(r);
-    get_flags(r, ask);
-    ask->amount = (int32_t)read_u32(r);
-    ask->max = (int64_t)read_u64(r);
-    ask->for_ms = read_u64(r);
+    request->verb = read_u8(r);
+    get_id(r, &request->id);
+    request->correlation_id = read_u64(r);
+    get_flags(r, request);
+    request->amount = (int32_t)read_u32(r);
+    request->max = (int64_t)read_u64(r);
+    request->for_ms = read_u64(r);
     name = get_text(r, NAME_MAX_BYTES);
-    ask->of = get_text(r, OF_MAX_BYTES);
-    ask->text = get_text(r, TEXT_MAX_BYTES);
-    ask->old = get_text(r, TEXT_MAX_BYTES);
-    get_position(r, &ask->heard);
-    ask->wait_ms = read_u32(r);
-    get_id(r, &ask->voter);
-    ask->spellings = read_u8(r);
-    if (ask->spellings > VOTER_SPELLINGS)
+    request->of = get_text(r, OF_MAX_BYTES);
+    request->text = get_text(r, TEXT_MAX_BYTES);
+    request->old = get_text(r, TEXT_MAX_BYTES);
+    get_position(r, &request->heard);
+    request->wait_ms = read_u32(r);
+    get_id(r, &request->voter);
+    request->spellings = read_u8(r);
+    if (request->spellings > VOTER_SPELLINGS)
         return ERR_MALFORMED;
-    for (size_t i = 0; i < ask->spellings; i++)
-        get_id(r, &ask->spelling[i]);
+    for (size_t i = 0; i < request->spellings; i++)
+        get_id(r, &request->spelling[i]);
     if (r->bad)
         return ERR_MALFORMED;
-    ask->name_len = name.len;
-    memcpy(ask->name, name.bytes, name.len);
-    get_tag(ask);
+    request->name_len = name.len;
+    memcpy(request->name, name.bytes, name.len);
+    get_tag(request);
     return ERR_OK;
 }
 
-enum err msg_read_response(struct reader *r, struct msg_response *answer)
+enum err msg_read_response(struct reader *r, struct msg_response *response)
 {
     uint8_t flags;
 
-    get_id(r, &answer->id);
-    answer->correlation_id = read_u64(r);
-    answer->status = get_status(r);
+    get_id(r, &response->id);
+    response->correlation_id = read_u64(r);
+    response->status = get_status(r);
     flags = read_u8(r);
-    answer->repeat = (flags & ANSWER_REPEAT) != 0;
-    answer->closed = (flags & ANSWER_CLOSED) != 0;
-    answer->joined = (flags & ANSWER_JOINED) != 0;
+    response->repeat = (flags & ANSWER_REPEAT) != 0;
+    response->closed = (flags & ANSWER_CLOSED) != 0;
+    response->joined = (flags & ANSWER_JOINED) != 0;
     if (flags > ANSWER_FLAGS)
         r->bad = true;
-    answer->number = (int64_t)read_u64(r);
-    answer->total = (int64_t)read_u64(r);
-    answer->text = get_text(r, TEXT_MAX_BYTES);
+    response->number = (int64_t)read_u64(r);
+    response->total = (int64_t)read_u64(r);
+    response->text = get_text(r, TEXT_MAX_BYTES);
     return reader_err(r);
 }

@@ -4,13 +4,13 @@
  * padding reaches the wire.
  *   HELLO     worker to state, once per connection: u16 the worker's MSG_VERSION
  *   WELCOME   state to worker, the answer: u16 version, position {stream [16], u64 number}
- *   ASK       worker to state: u8 verb, id [16], u64 question, u16 flags (1 shared, 2 wait is given, 4 late_provisional,
+ *   REQUEST   worker to state: u8 verb, id [16], u64 correlation id, u16 flags (1 shared, 2 wait is given, 4 late_provisional,
  *             8 late_fails, 16 resent, 32 votes, 64 held, 128 compares), i32 amount, i64 max, u64 for, then name, of, text and
  *             old, each a u8 length and its bytes, last heard {stream [16], u64 number}, u32 wait, voter [16], u8 spellings
  *             and these, 16 each
- *   ANSWER    state to worker, at once or after seconds: id [16], u64 question, u8 status, u8 flags (1 repeat, 2 closed,
+ *   RESPONSE  state to worker, at once or after seconds: id [16], u64 correlation id, u8 status, u8 flags (1 repeat, 2 closed,
  *             4 joined), i64 number, i64 total, text (a u8 length and its bytes)
- *   POSITION  state to worker, ahead of the ANSWERs it covers: position {stream [16], u64}
+ *   POSITION  state to worker, ahead of the RESPONSEs it covers: position {stream [16], u64}
  * All members are always there. What a verb does not use is 0 or empty.
  * One message of the IPC (common/ipc/frames.h) is one of these, or several back to back.
  *
@@ -38,16 +38,16 @@
     X(HELLO, 1, 2)     \
     X(WELCOME, 2, 26)  \
     X(POSITION, 3, 24) \
-    X(ASK, 4, 96)      \
-    X(ANSWER, 5, 43)
+    X(REQUEST, 4, 96)  \
+    X(RESPONSE, 5, 43)
 #define MSG_NUMBER(name, number, size) MSG_##name = number,
 #define MSG_SIZE(name, number, size)   MSG_##name##_SIZE = size,
 enum msg_type { MSG_TYPES(MSG_NUMBER) };
 /* Workers of versions before 6 ended with their master. */
 enum { MSG_VERSION = 6, MSG_OLDEST = 6, MSG_TYPES(MSG_SIZE) };
-static_assert(MSG_ASK_SIZE == 1 + 16 + 8 + 2 + 4 + 8 + 8 + 4 * 1 + 24 + 4 + 16 + 1,
+static_assert(MSG_REQUEST_SIZE == 1 + 16 + 8 + 2 + 4 + 8 + 8 + 4 * 1 + 24 + 4 + 16 + 1,
               "the sum of its fields");
-static_assert(MSG_ANSWER_SIZE == 16 + 8 + 1 + 1 + 8 + 8 + 1, "the sum of its fields");
+static_assert(MSG_RESPONSE_SIZE == 16 + 8 + 1 + 1 + 8 + 8 + 1, "the sum of its fields");
 
 enum {
     OF_MAX_BYTES = 128,   /* of a question's `of` */
@@ -55,7 +55,7 @@ enum {
 
     MSG_HEADER_SIZE = 4,
     MSG_ITEMS_MAX = 1024,
-    MSG_ITEM_MAX = MSG_ASK_SIZE + NAME_MAX_BYTES + OF_MAX_BYTES + 2 * TEXT_MAX_BYTES +
+    MSG_ITEM_MAX = MSG_REQUEST_SIZE + NAME_MAX_BYTES + OF_MAX_BYTES + 2 * TEXT_MAX_BYTES +
                    VOTER_SPELLINGS * ID_BYTES,
     /* The largest message, in bytes; nothing longer is received. */
     MSG_MAX = MSG_HEADER_SIZE + MSG_ITEMS_MAX * MSG_ITEM_MAX,
@@ -141,11 +141,11 @@ struct msg_request {
 };
 
 /* Set the ids that voter_read() wrote. For a request that votes, those for VOTER_ONCE come last. */
-void msg_set_request_ids(struct msg_request *req, enum voter_use use,
+void msg_set_request_ids(struct msg_request *request, enum voter_use use,
                          const struct voter_names *names);
 
 /* With all its texts, in one piece for free(). NULL without memory. */
-struct msg_request *msg_copy_request(const struct msg_request *ask);
+struct msg_request *msg_copy_request(const struct msg_request *request);
 
 struct msg_response {
     struct id id;
@@ -164,8 +164,8 @@ void msg_begin(struct writer *w, enum msg_type type);
 void msg_put_hello(struct writer *w);
 void msg_put_welcome(struct writer *w, unsigned version, const struct position *position);
 void msg_put_position(struct writer *w, const struct position *position);
-void msg_put_request(struct writer *w, const struct msg_request *ask);
-void msg_put_response(struct writer *w, const struct msg_response *answer);
+void msg_put_request(struct writer *w, const struct msg_request *request);
+void msg_put_response(struct writer *w, const struct msg_response *response);
 /* Sets the count of items in the header, which stands at the writer's start. */
 void msg_end(struct writer *w, unsigned items);
 
@@ -180,7 +180,7 @@ enum err msg_read_header(struct reader *r, enum msg_type *type, unsigned *items)
 enum err msg_read_hello(struct reader *r, unsigned *version);
 enum err msg_read_welcome(struct reader *r, struct position *position);
 enum err msg_read_position(struct reader *r, struct position *position);
-enum err msg_read_request(struct reader *r, struct msg_request *ask);
-enum err msg_read_response(struct reader *r, struct msg_response *answer);
+enum err msg_read_request(struct reader *r, struct msg_request *request);
+enum err msg_read_response(struct reader *r, struct msg_response *response);
 
 #endif

@@ -224,43 +224,43 @@ static bool read_amount(const char *text, size_t len, int32_t *amount)
 }
 
 /* A longer wait than any is as good as the longest. */
-static bool read_wait(const char *text, struct msg_request *ask)
+static bool read_wait(const char *text, struct msg_request *request)
 {
-    enum err err = conf_duration(text, &ask->wait_ms);
+    enum err err = conf_duration(text, &request->wait_ms);
 
     if (err == ERR_RANGE)
-        ask->wait_ms = UINT32_MAX;
-    ask->waits = err == ERR_OK || err == ERR_RANGE;
-    return ask->waits;
+        request->wait_ms = UINT32_MAX;
+    request->waits = err == ERR_OK || err == ERR_RANGE;
+    return request->waits;
 }
 
-static bool read_late(const char *text, struct msg_request *ask)
+static bool read_late(const char *text, struct msg_request *request)
 {
     enum conf_late late = CONF_LATE_PROVISIONAL;
     bool good = conf_late(text, &late) == ERR_OK;
 
-    ask->late_provisional = good && late == CONF_LATE_PROVISIONAL;
-    ask->late_fails = good && late == CONF_LATE_FAIL;
+    request->late_provisional = good && late == CONF_LATE_PROVISIONAL;
+    request->late_fails = good && late == CONF_LATE_FAIL;
     return good;
 }
 
-static bool read_tag(const char *text, size_t len, struct msg_request *ask)
+static bool read_tag(const char *text, size_t len, struct msg_request *request)
 {
     if (!tag_valid(text, len))
         return false;
-    ask->tag_len = tag_write(text, len, ask->tag);
+    request->tag_len = tag_write(text, len, request->tag);
     return true;
 }
 
 /* A time that ends after the year 10000 is refused, rather than taken for one that is over. */
-static bool read_for(const char *text, struct msg_request *ask)
+static bool read_for(const char *text, struct msg_request *request)
 {
-    return value_number_parse(text, value_period, &ask->for_ms) == ERR_OK &&
-           ask->for_ms > 0 && ask->for_ms <= NOTE_FOR_MAX_MS;
+    return value_number_parse(text, value_period, &request->for_ms) == ERR_OK &&
+           request->for_ms > 0 && request->for_ms <= NOTE_FOR_MAX_MS;
 }
 
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
-                             struct msg_request *ask)
+                             struct msg_request *request)
 {
     char word[32] = ""; /* Nothing longer is a duration or a word that is known. */
     bool good = true;
@@ -269,30 +269,30 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
         memcpy(word, text, len);
     switch (option) {
     case OPTION_BY:
-        good = read_amount(text, len, &ask->amount);
+        good = read_amount(text, len, &request->amount);
         break;
     case OPTION_MAX:
-        good = read_digits(text, len, TOTAL_MAX, &ask->max) && ask->max > 0;
+        good = read_digits(text, len, TOTAL_MAX, &request->max) && request->max > 0;
         break;
     case OPTION_TAG:
-        good = read_tag(text, len, ask);
+        good = read_tag(text, len, request);
         break;
     case OPTION_WAIT:
-        good = read_wait(word, ask);
+        good = read_wait(word, request);
         break;
     case OPTION_LATE:
-        good = read_late(word, ask);
+        good = read_late(word, request);
         break;
     case OPTION_VOTE:
         good = name_valid(text, len);
         break;
     case OPTION_FOR:
-        good = read_for(word, ask);
+        good = read_for(word, request);
         break;
     case OPTION_IF:
         good = note_text_valid(text, len);
-        ask->compares = true;
-        ask->old = (struct msg_text){text, good ? (uint8_t)len : 0};
+        request->compares = true;
+        request->old = (struct msg_text){text, good ? (uint8_t)len : 0};
         break;
     case OPTION_DEFAULT:
         good = note_text_valid(text, len);
@@ -340,23 +340,24 @@ void verb_refuse(enum verb_context context, enum verb_option option,
 /* ---- a whole question ---- */
 
 /* Returns NULL, or what was expected. */
-static const char *read_id(const struct voter_text *text, struct msg_request *ask)
+static const char *read_id(const struct voter_text *text, struct msg_request *request)
 {
     struct voter_names names;
 
     if (text->len == 0)
         return verb_options[OPTION_ID].expected;
-    if (voter_read(VOTER_ID, ask->name, ask->name_len, text, &names) != VOTER_KNOWN)
+    if (voter_read(VOTER_ID, request->name, request->name_len, text, &names) !=
+        VOTER_KNOWN)
         return "this is the same for everybody, and all requests with it would be one: "
                "expected a text that no other count of this counter has";
-    msg_set_request_ids(ask, VOTER_ID, &names);
-    ask->shared = true;
+    msg_set_request_ids(request, VOTER_ID, &names);
+    request->shared = true;
     return NULL;
 }
 
 /* Of a vote with this name. */
 static const char *read_once(const struct voter_text *text, const struct voter_text *vote,
-                             struct msg_request *ask)
+                             struct msg_request *request)
 {
     struct voter_names names;
 
@@ -372,19 +373,19 @@ static const char *read_once(const struct voter_text *text, const struct voter_t
     case VOTER_KNOWN:
         break;
     }
-    msg_set_request_ids(ask, VOTER_ONCE, &names);
-    ask->votes = true;
+    msg_set_request_ids(request, VOTER_ONCE, &names);
+    request->votes = true;
     return NULL;
 }
 
 /* Whose the note is. Programs and people name somebody on purpose, so nobody is a mistake. */
-static const char *read_of(struct verb_given *given, struct msg_request *ask)
+static const char *read_of(struct verb_given *given, struct msg_request *request)
 {
     const struct voter_text *text = &given->option[OPTION_OF];
-    const char *expected = note_read_key(text, given->key, &ask->of.len);
+    const char *expected = note_read_key(text, given->key, &request->of.len);
 
-    ask->of.bytes = given->key;
-    if (expected == NULL && ask->of.len == 0)
+    request->of.bytes = given->key;
+    if (expected == NULL && request->of.len == 0)
         return "this names nobody, as a hidden number does: expected a key, such as a "
                "caller's number";
     return expected;
@@ -392,7 +393,7 @@ static const char *read_of(struct verb_given *given, struct msg_request *ask)
 
 /* False: error says what is wrong. */
 static bool read_given(enum verb_context context, enum verb_option option,
-                       struct verb_given *given, struct msg_request *ask,
+                       struct verb_given *given, struct msg_request *request,
                        char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *text = &given->option[option],
@@ -402,13 +403,13 @@ static bool read_given(enum verb_context context, enum verb_option option,
     if (text->at == NULL)
         return true;
     if (option == OPTION_ID)
-        expected = read_id(text, ask);
+        expected = read_id(text, request);
     else if (option == OPTION_ONCE)
-        expected = read_once(text, vote->at != NULL ? vote : &given->name, ask);
+        expected = read_once(text, vote->at != NULL ? vote : &given->name, request);
     else if (option == OPTION_OF)
-        expected = read_of(given, ask);
+        expected = read_of(given, request);
     else
-        expected = verb_read_option(option, text->at, text->len, ask);
+        expected = verb_read_option(option, text->at, text->len, request);
     if (expected != NULL)
         verb_refuse(context, option, text, expected, error);
     return expected == NULL;
@@ -425,14 +426,14 @@ static const char *refuse_name(const struct verb_row *verb, const struct voter_t
 }
 
 static bool read_name(const struct verb_row *verb, enum verb_context context,
-                      const struct voter_text *name, struct msg_request *ask,
+                      const struct voter_text *name, struct msg_request *request,
                       char error[VERB_ERROR_SIZE])
 {
     const char *expected = refuse_name(verb, name);
 
     if (expected == NULL) {
-        memcpy(ask->name, name->at, name->len);
-        ask->name_len = (uint8_t)name->len;
+        memcpy(request->name, name->at, name->len);
+        request->name_len = (uint8_t)name->len;
         return true;
     }
     if (context == IN_REQUEST)
@@ -444,10 +445,10 @@ static bool read_name(const struct verb_row *verb, enum verb_context context,
 
 /* What a note is to hold. */
 static bool read_value(enum verb_context context, const struct voter_text *value,
-                       struct msg_request *ask, char error[VERB_ERROR_SIZE])
+                       struct msg_request *request, char error[VERB_ERROR_SIZE])
 {
     if (value->at != NULL && note_text_valid(value->at, value->len)) {
-        ask->text = (struct msg_text){value->at, (uint8_t)value->len};
+        request->text = (struct msg_text){value->at, (uint8_t)value->len};
         return true;
     }
     snprintf(error, VERB_ERROR_SIZE, "%s: %s",
@@ -456,7 +457,7 @@ static bool read_value(enum verb_context context, const struct voter_text *value
 }
 
 bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *given, struct msg_request *ask,
+               struct verb_given *given, struct msg_request *request,
                char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *vote = &given->option[OPTION_VOTE];
@@ -464,11 +465,11 @@ bool verb_read(const struct verb_row *verb, enum verb_context context,
         verb->number == VERB_COUNT &&
         (given->option[OPTION_OF].at != NULL || given->option[OPTION_FOR].at != NULL);
 
-    *ask = verb->number == VERB_COUNT
-               ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
-               : (struct msg_request){.verb = verb->number};
-    if (!read_name(verb, context, &given->name, ask, error) ||
-        (verb->has_value && !read_value(context, &given->value, ask, error)))
+    *request = verb->number == VERB_COUNT
+                   ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
+                   : (struct msg_request){.verb = verb->number};
+    if (!read_name(verb, context, &given->name, request, error) ||
+        (verb->has_value && !read_value(context, &given->value, request, error)))
         return false;
     if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
         verb_refuse(context, OPTION_VOTE, vote, verb_lacks_once, error);
@@ -481,8 +482,8 @@ bool verb_read(const struct verb_row *verb, enum verb_context context,
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (o != OPTION_ONCE && !read_given(context, o, given, ask, error))
+        if (o != OPTION_ONCE && !read_given(context, o, given, request, error))
             return false;
-    return read_given(context, OPTION_ONCE, given, ask,
+    return read_given(context, OPTION_ONCE, given, request,
                       error); /* The vote's name is good. */
 }

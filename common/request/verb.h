@@ -86,7 +86,7 @@ void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
  * form is only checked. `id`, `once` and `of` name somebody: verb_read() reads them, and for calls server/call/voter.h and
  * call/note.h. The text of `if` has to live on. */
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
-                             struct msg_request *ask);
+                             struct msg_request *request);
 
 /* Read the MAX of `limit NAME=MAX`. Returns NULL, or what was expected. */
 const char *verb_read_slots(const char *text, size_t len, int64_t *max);
@@ -112,7 +112,7 @@ struct verb_given {
 
 /* Read all of a question. *ask points into *given, and to its texts. False: error says what is wrong. */
 bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *given, struct msg_request *ask,
+               struct verb_given *given, struct msg_request *request,
                char error[VERB_ERROR_SIZE]);
 
 #endif

@@ -50,11 +50,11 @@ static enum err check_option(struct compiler *c, enum verb_option option,
 {
     const char *text = word->draft.bytes, *expected;
     size_t len = word->draft.len;
-    struct msg_request ask;
+    struct msg_request request;
 
     if (!word_fixed(word, &text, &len) && (option != OPTION_VOTE || len == 0))
         return ERR_OK;
-    expected = verb_read_option(option, text, len, &ask);
+    expected = verb_read_option(option, text, len, &request);
     return expected == NULL ? ERR_OK : refuse_option(c, option, &word->draft, expected);
 }
 

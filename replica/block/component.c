@@ -38,12 +38,12 @@ const struct component *component_by_verb(uint8_t verb)
 }
 
 const struct component *component_for_request(const struct core *core,
-                                              const struct msg_request *ask)
+                                              const struct msg_request *request)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->takes != NULL && components[i]->takes(core, ask))
+        if (components[i]->takes != NULL && components[i]->takes(core, request))
             return components[i];
-    return component_by_verb(ask->verb);
+    return component_by_verb(request->verb);
 }
 
 const struct verb_row *component_verb(uint8_t verb)

@@ -95,19 +95,19 @@ struct component {
     uint8_t reads;
 
     /* True if it answers this question, although the verb is another component's. NULL: it never does. */
-    bool (*takes)(const struct core *core, const struct msg_request *ask);
+    bool (*takes)(const struct core *core, const struct msg_request *request);
     /* Answer a verb that does not write. */
-    void (*read)(const struct core *core, const struct msg_request *ask,
-                 struct msg_response *answer);
+    void (*read)(const struct core *core, const struct msg_request *request,
+                 struct msg_response *response);
     /* Answer a verb that writes, at the node that is asked. It may look at clocks and at who is there. CORE_WAITS: it has gathered
      * ops, and has given the question to core_await(). room: as core_submit(). */
-    enum core_verdict (*submit)(struct core *core, const struct msg_request *ask,
-                                uint64_t ticket, size_t room,
-                                struct msg_response *answer);
+    enum core_verdict (*submit)(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t room,
+                                struct msg_response *response);
     /* Answer a question that has waited: its ops are durable, and all nodes agree or one of them is away. *answer has the id
      * already, and the status: FINAL if they agree, else PROVISIONAL. */
-    void (*settle)(const struct core *core, const struct msg_request *ask,
-                   struct msg_response *answer);
+    void (*settle)(const struct core *core, const struct msg_request *request,
+                   struct msg_response *response);
     /* Find the first key above this one, in the order of bytes; key_len 0: the very first. Returns false if there is none.
      * NULL: the component has no such list. */
     bool (*next)(const struct core *core, const char *key, uint8_t key_len,
@@ -149,7 +149,7 @@ const struct component *component_by_number(uint8_t number);
 const struct component *component_by_verb(uint8_t verb);
 /* The one that takes the question, else the one that has its verb. */
 const struct component *component_for_request(const struct core *core,
-                                              const struct msg_request *ask);
+                                              const struct msg_request *request);
 const struct verb_row *component_verb(uint8_t verb);
 const struct verb_row *component_verb_named(const char *name);
 

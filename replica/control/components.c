@@ -46,25 +46,25 @@ static json_t *json_why(const struct verb_row *verb, enum status status)
 }
 
 static void set_result(json_t *reply, const struct verb_row *verb,
-                       const struct msg_response *answer)
+                       const struct msg_response *response)
 {
     if (verb->counts)
-        json_object_set_new(reply, "number", json_integer(answer->number));
+        json_object_set_new(reply, "number", json_integer(response->number));
     else
-        json_object_set_new(reply, "value", json_text(&answer->text));
+        json_object_set_new(reply, "value", json_text(&response->text));
 }
 
-char *control_component_reply(uint8_t verb, const struct msg_response *answer)
+char *control_component_reply(uint8_t verb, const struct msg_response *response)
 {
     const struct verb_row *row = component_verb(verb);
-    const bool good = status_has_number(answer->status);
-    json_t *json = json_pack("{s:s}", "status", status_name(answer->status));
+    const bool good = status_has_number(response->status);
+    json_t *json = json_pack("{s:s}", "status", status_name(response->status));
     char *text;
 
-    if (good || answer->status == STATUS_DENIED)
-        set_result(json, row, answer);
+    if (good || response->status == STATUS_DENIED)
+        set_result(json, row, response);
     if (!good)
-        json_object_set_new(json, "error", json_why(row, answer->status));
+        json_object_set_new(json, "error", json_why(row, response->status));
     text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;
@@ -101,7 +101,7 @@ static json_t *do_look(const struct control_view *view, const json_t *request)
 {
     const struct verb_row *verb = component_verb_named(wanted_by(request));
     struct control_given given;
-    struct msg_response answer;
+    struct msg_response response;
     struct msg_request ask;
     char error[VERB_ERROR_SIZE];
     json_t *reply;
@@ -112,9 +112,9 @@ static json_t *do_look(const struct control_view *view, const json_t *request)
         !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
         return wrong(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_read(view->core, &ask, &answer);
+    core_read(view->core, &ask, &response);
     reply = json_pack("{s:s%}", "name", ask.name, (size_t)ask.name_len);
-    set_result(reply, verb, &answer);
+    set_result(reply, verb, &response);
     return reply;
 }
 

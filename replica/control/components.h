@@ -9,6 +9,6 @@ struct control_request;
 /* Describe the request with this name in *request. Returns false if no component has such a one. */
 bool control_component_request(const char *name, struct control_request *request);
 /* The reply to a verb that writes; the caller frees it. NULL without memory. */
-char *control_component_reply(uint8_t verb, const struct msg_response *answer);
+char *control_component_reply(uint8_t verb, const struct msg_response *response);
 
 #endif

@@ -152,7 +152,7 @@ struct control_close {
 /* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_component_reply()'s,
  * once the node has one. The texts of *ask are good until this returns. */
 struct control_ask {
-    void (*run)(void *arg, const struct msg_request *ask, unsigned wait_ms);
+    void (*run)(void *arg, const struct msg_request *request, unsigned wait_ms);
     void *arg;
 };
 

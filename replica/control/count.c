@@ -33,11 +33,11 @@ bool control_count_read(const json_t *request, struct control_given *given,
 
 /* ---- what is answered ---- */
 
-static const char *why(const struct msg_response *rep)
+static const char *why(const struct msg_response *response)
 {
-    if (rep->closed)
+    if (response->closed)
         return "nothing was counted: the vote is closed";
-    switch (rep->status) {
+    switch (response->status) {
     case STATUS_UNAVAILABLE:
         return "nothing was counted: the node takes no counts now, and tallyctl status "
                "tells why; ask again";
@@ -52,20 +52,21 @@ static const char *why(const struct msg_response *rep)
     }
 }
 
-size_t control_count_reply(const struct msg_response *rep,
+size_t control_count_reply(const struct msg_response *response,
                            char text[CONTROL_COUNT_REPLY_SIZE])
 {
-    const char *status = status_name(rep->status);
+    const char *status = status_name(response->status);
     int len;
 
-    if (status_has_number(rep->status))
-        len = snprintf(
-            text, CONTROL_COUNT_REPLY_SIZE,
-            "{\"number\":%" PRId64 ",\"total\":%" PRId64 ",\"status\":\"%s\"%s}",
-            rep->number, rep->total, status, rep->repeat ? ",\"repeat\":true" : "");
+    if (status_has_number(response->status))
+        len =
+            snprintf(text, CONTROL_COUNT_REPLY_SIZE,
+                     "{\"number\":%" PRId64 ",\"total\":%" PRId64 ",\"status\":\"%s\"%s}",
+                     response->number, response->total, status,
+                     response->repeat ? ",\"repeat\":true" : "");
     else
         len = snprintf(text, CONTROL_COUNT_REPLY_SIZE,
-                       "{\"status\":\"%s\",\"error\":\"%s\"}", status, why(rep));
+                       "{\"status\":\"%s\",\"error\":\"%s\"}", status, why(response));
     return (size_t)len;
 }
 

@@ -21,7 +21,7 @@ bool control_count_read(const struct json_t *request, struct control_given *give
                         char error[VERB_ERROR_SIZE]);
 
 /* Returns the text's length. */
-size_t control_count_reply(const struct msg_response *rep,
+size_t control_count_reply(const struct msg_response *response,
                            char text[CONTROL_COUNT_REPLY_SIZE]);
 
 #endif

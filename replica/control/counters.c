@@ -73,7 +73,7 @@ static json_t *get_quota(const struct control_view *view, const json_t *request)
 {
     const struct verb_row *verb = &verb_rows[VERB_GET];
     struct control_given given;
-    struct msg_response answer;
+    struct msg_response response;
     struct msg_request ask;
     char error[VERB_ERROR_SIZE];
 
@@ -81,11 +81,11 @@ static json_t *get_quota(const struct control_view *view, const json_t *request)
         !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_read(view->core, &ask, &answer);
-    if (answer.total == 0 && ask.of.len == 0)
+    core_read(view->core, &ask, &response);
+    if (response.total == 0 && ask.of.len == 0)
         return no_such_counter(view, given.given.name.at);
     return json_pack("{s:s, s:I}", "name", given.given.name.at, "total",
-                     (json_int_t)answer.total);
+                     (json_int_t)response.total);
 }
 
 static json_t *do_get(const struct control_view *view, const json_t *request)

@@ -271,9 +271,9 @@ static void move_waits(struct core *core, const struct core *old, struct waits *
         struct wait *wait = &from->list[from->first + i];
 
         wait->place = core_translate_position(core, old, wait->place);
-        if (wait->ask == NULL)
+        if (wait->request == NULL)
             wait->item = core_item_here(core, wait->item);
-        assert(wait->ask != NULL || wait->item != NULL);
+        assert(wait->request != NULL || wait->item != NULL);
         if (to == &core->again && wait->place.stream > 0)
             core->streams.own[wait->place.stream - 1]->again++;
     }

@@ -90,24 +90,24 @@ bool core_add_settling(struct core *core, struct wait *wait)
 
 struct msg_response core_settled(const struct core *core, const struct wait *wait)
 {
-    struct msg_response answer = {.id = wait->asked,
-                                  .status = is_agreed(core, wait->place, core->agreed)
-                                                ? STATUS_FINAL
-                                                : STATUS_PROVISIONAL};
+    struct msg_response response = {.id = wait->asked,
+                                    .status = is_agreed(core, wait->place, core->agreed)
+                                                  ? STATUS_FINAL
+                                                  : STATUS_PROVISIONAL};
 
-    core_asked(core, wait->ask)->settle(core, wait->ask, &answer);
-    return answer;
+    core_asked(core, wait->request)->settle(core, wait->request, &response);
+    return response;
 }
 
 void core_settle(const struct core *core, const struct wait *wait, bool known,
                  core_respond_fn *reply, void *arg)
 {
-    const struct msg_response answer =
+    const struct msg_response response =
         known ? core_settled(core, wait)
               : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 
-    reply(arg, wait->ticket, &answer);
-    free(wait->ask);
+    reply(arg, wait->completion_id, &response);
+    free(wait->request);
 }
 
 /* The oldest question comes first. That is also the order of the log, except for questions that were asked again. */

@@ -192,47 +192,48 @@ static struct msg_response answer_gone(const struct core *core, const struct wai
                : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 }
 
-void core_keep_below(int64_t max, struct msg_response *rep)
+void core_keep_below(int64_t max, struct msg_response *response)
 {
-    if (max > 0 && status_has_number(rep->status) && rep->number > max &&
+    if (max > 0 && status_has_number(response->status) && response->number > max &&
         !MUTANT(pass_max))
-        rep->status = STATUS_DENIED;
+        response->status = STATUS_DENIED;
 }
 
 static void give_count(const struct core *core, const struct wait *wait, bool known,
                        core_respond_fn *reply, void *arg)
 {
-    struct msg_response rep = {.id = wait->asked, .status = STATUS_UNKNOWN};
+    struct msg_response response = {.id = wait->asked, .status = STATUS_UNKNOWN};
     const struct request *request = numbered_request(core, wait);
 
     if (known) {
-        rep.number = wait->number;
-        rep.total = wait->item->total;
-        rep.status = wait->final ? STATUS_FINAL : core_place_status(core, wait->place);
-        rep.repeat = wait->repeat || (request != NULL && request->elsewhere);
+        response.number = wait->number;
+        response.total = wait->item->total;
+        response.status =
+            wait->final ? STATUS_FINAL : core_place_status(core, wait->place);
+        response.repeat = wait->repeat || (request != NULL && request->elsewhere);
     }
     if (known && wait->elsewhere)
-        core_find_vote(core, &wait->id, &rep);
+        core_find_vote(core, &wait->id, &response);
     if (known && request != NULL && request->state == NUMBER_FINAL) {
-        rep.number = request->number;
-        rep.total = core_numbered_total(core, request);
-        rep.status = STATUS_FINAL;
+        response.number = request->number;
+        response.total = core_numbered_total(core, request);
+        response.status = STATUS_FINAL;
     }
-    if (rep.status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
-        rep = (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
+    if (response.status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
+        response = (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
     if (request != NULL && request->state == NUMBER_GONE)
-        rep = answer_gone(core, wait);
+        response = answer_gone(core, wait);
     if (request != NULL && request->elsewhere && is_another(core, request))
-        rep = (struct msg_response){
+        response = (struct msg_response){
             .id = wait->asked, .status = STATUS_ERROR, .repeat = true};
-    core_keep_below(wait->max, &rep);
-    reply(arg, wait->ticket, &rep);
+    core_keep_below(wait->max, &response);
+    reply(arg, wait->completion_id, &response);
 }
 
 static void give(const struct core *core, const struct wait *wait, bool known,
                  core_respond_fn *reply, void *arg)
 {
-    (wait->ask != NULL ? core_settle : give_count)(core, wait, known, reply, arg);
+    (wait->request != NULL ? core_settle : give_count)(core, wait, known, reply, arg);
 }
 
 /* ---- FINAL numbers ---- */
@@ -266,8 +267,8 @@ bool core_add_numbered(struct core *core, struct wait *wait)
 static void give_copied(struct core *core, struct wait *wait, bool copied,
                         core_respond_fn *reply, void *arg)
 {
-    bool waits = copied && (wait->ask != NULL ? core_add_settling(core, wait)
-                                              : core_add_numbered(core, wait));
+    bool waits = copied && (wait->request != NULL ? core_add_settling(core, wait)
+                                                  : core_add_numbered(core, wait));
 
     if (!waits)
         give(core, wait, copied, reply, arg);

@@ -127,20 +127,20 @@ bool core_is_foreign(const struct core *core, const struct id *cluster)
            !id_equal(cluster, &core->config.cluster);
 }
 
-void core_get(const struct core *core, const struct msg_request *req,
-              struct msg_response *rep)
+void core_get(const struct core *core, const struct msg_request *request,
+              struct msg_response *response)
 {
     const struct item *item;
 
-    *rep = (struct msg_response){.id = req->id, .status = STATUS_ERROR};
-    if (!name_valid(req->name, req->name_len))
+    *response = (struct msg_response){.id = request->id, .status = STATUS_ERROR};
+    if (!name_valid(request->name, request->name_len))
         return;
-    rep->status = STATUS_UNAVAILABLE;
+    response->status = STATUS_UNAVAILABLE;
     if (!core_is_open(core))
         return;
-    item = counters_find(core_counters(core), req->name, req->name_len);
-    rep->total = item != NULL ? item->total : 0;
-    rep->status = core_status(core);
+    item = counters_find(core_counters(core), request->name, request->name_len);
+    response->total = item != NULL ? item->total : 0;
+    response->status = core_status(core);
 }
 
 bool core_unwritten_reserve(struct core *core, size_t bytes)

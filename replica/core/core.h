@@ -95,18 +95,20 @@ void core_set_wall(struct core *core, uint64_t wall_ms);
 
 /* True if the verb changes nothing. core_read() answers such a question at once. */
 bool core_is_read_only(uint8_t verb);
-void core_read(const struct core *core, const struct msg_request *ask,
-               struct msg_response *answer);
+void core_read(const struct core *core, const struct msg_request *request,
+               struct msg_response *response);
 /* Ask a verb that writes. block/component.h explains the verdicts.
  * ticket: any number of the caller's; it comes back with a later answer.
  * room:   the bytes that the log can take now. With 0, a repeat gets its answer, and a new question STATUS_UNAVAILABLE. */
-enum core_verdict core_submit(struct core *core, const struct msg_request *ask,
-                              uint64_t ticket, size_t room, struct msg_response *answer);
+enum core_verdict core_submit(struct core *core, const struct msg_request *request,
+                              uint64_t completion_id, size_t room,
+                              struct msg_response *response);
 /* The same two for counters alone. */
-void core_get(const struct core *core, const struct msg_request *req,
-              struct msg_response *rep);
-enum core_verdict core_count(struct core *core, const struct msg_request *req,
-                             uint64_t ticket, size_t room, struct msg_response *rep);
+void core_get(const struct core *core, const struct msg_request *request,
+              struct msg_response *response);
+enum core_verdict core_count(struct core *core, const struct msg_request *request,
+                             uint64_t completion_id, size_t room,
+                             struct msg_response *response);
 /* Load the counters of these ops into the processor's cache, since they will be asked for. At most COUNTERS_FETCH ops. */
 void core_fetch(const struct core *core, const struct op *ops, size_t count);
 /* STATUS_FINAL as long as this node has never had a peer, since its order of counts is then the only one. Else STATUS_PROVISIONAL. */
@@ -158,7 +160,8 @@ bool core_unwritten(const struct core *core);
 
 /* ---- 3. and 4. answers ---- */
 
-typedef void core_respond_fn(void *arg, uint64_t ticket, const struct msg_response *rep);
+typedef void core_respond_fn(void *arg, uint64_t completion_id,
+                             const struct msg_response *response);
 /* All unwritten blocks are durable now. Apply them, and call reply() for each question that waited only for that.
  * Errors: ERR_MEMORY  the process has to stop, and recover */
 enum err core_written(struct core *core, core_respond_fn *respond, void *arg);

@@ -25,33 +25,35 @@ static bool find_heard(const struct core *core, const struct position *heard,
 /* Can it be told that a request which was first asked after `heard`, and whose id is not remembered, was never
  * counted? Not where the memory does not reach back so far, nor where this log does not hold
  * that position: then it was wiped or restored, and may have forgotten the count. Voters are never forgotten. */
-static bool memory_reaches(const struct core *core, const struct msg_request *req)
+static bool memory_reaches(const struct core *core, const struct msg_request *request)
 {
     struct own_position place;
 
     if (MUTANT(ignore_heard))
         return true;
-    return find_heard(core, &req->heard, &place) &&
-           (req->votes || !own_position_before(place, requests_reach(core->requests)));
+    return find_heard(core, &request->heard, &place) &&
+           (request->votes ||
+            !own_position_before(place, requests_reach(core->requests)));
 }
 
 /* True if another request was counted under this id. A request that is sent again may meet its own count, which then stands
  * behind what the worker had heard of when it first asked. */
 static bool is_repeat(const struct core *core, const struct request *known,
-                      const struct msg_request *req)
+                      const struct msg_request *request)
 {
     struct own_position heard;
 
-    return !req->resent || (find_heard(core, &req->heard, &heard) &&
-                            !own_position_before(heard, known->place));
+    return !request->resent || (find_heard(core, &request->heard, &heard) &&
+                                !own_position_before(heard, known->place));
 }
 
 /* A voter may ask for another candidate, and is counted for the first one. */
-static bool is_same(const struct request *known, const struct msg_request *req)
+static bool is_same(const struct request *known, const struct msg_request *request)
 {
-    return req->votes ||
-           (known->value == req->amount && known->item->key_len == req->name_len &&
-            memcmp(known->item->key, req->name, req->name_len) == 0);
+    return request->votes ||
+           (known->value == request->amount &&
+            known->item->key_len == request->name_len &&
+            memcmp(known->item->key, request->name, request->name_len) == 0);
 }
 
 struct own_position core_gathering_place(const struct core *core)
@@ -63,26 +65,27 @@ struct own_position core_gathering_place(const struct core *core)
 }
 
 /* How it waits for a FINAL number: as the request says, or this node. */
-static void set_number_wait(const struct core *core, const struct msg_request *req,
+static void set_number_wait(const struct core *core, const struct msg_request *request,
                             struct wait *wait)
 {
     wait->number_ms =
-        req->waits && !MUTANT(wait_alike) ? req->wait_ms : core_number_wait(core);
+        request->waits && !MUTANT(wait_alike) ? request->wait_ms : core_number_wait(core);
     wait->late_fails =
-        req->late_fails || (core_late_fails(core) && !req->late_provisional);
+        request->late_fails || (core_late_fails(core) && !request->late_provisional);
 }
 
-static enum core_verdict refuse(struct msg_response *rep, enum status status)
+static enum core_verdict refuse(struct msg_response *response, enum status status)
 {
-    rep->status = status;
+    response->status = status;
     return CORE_RESPONDED;
 }
 
 static enum core_verdict repeat_known(const struct core *core,
                                       const struct request *first,
-                                      const struct wait *wait, struct msg_response *rep)
+                                      const struct wait *wait,
+                                      struct msg_response *response)
 {
-    *rep = core_known_answer(core, first, wait);
+    *response = core_known_answer(core, first, wait);
     return CORE_RESPONDED;
 }
 
@@ -97,61 +100,62 @@ static const struct request *first_of(const struct core *core,
 }
 
 static enum core_verdict repeat(struct core *core, const struct request *known,
-                                const struct msg_request *req, uint64_t ticket,
-                                struct msg_response *rep)
+                                const struct msg_request *request, uint64_t completion_id,
+                                struct msg_response *response)
 {
     const struct request *first = first_of(core, known);
-    struct wait wait = {.ticket = ticket,
+    struct wait wait = {.completion_id = completion_id,
                         .item = known->item,
-                        .asked = req->id,
+                        .asked = request->id,
                         .id = known->id,
                         .number = known->number,
-                        .max = req->max,
+                        .max = request->max,
                         .place = known->place,
                         .again = true,
-                        .repeat = is_repeat(core, known, req),
+                        .repeat = is_repeat(core, known, request),
                         .final = known->state == NUMBER_FINAL};
 
-    set_number_wait(core, req, &wait);
-    rep->repeat = wait.repeat || known->elsewhere;
+    set_number_wait(core, request, &wait);
+    response->repeat = wait.repeat || known->elsewhere;
     /* Of a count whose block is not here yet, etcd may have told that it was another one. */
-    if (first == known && known->other ? is_same(known, req) : !is_same(first, req))
-        return refuse(rep, STATUS_ERROR);
+    if (first == known && known->other ? is_same(known, request)
+                                       : !is_same(first, request))
+        return refuse(response, STATUS_ERROR);
     if (known->state == NUMBER_GONE && first != known)
-        return repeat_known(core, first, &wait, rep);
+        return repeat_known(core, first, &wait, response);
     if (known->state == NUMBER_GONE)
-        return refuse(rep, STATUS_UNKNOWN); /* Also if it is forgotten meanwhile. */
+        return refuse(response, STATUS_UNKNOWN); /* Also if it is forgotten meanwhile. */
     if (own_position_before(core_last_position(core), known->place) &&
         !MUTANT(answer_unsynced))
         return waits_add(&core->unwritten_waits, &wait)
                    ? CORE_WAITS
-                   : refuse(rep, STATUS_UNKNOWN); /* It may yet be counted. */
+                   : refuse(response, STATUS_UNKNOWN); /* It may yet be counted. */
     if (!core_is_copied(core, known->place))
-        return core_add_wait(core, &wait) ? CORE_WAITS : refuse(rep, STATUS_UNKNOWN);
+        return core_add_wait(core, &wait) ? CORE_WAITS : refuse(response, STATUS_UNKNOWN);
     if (core_add_numbered(core, &wait))
         return CORE_WAITS;
     if (known->state != NUMBER_FINAL && core_takes_final_only(core, &wait) &&
         core_place_status(core, known->place) == STATUS_PROVISIONAL)
-        return refuse(rep, STATUS_UNKNOWN);
-    rep->number = known->number;
-    rep->total = known->state == NUMBER_FINAL ? core_numbered_total(core, known)
-                                              : known->item->total;
-    return refuse(rep, known->state == NUMBER_FINAL
-                           ? STATUS_FINAL
-                           : core_place_status(core, known->place));
+        return refuse(response, STATUS_UNKNOWN);
+    response->number = known->number;
+    response->total = known->state == NUMBER_FINAL ? core_numbered_total(core, known)
+                                                   : known->item->total;
+    return refuse(response, known->state == NUMBER_FINAL
+                                ? STATUS_FINAL
+                                : core_place_status(core, known->place));
 }
 
 /* Of a voter who was counted at another node, or long ago. The number that he got may still be on its way here. */
 static enum core_verdict repeat_vote(struct core *core, struct wait *wait,
-                                     struct msg_response *rep)
+                                     struct msg_response *response)
 {
     wait->again = wait->repeat = wait->elsewhere = true;
-    wait->number = rep->number; /* The vote may be forgotten meanwhile. */
-    if (rep->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
+    wait->number = response->number; /* The vote may be forgotten meanwhile. */
+    if (response->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
         return CORE_WAITS;
-    if (rep->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
-        *rep = (struct msg_response){
-            .id = rep->id, .status = STATUS_UNKNOWN, .repeat = true};
+    if (response->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
+        *response = (struct msg_response){
+            .id = response->id, .status = STATUS_UNKNOWN, .repeat = true};
     return CORE_RESPONDED;
 }
 
@@ -231,51 +235,54 @@ bool core_fits(const struct core *core, size_t ops, size_t room)
 }
 
 /* Would the total pass what the request says? *rep has it. */
-static bool passes(const struct core *core, const struct msg_request *req,
-                   struct msg_response *rep)
+static bool passes(const struct core *core, const struct msg_request *request,
+                   struct msg_response *response)
 {
-    if (req->max <= 0)
+    if (request->max <= 0)
         return false;
-    rep->total = counters_admitted(core_counters(core), req->name, req->name_len);
-    rep->number = rep->total;
-    return rep->total > req->max - req->amount && !MUTANT(pass_max);
+    response->total =
+        counters_admitted(core_counters(core), request->name, request->name_len);
+    response->number = response->total;
+    return response->total > request->max - request->amount && !MUTANT(pass_max);
 }
 
 /* The request is new. */
-static enum core_verdict count_new(struct core *core, const struct msg_request *req,
+static enum core_verdict count_new(struct core *core, const struct msg_request *request,
                                    struct wait *wait, size_t room,
-                                   struct msg_response *rep)
+                                   struct msg_response *response)
 {
-    const size_t ids = req->shared || req->votes ? core_ids_of(core, &wait->id) : 0;
+    const size_t ids =
+        request->shared || request->votes ? core_ids_of(core, &wait->id) : 0;
     const bool shared = ids > 0 && core_epoch(core) > 0;
     struct op op = {.component = COMPONENT_COUNTER,
-                    .kind = req->votes ? OP_VOTE
-                            : shared   ? OP_ADD_SHARED
-                                       : OP_ADD,
-                    .key = req->name,
-                    .key_len = req->name_len,
-                    .text = req->tag,
-                    .text_len = req->tag_len,
+                    .kind = request->votes ? OP_VOTE
+                            : shared       ? OP_ADD_SHARED
+                                           : OP_ADD,
+                    .key = request->name,
+                    .key_len = request->name_len,
+                    .text = request->tag,
+                    .text_len = request->tag_len,
                     .id = wait->id,
-                    .value = req->amount,
+                    .value = request->amount,
                     .epoch = core_epoch(core),
                     .format = BLOCK_FORMAT};
     struct item *item;
     enum status status;
 
-    if (passes(core, req, rep))
-        return refuse(rep, STATUS_DENIED);
+    if (passes(core, request, response))
+        return refuse(response, STATUS_DENIED);
     /* A block also needs room for this node's copy of the secret that hides its voters. */
-    if (!core_fits(core, req->votes ? 2 : 1, room) ||
+    if (!core_fits(core, request->votes ? 2 : 1, room) ||
         (shared && core->gathered_shared + ids > FINAL_IDS) ||
         core->unwritten + core->fresh.count >= CORE_UNWRITTEN_MAX)
-        return core->unwritten > 0 ? CORE_SEAL_FIRST : refuse(rep, STATUS_UNAVAILABLE);
+        return core->unwritten > 0 ? CORE_SEAL_FIRST
+                                   : refuse(response, STATUS_UNAVAILABLE);
     if (!waits_add(&core->unwritten_waits, wait))
-        return refuse(rep, STATUS_UNAVAILABLE);
+        return refuse(response, STATUS_UNAVAILABLE);
     status = counters_admit(core_counters(core), &op, &item);
     if (status != STATUS_FINAL) {
         waits_drop_last(&core->unwritten_waits);
-        return refuse(rep, status);
+        return refuse(response, status);
     }
     op.before = item->total + (MUTANT(number_of_durable) ? 0 : item->reserved - op.value);
     core_remember(core, &op, item, wait->place);
@@ -287,56 +294,59 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
     return CORE_WAITS;
 }
 
-static enum core_verdict count(struct core *core, const struct msg_request *req,
-                               uint64_t ticket, size_t room, struct msg_response *rep)
+static enum core_verdict count(struct core *core, const struct msg_request *request,
+                               uint64_t completion_id, size_t room,
+                               struct msg_response *response)
 {
-    struct wait wait = {.ticket = ticket,
-                        .asked = req->id,
-                        .id = req->id,
-                        .max = req->max,
+    struct wait wait = {.completion_id = completion_id,
+                        .asked = request->id,
+                        .id = request->id,
+                        .max = request->max,
                         .place = core_gathering_place(core)};
     const struct request *known, *first;
 
-    *rep = (struct msg_response){.id = req->id};
-    set_number_wait(core, req, &wait);
-    if ((req->votes && !core_may_vote(core)) || !core_find_asked(core, req, &wait.id))
-        return refuse(rep, STATUS_UNAVAILABLE);
+    *response = (struct msg_response){.id = request->id};
+    set_number_wait(core, request, &wait);
+    if ((request->votes && !core_may_vote(core)) ||
+        !core_find_asked(core, request, &wait.id))
+        return refuse(response, STATUS_UNAVAILABLE);
     known = requests_find(core->requests, &wait.id);
     if (known != NULL && MUTANT(count_again) &&
         own_position_before(core_last_position(core), known->place))
         known = NULL;
     if (known != NULL)
-        return repeat(core, known, req, ticket, rep);
+        return repeat(core, known, request, completion_id, response);
     if (!core_is_open(core))
-        return refuse(rep, STATUS_UNAVAILABLE);
-    if (req->votes)
-        wait.item = core_find_vote(core, &wait.id, rep);
+        return refuse(response, STATUS_UNAVAILABLE);
+    if (request->votes)
+        wait.item = core_find_vote(core, &wait.id, response);
     if (wait.item != NULL)
-        return repeat_vote(core, &wait, rep);
-    first = req->shared && !req->votes && !MUTANT(forget_known)
+        return repeat_vote(core, &wait, response);
+    first = request->shared && !request->votes && !MUTANT(forget_known)
                 ? shared_requests_first(core->known, &wait.id)
                 : NULL;
-    if (first != NULL && !first->elsewhere && !is_same(first, req))
-        return refuse(rep, STATUS_ERROR);
+    if (first != NULL && !first->elsewhere && !is_same(first, request))
+        return refuse(response, STATUS_ERROR);
     if (first != NULL && !is_open(core, first))
-        return repeat_known(core, first, &wait, rep);
-    rep->closed = req->votes && core_vote_is_over(core, &wait.id);
-    if (rep->closed)
-        return refuse(rep, STATUS_DENIED);
-    if (!memory_reaches(core, req))
-        return refuse(rep, STATUS_UNKNOWN);
+        return repeat_known(core, first, &wait, response);
+    response->closed = request->votes && core_vote_is_over(core, &wait.id);
+    if (response->closed)
+        return refuse(response, STATUS_DENIED);
+    if (!memory_reaches(core, request))
+        return refuse(response, STATUS_UNKNOWN);
     if (!core_copies_to_be_had(core))
-        return refuse(rep, STATUS_UNAVAILABLE);
-    return count_new(core, req, &wait, room, rep);
+        return refuse(response, STATUS_UNAVAILABLE);
+    return count_new(core, request, &wait, room, response);
 }
 
-enum core_verdict core_count(struct core *core, const struct msg_request *req,
-                             uint64_t ticket, size_t room, struct msg_response *rep)
+enum core_verdict core_count(struct core *core, const struct msg_request *request,
+                             uint64_t completion_id, size_t room,
+                             struct msg_response *response)
 {
-    const enum core_verdict verdict = count(core, req, ticket, room, rep);
+    const enum core_verdict verdict = count(core, request, completion_id, room, response);
 
     if (verdict == CORE_RESPONDED)
-        core_keep_below(req->max, rep);
+        core_keep_below(request->max, response);
     return verdict;
 }
 

@@ -11,63 +11,66 @@ bool core_is_read_only(uint8_t verb)
     return row != NULL && !row->writes;
 }
 
-void core_read(const struct core *core, const struct msg_request *ask,
-               struct msg_response *answer)
+void core_read(const struct core *core, const struct msg_request *request,
+               struct msg_response *response)
 {
-    core_asked(core, ask)->read(core, ask, answer);
+    core_asked(core, request)->read(core, request, response);
 }
 
-enum core_verdict core_submit(struct core *core, const struct msg_request *ask,
-                              uint64_t ticket, size_t room, struct msg_response *answer)
+enum core_verdict core_submit(struct core *core, const struct msg_request *request,
+                              uint64_t completion_id, size_t room,
+                              struct msg_response *response)
 {
-    const struct component *component = core_asked(core, ask);
+    const struct component *component = core_asked(core, request);
 
     if (component != NULL && (component->reads == 0 || core_may_write(core, component)))
-        return component->submit(core, ask, ticket, room, answer);
-    *answer = (struct msg_response){
-        .id = ask->id, .status = component != NULL ? STATUS_UNAVAILABLE : STATUS_ERROR};
+        return component->submit(core, request, completion_id, room, response);
+    *response = (struct msg_response){.id = request->id,
+                                      .status = component != NULL ? STATUS_UNAVAILABLE
+                                                                  : STATUS_ERROR};
     return CORE_RESPONDED;
 }
 
-enum core_verdict core_await(struct core *core, const struct msg_request *ask,
-                             uint64_t ticket, struct msg_response *answer)
+enum core_verdict core_await(struct core *core, const struct msg_request *request,
+                             uint64_t completion_id, struct msg_response *response)
 {
-    const struct wait wait = {.ticket = ticket,
-                              .asked = ask->id,
+    const struct wait wait = {.completion_id = completion_id,
+                              .asked = request->id,
                               .place = core_gathering_place(core),
-                              .ask = msg_copy_request(ask)};
+                              .request = msg_copy_request(request)};
 
-    if (wait.ask != NULL && waits_add(&core->unwritten_waits, &wait)) {
+    if (wait.request != NULL && waits_add(&core->unwritten_waits, &wait)) {
         core->unwritten++;
         return CORE_WAITS;
     }
-    free(wait.ask);
+    free(wait.request);
     /* It will be written all the same. */
-    *answer = (struct msg_response){.id = ask->id, .status = STATUS_UNKNOWN};
+    *response = (struct msg_response){.id = request->id, .status = STATUS_UNKNOWN};
     return CORE_RESPONDED;
 }
 
-enum core_verdict core_await_again(struct core *core, const struct msg_request *ask,
-                                   uint64_t ticket, const struct position *at,
-                                   struct msg_response *answer)
+enum core_verdict core_await_again(struct core *core, const struct msg_request *request,
+                                   uint64_t completion_id, const struct position *at,
+                                   struct msg_response *response)
 {
     const struct stream *stream = streams_find(&core->streams, &at->stream);
     /* Of what was asked at another node, nobody says here who holds it. */
     const struct own_position place = {
         stream != NULL && stream->own > 0 ? stream->own : UINT64_MAX, at->number};
-    struct wait wait = {.ticket = ticket, .asked = ask->id, .place = place};
+    struct wait wait = {
+        .completion_id = completion_id, .asked = request->id, .place = place};
 
     const bool here = place.stream != UINT64_MAX,
                copied = !here || core_is_copied(core, place);
 
-    wait.ask = msg_copy_request(ask);
+    wait.request = msg_copy_request(request);
     wait.again = !copied;
-    if (wait.ask != NULL && here &&
+    if (wait.request != NULL && here &&
         (copied ? core_add_settling(core, &wait) : core_add_wait(core, &wait)))
         return CORE_WAITS;
-    *answer = wait.ask != NULL && copied
-                  ? core_settled(core, &wait)
-                  : (struct msg_response){.id = ask->id, .status = STATUS_UNKNOWN};
-    free(wait.ask);
+    *response = wait.request != NULL && copied
+                    ? core_settled(core, &wait)
+                    : (struct msg_response){.id = request->id, .status = STATUS_UNKNOWN};
+    free(wait.request);
     return CORE_RESPONDED;
 }

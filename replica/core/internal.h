@@ -83,14 +83,14 @@ size_t core_gathered_ids(const struct core *core);
 /* True if there is room for so many ops more in a block that may have `room` bytes. */
 bool core_fits(const struct core *core, size_t ops, size_t room);
 /* For a component's ask(), which has gathered what is to be durable before settle() answers. */
-enum core_verdict core_await(struct core *core, const struct msg_request *ask,
-                             uint64_t ticket, struct msg_response *answer);
+enum core_verdict core_await(struct core *core, const struct msg_request *request,
+                             uint64_t completion_id, struct msg_response *response);
 /* Is every member there, and lacks nothing that this node holds? Then nobody gets anything older than that later. */
 bool core_all_alike(const struct core *core);
 /* For a question that comes again: what it wrote stands in this block. */
-enum core_verdict core_await_again(struct core *core, const struct msg_request *ask,
-                                   uint64_t ticket, const struct position *at,
-                                   struct msg_response *answer);
+enum core_verdict core_await_again(struct core *core, const struct msg_request *request,
+                                   uint64_t completion_id, const struct position *at,
+                                   struct msg_response *response);
 /* True if all blocks of this node's own are durable, and applied, and nothing is gathered. Those of others need not be durable. */
 bool core_own_are_written(const struct core *core);
 

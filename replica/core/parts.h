@@ -183,11 +183,11 @@ enum err core_apply_record(struct core *core, const uint8_t *bytes, size_t len);
 
 /* Which component answers the question. NULL: none has its verb. */
 static inline const struct component *core_asked(const struct core *core,
-                                                 const struct msg_request *ask)
+                                                 const struct msg_request *request)
 {
-    if (ask->verb == VERB_COUNT && ask->of.len == 0 && ask->for_ms == 0)
+    if (request->verb == VERB_COUNT && request->of.len == 0 && request->for_ms == 0)
         return &counters_component;
-    return component_for_request(core, ask);
+    return component_for_request(core, request);
 }
 
 /* What was asked of another component than counters has written what is durable here, and on as many nodes as are wanted. False:
@@ -214,7 +214,7 @@ struct msg_response core_known_answer(const struct core *core,
                                       const struct wait *wait);
 /* Others may have counted at the same time, and etcd put them first. Then the count stays, but its caller hears that there are `max`
  * already. */
-void core_keep_below(int64_t max, struct msg_response *rep);
+void core_keep_below(int64_t max, struct msg_response *response);
 /* The count is durable, and waits for its FINAL number. False if none is to come soon. */
 bool core_add_numbered(struct core *core, struct wait *wait);
 /* What is durable here waits for copies. False without memory, or where too many wait. */

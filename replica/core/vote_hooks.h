@@ -6,7 +6,7 @@
 
 /* Write the id under which the request, or its voter, is known here, whichever of its spellings had been given; or under
  * which it is to be known, if it is new. False: it votes, but this node has no secret yet, and another one is to give it one. */
-bool core_find_asked(struct core *core, const struct msg_request *req, struct id *id);
+bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id);
 /* An op of a block that is about votes was applied to its counter. False without memory. */
 bool core_apply_vote(struct core *core, const struct op *op, const struct origin *from);
 /* True if the vote of this voter is closed. */
@@ -18,7 +18,7 @@ bool core_may_vote(const struct core *core);
 /* The answer to a voter who was counted before this node began to remember, or at another node; and the counter. NULL: he was
  * not. */
 const struct item *core_find_vote(const struct core *core, const struct id *voter,
-                                  struct msg_response *rep);
+                                  struct msg_response *response);
 /* True if the node that counted him may still get a number for him. */
 bool core_awaits_vote(const struct core *core, const struct id *voter);
 /* The total that goes with the request's FINAL number. A voter may have been counted on another counter first; if its vote is not

@@ -136,10 +136,10 @@ static size_t count_room(const struct node *node)
     return core_joins(node->core) ? 0 : wal_room(node->wal);
 }
 
-enum err node_count(struct node *node, const struct msg_request *req, uint64_t ticket,
-                    struct node_time now)
+enum err node_count(struct node *node, const struct msg_request *request,
+                    uint64_t completion_id, struct node_time now)
 {
-    struct msg_response rep;
+    struct msg_response response;
     enum core_verdict verdict;
     enum err err = log_member(node);
 
@@ -147,23 +147,25 @@ enum err node_count(struct node *node, const struct msg_request *req, uint64_t t
         return err;
     core_time(node->core, now.mono_ms);
     core_set_wall(node->core, now.wall_ms);
-    verdict = core_submit(node->core, req, ticket, count_room(node), &rep);
+    verdict =
+        core_submit(node->core, request, completion_id, count_room(node), &response);
     if (verdict == CORE_SEAL_FIRST) {
         err = node_commit(node, now);
         if (err != ERR_OK)
             return err;
-        verdict = core_submit(node->core, req, ticket, count_room(node), &rep);
+        verdict =
+            core_submit(node->core, request, completion_id, count_room(node), &response);
         assert(verdict != CORE_SEAL_FIRST);
     }
     if (verdict == CORE_RESPONDED)
-        node->config.reply(node->config.reply_arg, ticket, &rep);
+        node->config.reply(node->config.reply_arg, completion_id, &response);
     return ERR_OK;
 }
 
-void node_get(const struct node *node, const struct msg_request *req,
-              struct msg_response *rep)
+void node_get(const struct node *node, const struct msg_request *request,
+              struct msg_response *response)
 {
-    core_read(node->core, req, rep);
+    core_read(node->core, request, response);
 }
 
 /* Whether so many records of so many bytes in all can go into the log, and what is gathered still behind them: that was

@@ -70,15 +70,15 @@ void node_set_format(struct node *node, uint8_t format);
 
 /* One count; its answer comes through reply(), at once or out of node_commit(). May commit what was gathered
  * before. Errors: as node_commit(). */
-enum err node_count(struct node *node, const struct msg_request *req, uint64_t ticket,
-                    struct node_time now);
+enum err node_count(struct node *node, const struct msg_request *request,
+                    uint64_t completion_id, struct node_time now);
 /* As core_close() and core_retire(), durable when they return. *changed: it was not so already. Commits what was gathered before. Errors: as node_commit(). */
 enum err node_end_vote(struct node *node, const struct core_closing *wanted,
                        struct node_time now, enum status *status, bool *changed);
 enum err node_retire(struct node *node, const struct core_retirement *wanted,
                      struct node_time now, enum status *status);
-void node_get(const struct node *node, const struct msg_request *req,
-              struct msg_response *rep);
+void node_get(const struct node *node, const struct msg_request *request,
+              struct msg_response *response);
 
 /* As core_etcd_request(): true if there is something to ask etcd. To be called after each commit, and at core_etcd_request_due(). */
 bool node_submit(struct node *node, struct node_time now, struct kv_request *request);

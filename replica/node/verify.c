@@ -334,13 +334,13 @@ static void misnumber(struct verify *v, const struct block *block, const struct 
 
 static void check_number(struct verify *v, const struct block *block, const struct op *op)
 {
-    struct msg_request req = {.name_len = op->key_len};
-    struct msg_response rep;
+    struct msg_request request = {.name_len = op->key_len};
+    struct msg_response response;
 
-    memcpy(req.name, op->key, op->key_len);
-    core_get(v->core, &req, &rep);
-    if (rep.total != op->before)
-        misnumber(v, block, op, rep.total);
+    memcpy(request.name, op->key, op->key_len);
+    core_get(v->core, &request, &response);
+    if (response.total != op->before)
+        misnumber(v, block, op, response.total);
 }
 
 /* The first ops of the next counters' groups, at most COUNTERS_FETCH. *group: the last one's key, NULL before the first. */

@@ -5,10 +5,10 @@ uint64_t completion_to_id(struct completion *completion)
     return (uint64_t)(uintptr_t)completion;
 }
 
-void completion_deliver(void *arg, uint64_t number, const struct msg_response *rep)
+void completion_deliver(void *arg, uint64_t number, const struct msg_response *response)
 {
     struct completion *completion = (struct completion *)(uintptr_t)number;
 
     (void)arg;
-    completion->complete(completion, rep);
+    completion->complete(completion, response);
 }

@@ -108,7 +108,7 @@ static struct outbox *find_outbox(struct pending *q, uint64_t worker)
     i = (unsigned)(box - q->outboxes);
     box->worker = worker;
     box->answers = writer_of(q->bytes[i] + HEAD_BYTES, OUTBOX_BYTES - HEAD_BYTES);
-    msg_begin(&box->answers, MSG_ANSWER);
+    msg_begin(&box->answers, MSG_RESPONSE);
     return box;
 }
 
@@ -116,13 +116,13 @@ static void answer(struct pending *q, uint64_t worker, uint64_t number,
                    const struct msg_response *given)
 {
     struct outbox *box = find_outbox(q, worker);
-    struct msg_response answer = *given;
+    struct msg_response response = *given;
 
-    answer.correlation_id = number;
-    msg_put_response(&box->answers, &answer);
+    response.correlation_id = number;
+    msg_put_response(&box->answers, &response);
     box->items++;
     if (box->items == MSG_ITEMS_MAX ||
-        box->answers.size - box->answers.len < MSG_ANSWER_SIZE + TEXT_MAX_BYTES)
+        box->answers.size - box->answers.len < MSG_RESPONSE_SIZE + TEXT_MAX_BYTES)
         send_outbox(q, box);
 }
 
@@ -142,27 +142,28 @@ static void answered(struct completion *ticket, const struct msg_response *given
 /* ---- questions ---- */
 
 /* False if only a later version knows the verb, or an option that is given. */
-static bool is_known(const struct msg_request *ask)
+static bool is_known(const struct msg_request *request)
 {
-    const bool of_notes = ask->compares || ask->text.len > 0 || ask->old.len > 0;
+    const bool of_notes =
+        request->compares || request->text.len > 0 || request->old.len > 0;
 
-    if (ask->held)
+    if (request->held)
         return false;
-    if (ask->verb == VERB_COUNT)
+    if (request->verb == VERB_COUNT)
         return !of_notes;
-    if (ask->verb == VERB_GET)
-        return !of_notes && ask->for_ms == 0 && ask->max == 0;
-    return component_by_verb(ask->verb) != NULL;
+    if (request->verb == VERB_GET)
+        return !of_notes && request->for_ms == 0 && request->max == 0;
+    return component_by_verb(request->verb) != NULL;
 }
 
 /* NULL if it is asked for the first time, or was answered. */
 static struct pending_request *find_open(const struct pending *q,
-                                         const struct msg_request *ask)
+                                         const struct msg_request *request)
 {
     struct pending_request *question = NULL;
 
-    if (ask->resent)
-        HASH_FIND(hh, q->open, &ask->correlation_id, sizeof ask->correlation_id,
+    if (request->resent)
+        HASH_FIND(hh, q->open, &request->correlation_id, sizeof request->correlation_id,
                   question);
     return question;
 }
@@ -185,19 +186,20 @@ static struct pending_request *question_new(struct pending *q, uint64_t worker,
 }
 
 /* False: the node wants no more now. */
-static bool take_new(struct pending *q, uint64_t worker, const struct msg_request *ask,
-                     enum err *err)
+static bool take_new(struct pending *q, uint64_t worker,
+                     const struct msg_request *request, enum err *err)
 {
     struct pending_request *question;
 
-    if (!is_known(ask)) {
-        answer(q, worker, ask->correlation_id,
-               &(struct msg_response){.id = ask->id, .status = STATUS_ERROR});
+    if (!is_known(request)) {
+        answer(q, worker, request->correlation_id,
+               &(struct msg_response){.id = request->id, .status = STATUS_ERROR});
         return true;
     }
-    question = question_new(q, worker, ask->correlation_id);
+    question = question_new(q, worker, request->correlation_id);
     if (question != NULL)
-        return q->config.submit(q->config.arg, ask, completion_to_id(&question->ticket));
+        return q->config.submit(q->config.arg, request,
+                                completion_to_id(&question->ticket));
     *err = ERR_MEMORY;
     return false;
 }
@@ -206,18 +208,18 @@ enum err pending_receive(struct pending *q, uint64_t worker, struct reader *r,
                          unsigned items)
 {
     enum err err = ERR_OK;
-    struct msg_request ask;
+    struct msg_request request;
 
     for (unsigned i = 0; i < items; i++) {
         struct pending_request *question;
 
-        err = msg_read_request(r, &ask);
+        err = msg_read_request(r, &request);
         if (err != ERR_OK)
             return err;
-        question = find_open(q, &ask);
+        question = find_open(q, &request);
         if (question != NULL)
             question->worker = worker;
-        else if (!take_new(q, worker, &ask, &err))
+        else if (!take_new(q, worker, &request, &err))
             return err;
     }
     return reader_done(r) ? ERR_OK : ERR_MALFORMED;

@@ -16,7 +16,7 @@ struct pending;
 struct pending_config {
     /* Ask the node, and give the answer to completion_deliver() with this ticket: from within, or later. The texts of *ask are good
      * until this returns. False: ask no more now. */
-    bool (*submit)(void *arg, const struct msg_request *ask, uint64_t ticket);
+    bool (*submit)(void *arg, const struct msg_request *request, uint64_t completion_id);
     /* Where the log stands: as node_position(). */
     struct position (*position)(void *arg);
     /* The worker may have gone. */

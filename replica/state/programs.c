@@ -23,7 +23,7 @@ struct waiting {
     uint64_t due_ms;
     bool asked; /* of the node */
     uint8_t verb;
-    struct msg_request *ask; /* NULL: the node has it */
+    struct msg_request *request; /* NULL: the node has it */
     struct waiting *prev, *next;
 };
 
@@ -47,9 +47,9 @@ struct programs {
 /* ---- answers ---- */
 
 static void tell_of_component(struct programs *p, uint64_t guest, uint8_t verb,
-                              const struct msg_response *answer)
+                              const struct msg_response *response)
 {
-    char *text = control_component_reply(verb, answer);
+    char *text = control_component_reply(verb, response);
 
     if (text != NULL)
         door_send(p->door, guest, text, strlen(text));
@@ -59,16 +59,16 @@ static void tell_of_component(struct programs *p, uint64_t guest, uint8_t verb,
 }
 
 static void tell(struct programs *p, uint64_t guest, uint8_t verb,
-                 const struct msg_response *answer)
+                 const struct msg_response *response)
 {
     char text[CONTROL_COUNT_REPLY_SIZE];
 
     if (p->door == NULL || guest == 0)
         return;
     if (verb == VERB_COUNT)
-        door_send(p->door, guest, text, control_count_reply(answer, text));
+        door_send(p->door, guest, text, control_count_reply(response, text));
     else
-        tell_of_component(p, guest, verb, answer);
+        tell_of_component(p, guest, verb, response);
 }
 
 static void tell_status(struct programs *p, uint64_t guest, uint8_t verb,
@@ -86,17 +86,17 @@ static void forget(struct waiting *w)
     else
         DL_DELETE(p->kept, w);
     p->count--;
-    free(w->ask);
+    free(w->request);
     free(w);
     if (p->door == NULL && p->count == 0)
         free(p);
 }
 
-static void answered(struct completion *ticket, const struct msg_response *rep)
+static void answered(struct completion *ticket, const struct msg_response *response)
 {
     struct waiting *w = (struct waiting *)ticket;
 
-    tell(w->programs, w->guest, w->verb, rep);
+    tell(w->programs, w->guest, w->verb, response);
     forget(w);
 }
 
@@ -104,28 +104,29 @@ static void answered(struct completion *ticket, const struct msg_response *rep)
 
 /* A number that does not become FINAL in time is to be told as it is, before the program is told that nothing is known. */
 static void limit_number_wait(const struct waiting *w, struct node_time now,
-                              struct msg_request *req)
+                              struct msg_request *request)
 {
     uint64_t left = w->due_ms > now.mono_ms ? w->due_ms - now.mono_ms : 0,
              most = left / 4 * 3;
 
     if (core_number_wait(node_core(w->programs->node)) <= most)
         return;
-    req->waits = true;
-    req->wait_ms = (uint32_t)most;
+    request->waits = true;
+    request->wait_ms = (uint32_t)most;
 }
 
 /* It has heard of all that the node holds now: a program remembers nothing between two requests. */
 static enum err ask(struct waiting *w, struct node_time now)
 {
     struct programs *p = w->programs;
-    struct msg_request *asked = w->ask; /* w may be gone before node_count() returns */
+    struct msg_request *asked =
+        w->request; /* w may be gone before node_count() returns */
     enum err err;
 
     DL_DELETE(p->kept, w);
     DL_APPEND(p->asked, w);
     w->asked = true;
-    w->ask = NULL;
+    w->request = NULL;
     asked->heard = node_position(p->node);
     limit_number_wait(w, now, asked);
     err = node_count(p->node, asked, completion_to_id(&w->ticket), now);
@@ -153,7 +154,7 @@ static void take_question(void *arg, const struct msg_request *asked, unsigned w
                           .guest = p->guest,
                           .due_ms = p->now.mono_ms + wait_ms,
                           .verb = asked->verb,
-                          .ask = copy};
+                          .request = copy};
     DL_APPEND(p->kept, w);
     p->count++;
     if (w->due_ms < p->due_ms)

@@ -25,8 +25,8 @@ enum {
 
 /* A count that waits until the node is ready for it. */
 struct kept {
-    uint64_t ticket;
-    struct msg_request *ask;
+    uint64_t completion_id;
+    struct msg_request *request;
     struct kept *prev, *next;
 };
 
@@ -85,55 +85,59 @@ static void log_denied(void *arg)
         figures.core.items, log_more(more, text));
 }
 
-static void count(struct workers *w, const struct msg_request *asked, uint64_t ticket)
+static void count(struct workers *w, const struct msg_request *asked,
+                  uint64_t completion_id)
 {
-    struct msg_request ask = *asked;
+    struct msg_request request = *asked;
 
     /* Nobody has counted what is asked for the first time. Its worker may have been idle for longer than the node
      * remembers requests. */
-    if (!ask.resent)
-        ask.heard = node_position(w->node);
-    w->err = node_count(w->node, &ask, ticket, w->now);
+    if (!request.resent)
+        request.heard = node_position(w->node);
+    w->err = node_count(w->node, &request, completion_id, w->now);
 }
 
-static void keep(struct workers *w, const struct msg_request *ask, uint64_t ticket)
+static void keep(struct workers *w, const struct msg_request *request,
+                 uint64_t completion_id)
 {
     struct kept *kept = malloc(sizeof *kept);
-    struct msg_request *copy = msg_copy_request(ask);
+    struct msg_request *copy = msg_copy_request(request);
 
     if (kept == NULL || copy == NULL) {
-        const struct msg_response none = {
-            .id = ask->id, .status = ask->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE};
+        const struct msg_response none = {.id = request->id,
+                                          .status = request->resent ? STATUS_UNKNOWN
+                                                                    : STATUS_UNAVAILABLE};
 
-        completion_deliver(NULL, ticket, &none);
+        completion_deliver(NULL, completion_id, &none);
         free(copy);
         free(kept);
         return;
     }
-    *kept = (struct kept){.ticket = ticket, .ask = copy};
+    *kept = (struct kept){.completion_id = completion_id, .request = copy};
     DL_APPEND(w->kept, kept);
 }
 
-static void get(struct workers *w, const struct msg_request *ask, uint64_t ticket)
+static void get(struct workers *w, const struct msg_request *request,
+                uint64_t completion_id)
 {
-    struct msg_response answer;
+    struct msg_response response;
 
     core_set_wall(node_core(w->node), w->now.wall_ms);
-    node_get(w->node, ask, &answer);
-    completion_deliver(NULL, ticket, &answer);
+    node_get(w->node, request, &response);
+    completion_deliver(NULL, completion_id, &response);
 }
 
 /* For pending.c. A get waits for nothing. */
-static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
+static bool ask(void *arg, const struct msg_request *request, uint64_t completion_id)
 {
     struct workers *w = arg;
 
-    if (core_is_read_only(ask->verb))
-        get(w, ask, ticket);
+    if (core_is_read_only(request->verb))
+        get(w, request, completion_id);
     else if (w->ready && w->kept == NULL && !node_short(w->node))
-        count(w, ask, ticket);
+        count(w, request, completion_id);
     else
-        keep(w, ask, ticket);
+        keep(w, request, completion_id);
     return w->err == ERR_OK;
 }
 
@@ -144,8 +148,8 @@ enum err workers_ask(struct workers *w)
         struct kept *kept = w->kept;
 
         DL_DELETE(w->kept, kept);
-        count(w, kept->ask, kept->ticket);
-        free(kept->ask);
+        count(w, kept->request, kept->completion_id);
+        free(kept->request);
         free(kept);
     }
     return w->err;
@@ -182,7 +186,7 @@ static enum err take_message(struct workers *w, uint64_t worker, const uint8_t *
     unsigned items, version = MSG_VERSION;
     enum err err = msg_read_header(&r, &type, &items);
 
-    if (err == ERR_OK && type == MSG_ASK)
+    if (err == ERR_OK && type == MSG_REQUEST)
         return pending_receive(w->questions, worker, &r, items);
     if (err == ERR_OK)
         err = type == MSG_HELLO ? msg_read_hello(&r, &version) : ERR_MALFORMED;

@@ -6,7 +6,7 @@
 void waits_clear(struct waits *q)
 {
     for (size_t i = 0; i < q->count; i++)
-        free(q->list[q->first + i].ask);
+        free(q->list[q->first + i].request);
     free(q->list);
     *q = (struct waits){0};
 }

@@ -12,11 +12,11 @@
 struct msg_request;
 
 struct wait {
-    uint64_t ticket;         /* the caller's, given back with the answer */
+    uint64_t completion_id;  /* the caller's, given back with the answer */
     const struct item *item; /* that it counts on */
     /* A question to another component than counters, for free(). Then nothing else of this matters but ticket, asked, place and
      * due_ms. NULL: a count. */
-    struct msg_request *ask;
+    struct msg_request *request;
     struct id asked; /* the request's */
     struct id id;    /* under which it is remembered: the same, or its voter's */
     int64_t number;  /* what will be said */

@@ -79,23 +79,26 @@ static enum begun mistaken(struct call *call)
 static enum begun begin_question(struct call *call, struct call_todo *todo)
 {
     call->state = ASKING;
-    *todo = (struct call_todo){
-        .what = CALL_REQUEST, .ms = call->limits->answer_ms, .ask = &call->out.ask};
+    *todo = (struct call_todo){.what = CALL_REQUEST,
+                               .ms = call->limits->answer_ms,
+                               .request = &call->out.request};
     return BEGUN;
 }
 
 static enum begun begin_count(struct call *call, const struct script_step *step,
                               int64_t unix_s, struct call_todo *todo)
 {
-    return question_count(call, step, unix_s, &call->out.ask) ? begin_question(call, todo)
-                                                              : mistaken(call);
+    return question_count(call, step, unix_s, &call->out.request)
+               ? begin_question(call, todo)
+               : mistaken(call);
 }
 
 static enum begun begin_get(struct call *call, const struct script_step *step,
                             int64_t unix_s, struct call_todo *todo)
 {
-    return question_get(call, step, unix_s, &call->out.ask) ? begin_question(call, todo)
-                                                            : mistaken(call);
+    return question_get(call, step, unix_s, &call->out.request)
+               ? begin_question(call, todo)
+               : mistaken(call);
 }
 
 /* Tell the console or the dialplan something. */
@@ -440,28 +443,30 @@ static void blame_status(struct call *call, enum status status)
 /* True if the caller was to get a FINAL number or none. */
 static bool wants_final(const struct call *call)
 {
-    const struct msg_request *req = &call->out.ask;
+    const struct msg_request *request = &call->out.request;
 
     return call->limits->uses_etcd &&
-           (req->late_fails || (call->limits->late_fails && !req->late_provisional));
+           (request->late_fails ||
+            (call->limits->late_fails && !request->late_provisional));
 }
 
 /* Why the state process gave no number, if more is known than the status says. Else NULL. */
-static const char *count_fault(const struct call *call, const struct msg_response *rep)
+static const char *count_fault(const struct call *call,
+                               const struct msg_response *response)
 {
-    if (rep->closed)
+    if (response->closed)
         return "the vote is closed";
-    if (rep->status == STATUS_DENIED && call->out.ask.max > 0 &&
-        rep->total > call->out.ask.max - call->out.ask.amount)
+    if (response->status == STATUS_DENIED && call->out.request.max > 0 &&
+        response->total > call->out.request.max - call->out.request.amount)
         return "the total would pass max";
-    if (id_is_zero(&rep->id))
+    if (id_is_zero(&response->id))
         return NULL;
-    if (rep->status == STATUS_UNKNOWN && wants_final(call))
+    if (response->status == STATUS_UNKNOWN && wants_final(call))
         return call->limits->copies > 1
                    ? "etcd or another node did not answer in time, so this count has no "
                      "FINAL number"
                    : "etcd did not answer in time, so this count has no FINAL number";
-    if (rep->status == STATUS_UNAVAILABLE && call->out.ask.votes &&
+    if (response->status == STATUS_UNAVAILABLE && call->out.request.votes &&
         call->limits->has_peers)
         return "this node cannot count votes now: it has not met all nodes of its cluster "
                "yet, one of them runs an old version, its disk is full, or it is not ready";
@@ -487,25 +492,25 @@ static void numbered(struct call *call, enum status status, int64_t number, int6
     advance(call, unix_s, todo);
 }
 
-void call_answered(struct call *call, const struct msg_response *answer, int64_t unix_s,
+void call_answered(struct call *call, const struct msg_response *response, int64_t unix_s,
                    struct call_todo *todo)
 {
-    const bool counted = call->out.ask.verb == VERB_COUNT;
+    const bool counted = call->out.request.verb == VERB_COUNT;
 
     *todo = (struct call_todo){.what = CALL_READ};
     if (call->state != ASKING)
         return;
     if (script_step_says(&steps_of(call)->step[call->step])) {
         (call->said->verb->for_calls ? limit_step_answered : notes_answered)(call,
-                                                                             answer);
+                                                                             response);
         advance(call, unix_s, todo);
         return;
     }
-    call->counted_before = counted && answer->repeat;
-    call->at_max = counted && answer->status == STATUS_DENIED && !answer->closed &&
-                   call->out.ask.max > 0;
-    numbered(call, answer->status, counted ? answer->number : answer->total,
-             answer->total, counted ? count_fault(call, answer) : NULL, unix_s, todo);
+    call->counted_before = counted && response->repeat;
+    call->at_max = counted && response->status == STATUS_DENIED && !response->closed &&
+                   call->out.request.max > 0;
+    numbered(call, response->status, counted ? response->number : response->total,
+             response->total, counted ? count_fault(call, response) : NULL, unix_s, todo);
 }
 
 void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo *todo)
@@ -519,7 +524,7 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
         advance(call, unix_s, todo);
     } else {
         /* What nobody answered may have been written. */
-        const struct msg_response none = {.status = verb_writes(call->out.ask.verb)
+        const struct msg_response none = {.status = verb_writes(call->out.request.verb)
                                                         ? STATUS_UNKNOWN
                                                         : STATUS_UNAVAILABLE};
 

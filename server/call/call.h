@@ -64,7 +64,7 @@ struct call_todo {
     /* CALL_REQUEST: the question. The worker fills in `heard`, and draws the id if that is zero. All
      * questions about places get the same id; once one has asked for a place, the worker keeps that id's places. Good until the next
      * event of this call. */
-    const struct msg_request *ask;
+    const struct msg_request *request;
     enum call_end end;
     /* A mistake for the log, with the name of its script ("" if there is no such script). NULL most of the time. Both are
      * good until the next event of this call. */
@@ -90,7 +90,7 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
 void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo *todo);
 /* The answer; its id is zero if none came. One that comes after its time was over is left alone. After CALL_CLOSE nothing but
  * call_free() may follow. */
-void call_answered(struct call *call, const struct msg_response *answer, int64_t unix_s,
+void call_answered(struct call *call, const struct msg_response *response, int64_t unix_s,
                    struct call_todo *todo);
 /* Asterisk closed or reset the connection. Always CALL_CLOSE. */
 void call_eof(struct call *call, struct call_todo *todo);

@@ -39,7 +39,7 @@ bool question_name(struct call *call, const char *what, const struct script_text
 /* Put an option together, and read it. What comes out empty was not given. */
 static bool expand_option(struct call *call, const struct script_step *step,
                           enum verb_option option, int64_t unix_s,
-                          struct msg_request *req)
+                          struct msg_request *request)
 {
     char word[32]; /* Nothing longer makes sense. */
     size_t len;
@@ -49,8 +49,8 @@ static bool expand_option(struct call *call, const struct script_step *step,
 
     if (len == 0)
         return true;
-    expected =
-        fits ? verb_read_option(option, word, len, req) : verb_options[option].expected;
+    expected = fits ? verb_read_option(option, word, len, request)
+                    : verb_options[option].expected;
     if (expected == NULL)
         return true;
     why_refuse(call, option, word, len, expected);
@@ -59,19 +59,19 @@ static bool expand_option(struct call *call, const struct script_step *step,
 
 /* Whatever the caller is called, the call counts. */
 static void expand_tag(const struct call *call, const struct script_text *text,
-                       int64_t unix_s, struct msg_request *req)
+                       int64_t unix_s, struct msg_request *request)
 {
     char tag[TAG_MAX_BYTES + 1]; /* One more shows what has to be cut. */
     bool gap = false;
     size_t len;
 
     text_expand(call, text, unix_s, tag, sizeof tag, &len, &gap);
-    req->tag_len = tag_write(tag, len, req->tag);
+    request->tag_len = tag_write(tag, len, request->tag);
 }
 
 /* Whose quota it is. A caller without a number must not share one with all others of his kind. */
 static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
-                      struct msg_request *req)
+                      struct msg_request *request)
 {
     char word[OF_MAX_BYTES + 1]; /* One more shows that it is too long. */
     struct voter_text given = {.at = word,
@@ -87,9 +87,9 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     if (call->key == NULL)
         call->key = malloc(OF_MAX_BYTES);
     if (call->key != NULL)
-        expected = note_read_key(&given, call->key, &req->of.len);
-    req->of.bytes = call->key;
-    if (expected == NULL && req->of.len == 0)
+        expected = note_read_key(&given, call->key, &request->of.len);
+    request->of.bytes = call->key;
+    if (expected == NULL && request->of.len == 0)
         expected = "a caller without a number has no quota";
     if (expected != NULL)
         why_refuse(call, OPTION_OF, word, given.len, expected);
@@ -97,10 +97,10 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
 }
 
 static bool fits_quota(struct call *call, const struct script_step *step,
-                       const struct msg_request *req)
+                       const struct msg_request *request)
 {
-    for (enum verb_option o = 0; o < VERB_OPTIONS && (req->of.len > 0 || req->for_ms > 0);
-         o++) {
+    for (enum verb_option o = 0;
+         o < VERB_OPTIONS && (request->of.len > 0 || request->for_ms > 0); o++) {
         if (verb_quota_takes(o) || !text_is_given(call, &step->option[o]))
             continue;
         why_set(call, "%s=: %s", verb_options[o].name, verb_not_of_quotas);
@@ -110,32 +110,33 @@ static bool fits_quota(struct call *call, const struct script_step *step,
 }
 
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
-                    struct msg_request *req)
+                    struct msg_request *request)
 {
     const unsigned most = call->limits->answer_ms / 4 * 3; /* of what a count may take */
 
-    *req = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
-    if (!question_name(call, "counter", &step->text, unix_s, req->name, &req->name_len) ||
-        !expand_option(call, step, OPTION_BY, unix_s, req) ||
-        !call_name_request(call, &step->option[OPTION_ID], unix_s, req) ||
-        !expand_option(call, step, OPTION_MAX, unix_s, req) ||
-        !expand_option(call, step, OPTION_WAIT, unix_s, req) ||
-        !expand_option(call, step, OPTION_LATE, unix_s, req) ||
-        !expand_option(call, step, OPTION_FOR, unix_s, req) ||
-        !expand_of(call, &step->option[OPTION_OF], unix_s, req) ||
-        !fits_quota(call, step, req) || !call_name_voter(call, step, unix_s, req))
+    *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
+    if (!question_name(call, "counter", &step->text, unix_s, request->name,
+                       &request->name_len) ||
+        !expand_option(call, step, OPTION_BY, unix_s, request) ||
+        !call_name_request(call, &step->option[OPTION_ID], unix_s, request) ||
+        !expand_option(call, step, OPTION_MAX, unix_s, request) ||
+        !expand_option(call, step, OPTION_WAIT, unix_s, request) ||
+        !expand_option(call, step, OPTION_LATE, unix_s, request) ||
+        !expand_option(call, step, OPTION_FOR, unix_s, request) ||
+        !expand_of(call, &step->option[OPTION_OF], unix_s, request) ||
+        !fits_quota(call, step, request) || !call_name_voter(call, step, unix_s, request))
         return false;
-    if (req->wait_ms > most)
-        req->wait_ms = most;
-    expand_tag(call, &step->option[OPTION_TAG], unix_s, req);
+    if (request->wait_ms > most)
+        request->wait_ms = most;
+    expand_tag(call, &step->option[OPTION_TAG], unix_s, request);
     return true;
 }
 
 bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
-                  struct msg_request *req)
+                  struct msg_request *request)
 {
-    *req = (struct msg_request){.verb = VERB_GET};
-    return question_name(call, "counter", &step->text, unix_s, req->name,
-                         &req->name_len) &&
-           expand_of(call, &step->option[OPTION_OF], unix_s, req);
+    *request = (struct msg_request){.verb = VERB_GET};
+    return question_name(call, "counter", &step->text, unix_s, request->name,
+                         &request->name_len) &&
+           expand_of(call, &step->option[OPTION_OF], unix_s, request);
 }

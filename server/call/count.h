@@ -6,9 +6,9 @@
 /* Fill in the request, except for an id that the script does not give. Returns false if the step makes no sense: then
  * ${error} says why. */
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
-                    struct msg_request *req);
+                    struct msg_request *request);
 bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
-                  struct msg_request *req);
+                  struct msg_request *request);
 
 /* Put a counter's or a note's name together; `what` is "counter" or "note". False: as above. */
 bool question_name(struct call *call, const char *what, const struct script_text *text,

@@ -169,17 +169,17 @@ static enum step_next ask_limit(struct call *call)
 {
     const struct limit_step *p = call->limit;
     const struct text *value = &call->said->value;
-    struct msg_request *ask = &call->out.ask;
-    const char *expected = verb_read_slots(value->at, value->len, &ask->max);
+    struct msg_request *request = &call->out.request;
+    const char *expected = verb_read_slots(value->at, value->len, &request->max);
     char given[NAME_MAX_BYTES + 32];
 
-    ask->text = (struct msg_text){p->channel, p->channel_len};
+    request->text = (struct msg_text){p->channel, p->channel_len};
     if (expected != NULL) {
-        snprintf(given, sizeof given, "%.*s=%.*s", ask->name_len, ask->name, value->len,
-                 value->at);
+        snprintf(given, sizeof given, "%.*s=%.*s", request->name_len, request->name,
+                 value->len, value->at);
         return refuse(call, given, expected);
     }
-    if (ask->max <= 0 || p->joined || !call->script->runs_dialplan)
+    if (request->max <= 0 || p->joined || !call->script->runs_dialplan)
         return NEXT_ASK;
     if (p->unfit != NULL)
         return refuse(call, "", p->unfit);
@@ -199,8 +199,8 @@ enum step_next limit_step_next(struct call *call, struct agi_text *line)
         return ask_where(call, line)
                    ? NEXT_TELL
                    : refuse(call, "", "there is no memory left for this step");
-    step_args_ask(said, &call->out.ask);
-    call->out.ask.id = p->id;
+    step_args_ask(said, &call->out.request);
+    call->out.request.id = p->id;
     return said->verb->number == VERB_LIMIT ? ask_limit(call) : NEXT_ASK;
 }
 
@@ -218,20 +218,21 @@ static const char *blame(enum status status)
     }
 }
 
-void limit_step_answered(struct call *call, const struct msg_response *answer)
+void limit_step_answered(struct call *call, const struct msg_response *response)
 {
-    const struct msg_request *ask = &call->out.ask;
+    const struct msg_request *request = &call->out.request;
     struct limit_step *p = call->limit;
 
-    if (ask->verb == VERB_LIMIT && ask->max > 0 && status_has_number(answer->status)) {
-        p->id = answer->id;
+    if (request->verb == VERB_LIMIT && request->max > 0 &&
+        status_has_number(response->status)) {
+        p->id = response->id;
         p->any = true;
     }
     call->has_number =
-        status_has_number(answer->status) || answer->status == STATUS_DENIED;
-    call->number = answer->number;
-    call->total = answer->total;
+        status_has_number(response->status) || response->status == STATUS_DENIED;
+    call->number = response->number;
+    call->total = response->total;
     call->said->next++;
-    if (step_args_answered(call, answer->status))
-        why_set(call, "%s", blame(answer->status));
+    if (step_args_answered(call, response->status))
+        why_set(call, "%s", blame(response->status));
 }

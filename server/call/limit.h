@@ -38,7 +38,7 @@ void limit_step_free(struct limit_step *limit);
 enum step_next limit_step_next(struct call *call, struct agi_text *line);
 void limit_step_heard(struct call *call, const struct agi_response *r);
 /* The answer's id is zero if none came. */
-void limit_step_answered(struct call *call, const struct msg_response *answer);
+void limit_step_answered(struct call *call, const struct msg_response *response);
 
 /* Asterisk joins the words of GOSUB, and splits them again at commas and brackets, quoted or not. So a caller who dials "0123,7" would
  * choose priority 7. Source: apps/app_stack.c, handle_gosub(). */

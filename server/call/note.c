@@ -55,7 +55,7 @@ enum step_next notes_next(struct call *call, struct agi_text *line)
         const bool silent = notes->silent;
 
         if (!notes->answered && !notes->nobodys) {
-            step_args_ask(notes, &call->out.ask);
+            step_args_ask(notes, &call->out.request);
             return NEXT_ASK;
         }
         notes->answered = notes->silent = false;
@@ -88,16 +88,16 @@ static void blame(struct call *call, enum status status)
     }
 }
 
-void notes_answered(struct call *call, const struct msg_response *answer)
+void notes_answered(struct call *call, const struct msg_response *response)
 {
     struct step_args *notes = call->said;
 
     assert(notes != NULL && notes->next < notes->count);
     notes->answered = true;
-    notes->silent = id_is_zero(&answer->id) && notes->verb->number != VERB_RECALL;
-    notes->note->stored.len = answer->text.len;
-    if (answer->text.len > 0)
-        memcpy(notes->note->stored.at, answer->text.bytes, answer->text.len);
-    if (step_args_answered(call, answer->status))
-        blame(call, answer->status);
+    notes->silent = id_is_zero(&response->id) && notes->verb->number != VERB_RECALL;
+    notes->note->stored.len = response->text.len;
+    if (response->text.len > 0)
+        memcpy(notes->note->stored.at, response->text.bytes, response->text.len);
+    if (step_args_answered(call, response->status))
+        blame(call, response->status);
 }

@@ -8,6 +8,6 @@
 enum step_next notes_next(struct call *call, struct agi_text *line);
 
 /* The answer's id is zero if none came. */
-void notes_answered(struct call *call, const struct msg_response *answer);
+void notes_answered(struct call *call, const struct msg_response *response);
 
 #endif

@@ -70,7 +70,7 @@ struct call {
     char counter[NAME_MAX_BYTES];
     /* What todo points to; never more than one of them at a time. */
     union {
-        struct msg_request ask;
+        struct msg_request request;
         char line[sizeof(struct msg_request)];
     } out;
 };

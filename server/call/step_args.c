@@ -65,10 +65,10 @@ static bool set_key(struct call *call, struct step_args *step_args,
 static bool set_period(struct call *call, struct step_args *step_args,
                        const struct agi_text *text)
 {
-    struct msg_request ask = {.for_ms = 0};
-    const char *expected = verb_read_option(OPTION_FOR, text->at, text->len, &ask);
+    struct msg_request request = {.for_ms = 0};
+    const char *expected = verb_read_option(OPTION_FOR, text->at, text->len, &request);
 
-    step_args->for_ms = ask.for_ms;
+    step_args->for_ms = request.for_ms;
     if (expected != NULL)
         why_refuse(call, OPTION_FOR, text->at, text->len, expected);
     return expected == NULL;
@@ -314,17 +314,17 @@ static struct msg_text text_of(const struct text *text)
     return (struct msg_text){text->at, text->len};
 }
 
-void step_args_ask(const struct step_args *step_args, struct msg_request *ask)
+void step_args_ask(const struct step_args *step_args, struct msg_request *request)
 {
-    *ask = (struct msg_request){.verb = step_args->verb->number,
-                                .compares = step_args->compares,
-                                .for_ms = step_args->for_ms,
-                                .of = text_of(&step_args->key),
-                                .text = text_of(&step_args->value),
-                                .name_len = step_args->name[step_args->next].len};
+    *request = (struct msg_request){.verb = step_args->verb->number,
+                                    .compares = step_args->compares,
+                                    .for_ms = step_args->for_ms,
+                                    .of = text_of(&step_args->key),
+                                    .text = text_of(&step_args->value),
+                                    .name_len = step_args->name[step_args->next].len};
     if (step_args->compares)
-        ask->old = text_of(&step_args->note->old);
-    memcpy(ask->name, step_args->name[step_args->next].at, ask->name_len);
+        request->old = text_of(&step_args->note->old);
+    memcpy(request->name, step_args->name[step_args->next].at, request->name_len);
 }
 
 bool step_args_answered(struct call *call, enum status status)

@@ -41,7 +41,7 @@ enum err step_args_read_arguments(struct call *call, const struct agi_env *env);
 /* Begin the step, if it is not under way: then call->said has its words. False if it makes no sense: then ${error} says why. */
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s);
 /* The question about the next name. It points into *said. */
-void step_args_ask(const struct step_args *step_args, struct msg_request *ask);
+void step_args_ask(const struct step_args *step_args, struct msg_request *request);
 /* Keep the status of an answer. Of several names, the step tells of the one that went worst. Returns true if that is this one, and
  * it has failed. */
 bool step_args_answered(struct call *call, enum status status);

@@ -167,9 +167,9 @@ static bool expand_key(struct call *call, const struct use *use,
 
 /* Callers without a number would all have the same id=agi_callerid, so they have none. */
 bool call_name_request(struct call *call, const struct script_text *id, int64_t unix_s,
-                       struct msg_request *req)
+                       struct msg_request *request)
 {
-    const struct use use = {VOTER_ID, "id", req->name, req->name_len};
+    const struct use use = {VOTER_ID, "id", request->name, request->name_len};
     struct voter_names names;
     enum voter_kind kind;
 
@@ -179,8 +179,8 @@ bool call_name_request(struct call *call, const struct script_text *id, int64_t 
         return false;
     if (kind != VOTER_KNOWN)
         return true;
-    msg_set_request_ids(req, VOTER_ID, &names);
-    req->shared = true;
+    msg_set_request_ids(request, VOTER_ID, &names);
+    request->shared = true;
     return true;
 }
 
@@ -202,15 +202,15 @@ static bool lacks_voter(struct call *call, const struct script_text *vote, int64
 
 /* Which vote it is: one for each counter, unless the script names another. */
 static bool expand_vote(struct call *call, const struct script_text *text, int64_t unix_s,
-                        const struct msg_request *req, char name[NAME_MAX_BYTES],
+                        const struct msg_request *request, char name[NAME_MAX_BYTES],
                         uint8_t *len)
 {
     struct agi_text cited = {name, 0};
     bool gap = false;
 
     if (!text_is_given(call, text)) {
-        memcpy(name, req->name, req->name_len);
-        *len = req->name_len;
+        memcpy(name, request->name, request->name_len);
+        *len = request->name_len;
         return true;
     }
     if (text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &cited.len, &gap) && !gap &&
@@ -225,7 +225,7 @@ static bool expand_vote(struct call *call, const struct script_text *text, int64
 
 /* A caller without a number is nobody in particular: he must not vote as often as he likes, nor for all others of his kind. */
 bool call_name_voter(struct call *call, const struct script_step *step, int64_t unix_s,
-                     struct msg_request *req)
+                     struct msg_request *request)
 {
     char vote[NAME_MAX_BYTES];
     struct use use = {VOTER_ONCE, "once", vote, 0};
@@ -234,11 +234,11 @@ bool call_name_voter(struct call *call, const struct script_step *step, int64_t 
 
     if (!text_is_given(call, &step->option[OPTION_ONCE]))
         return !lacks_voter(call, &step->option[OPTION_VOTE], unix_s);
-    if (!expand_vote(call, &step->option[OPTION_VOTE], unix_s, req, vote,
+    if (!expand_vote(call, &step->option[OPTION_VOTE], unix_s, request, vote,
                      &use.name_len) ||
         !expand_key(call, &use, &step->option[OPTION_ONCE], unix_s, &kind, &names))
         return false;
-    msg_set_request_ids(req, VOTER_ONCE, &names);
-    req->votes = true;
+    msg_set_request_ids(request, VOTER_ONCE, &names);
+    request->votes = true;
     return true;
 }

@@ -7,8 +7,8 @@
 /* Fill in the ids of a count whose counter is in *req. A zero id is for the worker to draw. False if such a count makes no
  * sense: then ${error} says why. */
 bool call_name_request(struct call *call, const struct script_text *id, int64_t unix_s,
-                       struct msg_request *req);
+                       struct msg_request *request);
 bool call_name_voter(struct call *call, const struct script_step *step, int64_t unix_s,
-                     struct msg_request *req);
+                     struct msg_request *request);
 
 #endif

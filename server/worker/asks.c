@@ -20,7 +20,7 @@ struct ask {
     struct ask *older, *younger;
     struct ask *prev, *next;
     UT_hash_handle hh;
-    struct msg_request ask;
+    struct msg_request request;
     char texts[]; /* of, text and old of the question */
 };
 
@@ -96,27 +96,28 @@ struct ask *asks_ask(struct asks *asks, const struct msg_request *asked, void *o
                      uint64_t now_ms)
 {
     size_t texts = (size_t)asked->of.len + asked->text.len + asked->old.len;
-    struct ask *ask = calloc(1, sizeof *ask + texts);
+    struct ask *request = calloc(1, sizeof *request + texts);
 
-    if (ask == NULL)
+    if (request == NULL)
         return NULL;
-    ask->ask = *asked;
-    ask->ask.correlation_id = asks->question;
-    HASH_ADD(hh, asks->by_number, ask.correlation_id, sizeof ask->ask.correlation_id,
-             ask);
-    if (ask->hh.tbl == NULL) {
-        free(ask);
+    request->request = *asked;
+    request->request.correlation_id = asks->question;
+    HASH_ADD(hh, asks->by_number, request.correlation_id,
+             sizeof request->request.correlation_id, request);
+    if (request->hh.tbl == NULL) {
+        free(request);
         return NULL;
     }
     asks->question++;
-    copy_text(&ask->ask.old,
-              copy_text(&ask->ask.text, copy_text(&ask->ask.of, ask->texts)));
-    ask->owner = owner;
-    ask->given_up_ms = now_ms + asks->answer_ms;
-    DL_APPEND2(asks->by_age, ask, older, younger);
+    copy_text(&request->request.old,
+              copy_text(&request->request.text,
+                        copy_text(&request->request.of, request->texts)));
+    request->owner = owner;
+    request->given_up_ms = now_ms + asks->answer_ms;
+    DL_APPEND2(asks->by_age, request, older, younger);
     asks->open++;
-    enqueue(asks, ask);
-    return ask;
+    enqueue(asks, request);
+    return request;
 }
 
 /* Out of all lists, and freed. */
@@ -134,7 +135,7 @@ static void ask_remove(struct asks *asks, struct ask *ask)
 
 void asks_forget(struct asks *asks, struct ask *ask)
 {
-    if (verb_writes(ask->ask.verb))
+    if (verb_writes(ask->request.verb))
         ask->owner = NULL;
     else
         ask_remove(asks, ask);
@@ -183,12 +184,12 @@ static uint64_t gathers_until_ms(const struct asks *asks)
 /* What is counted already may be the count of a question that was sent before. */
 static void ask_write(struct asks *asks, struct ask *ask, struct writer *w)
 {
-    ask->ask.resent = ask->sent;
+    ask->request.resent = ask->sent;
     asks->resends += ask->sent;
     if (!ask->sent)
-        ask->ask.heard = asks->heard;
+        ask->request.heard = asks->heard;
     ask->sent = true;
-    msg_put_request(w, &ask->ask);
+    msg_put_request(w, &ask->request);
 }
 
 bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_ms)
@@ -198,7 +199,7 @@ bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_m
     asks->calls = calls;
     if (!asks->connected || asks->queue == NULL || now_ms < gathers_until_ms(asks))
         return false;
-    msg_begin(w, MSG_ASK);
+    msg_begin(w, MSG_REQUEST);
     for (; asks->queue != NULL && items < MSG_ITEMS_MAX; items++) {
         struct ask *ask = asks->queue;
 
@@ -215,28 +216,28 @@ bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_m
 
 /* The ask is removed before its owner is told, because the owner may ask again. */
 static void answered(struct asks *asks, struct ask *ask,
-                     const struct msg_response *answer)
+                     const struct msg_response *response)
 {
     void *owner = ask->owner;
 
     ask_remove(asks, ask);
     if (owner != NULL)
-        asks->answered(owner, answer);
+        asks->answered(owner, response);
 }
 
-static void take_answer(struct asks *asks, const struct msg_response *answer)
+static void take_answer(struct asks *asks, const struct msg_response *response)
 {
     struct ask *ask;
 
-    HASH_FIND(hh, asks->by_number, &answer->correlation_id, sizeof answer->correlation_id,
-              ask);
+    HASH_FIND(hh, asks->by_number, &response->correlation_id,
+              sizeof response->correlation_id, ask);
     if (ask != NULL)
-        answered(asks, ask, answer);
+        answered(asks, ask, response);
 }
 
 static enum err take_item(struct asks *asks, enum msg_type type, struct reader *r)
 {
-    struct msg_response answer;
+    struct msg_response response;
     struct position heard;
     enum err err;
 
@@ -251,13 +252,13 @@ static enum err take_item(struct asks *asks, enum msg_type type, struct reader *
         if (err == ERR_OK)
             welcome(asks, &heard);
         return err;
-    case MSG_ANSWER:
-        err = msg_read_response(r, &answer);
+    case MSG_RESPONSE:
+        err = msg_read_response(r, &response);
         if (err == ERR_OK)
-            take_answer(asks, &answer);
+            take_answer(asks, &response);
         return err;
     case MSG_HELLO:
-    case MSG_ASK:
+    case MSG_REQUEST:
         break;
     }
     return ERR_MALFORMED;
@@ -283,7 +284,7 @@ void asks_expire(struct asks *asks, uint64_t now_ms)
 {
     while (asks->by_age != NULL && asks_expiry_ms(asks) <= now_ms) {
         struct ask *ask = asks->by_age;
-        bool may_be_written = verb_writes(ask->ask.verb) && ask->sent;
+        bool may_be_written = verb_writes(ask->request.verb) && ask->sent;
         const struct msg_response none = {.status = may_be_written ? STATUS_UNKNOWN
                                                                    : STATUS_UNAVAILABLE};
 

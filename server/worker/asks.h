@@ -31,7 +31,7 @@ struct ask; /* one question: asks owns it, until it is answered or given up */
 /* An answer, given from within asks_answer() and asks_expire(); the ask is no more. The owner may ask again. A count that is
  * given up is STATUS_UNKNOWN if it was ever sent, because it may have been counted. All else that is given up is
  * STATUS_UNAVAILABLE. The id of such an answer is zero: the state process did not give it. */
-typedef void asks_answered(void *owner, const struct msg_response *answer);
+typedef void asks_answered(void *owner, const struct msg_response *response);
 
 /* Times are milliseconds of any clock that only grows. answer_ms: when an ask is given up. first: the number of the first
  * question (common/request/msg.h), random. NULL without memory. */
@@ -41,7 +41,7 @@ void asks_free(struct asks *asks);
 
 /* ask->question and ask->heard are filled in here; its texts are copied. Ids need not be unique: a dialplan may repeat one on
  * purpose. NULL without memory. */
-struct ask *asks_ask(struct asks *asks, const struct msg_request *ask, void *owner,
+struct ask *asks_ask(struct asks *asks, const struct msg_request *request, void *owner,
                      uint64_t now_ms);
 /* The owner is no more. A count goes on being asked until it is answered or given up,
  * because its call was told nothing and the caller did call; a get is dropped. */
@@ -58,7 +58,7 @@ bool asks_connected(const struct asks *asks);
 bool asks_next(struct asks *asks, struct writer *w, size_t calls, uint64_t now_ms);
 
 /* What the state process sent: one message or several, one behind the other (a POSITION
- * and the ANSWERs that it covers). A WELCOME has what was under way sent again.
+ * and the RESPONSEs that it covers). A WELCOME has what was under way sent again.
  * Answers to what is not under way are left alone: it was given up, or answered before.
  * Errors: ERR_MALFORMED  it does not follow common/request/msg.h: nothing behind that was used
  *         ERR_VERSION    the state process is another version's: no waiting cures it */

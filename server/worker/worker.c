@@ -371,13 +371,13 @@ static void conn_probe(const struct conn *c, const struct probing *p)
 }
 
 /* The id of the connection's places. It becomes their holder when it first asks for one. */
-static struct id conn_hold(struct conn *c, const struct msg_request *ask)
+static struct id conn_hold(struct conn *c, const struct msg_request *request)
 {
     struct worker *w = c->worker;
 
     if (id_is_zero(&c->holder.id))
         c->holder.id = draw_id(w);
-    if (ask->verb == VERB_LIMIT && ask->max > 0 && c->holder.due_ms == 0) {
+    if (request->verb == VERB_LIMIT && request->max > 0 && c->holder.due_ms == 0) {
         leases_add(&w->holders, &c->holder, w->now_ms);
         conn_probe(c, &probing_of_places);
     }
@@ -388,13 +388,14 @@ static struct id conn_hold(struct conn *c, const struct msg_request *ask)
 static bool ask(struct conn *c, const struct msg_request *asked)
 {
     struct worker *w = c->worker;
-    struct msg_request ask = *asked;
+    struct msg_request request = *asked;
 
-    if (id_is_zero(&ask.id))
-        ask.id = verb_rows[ask.verb].for_calls ? conn_hold(c, &ask) : draw_id(w);
-    conn_wait(c, UINT64_MAX, asks_ask(client_asks(w->client), &ask, c, w->now_ms));
+    if (id_is_zero(&request.id))
+        request.id =
+            verb_rows[request.verb].for_calls ? conn_hold(c, &request) : draw_id(w);
+    conn_wait(c, UINT64_MAX, asks_ask(client_asks(w->client), &request, c, w->now_ms));
     c->asked_us = clock_mono_us();
-    c->counts = ask.verb == VERB_COUNT;
+    c->counts = request.verb == VERB_COUNT;
     figures_add(&w->figures->counts, c->counts);
     return c->ask != NULL;
 }
@@ -436,7 +437,7 @@ static void conn_act(struct conn *c, struct call_todo *todo)
             conn_wait(c, todo->ms == UINT_MAX ? UINT64_MAX : w->now_ms + todo->ms, NULL);
             return;
         case CALL_REQUEST:
-            if (ask(c, todo->ask))
+            if (ask(c, todo->request))
                 return;
             call_answered(c->call, &none, w->unix_s, todo);
             break;
@@ -448,7 +449,7 @@ static void conn_act(struct conn *c, struct call_todo *todo)
 }
 
 /* For asks.c. */
-static void on_answered(void *owner, const struct msg_response *answer)
+static void on_answered(void *owner, const struct msg_response *response)
 {
     struct conn *c = owner;
     struct call_todo todo;
@@ -456,7 +457,7 @@ static void on_answered(void *owner, const struct msg_response *answer)
     c->ask = NULL;
     if (c->counts)
         times_add(&c->worker->figures->answers, clock_mono_us() - c->asked_us);
-    call_answered(c->call, answer, c->worker->unix_s, &todo);
+    call_answered(c->call, response, c->worker->unix_s, &todo);
     conn_act(c, &todo);
 }
 

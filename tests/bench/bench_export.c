@@ -63,12 +63,13 @@ static void notify(void *arg)
     sem_post(&made);
 }
 
-static void ignore_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
+static void ignore_reply(void *arg, uint64_t completion_id,
+                         const struct msg_response *response)
 {
     (void)arg;
-    (void)ticket;
-    if (rep->status != STATUS_FINAL)
-        check(ERR_REFUSED, status_name(rep->status));
+    (void)completion_id;
+    if (response->status != STATUS_FINAL)
+        check(ERR_REFUSED, status_name(response->status));
 }
 
 static void settle(struct node *node, struct node_time now)
@@ -85,14 +86,14 @@ static void settle(struct node *node, struct node_time now)
 
 static void call(struct node *node, struct node_time now, uint64_t number)
 {
-    struct msg_request req = {
+    struct msg_request request = {
         .verb = VERB_COUNT, .amount = 1, .tag_len = 11, .heard = node_position(node)};
 
-    randombytes_buf(&req.id, sizeof req.id);
-    req.name_len =
-        (uint8_t)snprintf(req.name, sizeof req.name, "line-%" PRIu64, number % 16);
-    memcpy(req.tag, "03012345678", req.tag_len);
-    check(node_count(node, &req, 1, now), "count");
+    randombytes_buf(&request.id, sizeof request.id);
+    request.name_len = (uint8_t)snprintf(request.name, sizeof request.name,
+                                         "line-%" PRIu64, number % 16);
+    memcpy(request.tag, "03012345678", request.tag_len);
+    check(node_count(node, &request, 1, now), "count");
     check(node_commit(node, now), "commit");
     settle(node, now);
 }

@@ -166,7 +166,7 @@ static unsigned door_hear(struct door *d, struct msg_response *last)
 
     if (msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_POSITION ||
         msg_read_position(&r, &d->heard) != ERR_OK ||
-        msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_ANSWER)
+        msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_RESPONSE)
         fail("ask", "not the answer");
     for (unsigned i = 0; i < items; i++) {
         if (msg_read_response(&r, last) != ERR_OK || !status_has_number(last->status))
@@ -192,7 +192,7 @@ static int64_t door_count(struct door *d, const char *name)
 {
     struct writer w = writer_of(d->bytes, sizeof d->bytes);
 
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     put_count(d, &w, name);
     msg_end(&w, 1);
     return door_answers(d, &w, 1).number;
@@ -206,7 +206,7 @@ static int64_t door_get(struct door *d, const char *name)
                               .name_len = (uint8_t)strlen(name)};
 
     memcpy(req.name, name, req.name_len);
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     msg_put_request(&w, &req);
     msg_end(&w, 1);
     return door_answers(d, &w, 1).total;
@@ -231,7 +231,7 @@ static void load_message(struct load *load)
     char name[NAME_MAX_BYTES] = "load";
     double begun = samples_now();
 
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     for (unsigned i = 0; i < settings.each; i++) {
         if (settings.names > 0)
             snprintf(name, sizeof name, "load-%u",

@@ -35,52 +35,56 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 }
 
 /* The keys of a set stand behind one another, right behind its name. */
-static int64_t count_members(const struct core *core, const struct msg_request *ask)
+static int64_t count_members(const struct core *core, const struct msg_request *request)
 {
-    struct listed at = {.key = ask->name, .key_len = ask->name_len};
+    struct listed at = {.key = request->name, .key_len = request->name_len};
     int64_t count = 0;
 
-    while (next(core, at.key, at.key_len, &at) && at.key_len > ask->name_len &&
-           at.key[ask->name_len] == '\0' && memcmp(at.key, ask->name, ask->name_len) == 0)
+    while (next(core, at.key, at.key_len, &at) && at.key_len > request->name_len &&
+           at.key[request->name_len] == '\0' &&
+           memcmp(at.key, request->name, request->name_len) == 0)
         count += !at.hidden;
     return count;
 }
 
-static void settle(const struct core *core, const struct msg_request *ask,
-                   struct msg_response *answer)
+static void settle(const struct core *core, const struct msg_request *request,
+                   struct msg_response *response)
 {
-    answer->number = count_members(core, ask);
+    response->number = count_members(core, request);
 }
 
-static void look(const struct core *core, const struct msg_request *ask,
-                 struct msg_response *answer)
+static void look(const struct core *core, const struct msg_request *request,
+                 struct msg_response *response)
 {
-    *answer = (struct msg_response){.id = ask->id, .status = entries_status(core, ask)};
-    settle(core, ask, answer);
+    *response =
+        (struct msg_response){.id = request->id, .status = entries_status(core, request)};
+    settle(core, request, response);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_request *ask,
-                                uint64_t ticket, size_t room, struct msg_response *answer)
+static enum core_verdict change(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t room,
+                                struct msg_response *response)
 {
     char key[ENTRIES_KEY_MAX];
-    const uint8_t key_len = entries_key(ask, key);
-    const struct entry entry = {.id = ask->id, .when_ms = 1, .text = ""};
+    const uint8_t key_len = entries_key(request, key);
+    const struct entry entry = {.id = request->id, .when_ms = 1, .text = ""};
     const struct op put = entries_put(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
     enum core_verdict verdict = CORE_RESPONDED;
 
-    look(core, ask, answer);
-    if (ask->of.len == 0)
-        answer->status = STATUS_DENIED;
-    if (!status_has_number(answer->status) ||
-        entries_is_repeat(core, COMPONENT_NAMES, ask, ticket, answer, &verdict) ||
-        is_member(core, key, key_len) == (ask->verb == VERB_ENROL) ||
-        entries_lack_room(core, DROPS_MAX, room, answer, &verdict))
+    look(core, request, response);
+    if (request->of.len == 0)
+        response->status = STATUS_DENIED;
+    if (!status_has_number(response->status) ||
+        entries_is_repeat(core, COMPONENT_NAMES, request, completion_id, response,
+                          &verdict) ||
+        is_member(core, key, key_len) == (request->verb == VERB_ENROL) ||
+        entries_lack_room(core, DROPS_MAX, room, response, &verdict))
         return verdict;
-    if (ask->verb == VERB_ENROL)
+    if (request->verb == VERB_ENROL)
         core_write(core, &put);
     else
         entries_drop_seen(core, COMPONENT_NAMES, key, key_len, DROPS_MAX);
-    return core_await(core, ask, ticket, answer);
+    return core_await(core, request, completion_id, response);
 }
 
 #define CHANGE(verb, word)                                                  \

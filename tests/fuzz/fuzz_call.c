@@ -136,12 +136,12 @@ static void check(struct run *run)
         assert(todo->ms > 0);
         break;
     case CALL_REQUEST:
-        assert(name_valid(todo->ask->name, todo->ask->name_len));
-        assert(tag_valid(todo->ask->tag, todo->ask->tag_len));
-        if (todo->ask->verb == VERB_COUNT)
-            assert(todo->ask->amount >= 1);
-        else if (!verb_rows[todo->ask->verb].for_calls)
-            assert(id_is_zero(&todo->ask->id));
+        assert(name_valid(todo->request->name, todo->request->name_len));
+        assert(tag_valid(todo->request->tag, todo->request->tag_len));
+        if (todo->request->verb == VERB_COUNT)
+            assert(todo->request->amount >= 1);
+        else if (!verb_rows[todo->request->verb].for_calls)
+            assert(id_is_zero(&todo->request->id));
         break;
     case CALL_CLOSE:
         assert(todo->end >= 0 && todo->end < CALL_ENDS);

@@ -14,12 +14,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 /* Few names, keys and ids, so that ops meet; or bytes as they come. */
 static void read_key(struct reader *r, uint8_t how, struct op *op, struct lease_key *key)
 {
-    const struct msg_request ask = {.id = op->id,
-                                    .name_len = 1,
-                                    .name = {(char)('a' + (how & 1))},
-                                    .of = {"k", (how >> 1) & 1}};
+    const struct msg_request request = {.id = op->id,
+                                        .name_len = 1,
+                                        .name = {(char)('a' + (how & 1))},
+                                        .of = {"k", (how >> 1) & 1}};
 
-    *key = lease_key_of(&ask, (how & 4) != 0 ? LEASE_QUOTA : LEASE_SLOT);
+    *key = lease_key_of(&request, (how & 4) != 0 ? LEASE_QUOTA : LEASE_SLOT);
     op->key_len = (how & 8) != 0 ? read_u8(r) : key->len;
     op->key = (how & 8) != 0 ? (const char *)read_bytes(r, op->key_len) : key->bytes;
 }

@@ -24,11 +24,11 @@ static enum err copy_item(struct reader *r, struct writer *w, enum msg_type type
         if ((err = msg_read_welcome(r, &position)) == ERR_OK)
             msg_put_welcome(w, MSG_VERSION, &position);
         break;
-    case MSG_ASK:
+    case MSG_REQUEST:
         if ((err = msg_read_request(r, &ask)) == ERR_OK)
             msg_put_request(w, &ask);
         break;
-    case MSG_ANSWER:
+    case MSG_RESPONSE:
         if ((err = msg_read_response(r, &answer)) == ERR_OK)
             msg_put_response(w, &answer);
         break;

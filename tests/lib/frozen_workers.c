@@ -74,7 +74,7 @@ static bool read_answer_6(struct reader *r, struct msg_response *a)
 static void send_6(struct reader *r, struct writer *out)
 {
     enum msg_type type;
-    struct msg_request ask;
+    struct msg_request request;
     unsigned items;
 
     if (msg_read_header(r, &type, &items) != ERR_OK)
@@ -84,21 +84,21 @@ static void send_6(struct reader *r, struct writer *out)
     if (type == MSG_HELLO)
         write_u16(out, 6);
     for (unsigned i = 0; i < items && type != MSG_HELLO; i++) {
-        if (msg_read_request(r, &ask) != ERR_OK)
+        if (msg_read_request(r, &request) != ERR_OK)
             abort();
-        put_ask_6(out, &ask);
+        put_ask_6(out, &request);
     }
 }
 
 static bool receive_item_6(enum msg_type type, struct reader *r, struct writer *out)
 {
-    struct msg_response answer = {.correlation_id = 0};
+    struct msg_response response = {.correlation_id = 0};
     struct position position;
 
-    if (type == MSG_ANSWER) {
-        if (!read_answer_6(r, &answer))
+    if (type == MSG_RESPONSE) {
+        if (!read_answer_6(r, &response))
             return false;
-        msg_put_response(out, &answer);
+        msg_put_response(out, &response);
         return true;
     }
     if (type == MSG_WELCOME && read_u16(r) != 6)
@@ -116,7 +116,7 @@ static bool receive_6(struct reader *r, struct writer *out)
     const unsigned number = read_u16(r), items = read_u16(r);
     const enum msg_type type = number == 2   ? MSG_WELCOME
                                : number == 3 ? MSG_POSITION
-                                             : MSG_ANSWER;
+                                             : MSG_RESPONSE;
     struct writer message = writer_of(out->start + out->len, out->size - out->len);
 
     if (r->bad || (number != 2 && number != 3 && number != 5) || items > 1024)

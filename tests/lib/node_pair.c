@@ -17,11 +17,12 @@ uint8_t peer_reads = READS_LIMITS;
 
 /* ---- nodes ---- */
 
-static void reply(void *arg, uint64_t ticket, const struct msg_response *rep)
+static void reply(void *arg, uint64_t completion_id, const struct msg_response *response)
 {
     (void)arg;
-    cr_assert_eq(heard[ticket].status, 0, "caller %d hears one answer", (int)ticket);
-    heard[ticket] = *rep;
+    cr_assert_eq(heard[completion_id].status, 0, "caller %d hears one answer",
+                 (int)completion_id);
+    heard[completion_id] = *response;
 }
 
 struct core *new_core(const struct node *node, uint64_t stream)
@@ -130,14 +131,14 @@ void pass(uint64_t ms)
 
 /* ---- callers ---- */
 
-void call_with(struct node *node, uint64_t caller, struct msg_request req)
+void call_with(struct node *node, uint64_t caller, struct msg_request request)
 {
-    struct msg_response rep = {.status = 0};
+    struct msg_response response = {.status = 0};
 
-    req.heard = core_position(node->core);
+    request.heard = core_position(node->core);
     heard[caller].status = 0;
-    if (core_count(node->core, &req, caller, BLOCK_MAX, &rep) == CORE_RESPONDED)
-        heard[caller] = rep;
+    if (core_count(node->core, &request, caller, BLOCK_MAX, &response) == CORE_RESPONDED)
+        heard[caller] = response;
     commit(node);
 }
 
@@ -148,29 +149,29 @@ void call(struct node *node, uint64_t caller, const char *counter, int32_t amoun
 
 void call_for(struct node *node, uint64_t caller, uint32_t wait_ms)
 {
-    struct msg_request req = history_req(caller, "hits", 1);
+    struct msg_request request = history_req(caller, "hits", 1);
 
-    req.waits = true;
-    req.wait_ms = wait_ms;
-    call_with(node, caller, req);
+    request.waits = true;
+    request.wait_ms = wait_ms;
+    call_with(node, caller, request);
 }
 
 void call_anywhere(struct node *node, uint64_t caller, const char *counter,
                    int32_t amount)
 {
-    struct msg_request req = history_req(caller, counter, amount);
+    struct msg_request request = history_req(caller, counter, amount);
 
-    req.shared = true;
-    call_with(node, caller, req);
+    request.shared = true;
+    call_with(node, caller, request);
 }
 
 void call_to_vote(struct node *node, uint64_t caller, uint64_t voter, const char *counter)
 {
-    struct msg_request req = history_req(caller, counter, 1);
+    struct msg_request request = history_req(caller, counter, 1);
 
-    req.votes = true;
-    req.voter = id_of_voter("final", 5, (const char *)&voter, sizeof voter);
-    call_with(node, caller, req);
+    request.votes = true;
+    request.voter = id_of_voter("final", 5, (const char *)&voter, sizeof voter);
+    call_with(node, caller, request);
 }
 
 void expect_heard(uint64_t caller, enum status status, int64_t number)

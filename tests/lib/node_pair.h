@@ -62,7 +62,7 @@ void copy_end(struct node *copy);
 
 /* ---- callers ---- */
 
-void call_with(struct node *node, uint64_t caller, struct msg_request req);
+void call_with(struct node *node, uint64_t caller, struct msg_request request);
 void call(struct node *node, uint64_t caller, const char *counter, int32_t amount);
 /* One who waits for a FINAL number for so long. */
 void call_for(struct node *node, uint64_t caller, uint32_t wait_ms);

@@ -245,36 +245,36 @@ struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
 
 /* ---- questions ---- */
 
-uint8_t entries_key(const struct msg_request *ask, char key[ENTRIES_KEY_MAX])
+uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX])
 {
-    memcpy(key, ask->name, ask->name_len);
-    if (ask->of.len == 0)
-        return ask->name_len;
-    key[ask->name_len] = '\0';
-    memcpy(key + ask->name_len + 1, ask->of.bytes, ask->of.len);
-    return (uint8_t)(ask->name_len + 1 + ask->of.len);
+    memcpy(key, request->name, request->name_len);
+    if (request->of.len == 0)
+        return request->name_len;
+    key[request->name_len] = '\0';
+    memcpy(key + request->name_len + 1, request->of.bytes, request->of.len);
+    return (uint8_t)(request->name_len + 1 + request->of.len);
 }
 
-enum status entries_status(const struct core *core, const struct msg_request *ask)
+enum status entries_status(const struct core *core, const struct msg_request *request)
 {
-    if (!name_valid(ask->name, ask->name_len))
+    if (!name_valid(request->name, request->name_len))
         return STATUS_ERROR;
     return core_is_open(core) ? core_status(core) : STATUS_UNAVAILABLE;
 }
 
 bool entries_is_repeat(struct core *core, uint8_t component,
-                       const struct msg_request *ask, uint64_t ticket,
-                       struct msg_response *answer, enum core_verdict *verdict)
+                       const struct msg_request *request, uint64_t completion_id,
+                       struct msg_response *response, enum core_verdict *verdict)
 {
     char key[ENTRIES_KEY_MAX];
-    const uint8_t key_len = entries_key(ask, key);
+    const uint8_t key_len = entries_key(request, key);
     struct entry e;
 
-    if (entries_find(core_held_by(core, component), key, key_len, &ask->id, &e) &&
+    if (entries_find(core_held_by(core, component), key, key_len, &request->id, &e) &&
         !MUTANT(write_twice))
-        *verdict = core_await_again(core, ask, ticket, &e.at, answer);
-    else if (core_gathers(core, &ask->id))
-        *verdict = core_await(core, ask, ticket, answer);
+        *verdict = core_await_again(core, request, completion_id, &e.at, response);
+    else if (core_gathers(core, &request->id))
+        *verdict = core_await(core, request, completion_id, response);
     else
         return false;
     return true;
@@ -330,13 +330,13 @@ bool entries_fit(const struct core *core, size_t ops, size_t room)
 }
 
 bool entries_lack_room(const struct core *core, size_t ops, size_t room,
-                       struct msg_response *answer, enum core_verdict *verdict)
+                       struct msg_response *response, enum core_verdict *verdict)
 {
     const bool copied = core_copies_to_be_had(core);
 
     if (copied && entries_fit(core, ops, room))
         return false;
-    answer->status = STATUS_UNAVAILABLE;
+    response->status = STATUS_UNAVAILABLE;
     *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_RESPONDED;
     return true;
 }

@@ -50,13 +50,13 @@ struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
 /* ---- for a component's look() and ask() ---- */
 
 /* Write the key that the question means. Returns its length. */
-uint8_t entries_key(const struct msg_request *ask, char key[ENTRIES_KEY_MAX]);
+uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX]);
 /* The status of what this node reads under the question's name. */
-enum status entries_status(const struct core *core, const struct msg_request *ask);
+enum status entries_status(const struct core *core, const struct msg_request *request);
 /* True if the question has put an entry already, and comes again because its answer was lost. Then ask() returns *verdict. */
 bool entries_is_repeat(struct core *core, uint8_t component,
-                       const struct msg_request *ask, uint64_t ticket,
-                       struct msg_response *answer, enum core_verdict *verdict);
+                       const struct msg_request *request, uint64_t completion_id,
+                       struct msg_response *response, enum core_verdict *verdict);
 /* True if the component may have this key. A wrong `of`, such as one of each call's own, may fill the share of its name, and not the
  * node: a name may have as many keys as there is room for others. */
 bool entries_have_room(const struct core *core, uint8_t component, const char *key,
@@ -67,7 +67,7 @@ bool entries_is_ours(const struct core *core, const struct position *at);
 bool entries_fit(const struct core *core, size_t ops, size_t room);
 /* True if so many ops cannot be written now, in a block with room for so many bytes. Then ask() returns *verdict. */
 bool entries_lack_room(const struct core *core, size_t ops, size_t room,
-                       struct msg_response *answer, enum core_verdict *verdict);
+                       struct msg_response *response, enum core_verdict *verdict);
 /* Gather drops of the entries that this node sees under the key: of the first `count`, by rank. */
 void entries_drop_seen(struct core *core, uint8_t component, const char *key,
                        uint8_t key_len, unsigned count);

@@ -11,17 +11,17 @@ enum {
 
 /* ---- keys and texts ---- */
 
-struct lease_key lease_key_of(const struct msg_request *ask, enum lease_kind kind)
+struct lease_key lease_key_of(const struct msg_request *request, enum lease_kind kind)
 {
     struct lease_key key;
     struct writer w = writer_of(key.bytes, sizeof key.bytes);
 
-    write_bytes(&w, ask->name, ask->name_len);
+    write_bytes(&w, request->name, request->name_len);
     write_u8(&w, 0);
-    write_bytes(&w, ask->of.bytes, ask->of.len);
+    write_bytes(&w, request->of.bytes, request->of.len);
     write_u8(&w, 0);
     write_u8(&w, (uint8_t)kind);
-    write_bytes(&w, ask->id.byte, ID_BYTES);
+    write_bytes(&w, request->id.byte, ID_BYTES);
     key.len = (uint8_t)w.len;
     return key;
 }

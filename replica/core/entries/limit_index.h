@@ -18,7 +18,7 @@ struct lease_key {
     char bytes[ENTRIES_KEY_MAX];
     uint8_t len;
 };
-struct lease_key lease_key_of(const struct msg_request *ask, enum lease_kind kind);
+struct lease_key lease_key_of(const struct msg_request *request, enum lease_kind kind);
 
 /* What a share's entry has as its text. */
 struct lease_text {

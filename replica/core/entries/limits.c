@@ -28,9 +28,10 @@ static struct ordered_map *state_of(const struct core *core)
     return core_held_by(core, COMPONENT_LIMITS);
 }
 
-static enum lease_kind kind_of(const struct msg_request *ask)
+static enum lease_kind kind_of(const struct msg_request *request)
 {
-    return ask->verb == VERB_COUNT || ask->verb == VERB_GET ? LEASE_QUOTA : LEASE_SLOT;
+    return request->verb == VERB_COUNT || request->verb == VERB_GET ? LEASE_QUOTA
+                                                                    : LEASE_SLOT;
 }
 
 /* ---- what is taken ---- */
@@ -87,9 +88,9 @@ static int64_t taken_above(const struct core *core, const struct lease *lease)
 
 /* A quota begins again at 0 when the time since its first count has passed. */
 static uint64_t end_of(const struct core *core, const struct limit *limit,
-                       const struct msg_request *ask)
+                       const struct msg_request *request)
 {
-    uint64_t ends_ms = ask->for_ms > 0 ? core_wall(core) + ask->for_ms : 0;
+    uint64_t ends_ms = request->for_ms > 0 ? core_wall(core) + request->for_ms : 0;
 
     for (const struct lease_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
          sum = sum->next)
@@ -100,13 +101,14 @@ static uint64_t end_of(const struct core *core, const struct limit *limit,
 
 /* ---- questions ---- */
 
-static void look(const struct core *core, const struct msg_request *ask,
-                 struct msg_response *answer)
+static void look(const struct core *core, const struct msg_request *request,
+                 struct msg_response *response)
 {
-    const struct lease_key key = lease_key_of(ask, kind_of(ask));
+    const struct lease_key key = lease_key_of(request, kind_of(request));
 
-    *answer = (struct msg_response){.id = ask->id, .status = entries_status(core, ask)};
-    answer->number = answer->total =
+    *response =
+        (struct msg_response){.id = request->id, .status = entries_status(core, request)};
+    response->number = response->total =
         taken_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
 }
 
@@ -125,19 +127,20 @@ static void give_up(const struct core *core, struct lease *lease)
     s->due_ms = 0;
 }
 
-static void deny(const struct core *core, const struct msg_request *ask,
-                 struct msg_response *answer)
+static void deny(const struct core *core, const struct msg_request *request,
+                 struct msg_response *response)
 {
-    struct limit_name *name = limit_index_add_name(
-        limit_index_of(state_of(core)), kind_of(ask), ask->name, ask->name_len);
+    struct limit_name *name =
+        limit_index_add_name(limit_index_of(state_of(core)), kind_of(request),
+                             request->name, request->name_len);
 
-    answer->status = STATUS_DENIED;
+    response->status = STATUS_DENIED;
     if (name == NULL)
         return;
     name->refused++;
     name->refused_ms = core_wall(core);
-    name->max = ask->max > 0 ? ask->max : 0;
-    name->keyed = ask->of.len > 0;
+    name->max = request->max > 0 ? request->max : 0;
+    name->keyed = request->of.len > 0;
 }
 
 static void put(struct core *core, const char *key, uint8_t key_len, struct entry entry,
@@ -167,23 +170,23 @@ static uint64_t next_rank(struct limit_index *s)
     return s->top_rank;
 }
 
-static void put_share(struct core *core, const struct msg_request *ask,
+static void put_share(struct core *core, const struct msg_request *request,
                       const struct lease_key *key)
 {
     struct limit_index *s = limit_index_of(state_of(core));
-    const bool counts = kind_of(ask) == LEASE_QUOTA;
-    const struct lease_text text = {.amount = counts ? ask->amount : 1,
-                                    .max = ask->max > 0 ? ask->max : 0,
+    const bool counts = kind_of(request) == LEASE_QUOTA;
+    const struct lease_text text = {.amount = counts ? request->amount : 1,
+                                    .max = request->max > 0 ? request->max : 0,
                                     .since_s = core_wall(core) / 1000,
-                                    .call = ask->text};
+                                    .call = request->text};
     const struct entry entry = {
-        .id = ask->id,
+        .id = request->id,
         .when_ms = MUTANT(rank_first) ? 1 : next_rank(s),
-        .ends_ms = counts ? end_of(core, limit_index_limit(s, key), ask) : 0};
+        .ends_ms = counts ? end_of(core, limit_index_limit(s, key), request) : 0};
 
     if (!s->marked &&
         ordered_map_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
-        put(core, used_key, sizeof used_key - 1, (struct entry){.id = ask->id},
+        put(core, used_key, sizeof used_key - 1, (struct entry){.id = request->id},
             &(struct lease_text){.amount = 1});
     s->marked = true;
     if (s->sure_rank == 0 && core_has_met_all(core))
@@ -192,96 +195,99 @@ static void put_share(struct core *core, const struct msg_request *ask,
 }
 
 /* The same call or request has its share already. A question that is sent again is judged again. A new one keeps the share, even above max. */
-static enum core_verdict ask_again(struct core *core, const struct msg_request *ask,
-                                   const struct lease *lease, uint64_t ticket,
-                                   struct msg_response *answer)
+static enum core_verdict ask_again(struct core *core, const struct msg_request *request,
+                                   const struct lease *lease, uint64_t completion_id,
+                                   struct msg_response *response)
 {
-    struct msg_request again = *ask;
+    struct msg_request again = *request;
 
-    again.held = !ask->resent;
-    return core_await_again(core, &again, ticket, &lease->at, answer);
+    again.held = !request->resent;
+    return core_await_again(core, &again, completion_id, &lease->at, response);
 }
 
-static enum core_verdict take(struct core *core, const struct msg_request *ask,
-                              uint64_t ticket, size_t room, struct msg_response *answer)
+static enum core_verdict take(struct core *core, const struct msg_request *request,
+                              uint64_t completion_id, size_t room,
+                              struct msg_response *response)
 {
-    const struct lease_key key = lease_key_of(ask, kind_of(ask));
+    const struct lease_key key = lease_key_of(request, kind_of(request));
     struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
-    const int64_t amount = ask->verb == VERB_COUNT ? ask->amount : 1;
-    const int64_t max = ask->max > 0 ? ask->max : TOTAL_MAX;
+    const int64_t amount = request->verb == VERB_COUNT ? request->amount : 1;
+    const int64_t max = request->max > 0 ? request->max : TOTAL_MAX;
     enum core_verdict verdict = CORE_RESPONDED;
 
     if (mine != NULL && !is_leaving(mine) && !has_ended(core, mine->ends_ms) &&
         !MUTANT(take_twice))
-        return ask_again(core, ask, mine, ticket, answer);
+        return ask_again(core, request, mine, completion_id, response);
     if (mine != NULL && !has_ended(core, mine->ends_ms))
-        answer->number = answer->total -= mine->amount;
-    if (answer->total > max - amount)
-        deny(core, ask, answer);
-    else if (ask->verb == VERB_COUNT &&
+        response->number = response->total -= mine->amount;
+    if (response->total > max - amount)
+        deny(core, request, response);
+    else if (request->verb == VERB_COUNT &&
              !entries_have_room(core, COMPONENT_LIMITS, key.bytes, key.len))
-        answer->status = STATUS_DENIED;
-    else if (!entries_lack_room(core, DROPS_MAX + 2, room, answer, &verdict)) {
+        response->status = STATUS_DENIED;
+    else if (!entries_lack_room(core, DROPS_MAX + 2, room, response, &verdict)) {
         if (mine != NULL && mine->queue != QUEUE_DROPPED)
             drop(core, mine);
-        put_share(core, ask, &key);
-        verdict = core_await(core, ask, ticket, answer);
+        put_share(core, request, &key);
+        verdict = core_await(core, request, completion_id, response);
     }
     return verdict;
 }
 
 /* Of all places of the call, or of the one that the question names. */
-static void free_places(const struct core *core, const struct msg_request *ask)
+static void free_places(const struct core *core, const struct msg_request *request)
 {
     const struct limit_index *s = limit_index_of(state_of(core));
-    const struct lease_key key = lease_key_of(ask, LEASE_SLOT);
+    const struct lease_key key = lease_key_of(request, LEASE_SLOT);
     const struct limit *limit = limit_index_limit(s, &key);
 
-    for (struct lease *lease = limit_index_of_call(s, &ask->id); lease != NULL;
+    for (struct lease *lease = limit_index_of_call(s, &request->id); lease != NULL;
          lease = lease->same_id)
-        if (ask->name_len == 0 || lease->limit == limit)
+        if (request->name_len == 0 || lease->limit == limit)
             give_up(core, lease);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_request *ask,
-                                uint64_t ticket, size_t room, struct msg_response *answer)
+static enum core_verdict change(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t room,
+                                struct msg_response *response)
 {
-    look(core, ask, answer);
-    if (ask->verb == VERB_FREE && ask->name_len == 0)
-        answer->status = core_status(core);
-    if (ask->verb == VERB_COUNT && (ask->amount <= 0 || ask->votes))
-        answer->status = STATUS_ERROR;
-    if (!status_has_number(answer->status) || (ask->verb == VERB_LIMIT && ask->max <= 0))
+    look(core, request, response);
+    if (request->verb == VERB_FREE && request->name_len == 0)
+        response->status = core_status(core);
+    if (request->verb == VERB_COUNT && (request->amount <= 0 || request->votes))
+        response->status = STATUS_ERROR;
+    if (!status_has_number(response->status) ||
+        (request->verb == VERB_LIMIT && request->max <= 0))
         return CORE_RESPONDED;
     /* What the call asked a moment ago is in the index once it is written. */
-    if (core_gathers(core, &ask->id) && !MUTANT(miss_gathered))
+    if (core_gathers(core, &request->id) && !MUTANT(miss_gathered))
         return CORE_SEAL_FIRST;
-    if (ask->verb != VERB_FREE)
-        return take(core, ask, ticket, room, answer);
-    free_places(core, ask);
+    if (request->verb != VERB_FREE)
+        return take(core, request, completion_id, room, response);
+    free_places(core, request);
     return CORE_RESPONDED;
 }
 
 /* The call still lasts. */
-static void keep_places(const struct core *core, const struct msg_request *ask)
+static void keep_places(const struct core *core, const struct msg_request *request)
 {
     struct limit_index *s = limit_index_of(state_of(core));
 
-    for (struct lease *lease = limit_index_of_call(s, &ask->id); lease != NULL;
+    for (struct lease *lease = limit_index_of_call(s, &request->id); lease != NULL;
          lease = lease->same_id)
         if (lease->queue == QUEUE_SLOTS && !MUTANT(forget_calls))
             limit_index_queue(s, lease, QUEUE_SLOTS);
 }
 
-static void look_or_keep(const struct core *core, const struct msg_request *ask,
-                         struct msg_response *answer)
+static void look_or_keep(const struct core *core, const struct msg_request *request,
+                         struct msg_response *response)
 {
-    if (ask->verb != VERB_RENEW) {
-        look(core, ask, answer);
+    if (request->verb != VERB_RENEW) {
+        look(core, request, response);
         return;
     }
-    keep_places(core, ask);
-    *answer = (struct msg_response){.id = ask->id, .status = core_status(core)};
+    keep_places(core, request);
+    *response = (struct msg_response){.id = request->id, .status = core_status(core)};
 }
 
 /* A node that was restored from a backup has forgotten places, and ranks new ones below them until it has met its peers. So such a
@@ -295,39 +301,39 @@ static bool may_have_jumped(const struct core *core, const struct lease *lease,
            (sure_rank == 0 || lease->rank < sure_rank) && !MUTANT(trust_rank);
 }
 
-static void settle(const struct core *core, const struct msg_request *ask,
-                   struct msg_response *answer)
+static void settle(const struct core *core, const struct msg_request *request,
+                   struct msg_response *response)
 {
-    const struct lease_key key = lease_key_of(ask, kind_of(ask));
+    const struct lease_key key = lease_key_of(request, kind_of(request));
     struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
     struct taken taken;
     bool fits;
 
     /* The call has ended, or this repeats a question that was refused. */
     if (mine == NULL || is_leaving(mine)) {
-        answer->status =
-            mine != NULL && ask->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
+        response->status =
+            mine != NULL && request->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
         return;
     }
     taken = taken_of(core, mine->limit);
-    answer->total = taken.amount;
-    answer->number = taken.amount;
+    response->total = taken.amount;
+    response->number = taken.amount;
     /* A call that passes the line again is not told its rank, so thousands of younger places need not be looked at. */
-    if (!ask->held || ask->verb != VERB_LIMIT || taken.amount > ask->max)
-        answer->number -= taken_above(core, mine);
-    answer->repeat = ask->held;
-    fits = ask->max <= 0 || answer->number <= ask->max || MUTANT(look_first);
-    if (!fits && !ask->held) {
-        answer->number = answer->total -= mine->amount;
-        deny(core, ask, answer);
+    if (!request->held || request->verb != VERB_LIMIT || taken.amount > request->max)
+        response->number -= taken_above(core, mine);
+    response->repeat = request->held;
+    fits = request->max <= 0 || response->number <= request->max || MUTANT(look_first);
+    if (!fits && !request->held) {
+        response->number = response->total -= mine->amount;
+        deny(core, request, response);
         if (!MUTANT(keep_refused))
             give_up(core, mine);
     } else if (!fits || !taken.sure ||
-               may_have_jumped(core, mine, ask->max, taken.amount)) {
-        answer->status = STATUS_PROVISIONAL;
+               may_have_jumped(core, mine, request->max, taken.amount)) {
+        response->status = STATUS_PROVISIONAL;
     }
-    if (ask->held && ask->verb == VERB_LIMIT)
-        answer->number = answer->total;
+    if (request->held && request->verb == VERB_LIMIT)
+        response->number = response->total;
 }
 
 /* ---- what is over ---- */
@@ -508,14 +514,14 @@ int64_t core_slots_used(const struct core *core, const char *name, size_t len)
 }
 
 /* True if this count or get is one of a quota, and not of a counter. */
-static bool is_quota(const struct core *core, const struct msg_request *ask)
+static bool is_quota(const struct core *core, const struct msg_request *request)
 {
-    if (ask->of.len > 0 || ask->for_ms > 0)
-        return ask->verb == VERB_COUNT || ask->verb == VERB_GET;
-    return ask->verb == VERB_GET && limit_index_of(state_of(core))->limits != NULL &&
-           limit_index_name(limit_index_of(state_of(core)), LEASE_QUOTA, ask->name,
-                            ask->name_len) != NULL &&
-           counters_find(core_counters(core), ask->name, ask->name_len) == NULL;
+    if (request->of.len > 0 || request->for_ms > 0)
+        return request->verb == VERB_COUNT || request->verb == VERB_GET;
+    return request->verb == VERB_GET && limit_index_of(state_of(core))->limits != NULL &&
+           limit_index_name(limit_index_of(state_of(core)), LEASE_QUOTA, request->name,
+                            request->name_len) != NULL &&
+           counters_find(core_counters(core), request->name, request->name_len) == NULL;
 }
 
 const struct component limits_component = {

@@ -79,24 +79,24 @@ static bool is_same(const struct msg_text *a, const struct msg_text *b)
 
 /* ---- questions ---- */
 
-static struct msg_response answer_of(const struct core *core,
-                                     const struct msg_request *ask, enum status status)
+static struct msg_response
+answer_of(const struct core *core, const struct msg_request *request, enum status status)
 {
     char key[ENTRIES_KEY_MAX];
 
-    return (struct msg_response){.id = ask->id,
+    return (struct msg_response){.id = request->id,
                                  .status = status,
-                                 .text = value_of(core, key, entries_key(ask, key))};
+                                 .text = value_of(core, key, entries_key(request, key))};
 }
 
-static void look(const struct core *core, const struct msg_request *ask,
-                 struct msg_response *answer)
+static void look(const struct core *core, const struct msg_request *request,
+                 struct msg_response *response)
 {
-    const enum status status = entries_status(core, ask);
+    const enum status status = entries_status(core, request);
 
-    *answer = status != STATUS_ERROR
-                  ? answer_of(core, ask, status)
-                  : (struct msg_response){.id = ask->id, .status = status};
+    *response = status != STATUS_ERROR
+                    ? answer_of(core, request, status)
+                    : (struct msg_response){.id = request->id, .status = status};
 }
 
 /* Where nothing is, others may still have what was there, until they hear that it is over. That is older than this; and what others
@@ -125,74 +125,77 @@ static uint64_t next_rank(const struct core *core, const char *key, uint8_t key_
     return claims && !MUTANT(claim_by_clock) ? rank : most(rank, now_ms);
 }
 
-static bool is_forgotten(const struct msg_request *ask)
+static bool is_forgotten(const struct msg_request *request)
 {
-    return ask->verb == VERB_FORGET || ask->text.len == 0;
+    return request->verb == VERB_FORGET || request->text.len == 0;
 }
 
-static void put(struct core *core, const struct msg_request *ask, const char *key,
+static void put(struct core *core, const struct msg_request *request, const char *key,
                 uint8_t key_len)
 {
-    const bool forgets = is_forgotten(ask);
-    const uint64_t for_ms = forgets ? FORGOTTEN_MS : ask->for_ms;
-    const struct entry entry = {.id = ask->id,
-                                .when_ms = next_rank(core, key, key_len, ask->compares),
+    const bool forgets = is_forgotten(request);
+    const uint64_t for_ms = forgets ? FORGOTTEN_MS : request->for_ms;
+    const struct entry entry = {.id = request->id,
+                                .when_ms =
+                                    next_rank(core, key, key_len, request->compares),
                                 .ends_ms = for_ms > 0 ? core_wall(core) + for_ms : 0,
-                                .text = forgets ? "" : ask->text.bytes,
-                                .text_len = forgets ? 0 : ask->text.len};
-    const struct op op = entries_put(COMPONENT_NOTES, ask->compares ? OP_CLAIM : OP_PUT,
-                                     key, key_len, &entry);
+                                .text = forgets ? "" : request->text.bytes,
+                                .text_len = forgets ? 0 : request->text.len};
+    const struct op op = entries_put(
+        COMPONENT_NOTES, request->compares ? OP_CLAIM : OP_PUT, key, key_len, &entry);
 
     entries_drop_seen(core, COMPONENT_NOTES, key, key_len, DROPS_MAX);
     core_write(core, &op);
 }
 
 /* Of two that wrote over the same value, one has it. If it has been written over since, nobody can tell which. */
-static void settle(const struct core *core, const struct msg_request *ask,
-                   struct msg_response *answer)
+static void settle(const struct core *core, const struct msg_request *request,
+                   struct msg_response *response)
 {
     char key[ENTRIES_KEY_MAX];
-    const uint8_t key_len = entries_key(ask, key);
+    const uint8_t key_len = entries_key(request, key);
     struct entry e;
 
-    *answer = answer_of(core, ask, answer->status);
-    if (!ask->compares)
+    *response = answer_of(core, request, response->status);
+    if (!request->compares)
         return;
-    if (!entries_find(notes(core), key, key_len, &ask->id, &e))
-        answer->status = STATUS_UNKNOWN;
-    else if (find_holder(core, key, key_len, &e) && !id_equal(&e.id, &ask->id))
-        answer->status = STATUS_DENIED;
+    if (!entries_find(notes(core), key, key_len, &request->id, &e))
+        response->status = STATUS_UNKNOWN;
+    else if (find_holder(core, key, key_len, &e) && !id_equal(&e.id, &request->id))
+        response->status = STATUS_DENIED;
 }
 
-static enum core_verdict write_note(struct core *core, const struct msg_request *ask,
-                                    uint64_t ticket, size_t room,
-                                    struct msg_response *answer)
+static enum core_verdict write_note(struct core *core, const struct msg_request *request,
+                                    uint64_t completion_id, size_t room,
+                                    struct msg_response *response)
 {
     char key[ENTRIES_KEY_MAX];
     enum core_verdict verdict;
     struct entry e;
     uint8_t key_len;
 
-    look(core, ask, answer);
-    if (!status_has_number(answer->status))
+    look(core, request, response);
+    if (!status_has_number(response->status))
         return CORE_RESPONDED;
-    key_len = entries_key(ask, key);
-    if (entries_is_repeat(core, COMPONENT_NOTES, ask, ticket, answer, &verdict))
+    key_len = entries_key(request, key);
+    if (entries_is_repeat(core, COMPONENT_NOTES, request, completion_id, response,
+                          &verdict))
         return verdict;
-    if (ask->compares && !is_same(&ask->old, &answer->text)) {
-        answer->status = STATUS_DENIED;
+    if (request->compares && !is_same(&request->old, &response->text)) {
+        response->status = STATUS_DENIED;
         return CORE_RESPONDED;
     }
-    if (is_forgotten(ask) && !ask->compares && !find_holder(core, key, key_len, &e))
+    if (is_forgotten(request) && !request->compares &&
+        !find_holder(core, key, key_len, &e))
         return CORE_RESPONDED;
     if (!entries_have_room(core, COMPONENT_NOTES, key, key_len)) {
-        answer->status = STATUS_DENIED;
+        response->status = STATUS_DENIED;
         return CORE_RESPONDED;
     }
-    if (entries_lack_room(core, DROPS_MAX + 1, room, answer, &verdict))
+    if (entries_lack_room(core, DROPS_MAX + 1, room, response, &verdict))
         return verdict;
-    put(core, ask, key, key_len);
-    return core_await(core, ask, ticket, answer);
+    put(core, request, key, key_len);
+    return core_await(core, request, completion_id, response);
 }
 
 /* ---- what is over ---- */

@@ -81,7 +81,7 @@ static const struct item *voted_for(const struct core *core, const struct vote *
 }
 
 const struct item *core_find_vote(const struct core *core, const struct id *voter,
-                                  struct msg_response *rep)
+                                  struct msg_response *response)
 {
     const struct item *item;
     struct vote vote;
@@ -89,12 +89,13 @@ const struct item *core_find_vote(const struct core *core, const struct id *vote
     if (!voters_find(core_voters(core), voter, &vote))
         return NULL;
     item = voted_for(core, &vote);
-    rep->number = vote.number;
-    rep->total = vote.out ? vote.number : item->total;
-    rep->repeat = true;
-    rep->status = vote.final || (vote.epoch == 0 && core_status(core) == STATUS_FINAL)
-                      ? STATUS_FINAL
-                      : STATUS_PROVISIONAL;
+    response->number = vote.number;
+    response->total = vote.out ? vote.number : item->total;
+    response->repeat = true;
+    response->status =
+        vote.final || (vote.epoch == 0 && core_status(core) == STATUS_FINAL)
+            ? STATUS_FINAL
+            : STATUS_PROVISIONAL;
     return item;
 }
 

@@ -104,53 +104,54 @@ static bool is_voter(const struct core *core, const struct id *key, struct id *i
     return false;
 }
 
-static bool is_known(const struct core *core, const struct msg_request *req,
+static bool is_known(const struct core *core, const struct msg_request *request,
                      const struct id *key, struct id *id)
 {
-    if (req->votes)
+    if (request->votes)
         return is_voter(core, key, id);
     *id = *key;
     return requests_find(core_requests(core), id) != NULL;
 }
 
 /* Nodes of earlier versions know somebody by the text that was given. So he gets that id as long as there is one. */
-static const struct id *key_of_new(const struct core *core, const struct msg_request *req)
+static const struct id *key_of_new(const struct core *core,
+                                   const struct msg_request *request)
 {
-    if (req->spellings > 0 && core_is_any_older(core))
-        return &req->spelling[0];
-    return req->votes ? &req->voter : &req->id;
+    if (request->spellings > 0 && core_is_any_older(core))
+        return &request->spelling[0];
+    return request->votes ? &request->voter : &request->id;
 }
 
 /* Another node may count him by the first spelling. Etcd is told of that id, too, so that only one of both gives him a number. */
-static void note_other(struct core *core, const struct msg_request *req,
+static void note_other(struct core *core, const struct msg_request *request,
                        const struct id *id)
 {
     const struct id other =
-        req->votes ? voter_of(core, &core_voting(core)->own[0], &req->spelling[0])
-                   : req->spelling[0];
+        request->votes ? voter_of(core, &core_voting(core)->own[0], &request->spelling[0])
+                       : request->spelling[0];
 
     core_note_other(core, id, &other);
 }
 
-bool core_find_asked(struct core *core, const struct msg_request *req, struct id *id)
+bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id)
 {
     const struct id *key;
 
-    if (req->votes) {
+    if (request->votes) {
         core_open_secrets(core);
         if (core_voting(core)->own_count == 0 && core_trusted_count(core) > 0)
             return false;
         if (core_voting(core)->own_count == 0)
             core_make_secret(core);
     }
-    for (size_t i = 0; i < req->spellings && !MUTANT(one_spelling); i++)
-        if (is_known(core, req, &req->spelling[i], id))
+    for (size_t i = 0; i < request->spellings && !MUTANT(one_spelling); i++)
+        if (is_known(core, request, &request->spelling[i], id))
             return true;
-    if (is_known(core, req, req->votes ? &req->voter : &req->id, id))
+    if (is_known(core, request, request->votes ? &request->voter : &request->id, id))
         return true;
-    key = key_of_new(core, req);
-    *id = req->votes ? voter_of(core, &core_voting(core)->own[0], key) : *key;
-    if (req->spellings > 0 && key != &req->spelling[0] && core_may_disagree(core))
-        note_other(core, req, id);
+    key = key_of_new(core, request);
+    *id = request->votes ? voter_of(core, &core_voting(core)->own[0], key) : *key;
+    if (request->spellings > 0 && key != &request->spelling[0] && core_may_disagree(core))
+        note_other(core, request, id);
     return true;
 }

@@ -40,7 +40,7 @@ static bool read_id(const char *text, struct id *id)
            len == sizeof id->byte && strlen(text) == ID_HEX && !id_is_zero(id);
 }
 
-static enum ctl_exit read_words(const struct ctl *ctl, struct msg_request *req)
+static enum ctl_exit read_words(const struct ctl *ctl, struct msg_request *request)
 {
     const struct ctl_words *words = ctl->words;
     const char *reason = words->option[CTL_OPT_REASON];
@@ -58,28 +58,29 @@ static enum ctl_exit read_words(const struct ctl *ctl, struct msg_request *req)
         return CTL_USAGE;
     if (!read_id(words->option[CTL_OPT_ID], &id))
         return ctl_usage("--id: expected %d hexadecimal digits", ID_HEX);
-    *req = correct_request(words->arg[0], amount, reason);
-    req->id = id;
+    *request = correct_request(words->arg[0], amount, reason);
+    request->id = id;
     return CTL_FINE;
 }
 
 /* ---- what came of it ---- */
 
 struct answer {
-    struct msg_request req;
-    struct msg_response rep;
+    struct msg_request request;
+    struct msg_response response;
 };
 
 static void print_json(const struct answer *a, const char *id, bool is_new)
 {
-    bool good = status_has_number(a->rep.status);
-    json_t *json = json_pack("{s:s%, s:I, s:s, s:s}", "name", a->req.name,
-                             (size_t)a->req.name_len, "amount", (json_int_t)a->req.amount,
-                             "id", id, "status", status_name(a->rep.status));
+    bool good = status_has_number(a->response.status);
+    json_t *json =
+        json_pack("{s:s%, s:I, s:s, s:s}", "name", a->request.name,
+                  (size_t)a->request.name_len, "amount", (json_int_t)a->request.amount,
+                  "id", id, "status", status_name(a->response.status));
 
     if (good) {
-        json_object_set_new(json, "number", json_integer(a->rep.number));
-        json_object_set_new(json, "total", json_integer(a->rep.total));
+        json_object_set_new(json, "number", json_integer(a->response.number));
+        json_object_set_new(json, "total", json_integer(a->response.total));
         if (is_new)
             json_object_set_new(json, "new", json_true());
     }
@@ -101,16 +102,16 @@ static void tell_new(const struct answer *a, const char *meant)
 {
     char name[NAME_MAX_BYTES + 1];
 
-    snprintf(name, sizeof name, "%.*s", a->req.name_len, a->req.name);
+    snprintf(name, sizeof name, "%.*s", a->request.name_len, a->request.name);
     if (*meant == '\0') {
         ctl_complain("%s is a new counter", name);
         return;
     }
     ctl_complain("%s is a new counter: did you mean %s?", name, meant);
-    if (a->req.amount != INT32_MIN)
+    if (a->request.amount != INT32_MIN)
         ctl_complain("if so, take it back: tallyctl add %s %" PRId32
                      " --reason misspelt && tallyctl retire %s",
-                     name, -a->req.amount, name);
+                     name, -a->request.amount, name);
 }
 
 static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
@@ -118,17 +119,17 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
 {
     char id[ID_HEX + 1];
 
-    id_format(&a->req.id, id);
+    id_format(&a->request.id, id);
     if (ctl->json)
         print_json(a, id, newcomer->is_new);
-    if (!status_has_number(a->rep.status)) {
-        explain(a->rep.status, id);
+    if (!status_has_number(a->response.status)) {
+        explain(a->response.status, id);
         return CTL_NOT_FINE;
     }
     if (!ctl->json)
         printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
-               a->req.name_len, a->req.name, a->req.amount, a->rep.total,
-               status_name(a->rep.status), id);
+               a->request.name_len, a->request.name, a->request.amount, a->response.total,
+               status_name(a->response.status), id);
     if (newcomer->is_new)
         tell_new(a, newcomer->meant);
     return CTL_FINE;
@@ -136,9 +137,9 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
 
 static enum ctl_exit add_run(struct ctl *ctl)
 {
-    struct answer answer = {.rep = {.status = STATUS_UNKNOWN}};
+    struct answer answer = {.response = {.status = STATUS_UNKNOWN}};
     struct unknown_name newcomer;
-    enum ctl_exit code = read_words(ctl, &answer.req);
+    enum ctl_exit code = read_words(ctl, &answer.request);
 
     if (code != CTL_FINE)
         return code;
@@ -147,7 +148,7 @@ static enum ctl_exit add_run(struct ctl *ctl)
         return CTL_UNREACHABLE;
     }
     newcomer = unknown_name_look(&ctl->node, ctl->words->arg[0]);
-    code = correct_ask(&answer.req, &answer.rep);
+    code = correct_ask(&answer.request, &answer.response);
     return code == CTL_FINE ? tell(ctl, &answer, &newcomer) : code;
 }
 

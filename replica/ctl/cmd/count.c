@@ -23,7 +23,7 @@ static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wa
 {
     struct verb_given *given = &wanted->given;
     char error[VERB_ERROR_SIZE];
-    struct msg_request ask;
+    struct msg_request request;
 
     *wanted = (struct wanted){.counter = words->arg[0], .id = words->option[CTL_OPT_ID]};
     given->name =
@@ -35,10 +35,10 @@ static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wa
             given->option[o] =
                 (struct voter_text){.at = text, .len = strlen(text), .from = VOTER_GIVEN};
     }
-    if (!verb_read(&verb_rows[VERB_COUNT], IN_CTL, given, &ask, error))
+    if (!verb_read(&verb_rows[VERB_COUNT], IN_CTL, given, &request, error))
         return ctl_usage("%s", error);
-    wanted->by = ask.amount;
-    wanted->max = ask.max;
+    wanted->by = request.amount;
+    wanted->max = request.max;
     return CTL_FINE;
 }
 

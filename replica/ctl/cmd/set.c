@@ -17,9 +17,9 @@ struct setting {
     const char *name, *reason;
     int64_t wanted, was;
     struct unknown_name newcomer;
-    struct msg_request req;
-    struct msg_response rep; /* if there is a difference; of the last correction */
-    int64_t left;            /* of the difference, beside that correction */
+    struct msg_request request;
+    struct msg_response response; /* if there is a difference; of the last correction */
+    int64_t left;                 /* of the difference, beside that correction */
 };
 
 static bool read_total(const char *text, int64_t *total)
@@ -57,22 +57,22 @@ static void print_json(const struct setting *s)
                              (json_int_t)s->was, "amount", (json_int_t)amount);
     char id[ID_HEX + 1];
 
-    if (amount == 0 || status_has_number(s->rep.status))
+    if (amount == 0 || status_has_number(s->response.status))
         json_object_set_new(json, "total",
-                            json_integer(amount == 0 ? s->was : s->rep.total));
+                            json_integer(amount == 0 ? s->was : s->response.total));
     if (amount != 0) {
-        id_format(&s->req.id, id);
+        id_format(&s->request.id, id);
         json_object_set_new(json, "id", json_string(id));
-        json_object_set_new(json, "status", json_string(status_name(s->rep.status)));
+        json_object_set_new(json, "status", json_string(status_name(s->response.status)));
     }
-    if (s->newcomer.is_new && status_has_number(s->rep.status))
+    if (s->newcomer.is_new && status_has_number(s->response.status))
         json_object_set_new(json, "new", json_true());
     ctl_print_json_new(json);
 }
 
 static void print_text(const struct setting *s)
 {
-    int64_t meanwhile = s->rep.total - s->wanted;
+    int64_t meanwhile = s->response.total - s->wanted;
 
     if (s->wanted == s->was) {
         printf("%s: the total is %" PRId64 " already, nothing was changed\n", s->name,
@@ -80,7 +80,7 @@ static void print_text(const struct setting *s)
         return;
     }
     printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)", s->name, s->was,
-           s->rep.total, status_name(s->rep.status));
+           s->response.total, status_name(s->response.status));
     if (meanwhile != 0)
         printf(", with %+" PRId64 " counted meanwhile", meanwhile);
     putchar('\n');
@@ -102,18 +102,18 @@ static void tell_new(const struct setting *s)
 
 static enum ctl_exit tell(const struct ctl *ctl, const struct setting *s)
 {
-    bool good = s->wanted == s->was || status_has_number(s->rep.status);
+    bool good = s->wanted == s->was || status_has_number(s->response.status);
 
     if (ctl->json)
         print_json(s);
     else if (good)
         print_text(s);
     if (!good) {
-        ctl_complain("%s%s", correct_refusal(s->rep.status),
-                     s->rep.status == STATUS_UNKNOWN
+        ctl_complain("%s%s", correct_refusal(s->response.status),
+                     s->response.status == STATUS_UNKNOWN
                          ? ". Look at the total before you set it again"
                          : "");
-        if (s->left + s->req.amount != s->wanted - s->was)
+        if (s->left + s->request.amount != s->wanted - s->was)
             ctl_complain("a part of the difference was added before that. To add the "
                          "rest, set the total again");
         return CTL_NOT_FINE;
@@ -146,10 +146,10 @@ static enum ctl_exit correct_all(struct setting *s, const char *reason)
 
     s->left = s->wanted - s->was;
     do {
-        s->req = correct_request(s->name, next_amount(s->left), reason);
-        code = correct_ask(&s->req, &s->rep);
-        s->left -= s->req.amount;
-    } while (code == CTL_FINE && status_has_number(s->rep.status) && s->left != 0);
+        s->request = correct_request(s->name, next_amount(s->left), reason);
+        code = correct_ask(&s->request, &s->response);
+        s->left -= s->request.amount;
+    } while (code == CTL_FINE && status_has_number(s->response.status) && s->left != 0);
     return code;
 }
 

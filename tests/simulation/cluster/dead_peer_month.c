@@ -67,7 +67,7 @@ struct month {
     struct machine machine[MACHINES];
     int64_t answered[COUNTERS];
     uint64_t waiting; /* calls without an answer */
-    struct msg_request ask;
+    struct msg_request request;
 };
 
 static struct rng drawn;
@@ -131,17 +131,18 @@ static void count_fills(struct machine *m)
 
 /* ---- the node ---- */
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_response *answer)
+static void on_reply(void *arg, uint64_t completion_id,
+                     const struct msg_response *response)
 {
     struct machine *m = arg;
 
-    if (!status_has_number(answer->status))
-        broken("node %u answers a call with %s", m->index, status_name(answer->status));
-    if (answer->number <= m->number[ticket] || answer->repeat)
-        broken("node %u says %" PRId64 " after %" PRId64, m->index, answer->number,
-               m->number[ticket]);
-    m->number[ticket] = answer->number;
-    m->month->answered[ticket]++;
+    if (!status_has_number(response->status))
+        broken("node %u answers a call with %s", m->index, status_name(response->status));
+    if (response->number <= m->number[completion_id] || response->repeat)
+        broken("node %u says %" PRId64 " after %" PRId64, m->index, response->number,
+               m->number[completion_id]);
+    m->number[completion_id] = response->number;
+    m->month->answered[completion_id]++;
     m->month->waiting--;
 }
 
@@ -289,11 +290,11 @@ static void call(struct month *x, struct machine *m)
     const uint64_t counter = x->figures.calls++ % COUNTERS;
 
     wait_for_room(x, m);
-    draw(&x->ask.id, sizeof x->ask.id);
-    x->ask.name[0] = (char)('a' + counter);
-    x->ask.heard = node_position(m->node);
+    draw(&x->request.id, sizeof x->request.id);
+    x->request.name[0] = (char)('a' + counter);
+    x->request.heard = node_position(m->node);
     x->waiting++;
-    need(m, node_count(m->node, &x->ask, counter, now(x)), "a count");
+    need(m, node_count(m->node, &x->request, counter, now(x)), "a count");
 }
 
 static void second(struct month *x, unsigned calls)
@@ -320,12 +321,12 @@ static void second(struct month *x, unsigned calls)
 
 static int64_t total(const struct machine *m, unsigned counter)
 {
-    struct msg_request ask = {
+    struct msg_request request = {
         .verb = VERB_GET, .name_len = 1, .name = {(char)('a' + counter)}};
-    struct msg_response answer;
+    struct msg_response response;
 
-    node_get(m->node, &ask, &answer);
-    return answer.total;
+    node_get(m->node, &request, &response);
+    return response.total;
 }
 
 static bool is_equal(const struct month *x)
@@ -373,11 +374,11 @@ static void begin(struct month *x)
     trace_begin(x->options->seed, &x->now_ms, x->options->verbose);
     trace_on_alarm(on_alarm, x);
     rng_seed(&drawn, x->options->seed, 22);
-    x->ask.verb = VERB_COUNT;
-    x->ask.amount = 1;
-    x->ask.name_len = 1;
-    x->ask.tag_len = sizeof tag - 1;
-    memcpy(x->ask.tag, tag, sizeof tag - 1);
+    x->request.verb = VERB_COUNT;
+    x->request.amount = 1;
+    x->request.name_len = 1;
+    x->request.tag_len = sizeof tag - 1;
+    memcpy(x->request.tag, tag, sizeof tag - 1);
     x->now_ms = SECOND_MS;
     for (unsigned i = 0; i < MACHINES; i++) {
         struct machine *m = &x->machine[i];

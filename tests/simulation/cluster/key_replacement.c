@@ -10,21 +10,22 @@
  * has another spelling, and the one under which he is known is among the older ones. */
 static bool may_vote(struct core *core, unsigned person, bool respelled)
 {
-    struct msg_request req = {.amount = 1, .votes = true, .name_len = 4, .name = "heir"};
+    struct msg_request request = {
+        .amount = 1, .votes = true, .name_len = 4, .name = "heir"};
     char key[TAG_MAX_BYTES];
-    struct msg_response rep;
+    struct msg_response response;
     uint8_t len = ballots_tag(person, key);
 
-    req.id.byte[0] = (uint8_t)person;
-    req.id.byte[1] = (uint8_t)(person >> 8);
-    req.id.byte[2] = 1;
-    req.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
+    request.id.byte[0] = (uint8_t)person;
+    request.id.byte[1] = (uint8_t)(person >> 8);
+    request.id.byte[2] = 1;
+    request.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
     if (respelled) {
-        req.spelling[req.spellings++] = req.voter;
+        request.spelling[request.spellings++] = request.voter;
         key[len++] = '+';
-        req.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
+        request.voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
     }
-    return core_count(core, &req, 0, BLOCK_MAX, &rep) != CORE_RESPONDED;
+    return core_count(core, &request, 0, BLOCK_MAX, &response) != CORE_RESPONDED;
 }
 
 void heir_check(struct core *core, struct core *heir, const struct key_pair *former)

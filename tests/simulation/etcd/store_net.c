@@ -12,7 +12,7 @@ struct parcel {
         ANSWER,  /* at the asker */
         TIMEOUT, /* there too: an answer that no store gave */
     } kind;
-    uint64_t ticket; /* of what was asked; no two have the same */
+    uint64_t completion_id; /* of what was asked; no two have the same */
     uint64_t asker;
     const struct revisions *member; /* a REQUEST's: who answers it */
     union {
@@ -24,7 +24,7 @@ struct parcel {
 
 /* Somebody waits for an answer. */
 struct open {
-    uint64_t ticket, number;
+    uint64_t completion_id, number;
 };
 
 struct store_net {
@@ -81,13 +81,13 @@ static void add(struct store_net *n, uint64_t in_ms, struct parcel *p)
     schedule_add(n->config.schedule, *n->config.now_ms + in_ms, n->config.event, 0, p);
 }
 
-static void send_request(struct store_net *n, uint64_t ticket, uint64_t asker,
+static void send_request(struct store_net *n, uint64_t completion_id, uint64_t asker,
                          const struct kv_request *request)
 {
     struct parcel *p = must(malloc(sizeof *p + kv_request_size(request)));
 
     p->kind = REQUEST;
-    p->ticket = ticket;
+    p->completion_id = completion_id;
     p->asker = asker;
     p->member = n->config.member != NULL ? n->config.member(n->config.arg, asker) : NULL;
     kv_request_copy(&p->request, request, p->room);
@@ -100,19 +100,19 @@ static void send_answer(struct store_net *n, const struct parcel *request,
     struct parcel *p = must(malloc(sizeof *p + kv_answer_size(answer)));
 
     p->kind = ANSWER;
-    p->ticket = request->ticket;
+    p->completion_id = request->completion_id;
     p->asker = request->asker;
     kv_answer_copy(&p->answer, answer, p->room);
     add(n, way_ms(n), p);
 }
 
-static void set_timeout(struct store_net *n, uint64_t ticket, uint64_t asker,
+static void set_timeout(struct store_net *n, uint64_t completion_id, uint64_t asker,
                         uint64_t in_ms, enum kv_outcome outcome)
 {
     struct parcel *p = must(malloc(sizeof *p));
 
     *p = (struct parcel){.kind = TIMEOUT,
-                         .ticket = ticket,
+                         .completion_id = completion_id,
                          .asker = asker,
                          .answer = {.outcome = outcome}};
     add(n, in_ms, p);
@@ -137,21 +137,21 @@ static void open_add(struct store_net *n, const struct open *open)
 void store_net_ask(struct store_net *n, uint64_t asker, uint64_t number,
                    const struct kv_request *request, uint64_t timeout_ms)
 {
-    const uint64_t ticket = ++n->tickets;
+    const uint64_t completion_id = ++n->tickets;
     bool sent = !happens(n, n->rates.unsent) &&
                 (reaches(n, asker) || rng_chance(&n->config.rng, 1, 2));
 
-    open_add(n, &(struct open){ticket, number});
+    open_add(n, &(struct open){completion_id, number});
     if (timeout_ms == 0)
         timeout_ms = 1;
     if (happens(n, n->rates.broken))
         timeout_ms = rng_between(&n->config.rng, 1, timeout_ms);
-    set_timeout(n, ticket, asker, timeout_ms, sent ? KV_UNKNOWN : KV_REFUSED);
+    set_timeout(n, completion_id, asker, timeout_ms, sent ? KV_UNKNOWN : KV_REFUSED);
     if (!sent || happens(n, n->rates.request_lost))
         return;
-    send_request(n, ticket, asker, request);
+    send_request(n, completion_id, asker, request);
     if (happens(n, n->rates.twice))
-        send_request(n, ticket, asker, request);
+        send_request(n, completion_id, asker, request);
 }
 
 /* The first answer counts, and nobody waits for the next ones. */
@@ -160,7 +160,7 @@ static void arrive_at_asker(struct store_net *n, struct parcel *p)
     uint64_t again_ms = 0;
     size_t i = 0;
 
-    while (i < n->open_count && n->open[i].ticket != p->ticket)
+    while (i < n->open_count && n->open[i].completion_id != p->completion_id)
         i++;
     if (i < n->open_count) {
         again_ms =
@@ -226,7 +226,7 @@ void store_net_event(struct store_net *n, const struct event *event)
 {
     struct parcel *p = event->of;
 
-    if (p->kind != TIMEOUT && (p->ticket <= n->reset || !reaches(n, p->asker)))
+    if (p->kind != TIMEOUT && (p->completion_id <= n->reset || !reaches(n, p->asker)))
         free(p);
     else if (p->kind == REQUEST)
         arrive_at_store(n, p);

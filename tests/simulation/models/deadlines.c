@@ -15,32 +15,33 @@ enum {
     SLACK_MS = 5, /* clocks of nodes count whole milliseconds */
 };
 
-void patience_draw(struct cluster *c, struct msg_request *req)
+void patience_draw(struct cluster *c, struct msg_request *request)
 {
     if (!cluster_has(c, CLUSTER_impatient) || rng_chance(&c->wait, 1, 3))
         return;
-    req->waits = true;
-    req->wait_ms =
+    request->waits = true;
+    request->wait_ms =
         rng_chance(&c->wait, 1, 4) ? 0 : (uint32_t)rng_wide(&c->wait, 1, LONGEST_MS);
-    req->late_fails = rng_chance(&c->wait, 1, 3);
-    req->late_provisional = !req->late_fails && rng_chance(&c->wait, 1, 2);
+    request->late_fails = rng_chance(&c->wait, 1, 3);
+    request->late_provisional = !request->late_fails && rng_chance(&c->wait, 1, 2);
 }
 
-bool patience_late_fails(const struct member *m, const struct msg_request *req)
+bool patience_late_fails(const struct member *m, const struct msg_request *request)
 {
-    return req->late_fails || (m->cluster->plan.late_fails && !req->late_provisional);
+    return request->late_fails ||
+           (m->cluster->plan.late_fails && !request->late_provisional);
 }
 
 /* By a clock that is a tenth too slow. */
-static uint64_t most_ms(const struct member *m, const struct msg_request *req)
+static uint64_t most_ms(const struct member *m, const struct msg_request *request)
 {
     const struct cluster_plan *plan = &m->cluster->plan;
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
 
-    if (req->verb != VERB_COUNT || sim_limits_asked(req))
+    if (request->verb != VERB_COUNT || sim_limits_asked(request))
         ms += sim_notes_wait_ms();
     else if (plan->etcd && !m->without_etcd)
-        ms += req->waits ? req->wait_ms : plan->number_wait_ms;
+        ms += request->waits ? request->wait_ms : plan->number_wait_ms;
     return ms * 10 / 9 + SLACK_MS;
 }
 
@@ -52,7 +53,7 @@ void patience_taken(const struct member *m, struct ask *ask)
 }
 
 void patience_answered(const struct member *m, const struct ask *ask,
-                       const struct msg_response *rep)
+                       const struct msg_response *response)
 {
     uint64_t waited_ms = m->cluster->now_ms - ask->taken_ms,
              held_up_ms = m->held_up_ms - ask->held_up_ms, most = most_ms(m, &ask->req);
@@ -64,10 +65,10 @@ void patience_answered(const struct member *m, const struct ask *ask,
         broken("a caller who may wait %" PRIu64 " ms is answered after %" PRIu64
                " ms, of which the disk took %" PRIu64,
                most, waited_ms, held_up_ms);
-    if (ask->patient && rep->status != STATUS_FINAL)
+    if (ask->patient && response->status != STATUS_FINAL)
         broken("a caller who may wait %" PRIu32
                " ms hears %s, and etcd answers within a few",
-               ask->req.wait_ms, status_name(rep->status));
+               ask->req.wait_ms, status_name(response->status));
 }
 
 void patience_begin(struct cluster *c, uint64_t in_ms)

@@ -282,15 +282,15 @@ static void on_note(void *arg, const struct archived *block, uint32_t counter,
 
 /* True if etcd may have forgotten the request, and this node has not read a block that counts it. */
 static bool may_be_new(const struct numbers *n, const struct member *m,
-                       const struct msg_request *req)
+                       const struct msg_request *request)
 {
     const struct archive *a = n->cluster->archive;
     const struct archived_count *counted;
 
     if (!sim_etcd_was_lost(n->cluster->etcd))
         return false;
-    for (int64_t i = archive_counted(a, &req->id); i >= 0 && !is_any_copied(n->cluster);
-         i = counted->before) {
+    for (int64_t i = archive_counted(a, &request->id);
+         i >= 0 && !is_any_copied(n->cluster); i = counted->before) {
         counted = archive_count_at(a, i);
         if (archive_stream(a, counted->block->stream)->node != m->node &&
             held_has(a, &m->ledger.held, counted->block) &&
@@ -303,11 +303,11 @@ static bool may_be_new(const struct numbers *n, const struct member *m,
 
 /* Wherever it is asked, it was counted once. */
 static void check_shared(struct numbers *n, const struct member *m,
-                         const struct msg_request *req, int64_t number, uint32_t given,
-                         uint32_t name)
+                         const struct msg_request *request, int64_t number,
+                         uint32_t given, uint32_t name)
 {
     const struct cluster *c = n->cluster;
-    int64_t at = idmap_get(&n->heard, &req->id);
+    int64_t at = idmap_get(&n->heard, &request->id);
     size_t counts = archive_counts(c->archive) + archive_ballots(c->archive)->count;
 
     if (at >= 0) {
@@ -315,8 +315,9 @@ static void check_shared(struct numbers *n, const struct member *m,
 
         /* A node tells etcd only of what it remembers. Nodes that do not have each other in their configurations, or have lost all
          * disks, are clusters of their own. */
-        if (before->number != number && !may_be_new(n, m, req) && before->name == name &&
-            before->given == given && counts - before->counts < c->plan.requests)
+        if (before->number != number && !may_be_new(n, m, request) &&
+            before->name == name && before->given == given &&
+            counts - before->counts < c->plan.requests)
             broken("a request that reached several nodes got number %" PRId64
                    ", and before %" PRId64,
                    number, before->number);
@@ -328,12 +329,12 @@ static void check_shared(struct numbers *n, const struct member *m,
         if (n->shared == NULL)
             abort();
     }
-    idmap_set(&n->heard, &req->id, n->shared_count);
+    idmap_set(&n->heard, &request->id, n->shared_count);
     n->shared[n->shared_count++] = (struct shared_number){number, counts, given, name};
 }
 
-void numbers_said(const struct member *m, uint32_t counter, const struct msg_request *req,
-                  int64_t number)
+void numbers_said(const struct member *m, uint32_t counter,
+                  const struct msg_request *request, int64_t number)
 {
     struct numbers *n = m->cluster->numbers;
     const uint32_t name = (uint32_t)core_epoch(node_core(m->process));
@@ -342,10 +343,10 @@ void numbers_said(const struct member *m, uint32_t counter, const struct msg_req
     uint64_t who;
     int64_t heard;
 
-    if (req->shared)
-        check_shared(n, m, req, number, note != NULL ? note->name : name, name);
+    if (request->shared)
+        check_shared(n, m, request, number, note != NULL ? note->name : name, name);
     /* The node that counted it first may never note that: etcd tells. */
-    if (note == NULL && req->shared)
+    if (note == NULL && request->shared)
         return;
     if (note == NULL)
         broken("number %" PRId64
@@ -356,7 +357,7 @@ void numbers_said(const struct member *m, uint32_t counter, const struct msg_req
     memcpy(key.byte, &number, sizeof number);
     memcpy(key.byte + sizeof number, &note->serial, sizeof(uint32_t));
     key.byte[ID_BYTES - 1] = (uint8_t)(counter + 1);
-    memcpy(&who, req->id.byte, sizeof who);
+    memcpy(&who, request->id.byte, sizeof who);
     who >>= 2;
     heard = idmap_get(&n->said, &key);
     if (heard >= 0 && (uint64_t)heard != who)
@@ -366,22 +367,22 @@ void numbers_said(const struct member *m, uint32_t counter, const struct msg_req
 }
 
 void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
-                   const struct msg_response *rep)
+                   const struct msg_response *response)
 {
     struct numbers *n = m->cluster->numbers;
     const uint32_t name = (uint32_t)core_epoch(node_core(m->process));
     const uint64_t who = ((uint64_t)person + 1) << 8;
-    struct msg_request req = {.verb = VERB_COUNT, .shared = true};
+    struct msg_request request = {.verb = VERB_COUNT, .shared = true};
 
-    memcpy(req.id.byte, &who, sizeof who);
+    memcpy(request.id.byte, &who, sizeof who);
     /* A node that has not heard yet that the vote is forgotten may count him again. */
     if (ballots_forgotten(archive_ballots(m->cluster->archive), m->cluster->archive,
                           NULL))
         return;
-    if (rep->repeat)
-        check_shared(n, m, &req, rep->number, name, name);
+    if (response->repeat)
+        check_shared(n, m, &request, response->number, name, name);
     else
-        numbers_said(m, counter, &req, rep->number);
+        numbers_said(m, counter, &request, response->number);
 }
 
 /* True if a node holds less than others for good: people have to help, and until then no epoch can begin. */

@@ -25,29 +25,29 @@ static struct msg_request draw_question(const struct component *component,
 {
     const struct msg_text name = draw_word(rng);
     const struct verb_row *verb;
-    struct msg_request ask = {.name_len = name.len};
+    struct msg_request request = {.name_len = name.len};
     size_t count = 0;
 
     while (component->verbs[count] != NULL)
         count++;
     verb = component->verbs[rng_below(rng, count)];
-    ask.verb = verb->number;
-    memcpy(ask.name, name.bytes, name.len);
-    rng_bytes(rng, &ask.id, sizeof ask.id);
+    request.verb = verb->number;
+    memcpy(request.name, name.bytes, name.len);
+    rng_bytes(rng, &request.id, sizeof request.id);
     if (verb->has_value)
-        ask.text = draw_word(rng);
+        request.text = draw_word(rng);
     if (offers(verb, OPTION_OF))
-        ask.of = draw_word(rng);
+        request.of = draw_word(rng);
     if (offers(verb, OPTION_BY))
-        ask.amount = (int32_t)rng_wide(rng, 1, 5);
+        request.amount = (int32_t)rng_wide(rng, 1, 5);
     if (offers(verb, OPTION_MAX))
-        ask.max = (int64_t)rng_wide(rng, 1, 100);
+        request.max = (int64_t)rng_wide(rng, 1, 100);
     if (offers(verb, OPTION_FOR) && rng_chance(rng, 1, 2))
-        ask.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
-    ask.compares = offers(verb, OPTION_IF) && rng_chance(rng, 1, 2);
-    if (ask.compares)
-        ask.old = draw_word(rng);
-    return ask;
+        request.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
+    request.compares = offers(verb, OPTION_IF) && rng_chance(rng, 1, 2);
+    if (request.compares)
+        request.old = draw_word(rng);
+    return request;
 }
 
 bool sim_further_verb(uint8_t verb)
@@ -55,31 +55,31 @@ bool sim_further_verb(uint8_t verb)
     return sim_further_component(verb / VERBS_OF(1));
 }
 
-void sim_further_answered(struct member *m, const struct msg_request *ask,
-                          const struct msg_response *answer)
+void sim_further_answered(struct member *m, const struct msg_request *request,
+                          const struct msg_response *response)
 {
-    if (!id_equal(&answer->id, &ask->id))
+    if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
-    if (answer->status == STATUS_ERROR)
-        broken("a good question of verb %u is refused", ask->verb);
-    m->cluster->figures->further += status_has_number(answer->status);
+    if (response->status == STATUS_ERROR)
+        broken("a good question of verb %u is refused", request->verb);
+    m->cluster->figures->further += status_has_number(response->status);
 }
 
 static void call(struct cluster *c, const struct component *component, struct rng *rng)
 {
     struct member *m = c->member[rng_below(rng, c->plan.nodes)];
-    const struct msg_request ask = draw_question(component, rng);
-    struct msg_response answer;
+    const struct msg_request request = draw_question(component, rng);
+    struct msg_response response;
 
     if (m->node == c->plan.witness || alone_is_unknown(m))
         return;
     trace_actor(m->name);
-    if (!core_is_read_only(ask.verb)) {
-        load_ask(m, &ask);
+    if (!core_is_read_only(request.verb)) {
+        load_ask(m, &request);
     } else if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
         core_set_wall(node_core(m->process), member_time(m).wall_ms);
-        node_get(m->process, &ask, &answer);
-        sim_further_answered(m, &ask, &answer);
+        node_get(m->process, &request, &response);
+        sim_further_answered(m, &request, &response);
     }
 }
 

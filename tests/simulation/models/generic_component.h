@@ -14,7 +14,7 @@ bool sim_further_verb(uint8_t verb);
 
 /* Somebody asks each of them something. Without such a component it draws no number. */
 void sim_further_call(struct cluster *c, struct rng *rng);
-void sim_further_answered(struct member *m, const struct msg_request *ask,
-                          const struct msg_response *answer);
+void sim_further_answered(struct member *m, const struct msg_request *request,
+                          const struct msg_response *response);
 
 #endif

@@ -63,31 +63,31 @@ static struct msg_request question(const struct sim_limits *l, enum verb verb,
     static const char *const keys[QUOTAS] = {"small", "endless", "timed"};
     const bool counts = verb == VERB_COUNT || verb == VERB_GET;
     const char *of = counts ? keys[limit] : limit == 1 ? "customer" : "";
-    struct msg_request ask = {
+    struct msg_request request = {
         .verb = (uint8_t)verb, .of = {of, (uint8_t)strlen(of)}, .name_len = 5};
 
-    memcpy(ask.name, counts ? "faxes" : "trunk", ask.name_len);
+    memcpy(request.name, counts ? "faxes" : "trunk", request.name_len);
     if (verb == VERB_LIMIT)
-        ask.max = l->max;
+        request.max = l->max;
     if (verb == VERB_COUNT) {
-        ask.max = limit == ENDLESS ? -1 : l->quota_max;
-        ask.for_ms = limit == TIMED ? QUOTA_MS : 0;
+        request.max = limit == ENDLESS ? -1 : l->quota_max;
+        request.for_ms = limit == TIMED ? QUOTA_MS : 0;
     }
-    return ask;
+    return request;
 }
 
 static void ask(struct sim_limits *l, const struct call *call, enum verb verb, bool all)
 {
     struct member *m = l->cluster->member[call->node];
-    struct msg_request ask = question(l, verb, call->limit);
+    struct msg_request request = question(l, verb, call->limit);
 
-    ask.id = call->id;
-    ask.correlation_id = (uint64_t)(call - l->call);
-    ask.amount = call->amount;
+    request.id = call->id;
+    request.correlation_id = (uint64_t)(call - l->call);
+    request.amount = call->amount;
     if (all)
-        ask.name_len = ask.of.len = 0;
+        request.name_len = request.of.len = 0;
     trace_actor(m->name);
-    load_ask(m, &ask);
+    load_ask(m, &request);
 }
 
 static void ask_for_place(struct sim_limits *l, const struct call *call)
@@ -104,12 +104,12 @@ static bool answers(const struct member *m)
 static int64_t taken_at(const struct sim_limits *l, struct member *m, enum verb verb,
                         unsigned limit)
 {
-    struct msg_request ask = question(l, verb, limit);
-    struct msg_response answer;
+    struct msg_request request = question(l, verb, limit);
+    struct msg_response response;
 
     core_set_wall(node_core(m->process), member_time(m).wall_ms);
-    limits_component.read(node_core(m->process), &ask, &answer);
-    return answer.total;
+    limits_component.read(node_core(m->process), &request, &response);
+    return response.total;
 }
 
 /* ---- what holds ---- */
@@ -194,64 +194,65 @@ static void watch_nodes(struct sim_limits *l)
 /* ---- answers ---- */
 
 static void counted(struct sim_limits *l, struct member *m, struct call *call,
-                    const struct msg_request *ask, const struct msg_response *answer)
+                    const struct msg_request *request,
+                    const struct msg_response *response)
 {
     struct bounds *b = &l->bounds[call->limit];
 
     call->state = OVER;
-    if (answer->status == STATUS_UNAVAILABLE && !ask->resent)
+    if (response->status == STATUS_UNAVAILABLE && !request->resent)
         b->most -= call->amount;
-    if (!status_has_number(answer->status))
+    if (!status_has_number(response->status))
         return;
     b->least += call->amount;
-    b->final += answer->status == STATUS_FINAL ? call->amount : 0;
+    b->final += response->status == STATUS_FINAL ? call->amount : 0;
     if (call->limit == SMALL && b->final > l->quota_max && !has_lost_a_disk(m->cluster))
         broken("%" PRId64 " were counted with FINAL, and the quota is %" PRId64, b->final,
                l->quota_max);
 }
 
 static void placed(struct sim_limits *l, struct member *m, struct call *call,
-                   const struct msg_request *ask, const struct msg_response *answer)
+                   const struct msg_request *request, const struct msg_response *response)
 {
     const bool again = call->again;
 
     call->again = false;
-    if (again && !ask->resent && !has_lost_a_disk(m->cluster) &&
-        (answer->status == STATUS_DENIED ||
-         (status_has_number(answer->status) && !answer->repeat)))
+    if (again && !request->resent && !has_lost_a_disk(m->cluster) &&
+        (response->status == STATUS_DENIED ||
+         (status_has_number(response->status) && !response->repeat)))
         broken("a call that has its place asks again, and is taken for another one");
-    if (answer->status == STATUS_DENIED) {
+    if (response->status == STATUS_DENIED) {
         call->state = OVER;
         m->cluster->figures->refused_places++;
-    } else if (status_has_number(answer->status)) {
+    } else if (status_has_number(response->status)) {
         call->state = HAS;
-        call->final =
-            answer->status == STATUS_FINAL || (again && call->final && answer->repeat);
+        call->final = response->status == STATUS_FINAL ||
+                      (again && call->final && response->repeat);
         m->cluster->figures->places++;
-        m->cluster->figures->final_places += answer->status == STATUS_FINAL;
+        m->cluster->figures->final_places += response->status == STATUS_FINAL;
     } else if (!again) { /* It goes on without a place, and its connection ends. */
         call->ends_ms = 0;
     }
-    if (answer->status == STATUS_FINAL)
+    if (response->status == STATUS_FINAL)
         check_final(l, m, call->limit);
 }
 
-void sim_limits_answered(struct member *m, const struct msg_request *ask,
-                         const struct msg_response *answer)
+void sim_limits_answered(struct member *m, const struct msg_request *request,
+                         const struct msg_response *response)
 {
     struct sim_limits *l = m->cluster->limits;
-    struct call *call = &l->call[ask->correlation_id];
+    struct call *call = &l->call[request->correlation_id];
 
-    if (!id_equal(&answer->id, &ask->id))
+    if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
-    if (answer->status == STATUS_ERROR)
+    if (response->status == STATUS_ERROR)
         broken("a good question about a limit is refused");
-    if (ask->verb == VERB_COUNT) {
+    if (request->verb == VERB_COUNT) {
         /* It may be counted once more each time, after its id is forgotten. */
-        l->bounds[call->limit].most += ask->resent ? 8 * call->amount : 0;
-        counted(l, m, call, ask, answer);
-    } else if (ask->verb == VERB_LIMIT && call->state != OVER) {
-        placed(l, m, call, ask, answer);
+        l->bounds[call->limit].most += request->resent ? 8 * call->amount : 0;
+        counted(l, m, call, request, response);
+    } else if (request->verb == VERB_LIMIT && call->state != OVER) {
+        placed(l, m, call, request, response);
     } else if (call->state == FREES) {
         call->state = ASKS;
         call->final = false;
@@ -300,7 +301,7 @@ static void hang_up(struct sim_limits *l, struct call *call)
 static void keep(struct sim_limits *l, struct call *call)
 {
     struct member *m = l->cluster->member[call->node];
-    struct msg_response answer;
+    struct msg_response response;
 
     /* A process that stands still finds the question when it goes on. */
     if (member_runs(m) && !answers(m))
@@ -308,7 +309,7 @@ static void keep(struct sim_limits *l, struct call *call)
     call->keep_ms = l->cluster->now_ms + LEASE_RENEW_MS;
     if (answers(m))
         node_get(m->process, &(struct msg_request){.verb = VERB_RENEW, .id = call->id},
-                 &answer);
+                 &response);
 }
 
 /* Its caller goes round a menu. */

@@ -21,14 +21,14 @@ void sim_limits_turn(struct cluster *c, uint64_t number);
 void sim_limits_started(const struct member *m);
 
 /* True if one of these callers has asked it. */
-static inline bool sim_limits_asked(const struct msg_request *ask)
+static inline bool sim_limits_asked(const struct msg_request *request)
 {
-    return ask->verb == VERB_LIMIT || ask->verb == VERB_FREE ||
-           (ask->verb == VERB_COUNT && ask->of.len > 0);
+    return request->verb == VERB_LIMIT || request->verb == VERB_FREE ||
+           (request->verb == VERB_COUNT && request->of.len > 0);
 }
 /* The answer has reached its worker. */
-void sim_limits_answered(struct member *m, const struct msg_request *ask,
-                         const struct msg_response *answer);
+void sim_limits_answered(struct member *m, const struct msg_request *request,
+                         const struct msg_response *response);
 /* Faults have ceased, and all nodes are equal: one more step of the last checks. Returns true when they are through. */
 bool sim_limits_finish(struct cluster *c);
 

@@ -314,12 +314,13 @@ static void check_everywhere(const struct member *m, struct key *key,
     }
 }
 
-static void check_winner(struct member *m, struct key *key, const struct msg_request *ask)
+static void check_winner(struct member *m, struct key *key,
+                         const struct msg_request *request)
 {
-    const struct put *mine = find(key, &ask->id, NULL, NULL, 0),
+    const struct put *mine = find(key, &request->id, NULL, NULL, 0),
                      *winner = key->winner >= 0 ? &key->puts[key->winner] : NULL;
 
-    if (winner != NULL && !id_equal(&winner->id, &ask->id) && !is_lost(m, winner) &&
+    if (winner != NULL && !id_equal(&winner->id, &request->id) && !is_lost(m, winner) &&
         !m->amnesia && /* A node that has lost its disk may give it once more. */
         !is_any_copied(m->cluster))
         broken("two have the same voucher, and both heard FINAL");
@@ -346,35 +347,35 @@ static bool may_be_dropped(const struct member *m, const struct put *mine)
            (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
 }
 
-void sim_notes_answered(struct member *m, const struct msg_request *ask,
-                        const struct msg_response *answer)
+void sim_notes_answered(struct member *m, const struct msg_request *request,
+                        const struct msg_response *response)
 {
     struct cluster *c = m->cluster;
-    const unsigned number = key_number(ask->name, ask->name_len);
+    const unsigned number = key_number(request->name, request->name_len);
     struct key *key = &c->notes->key[number];
-    const struct put *mine = find(key, &ask->id, NULL, NULL, 0);
+    const struct put *mine = find(key, &request->id, NULL, NULL, 0);
 
-    if (!id_equal(&answer->id, &ask->id))
+    if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
-    if (answer->status == STATUS_ERROR)
+    if (response->status == STATUS_ERROR)
         broken("a good note is refused");
-    if (status_has_number(answer->status) || answer->status == STATUS_DENIED)
-        check_read(m, number, &answer->text);
-    if (answer->status == STATUS_DENIED && number >= PLAIN && mine != NULL &&
+    if (status_has_number(response->status) || response->status == STATUS_DENIED)
+        check_read(m, number, &response->text);
+    if (response->status == STATUS_DENIED && number >= PLAIN && mine != NULL &&
         holder(c->archive, &m->ledger.seen, key) == mine)
         broken("a voucher is refused to the caller who has it");
-    if (answer->status == STATUS_UNKNOWN && number >= PLAIN && c->plan.copies <= 1 &&
+    if (response->status == STATUS_UNKNOWN && number >= PLAIN && c->plan.copies <= 1 &&
         !may_be_dropped(m, mine))
         broken("a node does not know who has a voucher");
-    if (answer->status != STATUS_FINAL || mine == NULL)
+    if (response->status != STATUS_FINAL || mine == NULL)
         return;
     c->figures->notes_final++;
-    check_held(m, key, &ask->id);
+    check_held(m, key, &request->id);
     check_everywhere(m, key, mine);
-    if (ask->compares && mine->saw_ms > 0)
+    if (request->compares && mine->saw_ms > 0)
         check_compared(m, key, mine);
     if (number >= PLAIN)
-        check_winner(m, key, ask);
+        check_winner(m, key, request);
 }
 
 uint64_t sim_notes_wait_ms(void)
@@ -416,21 +417,21 @@ static struct msg_text keep(struct sim_notes *n, const struct msg_text *text)
 }
 
 static void draw_write(struct sim_notes *n, unsigned number, const struct msg_text *now,
-                       struct msg_request *ask)
+                       struct msg_request *request)
 {
-    ask->verb = VERB_REMEMBER;
-    ask->text = new_value(n);
+    request->verb = VERB_REMEMBER;
+    request->text = new_value(n);
     if (number >= PLAIN) {
-        ask->compares = true;
+        request->compares = true;
         return;
     }
     if (rng_chance(&n->rng, 1, 5))
-        ask->verb = VERB_FORGET;
+        request->verb = VERB_FORGET;
     else if (rng_chance(&n->rng, 1, 3))
-        ask->for_ms = rng_wide(&n->rng, 1000, UINT64_C(120) * 1000);
-    if (now != NULL && ask->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
-        ask->compares = true;
-        ask->old = keep(n, now);
+        request->for_ms = rng_wide(&n->rng, 1000, UINT64_C(120) * 1000);
+    if (now != NULL && request->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
+        request->compares = true;
+        request->old = keep(n, now);
     }
 }
 
@@ -438,27 +439,28 @@ static void call(struct sim_notes *n, unsigned number)
 {
     struct cluster *c = n->cluster;
     struct member *m = c->member[rng_below(&n->rng, c->plan.nodes)];
-    struct msg_request ask = {.verb = VERB_RECALL, .name_len = 4};
-    struct msg_response answer = {.status = 0};
+    struct msg_request request = {.verb = VERB_RECALL, .name_len = 4};
+    struct msg_response response = {.status = 0};
     char name[16];
 
     if (m->node == c->plan.witness || alone_is_unknown(m))
         return;
     trace_actor(m->name);
     snprintf(name, sizeof name, "n%03u", number);
-    memcpy(ask.name, name, ask.name_len);
-    rng_bytes(&n->rng, &ask.id, sizeof ask.id);
+    memcpy(request.name, name, request.name_len);
+    rng_bytes(&n->rng, &request.id, sizeof request.id);
     if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
         core_set_wall(node_core(m->process), member_time(m).wall_ms);
-        node_get(m->process, &ask, &answer);
-        if (status_has_number(answer.status))
-            check_read(m, number, &answer.text);
+        node_get(m->process, &request, &response);
+        if (status_has_number(response.status))
+            check_read(m, number, &response.text);
     }
     c->figures->notes++;
     if (rng_chance(&n->rng, 1, 3))
         return;
-    draw_write(n, number, status_has_number(answer.status) ? &answer.text : NULL, &ask);
-    load_ask(m, &ask);
+    draw_write(n, number, status_has_number(response.status) ? &response.text : NULL,
+               &request);
+    load_ask(m, &request);
 }
 
 void sim_notes_draw_max(struct cluster *c, struct msg_request *count)

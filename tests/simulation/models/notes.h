@@ -18,8 +18,8 @@ void sim_notes_plan(struct cluster *c);
 void sim_notes_draw_max(struct cluster *c, struct msg_request *count);
 /* EVENT_NOTE: somebody writes, or reads. */
 void sim_notes_call(struct cluster *c);
-void sim_notes_answered(struct member *m, const struct msg_request *ask,
-                        const struct msg_response *answer);
+void sim_notes_answered(struct member *m, const struct msg_request *request,
+                        const struct msg_response *response);
 /* How long an answer may take, beyond copies. */
 uint64_t sim_notes_wait_ms(void);
 

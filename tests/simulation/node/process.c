@@ -531,7 +531,7 @@ static enum err take_message(struct sim *s, const struct message *m)
 
     if (!simdisk_act(s->disk))
         return ERR_OK;
-    if (msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_ASK ||
+    if (msg_read_header(&r, &type, &items) != ERR_OK || type != MSG_REQUEST ||
         pending_receive(s->process.questions, address(m->worker, m->generation), &r,
                         items) != ERR_OK)
         broken("a worker's message cannot be read");

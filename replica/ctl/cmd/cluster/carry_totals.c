@@ -75,10 +75,11 @@ static enum ctl_exit ask_gathered(struct adding *a)
     for (size_t i = 0; i < a->count && code == CTL_FINE; i++) {
         const struct asked *one = &a->asked[i];
 
-        if (status_has_number(one->answer.status))
+        if (status_has_number(one->response.status))
             continue;
-        ctl_complain("%.*s: %s. Run this command again to go on", (int)one->ask.name_len,
-                     one->ask.name, correct_refusal(one->answer.status));
+        ctl_complain("%.*s: %s. Run this command again to go on",
+                     (int)one->request.name_len, one->request.name,
+                     correct_refusal(one->response.status));
         code = CTL_NOT_FINE;
     }
     a->count = 0;
@@ -94,16 +95,16 @@ static enum ctl_exit add_total(struct adding *a, const char *name, int64_t total
         const int64_t part = total > INT32_MAX    ? INT32_MAX
                              : total < -INT32_MAX ? -INT32_MAX
                                                   : total;
-        struct msg_request ask =
+        struct msg_request request =
             correct_request(name, (int32_t)part, "counted before the node joined");
         char text[80];
         const int len =
             snprintf(text, sizeof text, "join\n%s\n%" PRId64, a->cluster, total);
 
-        correct_need_no_number(&ask);
-        ask.id = id_of_text(name, ask.name_len, text, (size_t)len);
-        id_mark_correction(&ask.id);
-        a->asked[a->count++] = (struct asked){.ask = ask};
+        correct_need_no_number(&request);
+        request.id = id_of_text(name, request.name_len, text, (size_t)len);
+        id_mark_correction(&request.id);
+        a->asked[a->count++] = (struct asked){.request = request};
         total -= part;
         if (a->count == TOGETHER)
             code = ask_gathered(a);

@@ -103,15 +103,15 @@ static int64_t next_total(const struct entry *e)
 static struct msg_request request_of(const struct import *import, const struct entry *e)
 {
     const int64_t total = next_total(e);
-    struct msg_request req =
+    struct msg_request request =
         correct_request(e->name, (int32_t)(total - e->now), import->reason);
     char text[40];
     int len = snprintf(text, sizeof text, "import\n%" PRId64, total);
 
-    correct_need_no_number(&req);
-    req.id = id_of_text(e->name, req.name_len, text, (size_t)len);
-    id_mark_correction(&req.id);
-    return req;
+    correct_need_no_number(&request);
+    request.id = id_of_text(e->name, request.name_len, text, (size_t)len);
+    id_mark_correction(&request.id);
+    return request;
 }
 
 /* The correction was counted before: in an earlier run, or in one at the same time. */
@@ -131,18 +131,18 @@ static enum ctl_exit look_again(struct ctl *ctl, struct entry *e)
 }
 
 static enum ctl_exit take_answer(struct ctl *ctl, struct entry *e,
-                                 const struct msg_response *answer)
+                                 const struct msg_response *response)
 {
-    if (answer->repeat && answer->status != STATUS_UNKNOWN)
+    if (response->repeat && response->status != STATUS_UNKNOWN)
         return look_again(ctl, e);
-    if (status_has_number(answer->status)) {
-        e->now = answer->total;
+    if (status_has_number(response->status)) {
+        e->now = response->total;
         return CTL_FINE;
     }
-    if (answer->status == STATUS_DENIED)
-        return import_refuse(e, correct_refusal(answer->status)) ? CTL_FINE
-                                                                 : CTL_NOT_FINE;
-    ctl_complain("line %u: %s", e->line, correct_refusal(answer->status));
+    if (response->status == STATUS_DENIED)
+        return import_refuse(e, correct_refusal(response->status)) ? CTL_FINE
+                                                                   : CTL_NOT_FINE;
+    ctl_complain("line %u: %s", e->line, correct_refusal(response->status));
     return CTL_NOT_FINE;
 }
 
@@ -155,12 +155,12 @@ static enum ctl_exit correct(struct ctl *ctl, const struct import *import,
     size_t left = 0;
 
     for (size_t i = 0; i < b->count; i++)
-        b->correction[i].ask = request_of(import, b->entry[i]);
+        b->correction[i].request = request_of(import, b->entry[i]);
     code = ctl_ask_many(b->correction, b->count);
     for (size_t i = 0; i < b->count && code == CTL_FINE; i++) {
         struct entry *e = b->entry[i];
 
-        code = take_answer(ctl, e, &b->correction[i].answer);
+        code = take_answer(ctl, e, &b->correction[i].response);
         e->done = code == CTL_FINE && (e->wrong != NULL || e->now >= e->total);
         if (!e->done)
             b->entry[left++] = e;

@@ -29,7 +29,7 @@ static void ask(struct forgetting *f)
         return;
     f->code = ctl_ask_many(f->asked, count);
     for (size_t i = 0; i < count && f->code == CTL_FINE; i++) {
-        if (!status_has_number(f->asked[i].answer.status)) {
+        if (!status_has_number(f->asked[i].response.status)) {
             ctl_complain("the node did not forget all: it takes no notes now; tallyctl "
                          "status tells why");
             f->code = CTL_NOT_FINE;
@@ -44,19 +44,19 @@ static bool add(void *arg, const json_t *note)
     struct forgetting *f = arg;
     const char *of = json_get_text(note, "of", "");
     const size_t len = strlen(of);
-    struct msg_request *question = &f->asked[f->count].ask;
+    struct msg_request *request = &f->asked[f->count].request;
 
     if (f->dry) {
         f->all++;
         return !interrupt_seen();
     }
-    *question = (struct msg_request){.verb = VERB_FORGET,
-                                     .name_len = (uint8_t)strlen(f->name),
-                                     .of = {f->of[f->count], (uint8_t)len}};
-    memcpy(question->name, f->name, question->name_len);
+    *request = (struct msg_request){.verb = VERB_FORGET,
+                                    .name_len = (uint8_t)strlen(f->name),
+                                    .of = {f->of[f->count], (uint8_t)len}};
+    memcpy(request->name, f->name, request->name_len);
     memcpy(f->of[f->count], of, len);
-    randombytes_buf(&question->id, sizeof question->id);
-    randombytes_buf(&question->correlation_id, sizeof question->correlation_id);
+    randombytes_buf(&request->id, sizeof request->id);
+    randombytes_buf(&request->correlation_id, sizeof request->correlation_id);
     if (++f->count == TOGETHER)
         ask(f);
     return f->code == CTL_FINE && !interrupt_seen();

@@ -46,7 +46,7 @@ static struct voter_text text_of(const struct import *import, struct piece text)
 }
 
 static bool read_until(const struct import *import, struct noted *n,
-                       struct msg_request *ask)
+                       struct msg_request *request)
 {
     const uint64_t now_ms = clock_wall_ms();
     const bool utc = import->ctl->words->option[CTL_OPT_UTC] != NULL;
@@ -59,13 +59,13 @@ static bool read_until(const struct import *import, struct noted *n,
     else if (ends_ms <= now_ms)
         snprintf(n->wrong, sizeof n->wrong, "it has ended already");
     else
-        ask->for_ms = ends_ms - now_ms;
+        request->for_ms = ends_ms - now_ms;
     return n->wrong[0] == '\0';
 }
 
 /* Make the question that writes the note. False: the line is refused. */
 static bool read_noted(const struct import *import, struct noted *n,
-                       struct msg_request *ask)
+                       struct msg_request *request)
 {
     n->wrong[0] = n->was[0] = '\0';
     if (n->row.wrong != NULL) {
@@ -75,10 +75,10 @@ static bool read_noted(const struct import *import, struct noted *n,
     n->given = (struct verb_given){.name = text_of(import, n->row.name),
                                    .value = text_of(import, n->row.value)};
     n->given.option[OPTION_OF] = text_of(import, n->row.of);
-    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &n->given, ask, n->wrong))
+    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &n->given, request, n->wrong))
         return false;
-    randombytes_buf(&ask->id, sizeof ask->id);
-    return n->row.until.len == 0 || read_until(import, n, ask);
+    randombytes_buf(&request->id, sizeof request->id);
+    return n->row.until.len == 0 || read_until(import, n, request);
 }
 
 static void read_some(struct import *import)
@@ -89,7 +89,7 @@ static void read_some(struct import *import)
         struct noted *n = &import->noted[import->count++];
 
         n->asked = &import->asked[import->good];
-        if (read_noted(import, n, &n->asked->ask))
+        if (read_noted(import, n, &n->asked->request))
             import->good++;
         else
             n->asked = NULL;
@@ -114,16 +114,16 @@ static enum ctl_exit ask_all(struct import *import, enum verb verb)
     if (import->good == 0)
         return CTL_FINE;
     for (size_t i = 0; i < import->good; i++)
-        import->asked[i].ask.verb = (uint8_t)verb;
-    randombytes_buf(&import->asked[0].ask.correlation_id,
-                    sizeof import->asked[0].ask.correlation_id);
+        import->asked[i].request.verb = (uint8_t)verb;
+    randombytes_buf(&import->asked[0].request.correlation_id,
+                    sizeof import->asked[0].request.correlation_id);
     code = ctl_ask_many(import->asked, import->good);
     for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
         const struct noted *n = &import->noted[i];
 
-        if (n->asked == NULL || status_has_number(n->asked->answer.status))
+        if (n->asked == NULL || status_has_number(n->asked->response.status))
             continue;
-        ctl_complain("line %u: %s", n->row.line, trouble_of(n->asked->answer.status));
+        ctl_complain("line %u: %s", n->row.line, trouble_of(n->asked->response.status));
         code = CTL_NOT_FINE;
     }
     return code;
@@ -138,8 +138,9 @@ static enum ctl_exit look(struct import *import)
         struct noted *n = &import->noted[i];
 
         if (n->asked != NULL)
-            snprintf(n->was, sizeof n->was, "%.*s", n->asked->answer.text.len,
-                     n->asked->answer.text.len > 0 ? n->asked->answer.text.bytes : "");
+            snprintf(n->was, sizeof n->was, "%.*s", n->asked->response.text.len,
+                     n->asked->response.text.len > 0 ? n->asked->response.text.bytes
+                                                     : "");
     }
     return code;
 }

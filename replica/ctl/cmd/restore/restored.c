@@ -31,13 +31,14 @@ static void on_made(void *arg)
     sem_post(arg);
 }
 
-static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
+static void on_reply(void *arg, uint64_t completion_id,
+                     const struct msg_response *response)
 {
     struct writing *s = arg;
 
-    (void)ticket;
-    if (!status_has_number(rep->status))
-        s->refused = rep->status;
+    (void)completion_id;
+    if (!status_has_number(response->status))
+        s->refused = response->status;
 }
 
 /* ---- the node, without its process ---- */
@@ -111,16 +112,16 @@ static enum err list_names(struct writing *s, const char *pattern)
 
 static enum err correct(struct writing *s, const struct name *name, int32_t numbers)
 {
-    struct msg_request req = {
+    struct msg_request request = {
         .verb = VERB_COUNT, .amount = numbers, .heard = node_position(s->node)};
 
-    randombytes_buf(&req.id, sizeof req.id);
-    id_mark_correction(&req.id);
-    req.name_len = name->len;
-    memcpy(req.name, name->text, name->len);
-    req.tag_len = sizeof SKIP_REASON - 1;
-    memcpy(req.tag, SKIP_REASON, req.tag_len);
-    return node_count(s->node, &req, 0, node_time_now());
+    randombytes_buf(&request.id, sizeof request.id);
+    id_mark_correction(&request.id);
+    request.name_len = name->len;
+    memcpy(request.name, name->text, name->len);
+    request.tag_len = sizeof SKIP_REASON - 1;
+    memcpy(request.tag, SKIP_REASON, request.tag_len);
+    return node_count(s->node, &request, 0, node_time_now());
 }
 
 static enum err correct_all(struct writing *s, int32_t numbers)

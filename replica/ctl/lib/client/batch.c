@@ -38,16 +38,16 @@ static enum err send_asks(struct asking *a, uint64_t end_ms)
 
     if (bytes == NULL)
         return ERR_MEMORY;
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     for (size_t i = 0; i < a->count; i++) {
-        struct msg_request *ask = &a->list[i].ask;
+        struct msg_request *request = &a->list[i].request;
 
         if (a->list[i].answered)
             continue;
         if (!a->sent)
-            ask->heard = a->position;
-        ask->resent = a->sent;
-        msg_put_request(&w, ask);
+            request->heard = a->position;
+        request->resent = a->sent;
+        msg_put_request(&w, request);
     }
     msg_end(&w, (unsigned)(a->count - a->answered));
     a->sent = true; /* Even if this fails, all may have gone. */
@@ -57,23 +57,23 @@ static enum err send_asks(struct asking *a, uint64_t end_ms)
 }
 
 /* Their questions have numbers one after another. */
-static void take_one(struct asking *a, const struct msg_response *answer)
+static void take_one(struct asking *a, const struct msg_response *response)
 {
-    const uint64_t i = answer->correlation_id - a->list[0].ask.correlation_id;
+    const uint64_t i = response->correlation_id - a->list[0].request.correlation_id;
 
     if (i >= a->count || a->list[i].answered)
         return;
-    a->list[i].answer = *answer;
-    if (answer->text.len > 0)
-        memcpy(a->list[i].text, answer->text.bytes, answer->text.len);
-    a->list[i].answer.text.bytes = a->list[i].text;
+    a->list[i].response = *response;
+    if (response->text.len > 0)
+        memcpy(a->list[i].text, response->text.bytes, response->text.len);
+    a->list[i].response.text.bytes = a->list[i].text;
     a->list[i].answered = true;
     a->answered++;
 }
 
 static void take_item(struct asking *a, enum msg_type type, struct reader *r)
 {
-    struct msg_response answer;
+    struct msg_response response;
     enum err err;
 
     switch (type) {
@@ -85,10 +85,10 @@ static void take_item(struct asking *a, enum msg_type type, struct reader *r)
     case MSG_POSITION:
         r->bad = msg_read_position(r, &a->position) != ERR_OK;
         break;
-    case MSG_ANSWER:
-        r->bad = msg_read_response(r, &answer) != ERR_OK;
+    case MSG_RESPONSE:
+        r->bad = msg_read_response(r, &response) != ERR_OK;
         if (!r->bad)
-            take_one(a, &answer);
+            take_one(a, &response);
         break;
     default:
         r->bad = true;
@@ -157,8 +157,8 @@ enum ctl_exit ctl_ask_many(struct asked *list, size_t count)
     enum err err;
 
     for (size_t i = 0; i < count; i++) {
-        list[i].ask.correlation_id = list[0].ask.correlation_id + i;
-        list[i].answer = (struct msg_response){.status = STATUS_UNKNOWN};
+        list[i].request.correlation_id = list[0].request.correlation_id + i;
+        list[i].response = (struct msg_response){.status = STATUS_UNKNOWN};
         list[i].answered = false;
     }
     err = ask(&asking);

@@ -6,8 +6,8 @@
 #include "replica/ctl/lib/ctl.h"
 
 struct asked {
-    struct msg_request ask;
-    struct msg_response answer;
+    struct msg_request request;
+    struct msg_response response;
     char text[TEXT_MAX_BYTES]; /* the answer's text is here */
     bool answered;
 };

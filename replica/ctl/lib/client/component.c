@@ -23,7 +23,7 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
     const char *equals = row->has_value ? strchr(word, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - word) : strlen(word));
     char error[VERB_ERROR_SIZE];
-    struct msg_request ask;
+    struct msg_request request;
 
     if (row->writes && !ctl->node.running) {
         ctl_complain("the node does not run: only a running node writes its log");
@@ -39,8 +39,9 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
         if (verb_takes(row, IN_CTL, o))
             question->given.option[o] =
                 text_of(ctl_words_named(ctl->words, verb_options[o].name));
-    return verb_read(row, IN_CTL, &question->given, &ask, error) ? CTL_FINE
-                                                                 : ctl_usage("%s", error);
+    return verb_read(row, IN_CTL, &question->given, &request, error)
+               ? CTL_FINE
+               : ctl_usage("%s", error);
 }
 
 /* NULL: a text is no UTF-8. */

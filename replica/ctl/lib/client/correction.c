@@ -9,37 +9,38 @@
 /* A correction waits so long for a FINAL number, since its total is good without one. */
 enum { NUMBER_WAIT_MS = 1000 };
 
-void correct_need_no_number(struct msg_request *req)
+void correct_need_no_number(struct msg_request *request)
 {
-    req->wait_ms = 0;
+    request->wait_ms = 0;
 }
 
 struct msg_request correct_request(const char *name, int32_t amount, const char *reason)
 {
-    struct msg_request req = {.verb = VERB_COUNT,
-                              .max = -1,
-                              .amount = amount,
-                              .waits = true,
-                              .wait_ms = NUMBER_WAIT_MS,
-                              .late_provisional =
-                                  true, /* whatever tally.conf has for callers */
-                              .name_len = (uint8_t)strlen(name)};
+    struct msg_request request = {.verb = VERB_COUNT,
+                                  .max = -1,
+                                  .amount = amount,
+                                  .waits = true,
+                                  .wait_ms = NUMBER_WAIT_MS,
+                                  .late_provisional =
+                                      true, /* whatever tally.conf has for callers */
+                                  .name_len = (uint8_t)strlen(name)};
 
-    randombytes_buf(&req.id, sizeof req.id);
-    id_mark_correction(&req.id);
-    randombytes_buf(&req.correlation_id, sizeof req.correlation_id);
-    memcpy(req.name, name, req.name_len);
-    req.tag_len = tag_write(reason, strlen(reason), req.tag);
-    return req;
+    randombytes_buf(&request.id, sizeof request.id);
+    id_mark_correction(&request.id);
+    randombytes_buf(&request.correlation_id, sizeof request.correlation_id);
+    memcpy(request.name, name, request.name_len);
+    request.tag_len = tag_write(reason, strlen(reason), request.tag);
+    return request;
 }
 
-enum ctl_exit correct_ask(const struct msg_request *req, struct msg_response *rep)
+enum ctl_exit correct_ask(const struct msg_request *request,
+                          struct msg_response *response)
 {
-    struct asked one = {.ask = *req};
+    struct asked one = {.request = *request};
     enum ctl_exit code = ctl_ask_many(&one, 1);
 
-    *rep = one.answer;
-    rep->text = (struct msg_text){.len = 0};
+    *response = one.response;
+    response->text = (struct msg_text){.len = 0};
     return code;
 }
 

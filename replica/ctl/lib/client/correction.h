@@ -8,11 +8,12 @@
 /* Returns a request with a random id. name is a valid one. reason becomes the tag, cut if it is long. */
 struct msg_request correct_request(const char *name, int32_t amount, const char *reason);
 /* Have it answered as soon as it is durable. Otherwise a node with etcd waits for a FINAL number, but for a second at most. */
-void correct_need_no_number(struct msg_request *req);
+void correct_need_no_number(struct msg_request *request);
 
 /* Returns CTL_FINE when *rep is filled in. Its status may still be a refusal, or STATUS_UNKNOWN if no answer came.
  * Errors: CTL_UNREACHABLE  nothing was counted, and the reason is written to standard error */
-enum ctl_exit correct_ask(const struct msg_request *req, struct msg_response *rep);
+enum ctl_exit correct_ask(const struct msg_request *request,
+                          struct msg_response *response);
 
 /* Returns a sentence for people about a status without a number. Static. */
 const char *correct_refusal(enum status status);

@@ -101,9 +101,9 @@ static enum err read_item(struct reader *r, enum msg_type type, unsigned item)
         return msg_read_welcome(r, &got_position);
     case MSG_POSITION:
         return msg_read_position(r, &got_position);
-    case MSG_ASK:
+    case MSG_REQUEST:
         return msg_read_request(r, &got_ask[item]);
-    case MSG_ANSWER:
+    case MSG_RESPONSE:
         return msg_read_response(r, &got_answer);
     }
     return ERR_MALFORMED;
@@ -117,7 +117,7 @@ static enum err read_message(struct reader *r, enum msg_type type)
 
     if (err == ERR_OK) {
         cr_expect_eq(found, type);
-        cr_expect_eq(items, type == MSG_ASK ? 2 : 1);
+        cr_expect_eq(items, type == MSG_REQUEST ? 2 : 1);
     }
     for (unsigned i = 0; i < items && err == ERR_OK; i++)
         err = read_item(r, type, i);
@@ -147,15 +147,15 @@ static void write_message(struct writer *w, enum msg_type type)
     case MSG_POSITION:
         msg_put_position(w, &place);
         break;
-    case MSG_ASK:
+    case MSG_REQUEST:
         msg_put_request(w, &count);
         msg_put_request(w, &other);
         break;
-    case MSG_ANSWER:
+    case MSG_RESPONSE:
         msg_put_response(w, &answer);
         break;
     }
-    msg_end(w, type == MSG_ASK ? 2 : 1);
+    msg_end(w, type == MSG_REQUEST ? 2 : 1);
 }
 
 static const struct {
@@ -166,8 +166,9 @@ static const struct {
     {MSG_HELLO, hello_bytes, sizeof hello_bytes, MSG_HELLO_SIZE},
     {MSG_WELCOME, welcome_bytes, sizeof welcome_bytes, MSG_WELCOME_SIZE},
     {MSG_POSITION, position_bytes, sizeof position_bytes, MSG_POSITION_SIZE},
-    {MSG_ASK, ask_bytes, sizeof ask_bytes, 2 * MSG_ASK_SIZE + 4 + 2 + 16 + 1 + 1 + 3 + 3},
-    {MSG_ANSWER, answer_bytes, sizeof answer_bytes, MSG_ANSWER_SIZE + 2},
+    {MSG_REQUEST, ask_bytes, sizeof ask_bytes,
+     2 * MSG_REQUEST_SIZE + 4 + 2 + 16 + 1 + 1 + 3 + 3},
+    {MSG_RESPONSE, answer_bytes, sizeof answer_bytes, MSG_RESPONSE_SIZE + 2},
 };
 enum { ALL = sizeof all / sizeof all[0] };
 
@@ -233,7 +234,7 @@ Test(msg, a_verb_that_is_not_known_here_is_read_with_all_that_it_says)
     struct reader r = reader_of(ask_bytes, sizeof ask_bytes);
     const struct msg_request *ask = &got_ask[1];
 
-    cr_assert_eq(read_message(&r, MSG_ASK), ERR_OK);
+    cr_assert_eq(read_message(&r, MSG_REQUEST), ERR_OK);
     cr_expect_eq(ask->verb, other.verb);
     cr_expect(ask->held && ask->compares && !ask->resent);
     cr_expect_eq(ask->max, other.max);
@@ -286,8 +287,8 @@ Test(msg, flags_that_are_none_or_contradict_each_other_are_malformed)
     static const uint16_t bad[] = {4 + 8, 256, 0xffff};
 
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
-        uint8_t item[MSG_ASK_SIZE] = {[FLAGS_AT] = (uint8_t)bad[i],
-                                      [FLAGS_AT + 1] = (uint8_t)(bad[i] >> 8)};
+        uint8_t item[MSG_REQUEST_SIZE] = {[FLAGS_AT] = (uint8_t)bad[i],
+                                          [FLAGS_AT + 1] = (uint8_t)(bad[i] >> 8)};
         struct reader r = reader_of(item, sizeof item);
 
         cr_expect_eq(msg_read_request(&r, &got_ask[0]), ERR_MALFORMED);
@@ -297,7 +298,7 @@ Test(msg, flags_that_are_none_or_contradict_each_other_are_malformed)
 Test(msg, flags_and_statuses_of_an_answer_that_are_none_are_malformed)
 {
     for (unsigned value = 0; value < 256; value++) {
-        uint8_t item[MSG_ANSWER_SIZE] = {[24] = STATUS_FINAL, [25] = (uint8_t)value};
+        uint8_t item[MSG_RESPONSE_SIZE] = {[24] = STATUS_FINAL, [25] = (uint8_t)value};
         struct reader r = reader_of(item, sizeof item);
 
         cr_expect_eq(msg_read_response(&r, &got_answer),
@@ -318,7 +319,7 @@ Test(msg, a_type_that_is_none_is_malformed)
         struct reader r = reader_of(header, sizeof header);
         enum msg_type found;
         unsigned items;
-        bool known = type >= MSG_HELLO && type <= MSG_ANSWER;
+        bool known = type >= MSG_HELLO && type <= MSG_RESPONSE;
 
         cr_expect_eq(msg_read_header(&r, &found, &items), known ? ERR_OK : ERR_MALFORMED);
     }
@@ -326,7 +327,7 @@ Test(msg, a_type_that_is_none_is_malformed)
 
 Test(msg, more_items_than_the_limit_are_malformed)
 {
-    uint8_t header[] = {MSG_ASK, 0, MSG_ITEMS_MAX & 0xff, MSG_ITEMS_MAX >> 8};
+    uint8_t header[] = {MSG_REQUEST, 0, MSG_ITEMS_MAX & 0xff, MSG_ITEMS_MAX >> 8};
     struct reader r = reader_of(header, sizeof header);
     enum msg_type type;
     unsigned items;
@@ -369,7 +370,7 @@ Test(msg, the_largest_message_holds_the_most_items_of_the_largest_size)
     enum msg_type type;
     unsigned items;
 
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     for (unsigned i = 0; i < MSG_ITEMS_MAX; i++)
         msg_put_request(&w, &ask);
     msg_end(&w, MSG_ITEMS_MAX);

@@ -23,28 +23,28 @@ static struct msg_request question(enum verb verb, const char *value, bool compa
 
 static uint64_t remember(struct cluster *c, size_t node, const char *value, bool compares)
 {
-    const struct msg_request ask = question(VERB_REMEMBER, value, compares);
+    const struct msg_request request = question(VERB_REMEMBER, value, compares);
 
-    return cluster_question(c, node, &ask);
+    return cluster_question(c, node, &request);
 }
 
-static enum status status(struct cluster *c, size_t node, uint64_t ticket)
+static enum status status(struct cluster *c, size_t node, uint64_t completion_id)
 {
-    struct msg_response answer;
+    struct msg_response response;
 
-    cr_assert_leq(cluster_answers(c, node, ticket, &answer), 1);
-    return answer.status;
+    cr_assert_leq(cluster_answers(c, node, completion_id, &response), 1);
+    return response.status;
 }
 
 static bool reads(struct cluster *c, size_t node, const char *value)
 {
-    const struct msg_request ask = question(VERB_RECALL, "", false);
-    struct msg_response answer;
+    const struct msg_request request = question(VERB_RECALL, "", false);
+    struct msg_response response;
 
-    core_read(node_core(cluster_node(c, node)), &ask, &answer);
-    return answer.text.len == strlen(value) &&
-           (answer.text.len == 0 ||
-            memcmp(answer.text.bytes, value, answer.text.len) == 0);
+    core_read(node_core(cluster_node(c, node)), &request, &response);
+    return response.text.len == strlen(value) &&
+           (response.text.len == 0 ||
+            memcmp(response.text.bytes, value, response.text.len) == 0);
 }
 
 static struct cluster *cluster(uint64_t seed)
@@ -68,13 +68,13 @@ static void cut(struct cluster *c, size_t node, bool cut)
 Test(agreement, who_hears_FINAL_has_written_what_all_nodes_read)
 {
     struct cluster *c = cluster(1);
-    uint64_t ticket = remember(c, 0, "mine", false);
+    uint64_t completion_id = remember(c, 0, "mine", false);
     unsigned ms = 0;
 
-    cr_expect_eq(status(c, 0, ticket), 0);
-    for (; status(c, 0, ticket) == 0 && ms < 500; ms++)
+    cr_expect_eq(status(c, 0, completion_id), 0);
+    for (; status(c, 0, completion_id) == 0 && ms < 500; ms++)
         cluster_run(c, 1);
-    cr_expect_eq(status(c, 0, ticket), STATUS_FINAL);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
     cr_expect_lt(ms, 30, "after %u ms", ms);
     for (size_t i = 0; i < NODES; i++)
         cr_expect(reads(c, i, "mine"), "node %zu", i);
@@ -85,18 +85,18 @@ Test(agreement, who_hears_FINAL_has_written_what_all_nodes_read)
 static unsigned winners(uint64_t seed, unsigned lost)
 {
     struct cluster *c = cluster(seed);
-    uint64_t ticket[NODES];
+    uint64_t completion_id[NODES];
     unsigned final = 0;
 
     cluster_set_loss(c, lost, lost);
     for (size_t i = 0; i < NODES; i++) {
-        ticket[i] = remember(c, i, "mine", true);
+        completion_id[i] = remember(c, i, "mine", true);
         cluster_run(c, seed % 7);
     }
     cluster_run(c, 600);
     for (size_t i = 0; i < NODES; i++) {
-        cr_expect_neq(status(c, i, ticket[i]), 0);
-        final += status(c, i, ticket[i]) == STATUS_FINAL;
+        cr_expect_neq(status(c, i, completion_id[i]), 0);
+        final += status(c, i, completion_id[i]) == STATUS_FINAL;
     }
     cluster_free(c);
     return final;
@@ -119,42 +119,42 @@ Test(agreement, of_those_who_write_over_the_same_value_one_hears_FINAL)
 Test(agreement, a_node_out_of_reach_costs_half_a_second_and_later_nothing)
 {
     struct cluster *c = cluster(1);
-    uint64_t ticket;
+    uint64_t completion_id;
 
     cut(c, 2, true);
-    ticket = remember(c, 0, "one", false);
+    completion_id = remember(c, 0, "one", false);
     cluster_run(c, 490);
-    cr_expect_eq(status(c, 0, ticket), 0);
+    cr_expect_eq(status(c, 0, completion_id), 0);
     cluster_run(c, 20);
-    cr_expect_eq(status(c, 0, ticket), STATUS_PROVISIONAL);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_PROVISIONAL);
     cluster_run(c, 6000);
-    ticket = remember(c, 0, "two", false);
+    completion_id = remember(c, 0, "two", false);
     cluster_run(c, 30);
-    cr_expect_eq(status(c, 0, ticket), STATUS_PROVISIONAL);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_PROVISIONAL);
     cut(c, 2, false);
     cluster_run(c, 6000);
     cr_expect(reads(c, 2, "two"));
-    ticket = remember(c, 2, "three", false);
+    completion_id = remember(c, 2, "three", false);
     cluster_run(c, 30);
-    cr_expect_eq(status(c, 2, ticket), STATUS_FINAL);
+    cr_expect_eq(status(c, 2, completion_id), STATUS_FINAL);
     cluster_free(c);
 }
 
 Test(agreement, who_asks_again_hears_the_same_also_after_a_restart)
 {
     struct cluster *c = cluster(1);
-    const struct msg_request ask = question(VERB_REMEMBER, "mine", true);
-    uint64_t ticket = cluster_question(c, 0, &ask);
+    const struct msg_request request = question(VERB_REMEMBER, "mine", true);
+    uint64_t completion_id = cluster_question(c, 0, &request);
 
     cluster_run(c, 100);
-    cr_expect_eq(status(c, 0, ticket), STATUS_FINAL);
-    ticket = cluster_question(c, 0, &ask);
-    cr_expect_eq(status(c, 0, ticket), STATUS_FINAL);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
+    completion_id = cluster_question(c, 0, &request);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
     cluster_crash(c, 0);
     cluster_start(c, 0);
     cluster_run(c, 100);
-    ticket = cluster_question(c, 0, &ask);
+    completion_id = cluster_question(c, 0, &request);
     cluster_run(c, 100);
-    cr_expect_eq(status(c, 0, ticket), STATUS_FINAL);
+    cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
     cluster_free(c);
 }

@@ -27,18 +27,18 @@ static uint64_t number; /* where the log stands */
 
 static void reply(unsigned which, enum status status, int64_t total)
 {
-    const struct msg_response answer = {
+    const struct msg_response response = {
         .id = asked[which].id, .status = status, .number = total, .total = total};
 
-    completion_deliver(NULL, tickets[which], &answer);
+    completion_deliver(NULL, tickets[which], &response);
 }
 
-static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket)
+static bool ask(void *arg, const struct msg_request *request, uint64_t completion_id)
 {
     (void)arg;
     cr_assert_lt(asked_count, ASKED_MAX);
-    asked[asked_count] = *ask;
-    tickets[asked_count++] = ticket;
+    asked[asked_count] = *request;
+    tickets[asked_count++] = completion_id;
     if (answers_at_once)
         reply(asked_count - 1, STATUS_FINAL, 1);
     return true;
@@ -53,7 +53,7 @@ static struct position position(void *arg)
 static void take_sent(void *arg, uint64_t worker, const void *message, size_t len)
 {
     struct reader r = reader_of(message, len);
-    struct msg_response answer;
+    struct msg_response response;
     struct position heard;
     enum msg_type type;
     unsigned items;
@@ -66,13 +66,13 @@ static void take_sent(void *arg, uint64_t worker, const void *message, size_t le
     cr_assert_eq(msg_read_position(&r, &heard), ERR_OK);
     cr_assert_eq(heard.number, number);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
-    cr_assert(type == MSG_ANSWER && items > 0);
+    cr_assert(type == MSG_RESPONSE && items > 0);
     sent[sent_count].worker = worker;
     sent[sent_count].items = items;
     for (unsigned i = 0; i < items; i++) {
-        cr_assert_eq(msg_read_response(&r, &answer), ERR_OK);
+        cr_assert_eq(msg_read_response(&r, &response), ERR_OK);
         if (i == 0)
-            sent[sent_count].first = answer;
+            sent[sent_count].first = response;
     }
     cr_assert(reader_done(&r));
     sent_count++;
@@ -123,9 +123,9 @@ static enum err take(uint64_t worker, const struct msg_request *asks, unsigned i
     return pending_receive(questions, worker, &r, items);
 }
 
-static void take_one(uint64_t worker, const struct msg_request *ask)
+static void take_one(uint64_t worker, const struct msg_request *request)
 {
-    cr_assert_eq(take(worker, ask, 1), ERR_OK);
+    cr_assert_eq(take(worker, request, 1), ERR_OK);
 }
 
 Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
@@ -151,11 +151,11 @@ Test(questions, each_is_answered_by_itself_and_not_when_its_message_is)
 Test(questions,
      one_that_comes_again_while_it_waits_waits_once_and_the_answer_goes_the_new_way)
 {
-    struct msg_request ask = count(1);
+    struct msg_request request = count(1);
 
-    take_one(ONE, &ask);
-    ask.resent = true;
-    take_one(OTHER, &ask);
+    take_one(ONE, &request);
+    request.resent = true;
+    take_one(OTHER, &request);
     cr_assert_eq(asked_count, 1);
     reply(0, STATUS_FINAL, 5);
     pending_flush(questions);
@@ -166,12 +166,12 @@ Test(questions,
 
 Test(questions, one_that_comes_again_after_its_answer_got_lost_is_asked_again)
 {
-    struct msg_request ask = count(1);
+    struct msg_request request = count(1);
 
-    take_one(ONE, &ask);
+    take_one(ONE, &request);
     reply(0, STATUS_FINAL, 5);
-    ask.resent = true;
-    take_one(OTHER, &ask);
+    request.resent = true;
+    take_one(OTHER, &request);
     cr_assert_eq(asked_count, 2);
     cr_assert(asked[1].resent);
     reply(1, STATUS_FINAL, 5);
@@ -256,9 +256,9 @@ Test(questions, more_workers_than_answers_gather_for_all_get_theirs)
 {
     answers_at_once = true;
     for (unsigned i = 0; i < MESSAGES_MAX; i++) {
-        const struct msg_request ask = count(i);
+        const struct msg_request request = count(i);
 
-        take_one(i, &ask);
+        take_one(i, &request);
     }
     pending_flush(questions);
     cr_assert_eq(sent_count, MESSAGES_MAX);

@@ -104,11 +104,11 @@ static void expect_no_answer(void)
 
 static int64_t total(void)
 {
-    struct msg_request req = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
-    struct msg_response rep;
+    struct msg_request request = {.verb = VERB_GET, .name_len = 4, .name = "hits"};
+    struct msg_response response;
 
-    node_get(folder.node, &req, &rep);
-    return rep.total;
+    node_get(folder.node, &request, &response);
+    return response.total;
 }
 
 #define COUNT(id) \

@@ -31,8 +31,8 @@ enum { SOON_MS = 10000, ROOM = 4096 };
 /* What a worker asks, one after another, and what it has to hear. The bytes are in tests/golden/worker-VERSION-NAME.hex. */
 static const struct exchange {
     const char *name;
-    struct msg_request ask;
-    struct msg_response answer;
+    struct msg_request request;
+    struct msg_response response;
 } exchanges[] = {
     {"count",
      {.verb = VERB_COUNT,
@@ -224,13 +224,13 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
 {
     uint8_t bytes[ROOM];
     struct writer w = writer_of(bytes, ROOM);
-    struct msg_request asked = e->ask;
+    struct msg_request asked = e->request;
     struct position position;
     struct msg_response got;
     struct reader r;
 
     asked.correlation_id = question;
-    msg_begin(&w, MSG_ASK);
+    msg_begin(&w, MSG_REQUEST);
     msg_put_request(&w, &asked);
     msg_end(&w, 1);
     r = converse(version, e->name, &w);
@@ -238,18 +238,18 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
     cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
     cr_expect(position.number > 0 && position.number <= node_position(folder.node).number,
               "%s", e->name);
-    expect_header(&r, MSG_ANSWER);
+    expect_header(&r, MSG_RESPONSE);
     cr_assert_eq(msg_read_response(&r, &got), ERR_OK);
     cr_expect_eq(got.correlation_id, question, "%s", e->name);
-    cr_expect_eq(got.status, e->answer.status, "%s: %s", e->name,
+    cr_expect_eq(got.status, e->response.status, "%s: %s", e->name,
                  status_name(got.status));
-    cr_expect_eq(got.repeat, e->answer.repeat, "%s", e->name);
-    if (e->answer.total != 0)
-        cr_expect(got.number == e->answer.number && got.total == e->answer.total, "%s",
-                  e->name);
-    if (e->answer.text.len > 0)
-        cr_expect(got.text.len == e->answer.text.len &&
-                      memcmp(got.text.bytes, e->answer.text.bytes, got.text.len) == 0,
+    cr_expect_eq(got.repeat, e->response.repeat, "%s", e->name);
+    if (e->response.total != 0)
+        cr_expect(got.number == e->response.number && got.total == e->response.total,
+                  "%s", e->name);
+    if (e->response.text.len > 0)
+        cr_expect(got.text.len == e->response.text.len &&
+                      memcmp(got.text.bytes, e->response.text.bytes, got.text.len) == 0,
                   "%s", e->name);
 }
 

@@ -50,20 +50,20 @@ TestSuite(workers, .init = begin, .fini = end);
 static void ask(struct dial *from, enum verb verb, uint64_t question, bool resent,
                 bool ready)
 {
-    const struct msg_request ask = {.verb = (uint8_t)verb,
-                                    .id = {{1}},
-                                    .correlation_id = question,
-                                    .resent = resent,
-                                    .amount = verb == VERB_COUNT,
-                                    .max = verb == VERB_COUNT ? -1 : 0,
-                                    .name_len = 4,
-                                    .name = "hits"};
+    const struct msg_request request = {.verb = (uint8_t)verb,
+                                        .id = {{1}},
+                                        .correlation_id = question,
+                                        .resent = resent,
+                                        .amount = verb == VERB_COUNT,
+                                        .max = verb == VERB_COUNT ? -1 : 0,
+                                        .name_len = 4,
+                                        .name = "hits"};
     const uint64_t end_ms = clock_mono_ms() + SOON_MS;
     uint8_t bytes[MSG_HEADER_SIZE + MSG_ITEM_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    msg_begin(&w, MSG_ASK);
-    msg_put_request(&w, &ask);
+    msg_begin(&w, MSG_REQUEST);
+    msg_put_request(&w, &request);
     msg_end(&w, 1);
     cr_assert_eq(dial_connect(from, end_ms), ERR_OK);
     cr_assert_eq(dial_send(from, w.start, w.len, end_ms), ERR_OK);
@@ -74,7 +74,7 @@ static void ask(struct dial *from, enum verb verb, uint64_t question, bool resen
 /* The answer that has come; its question is 0 if there is none. */
 static struct msg_response hear(struct dial *at, unsigned within_ms)
 {
-    struct msg_response answer = {.correlation_id = 0};
+    struct msg_response response = {.correlation_id = 0};
     struct position position;
     const uint8_t *bytes;
     enum msg_type type;
@@ -83,15 +83,15 @@ static struct msg_response hear(struct dial *at, unsigned within_ms)
     size_t len;
 
     if (dial_receive(at, &bytes, &len, clock_mono_ms() + within_ms) != ERR_OK)
-        return answer;
+        return response;
     r = reader_of(bytes, len);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
     cr_assert_eq(type, MSG_POSITION);
     cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
-    cr_assert(type == MSG_ANSWER && items == 1);
-    cr_assert_eq(msg_read_response(&r, &answer), ERR_OK);
-    return answer;
+    cr_assert(type == MSG_RESPONSE && items == 1);
+    cr_assert_eq(msg_read_response(&r, &response), ERR_OK);
+    return response;
 }
 
 static void commit(void)

@@ -82,12 +82,12 @@ static void assert_closes(enum call_end how)
 static void assert_counts(const char *name, int32_t amount, const char *tag)
 {
     cr_assert_eq(todo.what, CALL_REQUEST, "%d instead of counting %s", todo.what, name);
-    cr_assert_eq(todo.ask->name_len, strlen(name));
-    cr_assert_arr_eq(todo.ask->name, name, strlen(name), "%.*s instead of %s",
-                     todo.ask->name_len, todo.ask->name, name);
-    cr_assert_eq(todo.ask->amount, amount);
-    cr_assert_eq(todo.ask->tag_len, strlen(tag));
-    cr_assert_arr_eq(todo.ask->tag, tag, strlen(tag));
+    cr_assert_eq(todo.request->name_len, strlen(name));
+    cr_assert_arr_eq(todo.request->name, name, strlen(name), "%.*s instead of %s",
+                     todo.request->name_len, todo.request->name, name);
+    cr_assert_eq(todo.request->amount, amount);
+    cr_assert_eq(todo.request->tag_len, strlen(tag));
+    cr_assert_arr_eq(todo.request->tag, tag, strlen(tag));
     cr_assert_eq(todo.ms, 10000);
 }
 
@@ -144,8 +144,8 @@ static struct id id_of_hits(const char *lines)
     receive("200 result=0\n");
     wait_over();
     assert_counts("hits", 1, "");
-    id = todo.ask->id;
-    cr_expect_eq(todo.ask->shared, !id_is_zero(&id));
+    id = todo.request->id;
+    cr_expect_eq(todo.request->shared, !id_is_zero(&id));
     end();
     return id;
 }
@@ -343,7 +343,7 @@ Test(count, it_tells_the_dialplan_and_goes_back_to_it)
     begin("");
     greet("count", "agi_arg_1: tickets\nagi_arg_2: by=3\nagi_arg_3: tag=web shop\n");
     assert_counts("tickets", 3, "web shop");
-    cr_assert(id_is_zero(&todo.ask->id));
+    cr_assert(id_is_zero(&todo.request->id));
     counted(STATUS_PROVISIONAL, 45, 48);
     assert_sends("SET VARIABLE TALLY_STATUS \"PROVISIONAL\"\n");
     receive("200 result=1\n");
@@ -578,7 +578,7 @@ static struct id id_for(const char *counter, const char *id)
     begin("");
     greet("count", arguments);
     cr_assert_eq(todo.what, CALL_REQUEST);
-    made = todo.ask->id;
+    made = todo.request->id;
     end();
     return made;
 }
@@ -605,7 +605,7 @@ Test(arguments, a_wait_for_a_number_is_cut_to_what_a_count_may_take_however_long
         begin("");
         greet("count", lines);
         cr_assert_eq(todo.what, CALL_REQUEST, "%s", waits[i]);
-        cr_expect_eq(todo.ask->wait_ms, 7500, "%s", waits[i]);
+        cr_expect_eq(todo.request->wait_ms, 7500, "%s", waits[i]);
         end();
     }
 }
@@ -638,7 +638,7 @@ Test(arguments, blanks_capital_letters_and_a_colon_change_nothing)
 
         greet_count(ids[i]);
         assert_counts("tickets", 1, "");
-        cr_expect(id_equal(&todo.ask->id, &clean), "%s", ids[i]);
+        cr_expect(id_equal(&todo.request->id, &clean), "%s", ids[i]);
         end();
     }
     greet_count(" Tag = web shop ");
@@ -767,7 +767,7 @@ Test(arguments, a_caller_cannot_write_any)
     greet_caller("1, by=99,id=x",
                  "agi_arg_2: tag=1\nagi_arg_3:  by=99\nagi_arg_4: id=x\n");
     assert_counts("contest", 1, "1");
-    cr_expect(id_is_zero(&todo.ask->id));
+    cr_expect(id_is_zero(&todo.request->id));
     end();
     greet_caller("by=99", "agi_arg_2: by=99\n");
     assert_counts("contest", 1, "");
@@ -802,7 +802,7 @@ static struct msg_request asked_by(const char *scripts, const char *path,
     receive(text);
     cr_assert_eq(todo.what, CALL_REQUEST, "%s for %s: %.*s", arguments, number,
                  (int)todo.len, todo.bytes);
-    asked = *todo.ask;
+    asked = *todo.request;
     end();
     return asked;
 }
@@ -893,7 +893,7 @@ Test(environment, a_caller_cannot_name_a_variable)
         snprintf(argument, sizeof argument, "agi_arg_2: once=%s\n", names[i]);
         greet_caller(names[i], argument);
         assert_counts("contest", 1, "");
-        cr_expect(id_equal(&todo.ask->voter, &voter), "%s", names[i]);
+        cr_expect(id_equal(&todo.request->voter, &voter), "%s", names[i]);
         end();
     }
 }
@@ -910,7 +910,7 @@ Test(environment, a_text_that_only_begins_like_a_variable_stands_for_itself)
         snprintf(argument, sizeof argument, "id=%s", texts[i]);
         greet_count(argument);
         assert_counts("tickets", 1, "");
-        cr_expect(id_equal(&todo.ask->id, &id), "%s", texts[i]);
+        cr_expect(id_equal(&todo.request->id, &id), "%s", texts[i]);
         end();
     }
 }
@@ -1024,7 +1024,7 @@ Test(environment, callers_without_a_number_are_not_repeats_of_each_other)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         greet_caller(numbers[i], "agi_arg_2: id=agi_callerid\n");
         assert_counts("contest", 1, "");
-        cr_expect(id_is_zero(&todo.ask->id), "'%s'", numbers[i]);
+        cr_expect(id_is_zero(&todo.request->id), "'%s'", numbers[i]);
         end();
     }
 }
@@ -1118,8 +1118,8 @@ Test(get, its_number_is_the_total)
     begin("");
     greet("get", "agi_arg_1: tickets\n");
     cr_assert_eq(todo.what, CALL_REQUEST);
-    cr_assert_eq(todo.ask->name_len, 7);
-    cr_assert_arr_eq(todo.ask->name, "tickets", 7);
+    cr_assert_eq(todo.request->name_len, 7);
+    cr_assert_arr_eq(todo.request->name, "tickets", 7);
     call_answered(call, &rep, now, &todo);
     assert_sends("SET VARIABLE TALLY_STATUS \"FINAL\"\n");
     receive("200 result=1\n");
@@ -1188,7 +1188,7 @@ static struct msg_request ready_made_asks(const char *script, const char *number
     if (strcmp(script, "vote") == 0)
         receive("200 result=5\n");
     cr_assert_eq(todo.what, CALL_REQUEST);
-    asked = *todo.ask;
+    asked = *todo.request;
     end();
     return asked;
 }

@@ -64,7 +64,7 @@ static void begin(const char *channel, const char *where)
 static void answer(enum status status)
 {
     cr_assert_eq(todo.what, CALL_REQUEST);
-    cr_assert_eq(todo.ask->max, 30);
+    cr_assert_eq(todo.request->max, 30);
     call_answered(call,
                   &(struct msg_response){.id = {{1}}, .status = status, .number = 7}, 0,
                   &todo);
@@ -124,11 +124,11 @@ Test(call_place,
      a_call_joins_its_own_connection_and_not_one_whose_variable_it_got_by_a_transfer)
 {
     begin("PJSIP/a-1", MARK "|||||||");
-    cr_expect_eq(todo.ask->id.byte[0], 1);
+    cr_expect_eq(todo.request->id.byte[0], 1);
     answer(STATUS_FINAL);
     cr_expect_eq(todo.what, CALL_CLOSE);
     begin("PJSIP/a-1", "01000000000000000000000000000000/78|||||||");
-    cr_expect(id_is_zero(&todo.ask->id));
+    cr_expect(id_is_zero(&todo.request->id));
 }
 
 Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)

@@ -65,18 +65,18 @@ static void assert_text(const struct msg_text *text, const char *expected)
 static void assert_asks(enum verb verb, const char *name, const char *of)
 {
     cr_assert_eq(todo.what, CALL_REQUEST, "%.*s", (int)todo.len, todo.bytes);
-    cr_assert_eq(todo.ask->verb, verb);
-    cr_assert_eq(todo.ask->name_len, strlen(name));
-    cr_assert_arr_eq(todo.ask->name, name, strlen(name));
-    assert_text(&todo.ask->of, of);
+    cr_assert_eq(todo.request->verb, verb);
+    cr_assert_eq(todo.request->name_len, strlen(name));
+    cr_assert_arr_eq(todo.request->name, name, strlen(name));
+    assert_text(&todo.request->of, of);
 }
 
 static void answer(enum status status, const char *stored)
 {
-    const struct msg_response answer = {
+    const struct msg_response response = {
         .id = {{1}}, .status = status, .text = {stored, (uint8_t)strlen(stored)}};
 
-    call_answered(call, &answer, now, &todo);
+    call_answered(call, &response, now, &todo);
 }
 
 static void assert_sends(const char *line)
@@ -135,9 +135,9 @@ Test(call_note, all_that_remember_takes_reaches_the_state_process)
 {
     BEGIN("remember", "voucher-%Y=used", "of=4711", "if=", "for=30d");
     assert_asks(VERB_REMEMBER, "voucher-2026", "4711");
-    assert_text(&todo.ask->text, "used");
-    cr_expect(todo.ask->compares && todo.ask->old.len == 0);
-    cr_expect_eq(todo.ask->for_ms, UINT64_C(30) * 24 * 3600 * 1000);
+    assert_text(&todo.request->text, "used");
+    cr_expect(todo.request->compares && todo.request->old.len == 0);
+    cr_expect_eq(todo.request->for_ms, UINT64_C(30) * 24 * 3600 * 1000);
     answer(STATUS_DENIED, "new");
     assert_sends("SET VARIABLE voucher-2026 \"new\"\n");
     assert_tells("DENIED", "something else is stored, so if= does not fit");
@@ -147,7 +147,7 @@ Test(call_note, a_value_may_be_what_asterisk_sends)
 {
     BEGIN("remember", "last=agi_callerid");
     assert_asks(VERB_REMEMBER, "last", "");
-    assert_text(&todo.ask->text, "+49 30 1234567");
+    assert_text(&todo.request->text, "+49 30 1234567");
 }
 
 Test(call_note, without_an_answer_a_write_may_have_happened_and_a_read_gives_the_default)
@@ -224,7 +224,7 @@ Test(call_note, a_script_reads_a_note_and_uses_it_in_its_next_steps)
     assert_sends("SET VARIABLE agent \"201\"\n");
     assert_sends("VERBOSE \"agent 201\" 1\n");
     assert_asks(VERB_REMEMBER, "last-7", "");
-    assert_text(&todo.ask->text, "030123456");
+    assert_text(&todo.request->text, "030123456");
     answer(STATUS_PROVISIONAL, "030123456");
     assert_sends("SET VARIABLE last-7 \"030123456\"\n");
     cr_expect_eq(todo.what, CALL_CLOSE);

@@ -91,7 +91,7 @@ static unsigned next(uint64_t now_ms, struct msg_request *reqs)
         return 0;
     r = reader_of(buffer, w.len);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
-    cr_assert_eq(type, MSG_ASK);
+    cr_assert_eq(type, MSG_REQUEST);
     for (unsigned i = 0; i < items; i++)
         cr_assert_eq(msg_read_request(&r, &reqs[i]), ERR_OK);
     return items;
@@ -106,7 +106,7 @@ static void answer(const struct msg_request *ask, int64_t number)
                                      .status = STATUS_FINAL};
     struct writer w = writer_of(buffer, sizeof buffer);
 
-    msg_begin(&w, MSG_ANSWER);
+    msg_begin(&w, MSG_RESPONSE);
     msg_put_response(&w, &rep);
     msg_end(&w, 1);
     cr_assert_eq(asks_answer(asks, buffer, w.len), ERR_OK);
@@ -443,7 +443,7 @@ Test(asks, a_position_and_the_answers_it_covers_may_come_in_one_piece)
     msg_put_position(&w, &p);
     msg_end(&w, 1);
     second = writer_of(buffer + w.len, sizeof buffer - w.len);
-    msg_begin(&second, MSG_ANSWER);
+    msg_begin(&second, MSG_RESPONSE);
     msg_put_response(&second, &rep);
     msg_end(&second, 1);
     cr_assert_eq(asks_answer(asks, buffer, w.len + second.len), ERR_OK);

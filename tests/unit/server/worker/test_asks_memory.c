@@ -9,18 +9,18 @@ static int no_memory;
 Test(asks_memory, a_question_that_there_is_no_memory_for_is_refused_and_leaves_nothing)
 {
     static uint8_t buffer[MSG_MAX];
-    const struct msg_request req = {
+    const struct msg_request request = {
         .verb = VERB_COUNT, .amount = 1, .max = -1, .name_len = 4, .name = "hits"};
     struct asks *asks = asks_new(10000, 1, NULL);
     struct writer w = writer_of(buffer, sizeof buffer);
 
     welcome(asks, &(struct position){0});
     no_memory = 1;
-    cr_assert_null(asks_ask(asks, &req, NULL, 1000));
+    cr_assert_null(asks_ask(asks, &request, NULL, 1000));
     cr_assert_eq(asks_open(asks), 0);
     cr_assert_not(asks_next(asks, &w, 1, 1000));
     no_memory = 0;
-    cr_assert_not_null(asks_ask(asks, &req, NULL, 1000));
+    cr_assert_not_null(asks_ask(asks, &request, NULL, 1000));
     cr_assert(asks_next(asks, &w, 1, 1000));
     asks_free(asks);
 }

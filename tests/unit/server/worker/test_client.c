@@ -94,10 +94,10 @@ static void answer_count(uint64_t worker)
                                      .number = 7,
                                      .total = 7,
                                      .status = STATUS_FINAL};
-    uint8_t bytes[MSG_HEADER_SIZE + MSG_ANSWER_SIZE];
+    uint8_t bytes[MSG_HEADER_SIZE + MSG_RESPONSE_SIZE];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    msg_begin(&w, MSG_ANSWER);
+    msg_begin(&w, MSG_RESPONSE);
     msg_put_response(&w, &rep);
     msg_end(&w, 1);
     door_send(door, worker, bytes, w.len);
@@ -117,7 +117,7 @@ static bool take(void *arg, uint64_t worker, const uint8_t *message, size_t len)
             answer_hello(worker);
         return true;
     }
-    cr_assert_eq(type, MSG_ASK);
+    cr_assert_eq(type, MSG_REQUEST);
     cr_assert_eq(items, items_expected);
     cr_assert_eq(msg_read_request(&r, &request), ERR_OK);
     asked++;

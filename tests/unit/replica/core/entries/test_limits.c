@@ -41,20 +41,20 @@ static struct msg_request question(enum verb verb, uint64_t call, int64_t max)
                                 .max = max};
 }
 
-static uint64_t begin_asking(size_t node, struct msg_request ask)
+static uint64_t begin_asking(size_t node, struct msg_request request)
 {
-    return cluster_question(c, node, &ask);
+    return cluster_question(c, node, &request);
 }
 
-static struct msg_response answer_to(size_t node, uint64_t ticket)
+static struct msg_response answer_to(size_t node, uint64_t completion_id)
 {
-    struct msg_response answer;
+    struct msg_response response;
 
-    for (unsigned ms = 0; cluster_answers(c, node, ticket, &answer) == 0; ms++) {
+    for (unsigned ms = 0; cluster_answers(c, node, completion_id, &response) == 0; ms++) {
         cr_assert_lt(ms, ANSWER_MS, "no answer");
         cluster_run(c, 1);
     }
-    return answer;
+    return response;
 }
 
 static enum status take(size_t node, uint64_t call, int64_t max)
@@ -70,13 +70,13 @@ static int64_t in_use(size_t node)
 /* Let time pass, while a worker of this node names these calls. */
 static void last(uint64_t ms, size_t node, uint64_t first, uint64_t calls)
 {
-    struct msg_response answer;
+    struct msg_response response;
 
     for (uint64_t passed = 0; passed < ms; passed += LEASE_RENEW_MS) {
         for (uint64_t call = first; call < first + calls; call++)
             core_read(core_at(node),
                       &(struct msg_request){.verb = VERB_RENEW, .id = history_id(call)},
-                      &answer);
+                      &response);
         cluster_run(c, least(LEASE_RENEW_MS, ms - passed));
     }
 }
@@ -94,14 +94,15 @@ static void cut(size_t node, bool cut)
 Test(limits, of_callers_who_come_at_all_nodes_at_once_just_so_many_get_a_place)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        uint64_t ticket[NODES];
+        uint64_t completion_id[NODES];
         unsigned final = 0;
 
         begin(NODES, seed);
-        for (size_t i = 0; i < sizeof ticket / sizeof *ticket; i++)
-            ticket[i] = begin_asking(i % NODES, question(VERB_LIMIT, 100 * seed + i, 2));
-        for (size_t i = 0; i < sizeof ticket / sizeof *ticket; i++) {
-            const enum status status = answer_to(i % NODES, ticket[i]).status;
+        for (size_t i = 0; i < sizeof completion_id / sizeof *completion_id; i++)
+            completion_id[i] =
+                begin_asking(i % NODES, question(VERB_LIMIT, 100 * seed + i, 2));
+        for (size_t i = 0; i < sizeof completion_id / sizeof *completion_id; i++) {
+            const enum status status = answer_to(i % NODES, completion_id[i]).status;
 
             cr_assert(status == STATUS_FINAL || status == STATUS_DENIED,
                       "seed %d, caller %zu: %s", (int)seed, i, status_name(status));
@@ -196,11 +197,11 @@ Test(limits,
 
 static struct msg_response count(size_t node, uint64_t id, const char *of)
 {
-    struct msg_request ask = question(VERB_COUNT, id, -1);
+    struct msg_request request = question(VERB_COUNT, id, -1);
 
-    ask.amount = 2;
-    ask.of = (struct msg_text){of, (uint8_t)strlen(of)};
-    return answer_to(node, begin_asking(node, ask));
+    request.amount = 2;
+    request.of = (struct msg_text){of, (uint8_t)strlen(of)};
+    return answer_to(node, begin_asking(node, request));
 }
 
 Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
@@ -222,28 +223,28 @@ Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
 Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_fit)
 {
     char of[OF_MAX_BYTES], channel[TEXT_MAX_BYTES];
-    struct msg_request ask = {.verb = VERB_LIMIT,
-                              .max = 50,
-                              .name_len = NAME_MAX_BYTES,
-                              .of = {of, sizeof of},
-                              .text = {channel, sizeof channel}};
+    struct msg_request request = {.verb = VERB_LIMIT,
+                                  .max = 50,
+                                  .name_len = NAME_MAX_BYTES,
+                                  .of = {of, sizeof of},
+                                  .text = {channel, sizeof channel}};
     const struct limit *limit;
     struct lease_key key;
     uint64_t rank = 0;
 
     memset(of, 'o', sizeof of);
     memset(channel, 'c', sizeof channel);
-    memset(ask.name, 'n', sizeof ask.name);
+    memset(request.name, 'n', sizeof request.name);
     begin(1, 1);
     for (uint64_t call = 0; call < 50; call++) {
-        ask.id = history_id(1 + call * 37 % 50);
-        cr_assert_eq(answer_to(0, begin_asking(0, ask)).number, (int64_t)call + 1);
+        request.id = history_id(1 + call * 37 % 50);
+        cr_assert_eq(answer_to(0, begin_asking(0, request)).number, (int64_t)call + 1);
     }
     node_want_checkpoint(cluster_node(c, 0));
     cluster_run(c, 1000);
     cluster_crash(c, 0);
     cluster_start(c, 0);
-    key = lease_key_of(&ask, LEASE_SLOT);
+    key = lease_key_of(&request, LEASE_SLOT);
     limit = limit_index_limit(limit_index_of(core_held_by(core_at(0), COMPONENT_LIMITS)),
                               &key);
     cr_assert_not_null(limit);
@@ -254,16 +255,16 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
 
 Test(limits, a_share_is_written_as_FORMAT_md_says)
 {
-    struct msg_request ask = question(VERB_LIMIT, 1, 30);
+    struct msg_request request = question(VERB_LIMIT, 1, 30);
     struct lease_text text = {.amount = 1, .max = 300, .since_s = 5, .call = {"A/b", 3}};
     char bytes[LEASE_TEXT_MAX];
     struct lease_key key;
 
-    ask.of = (struct msg_text){"k", 1};
-    key = lease_key_of(&ask, LEASE_SLOT);
+    request.of = (struct msg_text){"k", 1};
+    key = lease_key_of(&request, LEASE_SLOT);
     cr_expect_eq(key.len, 9 + ID_BYTES);
     cr_expect_arr_eq(key.bytes, "trunk\0k\0p", 9);
-    cr_expect_arr_eq(key.bytes + 9, ask.id.byte, ID_BYTES);
+    cr_expect_arr_eq(key.bytes + 9, request.id.byte, ID_BYTES);
     cr_expect_eq(lease_text_write(&text, bytes), 7);
     cr_expect_arr_eq(bytes,
                      "\x01\xac\x02\x05"
@@ -277,11 +278,12 @@ Test(limits, names_that_are_no_longer_used_do_not_add_up)
 
     begin(1, 1);
     for (uint64_t call = 1; call <= 400; call++) {
-        struct msg_request ask = question(VERB_LIMIT, call, 1);
+        struct msg_request request = question(VERB_LIMIT, call, 1);
 
-        ask.name_len = (uint8_t)snprintf(ask.name, sizeof ask.name, "day-%d", (int)call);
-        cr_assert_eq(answer_to(0, begin_asking(0, ask)).status, STATUS_FINAL);
-        begin_asking(0, (struct msg_request){.verb = VERB_FREE, .id = ask.id});
+        request.name_len =
+            (uint8_t)snprintf(request.name, sizeof request.name, "day-%d", (int)call);
+        cr_assert_eq(answer_to(0, begin_asking(0, request)).status, STATUS_FINAL);
+        begin_asking(0, (struct msg_request){.verb = VERB_FREE, .id = request.id});
     }
     cr_expect_leq(core_limits(core_at(0), limits, 1000), 257);
     cr_expect_str_eq(limits[0].name, "day-400");

@@ -49,18 +49,18 @@ static void tear_down(void)
 
 TestSuite(notes, .init = set_up, .fini = tear_down);
 
-static void hear(const struct msg_response *answer)
+static void hear(const struct msg_response *response)
 {
-    heard = *answer;
-    memcpy(text, answer->text.len > 0 ? answer->text.bytes : "", answer->text.len);
-    text[answer->text.len] = '\0';
+    heard = *response;
+    memcpy(text, response->text.len > 0 ? response->text.bytes : "", response->text.len);
+    text[response->text.len] = '\0';
 }
 
-static void reply(void *arg, uint64_t ticket, const struct msg_response *answer)
+static void reply(void *arg, uint64_t completion_id, const struct msg_response *response)
 {
     (void)arg;
-    (void)ticket;
-    hear(answer);
+    (void)completion_id;
+    hear(response);
 }
 
 static struct msg_text text_of(const char *value)
@@ -77,17 +77,17 @@ static struct msg_request question(enum verb verb, const char *value)
                                 .text = text_of(value)};
 }
 
-static void ask(struct node *at, struct msg_request ask)
+static void ask(struct node *at, struct msg_request request)
 {
-    struct msg_response answer;
+    struct msg_response response;
 
     core_set_wall(at->core, now_ms);
     heard.status = 0;
-    if (core_is_read_only(ask.verb)) {
-        core_read(at->core, &ask, &answer);
-        hear(&answer);
-    } else if (core_submit(at->core, &ask, 1, BLOCK_MAX, &answer) == CORE_RESPONDED)
-        hear(&answer);
+    if (core_is_read_only(request.verb)) {
+        core_read(at->core, &request, &response);
+        hear(&response);
+    } else if (core_submit(at->core, &request, 1, BLOCK_MAX, &response) == CORE_RESPONDED)
+        hear(&response);
     if (core_gathered(at->core))
         history_commit(&at->log, at->core, now_ms, reply, NULL);
 }

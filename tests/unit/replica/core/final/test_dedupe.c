@@ -10,12 +10,12 @@ TestSuite(shared, .init = begin_numbers, .fini = end);
 
 static int64_t total(const struct node *node, const char *counter)
 {
-    struct msg_request req = {.name_len = (uint8_t)strlen(counter)};
-    struct msg_response rep;
+    struct msg_request request = {.name_len = (uint8_t)strlen(counter)};
+    struct msg_response response;
 
-    memcpy(req.name, counter, req.name_len);
-    core_get(node->core, &req, &rep);
-    return rep.total;
+    memcpy(request.name, counter, request.name_len);
+    core_get(node->core, &request, &response);
+    return response.total;
 }
 
 Test(shared, a_caller_who_is_led_to_another_node_is_counted_once)

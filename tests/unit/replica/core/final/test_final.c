@@ -203,14 +203,14 @@ enum { VOTERS = 160 }; /* FINAL_IDS is 120 */
 /* So many vote at b, and their block is not written yet. Returns how many it has room for. */
 static uint64_t gather_voters(uint64_t voters)
 {
-    struct msg_request req = history_req(0, "song", 1);
-    struct msg_response rep;
+    struct msg_request request = history_req(0, "song", 1);
+    struct msg_response response;
 
     commit(&b); /* With the secret that hides voters. */
-    req.votes = true;
+    request.votes = true;
     for (uint64_t voter = 1; voter <= voters; voter++) {
-        req.voter = id_of_voter("final", 5, (const char *)&voter, sizeof voter);
-        if (core_count(b.core, &req, 0, BLOCK_MAX, &rep) != CORE_WAITS)
+        request.voter = id_of_voter("final", 5, (const char *)&voter, sizeof voter);
+        if (core_count(b.core, &request, 0, BLOCK_MAX, &response) != CORE_WAITS)
             return voter - 1;
     }
     return voters;
@@ -349,11 +349,11 @@ Test(final, an_old_copy_of_the_disk_gets_numbers_of_its_own)
 
 Test(final, what_gathers_when_an_epoch_begins_is_counted_once_in_that)
 {
-    struct msg_request req = history_req(3, "hits", 1);
-    struct msg_response rep;
+    struct msg_request request = history_req(3, "hits", 1);
+    struct msg_response response;
 
-    req.shared = true;
-    cr_assert_eq(core_count(a.core, &req, 3, BLOCK_MAX, &rep), CORE_WAITS);
+    request.shared = true;
+    cr_assert_eq(core_count(a.core, &request, 3, BLOCK_MAX, &response), CORE_WAITS);
     core_new_epoch(a.core);
     commit(&a);
     pass(2000);
@@ -367,18 +367,18 @@ Test(final, what_gathers_when_an_epoch_begins_is_counted_once_in_that)
 /* A node that starts again reads the same from its log. */
 Test(epoch, etcd_is_told_of_a_voter_whose_vote_gathers_when_it_begins)
 {
-    struct msg_request req = history_req(3, "song", 1);
-    struct msg_response rep;
+    struct msg_request request = history_req(3, "song", 1);
+    struct msg_response response;
 
     commit(&b); /* With the secret that hides voters. */
-    req.votes = true;
-    req.voter = id_of_voter("final", 5, "1", 1);
-    cr_assert_eq(core_count(b.core, &req, 3, BLOCK_MAX, &rep), CORE_WAITS);
+    request.votes = true;
+    request.voter = id_of_voter("final", 5, "1", 1);
+    cr_assert_eq(core_count(b.core, &request, 3, BLOCK_MAX, &response), CORE_WAITS);
     core_new_epoch(b.core);
     commit(&b);
     pass(2000);
-    req.id.byte[0]++;
-    call_with(&a, 4, req);
+    request.id.byte[0]++;
+    call_with(&a, 4, request);
     expect_heard(4, STATUS_FINAL, 1);
     cr_expect(heard[4].repeat);
 }

@@ -43,24 +43,24 @@ TestSuite(final_spellings, .init = begin_numbers, .fini = end);
 /* As a node of an earlier version takes it. */
 static void vote_before(struct node *node, uint64_t caller, const char *number)
 {
-    struct msg_request req = history_req(caller, "song-1", 1);
+    struct msg_request request = history_req(caller, "song-1", 1);
 
-    req.votes = true;
-    req.voter = id_of_voter(vote_name, 5, number, strlen(number));
-    call_with(node, caller, req);
+    request.votes = true;
+    request.voter = id_of_voter(vote_name, 5, number, strlen(number));
+    call_with(node, caller, request);
 }
 
 static struct msg_request request_of(uint64_t caller, const char *number)
 {
     const struct voter_text text = {
         .at = number, .len = strlen(number), .country = GERMANY};
-    struct msg_request req = history_req(caller, "song-1", 1);
+    struct msg_request request = history_req(caller, "song-1", 1);
     struct voter_names names;
 
     cr_assert_eq(voter_read(VOTER_ONCE, vote_name, 5, &text, &names), VOTER_KNOWN);
-    msg_set_request_ids(&req, VOTER_ONCE, &names);
-    req.votes = true;
-    return req;
+    msg_set_request_ids(&request, VOTER_ONCE, &names);
+    request.votes = true;
+    return request;
 }
 
 static void vote(struct node *node, uint64_t caller, const char *number)
@@ -70,11 +70,11 @@ static void vote(struct node *node, uint64_t caller, const char *number)
 
 static int64_t votes_at(const struct node *node)
 {
-    const struct msg_request req = {.name_len = 6, .name = "song-1"};
-    struct msg_response rep;
+    const struct msg_request request = {.name_len = 6, .name = "song-1"};
+    struct msg_response response;
 
-    core_get(node->core, &req, &rep);
-    return rep.total;
+    core_get(node->core, &request, &response);
+    return response.total;
 }
 
 Test(spellings, who_was_counted_by_an_earlier_version_is_known_by_each_of_them)
@@ -219,15 +219,16 @@ Test(final_spellings, a_crowd_that_calls_two_such_nodes_is_counted_once)
     set_reads(READS_ENTRIES);
     vote_name[4] = '1';
     for (uint64_t i = 0; i < CROWD; i++) {
-        struct msg_response rep;
-        struct msg_request req;
+        struct msg_response response;
+        struct msg_request request;
 
         snprintf(number, sizeof number, "0049 30 %u", 1000 + (unsigned)i);
-        req = request_of(10 + i, number);
-        if (core_count(b.core, &req, 10 + i, BLOCK_MAX, &rep) == CORE_WAITS)
+        request = request_of(10 + i, number);
+        if (core_count(b.core, &request, 10 + i, BLOCK_MAX, &response) == CORE_WAITS)
             continue;
         commit(&b);
-        cr_assert_eq(core_count(b.core, &req, 10 + i, BLOCK_MAX, &rep), CORE_WAITS);
+        cr_assert_eq(core_count(b.core, &request, 10 + i, BLOCK_MAX, &response),
+                     CORE_WAITS);
     }
     commit(&b);
     ask_all(&b);
@@ -248,15 +249,16 @@ Test(spellings, a_repeat_gets_its_number_by_each_of_them)
                                         .len = strlen(spellings[i]),
                                         .from = VOTER_FROM_CALLER,
                                         .country = GERMANY};
-        struct msg_request req = history_req(1 + i, "tickets", 1);
+        struct msg_request request = history_req(1 + i, "tickets", 1);
         struct voter_names names;
 
         cr_assert_eq(voter_read(VOTER_ID, "tickets", 7, &text, &names), VOTER_KNOWN);
         if (i > 0)
-            msg_set_request_ids(&req, VOTER_ID, &names);
+            msg_set_request_ids(&request, VOTER_ID, &names);
         else
-            req.id = id_of_text("tickets", 7, text.at, text.len); /* an earlier version */
-        call_with(&a, 1 + i, req);
+            request.id =
+                id_of_text("tickets", 7, text.at, text.len); /* an earlier version */
+        call_with(&a, 1 + i, request);
         cr_expect_eq(heard[1 + i].number, 1, "%s", spellings[i]);
         cr_expect_eq(heard[1 + i].repeat, i > 0, "%s", spellings[i]);
     }

@@ -106,12 +106,12 @@ static void expect_totals(int64_t first, int64_t second)
     const int64_t totals[] = {first, second};
 
     for (size_t i = 0; i < 2; i++) {
-        struct msg_request req = {.name_len = 6};
-        struct msg_response rep;
+        struct msg_request request = {.name_len = 6};
+        struct msg_response response;
 
-        memcpy(req.name, names[i], 6);
-        core_get(a.core, &req, &rep);
-        cr_expect_eq(rep.total, totals[i], "%s", names[i]);
+        memcpy(request.name, names[i], 6);
+        core_get(a.core, &request, &response);
+        cr_expect_eq(response.total, totals[i], "%s", names[i]);
     }
 }
 

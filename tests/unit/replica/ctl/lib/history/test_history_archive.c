@@ -45,16 +45,16 @@ enum ctl_exit ctl_usage(const char *format, ...)
 static void count_together(int counts)
 {
     struct node_time now = {folder.now_ms, folder.now_ms};
-    struct msg_request req = {.verb = VERB_COUNT,
-                              .amount = 1,
-                              .name_len = 4,
-                              .name = "hits",
-                              .tag_len = TAG_MAX_BYTES};
+    struct msg_request request = {.verb = VERB_COUNT,
+                                  .amount = 1,
+                                  .name_len = 4,
+                                  .name = "hits",
+                                  .tag_len = TAG_MAX_BYTES};
 
-    memset(req.tag, 't', TAG_MAX_BYTES);
+    memset(request.tag, 't', TAG_MAX_BYTES);
     for (int i = 0; i < counts; i++) {
-        randombytes_buf(&req.id, sizeof req.id);
-        cr_assert_eq(node_count(folder.node, &req, 1, now), ERR_OK);
+        randombytes_buf(&request.id, sizeof request.id);
+        cr_assert_eq(node_count(folder.node, &request, 1, now), ERR_OK);
     }
     cr_assert_eq(node_commit(folder.node, now), ERR_OK);
     node_folder_settle(&folder);
