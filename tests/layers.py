@@ -58,6 +58,7 @@ LAYERS = {
 # Headers with a wall around them, and the folders that may include them all the same.
 WALLS = {
     "replica/core/parts.h": ("replica/core",),
+    "replica/log/wal_internal.h": ("replica/log",),
     "replica/core/internal.h": ("replica/core", *ROOMS),
     "replica/core/final_hooks.h": ("replica/core", *ROOMS[:2]),
     "replica/core/vote_hooks.h": ("replica/core", *ROOMS[:2]),

@@ -35,7 +35,7 @@ static void check_at(bool right, int line, const char *what)
 }
 #define check(right) check_at(right, __LINE__, #right)
 
-/* ---- the bytes as FORMAT.md has them, not as wal.c does it ---- */
+/* ---- the bytes as FORMAT.md has them, not as replica/log/ does it ---- */
 
 static uint64_t checksum(uint64_t lsn, const void *bytes, size_t len)
 {

@@ -1,0 +1,207 @@
+/* replica/log/wal_segments.c: The segment files of the write-ahead log: their names, their
+ * headers, and the list of those on the disk. */
+#include "replica/log/wal_internal.h"
+
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/byte.h"
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+
+static const uint8_t segment_magic[8] = {'T', 'A', 'L', 'L', 'Y', 'L', 'O', 'G'};
+
+uint64_t wal_checksum(uint64_t lsn, const void *bytes, size_t len)
+{
+    uint8_t key[crypto_shorthash_KEYBYTES] = "tally wal";
+    uint8_t out[crypto_shorthash_BYTES];
+    struct writer w = writer_of(key + 8, 8);
+    struct reader r;
+
+    write_u64(&w, lsn);
+    crypto_shorthash(out, bytes, len, key);
+    r = reader_of(out, sizeof out);
+    return read_u64(&r);
+}
+
+void wal_segment_name(uint64_t number, char name[DISK_NAME_MAX + 1])
+{
+    snprintf(name, DISK_NAME_MAX + 1, "%016" PRIu64 ".log", number);
+}
+
+bool wal_segment_number(const char *name, uint64_t *number)
+{
+    char expected[DISK_NAME_MAX + 1];
+
+    if (sscanf(name, "%16" SCNu64, number) != 1)
+        return false;
+    wal_segment_name(*number, expected);
+    return strcmp(name, expected) == 0;
+}
+
+void wal_segment_header(const struct wal_segment *segment,
+                        uint8_t bytes[WAL_SEGMENT_HEADER])
+{
+    struct writer w = writer_of(bytes, WAL_SEGMENT_HEADER);
+
+    memset(bytes, 0, WAL_SEGMENT_HEADER);
+    write_bytes(&w, segment_magic, sizeof segment_magic);
+    write_u32(&w, WAL_FORMAT);
+    write_u32(&w, 0);
+    write_u64(&w, segment->number);
+    write_u64(&w, segment->base);
+    write_u64(&w, segment->size);
+    write_u64(&w, wal_checksum(segment->base, bytes, w.len));
+}
+
+enum err wal_segment_parse(const uint8_t bytes[WAL_SEGMENT_HEADER], uint64_t number,
+                           struct wal_segment *segment)
+{
+    struct reader r = reader_of(bytes, WAL_SEGMENT_HEADER);
+    const uint8_t *magic = read_bytes(&r, sizeof segment_magic);
+    uint32_t format = read_u32(&r);
+    uint64_t check;
+    size_t checked;
+
+    if (memcmp(magic, segment_magic, sizeof segment_magic) != 0)
+        return ERR_CORRUPT;
+    if (format > WAL_FORMAT)
+        return ERR_VERSION;
+    read_u32(&r);
+    segment->number = read_u64(&r);
+    segment->base = read_u64(&r);
+    segment->size = read_u64(&r);
+    checked = WAL_SEGMENT_HEADER - r.left;
+    check = read_u64(&r);
+    if ((check != wal_checksum(segment->base, bytes, checked) && !MUTANT(skip_header)) ||
+        segment->number != number || segment->size < WAL_SEGMENT_MIN)
+        return ERR_CORRUPT;
+    return ERR_OK;
+}
+
+enum err wal_read_patiently(struct disk *disk, struct disk_file *file, uint64_t offset,
+                            void *to, size_t len, size_t *got)
+{
+    enum err err = ERR_IO;
+
+    for (int i = 0; i < READ_TRIES && err == ERR_IO; i++)
+        err = disk->ops->read(file, offset, to, len, got);
+    return err;
+}
+
+/* ---- the list of segments ---- */
+
+bool wal_segments_add(struct segments *s, const struct wal_segment *segment)
+{
+    if (s->count == s->size) {
+        size_t size = s->size == 0 ? 16 : 2 * s->size;
+        struct wal_segment *list = realloc(s->list, size * sizeof *list);
+
+        if (list == NULL)
+            return false;
+        s->list = list;
+        s->size = size;
+    }
+    s->list[s->count++] = *segment;
+    return true;
+}
+
+struct listing {
+    struct segments *segments;
+    bool no_memory;
+};
+
+static void list_one(void *arg, const char *name)
+{
+    struct listing *listing = arg;
+    struct wal_segment segment = {0};
+
+    if (wal_segment_number(name, &segment.number) &&
+        !wal_segments_add(listing->segments, &segment))
+        listing->no_memory = true;
+}
+
+static int segment_order(const void *a, const void *b)
+{
+    const struct wal_segment *x = a, *y = b;
+
+    return (x->number > y->number) - (x->number < y->number);
+}
+
+static enum err segment_read(struct disk *disk, struct wal_segment *segment,
+                             const char *name)
+{
+    uint8_t bytes[WAL_SEGMENT_HEADER];
+    struct disk_file *file;
+    uint64_t size;
+    size_t got;
+    enum err err = disk->ops->open(disk, name, &file);
+
+    if (err != ERR_OK)
+        return err;
+    err = disk->ops->size(file, &size);
+    if (err == ERR_OK)
+        err = wal_read_patiently(disk, file, 0, bytes, sizeof bytes, &got);
+    disk->ops->close(file);
+    if (err != ERR_OK)
+        return err;
+    if (got < sizeof bytes)
+        return ERR_CORRUPT;
+    err = wal_segment_parse(bytes, segment->number, segment);
+    if (err == ERR_OK && segment->size != size)
+        err = ERR_CORRUPT;
+    return err;
+}
+
+static enum err segments_check(struct disk *disk, struct segments *s, struct wal_end *end)
+{
+    for (size_t i = 0; i < s->count; i++) {
+        struct wal_segment *segment = &s->list[i];
+        const struct wal_segment *before = i > 0 ? segment - 1 : NULL;
+        enum err err;
+
+        wal_segment_name(segment->number, end->file);
+        end->offset = 0;
+        err = segment_read(disk, segment, end->file);
+        if (err == ERR_VERSION)
+            log_error("%s was written by a newer version: run that version", end->file);
+        if (err == ERR_CORRUPT)
+            log_alarm("%s: the segment's header is damaged", end->file);
+        if (err != ERR_OK)
+            return err;
+        if (before != NULL && (segment->number != before->number + 1 ||
+                               segment->base != before->base + before->size)) {
+            log_alarm("%s: the segment before it, %016" PRIu64 ".log, is missing",
+                      end->file, segment->number - 1);
+            return ERR_CORRUPT;
+        }
+    }
+    return ERR_OK;
+}
+
+enum err wal_segments_list(struct disk *disk, struct segments *s, struct wal_end *end)
+{
+    struct listing listing = {.segments = s};
+    enum err err = disk->ops->list(disk, list_one, &listing);
+
+    if (err == ERR_OK && listing.no_memory)
+        err = ERR_MEMORY;
+    if (err != ERR_OK)
+        return err;
+    if (s->count > 0)
+        qsort(s->list, s->count, sizeof *s->list, segment_order);
+    err = segments_check(disk, s, end);
+    end->first = s->count > 0 ? s->list[0].base : 0;
+    return err;
+}
+
+enum err wal_open_segment(struct wal *w, size_t index, struct disk_file **file)
+{
+    char name[DISK_NAME_MAX + 1];
+
+    wal_segment_name(w->segments.list[index].number, name);
+    return w->disk->ops->open(w->disk, name, file);
+}
