@@ -1,5 +1,5 @@
 /* tests/simulation/cluster/cluster.h: one simulated history of a cluster: its parts, and how they call each other. Each node
- * is the real replica/node/node.c and replica/peers/peers.c on a disk of its own; what the state process's loop and the sockets
+ * is the real replica/node/ and replica/peers/ on a disk of its own; what the state process's loop and the sockets
  * do is played. Everything happens in the order of simulated time, and all that is drawn comes from the seed. */
 #ifndef SIMULATION_CLUSTER_CLUSTER_H
 #define SIMULATION_CLUSTER_CLUSTER_H

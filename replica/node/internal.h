@@ -1,0 +1,46 @@
+/* replica/node/internal.h: Shared by the files that implement node.h, and by no others.
+ *   node.c         opening and closing; settings and statistics
+ *   commit.c       the path of a request or a peer's block to the log, and the response
+ *   maintenance.c  background work between commits: segments, checkpoints, compaction */
+#ifndef REPLICA_NODE_INTERNAL_H
+#define REPLICA_NODE_INTERNAL_H
+#include "replica/log/holes.h"
+#include "replica/node/adoption.h"
+#include "replica/node/compaction.h"
+#include "replica/node/node.h"
+#include "replica/node/preallocation.h"
+#include "replica/node/rejected_checkpoints.h"
+#include "replica/node/search.h"
+
+struct node {
+    struct node_config config; /* its disk is the keeper's */
+    struct retention *keeper;
+    struct core *core;
+    struct wal *wal;
+    /* In the log. */
+    struct holes holes;
+    /* Each of these says itself where it is. */
+    struct compaction kept;
+    struct preallocation making;
+    struct adoption adoption;
+    struct refusals refusals;
+    struct search search;
+    /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
+    struct node_time made;
+    /* The last commit, and where the log ended then. */
+    uint64_t synced_ms, synced_lsn;
+    /* True if somebody waits for what was taken since. */
+    bool hurry;
+    /* True if one half of a fork's proof was taken since: the search is for the other one. */
+    bool forked;
+    uint64_t recovered_blocks, commits;
+};
+
+/* Returns true if the sync of peers' blocks may wait to share that of the next count. */
+bool node_defers_sync(const struct node *node, uint64_t now_ms);
+/* True if a block is due though nothing is gathered: it says which epoch the node is in. */
+bool node_must_seal(const struct node *node);
+/* Responds to the requests whose wait for peers or for etcd is over. */
+void node_respond(struct node *node, struct node_time now);
+
+#endif

@@ -1,0 +1,378 @@
+/* replica/node/maintenance.c: The node's background work, done in slices between commits:
+ * new segments, checkpoints, installing a peer's snapshot, and releasing old log. */
+#include "replica/node/internal.h"
+
+#include <assert.h>
+
+#include "common/base/log.h"
+#include "replica/block/mutant.h"
+#include "replica/core/checkpoint.h"
+#include "replica/core/final.h"
+#include "replica/core/peers.h"
+
+/* ---- checkpoints ---- */
+
+/* True if there is anything in the log that the last checkpoint has not. */
+static bool changed(const struct node *node)
+{
+    struct wal_mark end = wal_mark(node->wal);
+
+    /* A log that only just got its first segment holds nothing yet. */
+    return end.check != node->kept.last.mark.check;
+}
+
+/* True if one of the two checkpoints that are kept needs a place of the log that cannot be read. */
+static bool needs_hole(const struct node *node)
+{
+    return holes_above(&node->holes, node->kept.before.mark.lsn) && !MUTANT(rely_on_rot);
+}
+
+static bool checkpoint_due(const struct node *node, uint64_t now_ms)
+{
+    if (node->kept.alone || needs_hole(node))
+        return true;
+    return changed(node) && (node->making.wanted ||
+                             now_ms - node->made.mono_ms >= node->config.checkpoint_ms ||
+                             wal_mark(node->wal).lsn - node->kept.last.mark.lsn >=
+                                 node->config.checkpoint_bytes);
+}
+
+static enum err checkpoint_made(struct node *node, struct node_time now)
+{
+    enum err err = compaction_add(&node->kept, &node->making.mark);
+
+    node->made = now;
+    node->making.wanted = node->making.wanted && changed(node);
+    return err;
+}
+
+enum err node_source(const struct node *node, struct checkpoint_source *source)
+{
+    *source = (struct checkpoint_source){0};
+    if (node->kept.last.number == 0)
+        return ERR_NOT_FOUND;
+    return checkpoint_source_open(node->config.disk, node->kept.last.number, source);
+}
+
+void node_source_failed(struct node *node, uint64_t number)
+{
+    if (number != 0 && number == node->kept.last.number)
+        compaction_lose_last(&node->kept);
+}
+
+uint64_t node_checkpoint(const struct node *node)
+{
+    return node->kept.last.number;
+}
+
+/* ---- going over to another node's checkpoint ---- */
+
+enum err node_offer(struct node *node, uint8_t *state, size_t len,
+                    const struct checkpoint_seal *seal, const struct hash *hash)
+{
+    if (node->adoption.phase != ADOPTION_NONE)
+        return ERR_AGAIN;
+    if (!core_trusts(node->core, &seal->maker) ||
+        !checkpoint_sealed(node->config.core.crypto, hash, seal)) {
+        log_alarm("a peer's checkpoint is not signed by a node of this cluster: refused");
+        node->refusals.count++;
+        return ERR_REFUSED;
+    }
+    return adoption_begin(&node->adoption, &node->config.core, node->wal, &node->holes,
+                          state, len, seal, hash);
+}
+
+uint64_t node_refusals(const struct node *node)
+{
+    return node->refusals.count;
+}
+
+void node_offered_again(struct node *node, uint64_t now_ms)
+{
+    node->refusals.last_ms = now_ms;
+}
+
+static size_t slice(const struct node *node)
+{
+    return node->config.slice != 0 ? node->config.slice : NODE_SLICE;
+}
+
+/* True if the new core is as of the present. */
+static bool is_level(const struct node *node)
+{
+    return adoption_is_level(&node->adoption) && !core_unwritten(node->core);
+}
+
+static enum err take_over(struct node *node, struct node_time now)
+{
+    char name[DISK_NAME_MAX + 1];
+    enum err err;
+
+    node->core = adoption_take_over(&node->adoption, node->core);
+    search_forked(&node->search);
+    err = checkpoint_made(node, now);
+    node->kept.alone = true; /* The log does not lead to it from the one before. */
+    node->refusals.stuck = NODE_GOES_ON;
+    checkpoint_name(node->kept.last.number, name);
+    log_info("went over to a peer's checkpoint, %s; blocks follow", name);
+    return err;
+}
+
+/* Do a slice of it, if it is under way. */
+static enum err adopt(struct node *node, struct node_time now)
+{
+    struct adoption *a = &node->adoption;
+    bool refusable = a->phase < ADOPTION_FOLLOWS;
+    enum err err = adoption_step(a, node->core, slice(node));
+
+    if (err == ERR_OK && adoption_is_under_way(a) && core_stream_lost(node->core))
+        err = node_flush(node, now);
+    if (err == ERR_OK && adoption_has_arrived(a) && !core_unwritten(node->core))
+        err = adoption_settle(a, node->core);
+    if (err == ERR_OK && a->phase == ADOPTION_STANDS && is_level(node))
+        return take_over(node, now);
+    if (err == ERR_OK || err == ERR_MEMORY || err == ERR_IO || !refusable)
+        return err;
+    refusals_add(&node->refusals, err, core_adopt_stopped(a->core), now.mono_ms);
+    adoption_refuse(a);
+    return ERR_OK;
+}
+
+/* ---- making files ahead of time ---- */
+
+/* What a make leads to that has ended. */
+static enum err end_make(struct node *node, struct node_time now)
+{
+    switch (preallocation_end(&node->making, node->wal, now.mono_ms)) {
+    case PREALLOCATION_SEGMENT:
+        return wal_segment_made(node->wal);
+    case PREALLOCATION_CHECKPOINT:
+    case PREALLOCATION_RELIEF:
+        return checkpoint_made(node, now);
+    case PREALLOCATION_ADOPTED:
+        adoption_stand(&node->adoption);
+        return ERR_OK;
+    default:
+        return ERR_OK;
+    }
+}
+
+static bool has_needless(const struct node *node)
+{
+    return compaction_has_needless(&node->kept, node->wal,
+                                   adoption_needs(&node->adoption));
+}
+
+static enum err release(struct node *node, uint64_t now_ms)
+{
+    uint64_t first = wal_first(node->wal);
+    enum err err =
+        compaction_release(&node->kept, node->wal, adoption_needs(&node->adoption));
+
+    if (wal_first(node->wal) != first)
+        preallocation_hurry(&node->making, now_ms);
+    return err;
+}
+
+/* Soon counts will be refused, because there is room neither for a segment nor for the checkpoint that would let old log go. */
+static enum err make_room(struct node *node, uint64_t now_ms)
+{
+    struct preallocation *making = &node->making;
+    uint64_t bytes = making->missed;
+    bool made_room;
+    enum err err;
+
+    if (bytes == 0 || preallocation_is_under_way(making) || !making->lacks_segment ||
+        !wal_nears_end(node->wal) || node_wants_back(node) > 0)
+        return ERR_OK;
+    making->missed = 0; /* Until the next one fails. */
+    err = compaction_make_room(&node->kept, node->wal, adoption_needs(&node->adoption),
+                               node->config.core.crypto, bytes, &made_room);
+    if (made_room)
+        preallocation_repeat_relief(making, now_ms);
+    else
+        preallocation_waive_relief(making);
+    return err;
+}
+
+static bool needs_relief(struct node *node)
+{
+    if (node->making.state != PREALLOCATION_LACKS_ROOM ||
+        node->kept.log == COMPACTION_COPIES)
+        return false;
+    if (node->kept.alone)
+        return true;
+    if (!has_needless(node) &&
+        compaction_wants_relief(&node->kept, node->wal, adoption_needs(&node->adoption)))
+        return true;
+    preallocation_waive_relief(&node->making);
+    return false;
+}
+
+/* Begin a draft of this core, which is as of the log's end. */
+static enum err draft(struct node *node, enum preallocation_state as, struct core *core)
+{
+    const struct wal_mark end = wal_mark(node->wal);
+
+    return preallocation_draft(&node->making, as, core, &end, node->kept.newest + 1,
+                               &node->config.core);
+}
+
+/* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
+static enum err draft_adopted(struct node *node)
+{
+    if (!is_level(node))
+        return ERR_OK;
+    return node->adoption.told_lsn > node->kept.last.mark.lsn
+               ? draft(node, PREALLOCATION_ADOPTED, node->adoption.core)
+               : adoption_tell(&node->adoption, node->wal);
+}
+
+/* Begin the next draft, if one is due. */
+static enum err draft_next(struct node *node, uint64_t now_ms)
+{
+    bool relief;
+
+    if (node->adoption.phase == ADOPTION_STANDS)
+        return ERR_OK;
+    relief = needs_relief(node);
+    if (adoption_is_under_way(&node->adoption) && !relief)
+        return draft_adopted(node);
+    return (relief || checkpoint_due(node, now_ms)) &&
+                   !preallocation_lacks_room(&node->making, now_ms)
+               ? draft(node, PREALLOCATION_CHECKPOINT, node->core)
+               : ERR_OK;
+}
+
+static enum err start_make(struct node *node, uint64_t now_ms)
+{
+    enum err err = ERR_OK;
+
+    /* make_room() lets log go for the next checkpoint: that comes first. */
+    if (node->making.state == PREALLOCATION_LACKS_ROOM && node->kept.alone &&
+        has_needless(node))
+        return ERR_OK;
+    /* A draft is of what is durable. If blocks were put off, the next call flushes them first: flush_due(). */
+    if (node->making.draft == NULL && !core_unwritten(node->core))
+        err = draft_next(node, now_ms);
+    return err == ERR_OK ? preallocation_start(&node->making, node->wal) : err;
+}
+
+/* ---- what is not on the way of a count ---- */
+
+/* True if blocks that were put off have waited long enough, or if what comes next works on a state that has them. */
+static bool flush_due(const struct node *node, uint64_t now_ms)
+{
+    if (node_must_seal(node))
+        return true;
+    return core_unwritten(node->core) &&
+           (!node_defers_sync(node, now_ms) || adoption_is_under_way(&node->adoption) ||
+            (node->making.draft == NULL &&
+             (node->making.state == PREALLOCATION_LACKS_ROOM ||
+              checkpoint_due(node, now_ms))));
+}
+
+static enum err go_on_searching(struct node *node, uint64_t now_ms)
+{
+    enum err err = search_turn(&node->search, node->core, node->wal, now_ms);
+
+    return err == ERR_OK && search_goes_on(&node->search)
+               ? search_step(&node->search, node->core, node->config.core.crypto,
+                             &node->holes, slice(node))
+               : err;
+}
+
+/* Each step may use what the one before it has brought about: a checkpoint that stands lets a new core take over, and old
+ * log go; and only if no log can go, a checkpoint is made to let some go. */
+static enum err maintain(struct node *node, struct node_time now)
+{
+    enum err err = end_make(node, now);
+
+    if (err == ERR_OK)
+        err = retention_turn(node->keeper, now.wall_ms);
+    if (err == ERR_OK)
+        err = preallocation_encode(&node->making, slice(node));
+    if (err == ERR_OK)
+        err = go_on_searching(node, now.mono_ms);
+    if (err == ERR_OK)
+        err = adopt(node, now);
+    if (err == ERR_OK)
+        err = release(node, now.mono_ms);
+    if (err == ERR_OK)
+        err = make_room(node, now.mono_ms);
+    if (err == ERR_OK && preallocation_may_start(&node->making, node->wal, now.mono_ms))
+        err = start_make(node, now.mono_ms);
+    return err;
+}
+
+bool node_has_slice(const struct node *node)
+{
+    return preallocation_encodes(&node->making) || adoption_has_slice(&node->adoption) ||
+           has_needless(node) || search_goes_on(&node->search);
+}
+
+static uint64_t next_make(const struct node *node, uint64_t now_ms)
+{
+    if (node_has_slice(node))
+        return now_ms;
+    if (preallocation_is_under_way(&node->making))
+        return UINT64_MAX; /* Its end calls. */
+    if (node->making.state != PREALLOCATION_NOTHING)
+        return preallocation_retry_ms(&node->making, node->wal);
+    return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
+}
+
+static uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* When node_maintain() is to be called next. */
+static uint64_t next_turn(const struct node *node, uint64_t now_ms)
+{
+    uint64_t next_ms = next_make(node, now_ms);
+
+    next_ms = earlier(next_ms, core_due(node->core));
+    next_ms = earlier(next_ms, core_gather_due(node->core));
+    next_ms = earlier(next_ms, search_due(&node->search));
+    next_ms = earlier(next_ms, holes_due(&node->holes));
+    return core_unwritten(node->core) ? earlier(next_ms, node->synced_ms + NODE_SHARE_MS)
+                                      : next_ms;
+}
+
+enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_ms)
+{
+    bool flushes = flush_due(node, now.mono_ms);
+    enum err err = ERR_OK;
+
+    assert(!core_gathered(node->core));
+    if (flushes)
+        err = node_flush(node, now);
+    if (err == ERR_OK)
+        err = maintain(node, now);
+    if (err == ERR_OK)
+        node_respond(node, now);
+    holes_turn(&node->holes, node->wal, now.mono_ms);
+    refusals_turn(&node->refusals, now.mono_ms);
+    /* After a flush peers are to hear of it at once. */
+    *next_ms = flushes ? now.mono_ms : next_turn(node, now.mono_ms);
+    return err;
+}
+
+void node_want_checkpoint(struct node *node)
+{
+    node->making.wanted = changed(node);
+}
+
+bool node_busy(const struct node *node)
+{
+    return preallocation_is_under_way(&node->making) || core_unwritten(node->core) ||
+           (node->making.state == PREALLOCATION_NOTHING &&
+            (node->making.wanted || node->making.draft != NULL ||
+             adoption_is_under_way(&node->adoption)));
+}
+
+bool node_short(const struct node *node)
+{
+    return !node->making.full && wal_room(node->wal) < BLOCK_MAX;
+}
