@@ -59,6 +59,9 @@ LAYERS = {
 WALLS = {
     "replica/core/parts.h": ("replica/core",),
     "replica/log/wal_internal.h": ("replica/log",),
+    "replica/node/internal.h": ("replica/node",),
+    "replica/state/internal.h": ("replica/state",),
+    "server/worker/internal.h": ("server/worker",),
     "replica/core/internal.h": ("replica/core", *ROOMS),
     "replica/core/final_hooks.h": ("replica/core", *ROOMS[:2]),
     "replica/core/vote_hooks.h": ("replica/core", *ROOMS[:2]),

@@ -14,7 +14,7 @@ import unittest
 from harness import BIN, ServerTest, call, die_with_parent, eventually, run, seconds
 
 STATUS = '{"do":"status"}'
-PLACES = 64  # CONTROLS_MAX of replica/state/state.c
+PLACES = 64  # CONTROLS_MAX of replica/state/internal.h
 GREETING = b"\0SP\0\0\x30\0\0"
 
 

@@ -1,4 +1,4 @@
-/* tests/simulation/cluster/member.c: the state process of one machine of a cluster: does what replica/state/state.c and
+/* tests/simulation/cluster/member.c: the state process of one machine of a cluster: does what replica/state/loop.c and
  * replica/net/network.c do, over the simulated disk and network, and dies where it is told to. */
 #include <inttypes.h>
 #include <stdio.h>

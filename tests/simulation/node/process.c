@@ -1,4 +1,4 @@
-/* tests/simulation/node/process.c: the state process: does what replica/state/state.c does, over the
+/* tests/simulation/node/process.c: the state process: does what replica/state/loop.c does, over the
  * simulated disk, and dies where it is told to. */
 #include <inttypes.h>
 #include <stdio.h>
@@ -538,7 +538,7 @@ static enum err take_message(struct sim *s, const struct message *m)
     return s->process.failed;
 }
 
-/* What a turn of the loop in replica/state/state.c does. */
+/* What a turn of the loop in replica/state/loop.c does. */
 void process_turn(struct sim *s)
 {
     size_t taken = 0;

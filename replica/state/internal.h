@@ -1,0 +1,115 @@
+/* replica/state/internal.h: Shared by the files that implement state.h, and by no others.
+ *   state.c        startup and shutdown
+ *   loop.c         the event loop
+ *   reconfigure.c  applies new settings and membership changes
+ *   publish.c      updates the shared memory that the HTTP processes read */
+#ifndef REPLICA_STATE_INTERNAL_H
+#define REPLICA_STATE_INTERNAL_H
+#include <uv.h>
+
+#include "replica/cluster/cluster.h"
+#include "replica/cluster/final_numbers.h"
+#include "replica/control/control.h"
+#include "replica/disk/archiver.h"
+#include "replica/net/network.h"
+#include "replica/node/node.h"
+#include "replica/state/group_socket.h"
+#include "replica/state/programs.h"
+#include "replica/state/state.h"
+#include "replica/state/workers.h"
+
+enum {
+    MEMBERS_MS =
+        1000, /* for peers to be heard after a start; one that is away is not waited for longer */
+    ETCD_MS =
+        1500, /* for etcd's first answer after a start, and its last ones before an end, at most */
+    CONTROLS_MAX = 64,
+};
+
+struct state {
+    const struct conf *conf;
+    struct disk *disk;
+    struct archived_disk *archive; /* NULL: old files of the log are deleted */
+    struct node *node;
+    struct cluster cluster;
+    struct cluster_settings in_force;
+    const struct warden_status_shm *warden_board;
+    char name[NODE_NAME_MAX + 1];
+    unsigned copies_wait_ms;
+    uint8_t told_bits;          /* that the master has heard */
+    struct network *network;    /* NULL: it has listened for no peer so far */
+    struct control_about about; /* for programs */
+    struct control_calls_source calls;
+    struct gauges *gauges;    /* which /metrics shows */
+    struct conf_web metrics;  /* whether somebody does, and the counters that they show */
+    uint64_t shown_ms;        /* when they were last brought up to date; 0: never */
+    uint64_t totals_ms;       /* the same of those counters */
+    struct shm_status *board; /* for processes that show how the node is */
+    struct conf_web web;      /* what the page in the browser shows */
+    uint64_t board_ms;        /* as shown_ms */
+    struct shm_pages *page_board;
+    struct conf_page_patterns pages; /* whose counters are on it */
+    uint64_t pages_ms;               /* as shown_ms */
+    bool serves;                     /* callers and programs, at that time */
+    uv_loop_t loop;
+    void (*on_readable)(void *state); /* Runs one iteration of the loop. */
+    uv_poll_t workers_readable, control_readable, settings_readable;
+    int settings_fd;
+    uv_async_t made; /* the disk has made a file; sent by its thread */
+    uv_timer_t due;
+    uv_idle_t slices; /* while the node has any to be done */
+    uv_signal_t term;
+    struct workers *workers;
+    struct programs *control; /* tallyctl's socket */
+    struct programs_group *group;
+    struct final_numbers *finals;
+    bool stopping;
+    uint64_t end_ms; /* see is_over(); 0: workers are still heard */
+    bool restored;   /* STATE_RESTORED is there */
+    bool waiting;    /* for a segment or for peers: counts are kept meanwhile */
+    uint64_t
+        peers_due_ms; /* until then it waits for the peers that are to hold copies; see awaits_peers() */
+    uint64_t members_due_ms; /* and until then for all to say which version they are */
+    uint64_t etcd_due_ms;    /* and until then for etcd: see awaits_etcd() */
+    int exit_code;
+};
+
+static inline uint64_t earlier(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
+/* ---- loop.c ---- */
+
+/* Nothing may be answered any more: what was not answered is asked again after the recovery. */
+void state_fail(struct state *s, enum err err);
+/* Creates the event loop. The disk notifies it, so call this before opening the node. */
+enum err state_open_loop(struct state *s);
+/* Starts to listen for workers and API clients, and creates the etcd client. */
+enum err state_open_doors(struct state *s);
+/* Does the work that follows a commit, and arms the timer for the next iteration. */
+void state_settle(struct state *s);
+
+/* ---- reconfigure.c ---- */
+
+/* Sends the master a heartbeat, which also says whether this node has to run etcd. */
+void state_tell_alive(struct state *s);
+/* Stores the cluster settings of tally.conf. They apply unless the node has a roster. */
+void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
+                        const struct conf_peer *peers, size_t count);
+/* Nothing may be gathered or unwritten. A port that is open stays so. */
+enum err state_set_peers(struct state *s);
+/* The list of nodes has changed, or with `reloaded` tally.conf has. */
+enum err state_follow_cluster(struct state *s, bool reloaded);
+/* Applies the settings that the master sent after a reload. */
+enum err state_reload(struct state *s, const struct state_settings *new);
+/* With an archive, old log goes there at once: it may be the only copy on another machine. */
+struct retention_limits state_limits_of(const struct state *s, unsigned days,
+                                        size_t bytes);
+
+/* ---- publish.c ---- */
+
+/* Updates the parts of shared memory that are due. Returns the time of the next update. */
+uint64_t state_publish(struct state *s, uint64_t now_ms);
+
+#endif

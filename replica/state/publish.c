@@ -1,0 +1,75 @@
+/* replica/state/publish.c: Copies the node's metrics, status and totals to shared memory,
+ * each at its own interval, for the processes that serve HTTP. */
+#include "replica/state/internal.h"
+
+#include <time.h>
+
+#include "common/base/clock.h"
+
+enum {
+    GAUGES_MS = 250, /* between two looks that others get */
+};
+
+/* True if it is time to show again what was shown at *shown_ms. If not, *due_ms becomes that time, unless it is earlier. */
+static bool is_to_show(uint64_t *shown_ms, uint64_t every_ms, uint64_t now_ms,
+                       uint64_t *due_ms)
+{
+    if (*shown_ms != 0 && now_ms - *shown_ms < every_ms) {
+        *due_ms = earlier(*due_ms, *shown_ms + every_ms);
+        return false;
+    }
+    *shown_ms = now_ms;
+    return true;
+}
+
+/* Only if figures are served. *due_ms: when what happened since will be shown. */
+static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
+{
+    *due_ms = UINT64_MAX;
+    if (s->metrics.listen.len == 0)
+        return;
+    if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
+        gauges_publish(s->gauges, s->node, s->network, s->finals);
+    if (is_to_show(&s->totals_ms, SHM_STATUS_MS, now_ms, due_ms))
+        gauges_publish_totals(s->gauges, s->node, &s->metrics);
+}
+
+/* Whether the node serves, which the other processes tell, and what the page in the browser shows. */
+static void show_board(struct state *s, uint64_t now_ms, uint64_t *due_ms)
+{
+    shm_status_live(s->board, now_ms);
+    *due_ms = now_ms + SHM_STATUS_ALIVE_MS;
+    if (!is_to_show(&s->board_ms, s->serves ? SHM_STATUS_MS : SHM_STATUS_UNSERVED_MS,
+                    now_ms, due_ms))
+        return;
+    s->about.now_ms = now_ms;
+    s->serves = shm_status_publish(s->board, s->node, &s->about,
+                                   s->web.listen.len > 0 ? &s->web : NULL);
+    if (!s->serves)
+        *due_ms = now_ms + SHM_STATUS_UNSERVED_MS;
+}
+
+/* The counters of [page NAME]. A name may have the time in it, so the time zone is looked at again, too. */
+static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
+{
+    time_t now = (time_t)(clock_wall_ms() / 1000);
+    struct tm local = {.tm_mday = 1};
+
+    *due_ms = UINT64_MAX;
+    if (s->pages.count == 0 || s->web.listen.len == 0 ||
+        !is_to_show(&s->pages_ms, SHM_PAGES_MS, now_ms, due_ms))
+        return;
+    tzset();
+    localtime_r(&now, &local);
+    shm_pages_publish(s->page_board, s->node, &s->pages, &local);
+}
+
+uint64_t state_publish(struct state *s, uint64_t now_ms)
+{
+    uint64_t show_ms, board_ms, pages_ms;
+
+    show(s, now_ms, &show_ms);
+    show_board(s, now_ms, &board_ms);
+    show_pages(s, now_ms, &pages_ms);
+    return earlier(show_ms, earlier(board_ms, pages_ms));
+}

@@ -1,0 +1,139 @@
+/* replica/state/reconfigure.c: Applies a reloaded tally.conf, or a changed roster, to the
+ * running node, its peer connections and its etcd client. */
+#include "replica/state/internal.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "common/base/clock.h"
+#include "common/base/log.h"
+#include "replica/core/peers.h"
+#include "replica/node/node_time.h"
+
+/* Bytes that old log leaves free for all others on this file system. tallyctl doctor complains below half of it. */
+enum { LEFT_FREE = 512 * 1024 * 1024 };
+
+static uint8_t bits_for_master(const struct state *s)
+{
+    return (uint8_t)((cluster_has_list(&s->cluster) ? STATE_HAS_LIST : 0) |
+                     (cluster_runs_etcd(&s->cluster) ? STATE_RUNS_ETCD : 0));
+}
+
+void state_tell_alive(struct state *s)
+{
+    const uint8_t bits = bits_for_master(s);
+
+    /* It is no error if the master has ended (EPIPE), or has not read the earlier answers yet (EAGAIN). */
+    if (send(s->settings_fd, &bits, 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1)
+        s->told_bits = bits;
+    else if (errno != EPIPE && errno != EAGAIN)
+        err_errno("answer", "the master");
+}
+
+static enum err open_network(struct state *s)
+{
+    const struct network_config config = {.loop = &s->loop,
+                                          .node = s->node,
+                                          .key = &s->cluster.key,
+                                          .name = s->name,
+                                          .listen = s->in_force.listen,
+                                          .join_wait_ms = s->conf->join_ms,
+                                          .readable = s->on_readable,
+                                          .arg = s,
+                                          .nodes = cluster_take_nodes,
+                                          .guest = cluster_take_guest,
+                                          .cluster = &s->cluster};
+    enum err err = network_open(&config, clock_mono_ms(), &s->network);
+
+    s->about.network = s->network;
+    return err;
+}
+
+enum err state_set_peers(struct state *s)
+{
+    char listen[sizeof s->in_force.listen];
+    enum err err = ERR_OK;
+
+    memcpy(listen, s->in_force.listen, sizeof listen);
+    cluster_settings(&s->cluster, &s->in_force);
+    cluster_name(&s->cluster, s->name);
+    core_set_copies(node_core(s->node), s->in_force.copies, s->copies_wait_ms);
+    if (s->network != NULL)
+        memcpy(s->in_force.listen, listen, sizeof listen);
+    else if (s->in_force.listen[0] != '\0')
+        err = open_network(s);
+    if (err != ERR_OK || s->network == NULL)
+        return err;
+    err = network_set(s->network, s->in_force.peers, s->in_force.count);
+    cluster_set_network(&s->cluster, s->network);
+    return err;
+}
+
+static bool is_same_etcd(const struct conf_etcd *a, const struct conf_etcd *b)
+{
+    bool same = a->era == b->era && a->endpoint_count == b->endpoint_count;
+
+    for (size_t i = 0; i < a->endpoint_count && same; i++)
+        same = strcmp(a->endpoints[i].url, b->endpoints[i].url) == 0;
+    return same;
+}
+
+enum err state_follow_cluster(struct state *s, bool reloaded)
+{
+    const struct conf_etcd before = s->in_force.etcd;
+    enum err err =
+        s->network != NULL || !reloaded ? node_flush(s->node, node_time_now()) : ERR_OK;
+
+    if (err == ERR_OK)
+        err = state_set_peers(s);
+    if (err == ERR_OK) /* Some who wait may have enough now. */
+        err = node_commit(s->node, node_time_now());
+    if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
+        final_numbers_set(s->finals, &s->in_force.etcd);
+    if (!reloaded || bits_for_master(s) != s->told_bits)
+        state_tell_alive(s); /* The master reads the list, too. */
+    s->board_ms = 0;
+    return err;
+}
+
+struct retention_limits state_limits_of(const struct state *s, unsigned days,
+                                        size_t bytes)
+{
+    return (struct retention_limits){.bytes = s->archive != NULL ? 0 : bytes,
+                                     .ms = days * UINT64_C(24 * 3600 * 1000),
+                                     .free = LEFT_FREE};
+}
+
+void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
+                        const struct conf_peer *peers, size_t count)
+{
+    struct cluster_settings *written = &s->cluster.written;
+
+    memcpy(written->listen, s->conf->peer_listen, sizeof written->listen);
+    written->copies = copies;
+    written->etcd = *etcd;
+    written->count = count;
+    memcpy(written->peers, peers, count * sizeof *peers);
+}
+
+enum err state_reload(struct state *s, const struct state_settings *new)
+{
+    struct retention_limits keep;
+
+    assert(new->count <= CONF_MEMBERS_MAX);
+    s->copies_wait_ms = new->copies_wait_ms;
+    state_take_written(s, new->copies, &new->etcd, new->peers, new->count);
+    node_set_limits(s->node, new->counters, new->checkpoint_bytes, new->checkpoint_ms);
+    keep = state_limits_of(s, new->keep_days, new->keep_bytes);
+    node_set_keep(s->node, &keep);
+    node_set_format(s->node, (uint8_t) new->format);
+    programs_group_set(s->group, &new->programs);
+    s->about.programs_failed = programs_group_failed(s->group);
+    s->metrics = new->metrics;
+    s->web = new->web;
+    s->pages = new->pages;
+    s->shown_ms = s->totals_ms = s->board_ms = s->pages_ms = 0;
+    return state_follow_cluster(s, true);
+}
