@@ -47,6 +47,7 @@ enum err core_adopt_record(struct core *core, const uint8_t *bytes, size_t len)
     struct block block;
     enum err err;
 
+    assert(core->decoding.begun && core->decoding.left == 0);
     if (len > 0 &&
         (bytes[0] == BLOCK_ADOPTED || bytes[0] == BLOCK_DOUBT || bytes[0] == BLOCK_JOINS))
         return ERR_OK; /* What is in doubt, and whether it joins, comes from the old one. */
@@ -137,6 +138,7 @@ static enum err move_forks(struct core *core, const struct core *old)
         struct stream *held = streams_find(&core->streams, &s->end.position.stream);
         struct fork_proof proof = {0};
 
+        assert(held != NULL); /* check_held() has found every stream. */
         held->frozen = held->frozen || s->frozen;
         held->told = s->told;
         held->doubted = s->doubted;
@@ -239,6 +241,7 @@ enum err core_adopt_requests(struct core *core, const struct core *old, size_t r
 {
     struct moving *moving = &core->moving;
 
+    assert(!core->adopting);
     requests = move_known(core, requests);
     for (; moving->next < moving->count && requests > 0; requests--) {
         struct request *request = &moving->requests[moving->next++];
@@ -267,6 +270,7 @@ const struct id *core_adopt_stopped(const struct core *core)
 static void move_waits(struct core *core, const struct core *old, struct waits *to,
                        struct waits *from)
 {
+    assert(to->count == 0);
     for (size_t i = 0; i < from->count; i++) {
         struct wait *wait = &from->list[from->first + i];
 
@@ -310,6 +314,7 @@ void core_take_over(struct core *core, struct core *old)
            old->unwritten_waits.count == 0);
     assert(core->moving.requests == NULL && core->snapshot == NULL &&
            old->snapshot == NULL);
+    assert(!core->adopting);
     move_copies(core, old);
     streams_follow(&core->streams, &old->streams);
     core->config.stream = old->config.stream;

@@ -66,6 +66,7 @@ static bool is_claimed(const struct core *core, const struct stream *stream,
 
 void core_fetch(const struct core *core, const struct op *ops, size_t count)
 {
+    assert(count <= COUNTERS_FETCH);
     counters_fetch(core_counters(core), ops, count);
 }
 
@@ -87,6 +88,9 @@ static enum err apply_ops(struct core *core, const struct block *block,
     bool memory = true;
     size_t count;
 
+    /* Blocks of a stream are applied in order, each exactly once. */
+    assert(block->number == from->stream->end.position.number + 1 || MUTANT(take_gap) ||
+           MUTANT(take_again));
     do {
         for (count = 0; count < COUNTERS_FETCH && block_next_op(&cursor, &ops[count]);)
             count++;
@@ -151,6 +155,7 @@ enum err core_keep_proof(struct core *core, struct stream *stream, const uint8_t
     struct fork_proof proof = {0};
     enum err err = ERR_OK;
 
+    assert(stream->frozen || MUTANT(no_freeze));
     if (core->streams.proof_bytes + sizeof(uint32_t) + len > CORE_PROOF_BYTES)
         return ERR_OK;
     err = fork_copy(&proof, &stream->proof);

@@ -53,6 +53,7 @@ static enum err decode_head(struct core *core, struct reader *r)
     struct id cluster;
     enum err err;
 
+    assert(core->streams.count == 0 && core->gathered_count == 0);
     read_copy(r, cluster.byte, ID_BYTES);
     err = streams_decode(&core->streams, r);
     if (core->streams.count > 0) /* Who held nothing once wrote what he had guessed. */
@@ -68,6 +69,7 @@ static enum err decode_next(struct core *core, struct reader *r)
     uint8_t number = read_u8(r);
     uint64_t version = read_varint(r);
 
+    assert(d->component == NULL && d->left > 0);
     if (r->bad || number <= d->last)
         return ERR_MALFORMED;
     d->component = component_by_number(number);
@@ -101,6 +103,7 @@ static void encode_own_head(const struct core *core, struct writer *w, size_t re
 {
     struct own_position reach = requests_reach(core->requests);
 
+    assert(requests <= requests_count(core->requests));
     /* Those that are left out are forgotten after a restart. */
     for (size_t left = requests_count(core->requests); left > requests; left--) {
         const struct request *out =
@@ -264,6 +267,7 @@ bool core_snapshot_state(struct core_snapshot *s, struct writer *w, size_t items
 {
     const struct component *component;
 
+    assert(s->core->snapshot == s && s->component < COMPONENT_END);
     if (s->component == 1 && !s->begun)
         write_bytes(w, s->state.start, s->state.len);
     component = components[s->component];
@@ -360,6 +364,8 @@ enum err core_decode_own(struct core *core, struct reader *r)
     enum err err = list != NULL ? streams_decode_own(&core->streams, r) : ERR_MEMORY;
     uint64_t count;
 
+    /* Requests refer to counters by rank, so the state has to be decoded first. */
+    assert(core->decoding.begun && core->decoding.left == 0);
     reach.stream = read_varint(r);
     reach.number = read_varint(r);
     count = read_varint(r);
@@ -398,6 +404,7 @@ enum err core_own_of(struct core *core, const struct public_key *node)
 {
     static const struct public_key unknown;
 
+    assert(core->gathered_count == 0 && core->unwritten_len == 0);
     if (core_own_key(core, node) || core_own_key(core, &unknown))
         return ERR_OK;
     streams_forget_own(&core->streams);

@@ -24,6 +24,7 @@ static void put_groups(const struct core *core, struct writer *w)
     for (uint32_t g = 0; g < core->group_count; g++) {
         const struct group *group = &core->groups[g];
 
+        assert(group->count > 0 && group->last < core->gathered_count);
         block_put_group(w, group->component, group->key, group->key_len, group->before,
                         group->count);
         for (uint32_t i = group->first + 1; i != 0; i = core->gathered[i - 1].next) {
@@ -39,6 +40,7 @@ static void set_origin(const struct core *core, struct block_origin *origin)
 {
     const struct stream *last = streams_last_own(&core->streams);
 
+    assert(core->sealed_end.position.number == 0);
     if (core->clustered || (core->founds && core->streams.count == 0) ||
         core_status(core) == STATUS_FINAL || MUTANT(name_unmet))
         origin->cluster = core->config.cluster;
@@ -109,6 +111,7 @@ enum err core_seal(struct core *core, uint64_t wall_ms, const uint8_t **bytes,
     assert(!w.full && w.len <= BLOCK_MAX);
     write_u32(&length, (uint32_t)w.len);
     core->unwritten_len += sizeof(uint32_t) + w.len;
+    assert(core->unwritten_len <= core->unwritten_size);
     core->sealed_end.position.number = head.number;
     stream = streams_find(&core->streams, &head.stream);
     if (stream != NULL)
@@ -205,6 +208,7 @@ static void give_count(const struct core *core, const struct wait *wait, bool kn
     struct msg_response response = {.id = wait->asked, .status = STATUS_UNKNOWN};
     const struct request *request = numbered_request(core, wait);
 
+    assert(wait->request == NULL);
     if (known) {
         response.number = wait->number;
         response.total = wait->item->total;
@@ -280,6 +284,7 @@ static void give_or_wait(struct core *core, struct wait *wait, core_respond_fn *
 {
     bool copied = core_is_copied(core, wait->place);
 
+    assert(core->unwritten_len == 0);
     if (copied || !core_add_wait(core, wait))
         give_copied(core, wait, copied, reply, arg);
 }
@@ -300,6 +305,7 @@ enum err core_written(struct core *core, core_respond_fn *reply, void *arg)
         if (err != ERR_OK)
             return err;
     }
+    assert(!r.bad);
     core->unwritten_len = 0;
     core->unwritten = 0;
     for (; core->unwritten_waits.count > 0; waits_drop_first(&core->unwritten_waits))
@@ -364,6 +370,7 @@ bool core_is_copied(const struct core *core, struct own_position place)
 
 bool core_add_wait(struct core *core, struct wait *wait)
 {
+    assert(core->copies > 1);
     wait->due_ms = core->now_ms + core->copies_wait_ms;
     if (!wait->again)
         return waits_add(&core->fresh, wait);
@@ -392,8 +399,12 @@ static bool waits_on(void *arg, const struct wait *wait)
         return true;
     if (!copied)
         a->core->late++;
-    if (wait->again && wait->place.stream > 0)
-        a->core->streams.own[wait->place.stream - 1]->again--;
+    if (wait->again && wait->place.stream > 0) {
+        struct stream *own = a->core->streams.own[wait->place.stream - 1];
+
+        assert(own->again > 0);
+        own->again--;
+    }
     give_copied(a->core, &next, copied, a->reply, a->arg);
     return false;
 }

@@ -73,6 +73,7 @@ static bool add_record(struct core *core, bool proof, const uint8_t *bytes, size
     if (proof)
         write_u8(&w, BLOCK_PROOF);
     write_bytes(&w, bytes, len);
+    assert(!w.full);
     core->unwritten_len += w.len;
     return true;
 }
@@ -82,6 +83,7 @@ static enum core_taken take(struct core *core, struct stream *stream,
 {
     enum core_taken taken = core_block_place(&stream->taken, block);
 
+    assert(!stream->frozen && !gathers_in(core, &block->stream));
     if (taken == CORE_FORKED)
         core_freeze(core, stream);
     if (taken != CORE_TAKEN)

@@ -9,6 +9,23 @@
 
 /* ---- writing ---- */
 
+/* The batch holds exactly the frames between the durable end and the appended end, and
+ * lies within the open segment. */
+static void assert_consistent(const struct wal *w)
+{
+    const struct wal_segment *segment;
+
+    assert(w->appended.lsn == w->durable.lsn + w->batch_bytes);
+    if (w->file == NULL) {
+        assert(w->batch_bytes == 0);
+        return;
+    }
+    assert(w->current < w->segments.count);
+    segment = &w->segments.list[w->current];
+    assert(w->durable.lsn >= segment->base + WAL_SEGMENT_HEADER);
+    assert(w->appended.lsn <= segment->base + segment->size);
+}
+
 /* Bytes left in the current segment. */
 static uint64_t segment_left(const struct wal *w)
 {
@@ -67,6 +84,7 @@ enum err wal_sync(struct wal *w)
     assert(!w->failed); /* The caller has to stop at the first error. */
     if (w->batch_bytes == 0)
         return ERR_OK;
+    assert_consistent(w);
     err = wal_write(w);
     if (err != ERR_OK && !MUTANT(ignore_error)) {
         /* No retry: Linux may now hold these pages as clean, so a second sync can succeed for bytes that
@@ -87,7 +105,7 @@ static enum err wal_switch(struct wal *w)
 
     if (err != ERR_OK)
         return err;
-    assert(next < w->segments.count);
+    assert(wal_is_synced(w) && next < w->segments.count);
     if (w->file != NULL)
         w->disk->ops->close(w->file);
     w->file = NULL;
@@ -129,7 +147,13 @@ enum err wal_append(struct wal *w, const void *bytes, size_t len)
     w->batch_bytes += frame;
     w->appended.lsn += frame;
     w->appended.check = check;
+    assert_consistent(w);
     return ERR_OK;
+}
+
+bool wal_is_synced(const struct wal *w)
+{
+    return w->batch_bytes == 0;
 }
 
 struct wal_mark wal_mark(const struct wal *w)
@@ -174,6 +198,7 @@ enum err wal_segment_made(struct wal *w)
 {
     struct wal_segment next = segment_after(w);
 
+    assert(!next_ready(w));
     return wal_segments_add(&w->segments, &next) ? ERR_OK : ERR_MEMORY;
 }
 
@@ -199,6 +224,7 @@ enum err wal_release(struct wal *w, uint64_t lsn)
     w->current--;
     memmove(w->segments.list, w->segments.list + 1,
             w->segments.count * sizeof *w->segments.list);
+    assert_consistent(w);
     return ERR_OK;
 }
 

@@ -123,6 +123,8 @@ bool wal_nears_end(const struct wal *w);
 enum err wal_append(struct wal *w, const void *bytes, size_t len);
 enum err wal_sync(struct wal *w);
 
+/* Returns true if every appended frame is durable. */
+bool wal_is_synced(const struct wal *w);
 /* The durable end. */
 struct wal_mark wal_mark(const struct wal *w);
 /* The oldest LSN kept. */

@@ -43,6 +43,7 @@ static enum err window_fill(struct window *w, uint64_t offset, size_t want, size
     size_t len = window_len(w, offset, want, most), next;
     enum err err;
 
+    assert(want <= most && most <= WINDOW);
     w->offset = offset;
     w->len = 0; /* Where the read fails, nothing is here. */
     while (len > want) {

@@ -54,6 +54,7 @@ static size_t segment_at(const struct segments *all, uint64_t lsn)
 {
     size_t at = 0;
 
+    assert(all->count > 0);
     while (at + 1 < all->count && lsn >= all->list[at + 1].base)
         at++;
     return at;
@@ -157,6 +158,7 @@ enum err wal_reader_next(struct wal_reader *r, struct wal_frame *frame)
     r->next.lsn += WAL_FRAME_HEADER + frame->len;
     r->next.check = h.check;
     r->chained = true;
+    assert(r->next.lsn <= r->wal->durable.lsn); /* Peers never get an unsynced frame. */
     return ERR_OK;
 }
 
@@ -178,6 +180,7 @@ static enum err find_in(const struct wal *w, struct window *window, uint64_t end
     size_t len, found;
     enum err err = wal_window_open(window, segment);
 
+    assert(*lsn >= segment->base && end <= w->durable.lsn);
     if (err == ERR_OK)
         err = wal_window_at(window, *lsn - segment->base,
                             left < WAL_FIND ? (size_t)left : WAL_FIND, &at, &len);

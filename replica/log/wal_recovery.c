@@ -56,6 +56,8 @@ static enum err clear(struct wal *w, struct disk_file *file, size_t index,
     uint64_t left = w->segments.list[index].size - offset;
     size_t len = left < WAL_BATCH_MAX ? (size_t)left : WAL_BATCH_MAX;
 
+    /* Zeros go only after the end of the log, never over a frame that was recovered. */
+    assert(w->segments.list[index].base + offset >= w->durable.lsn);
     if (MUTANT(leave_tail))
         return ERR_OK;
     memset(w->batch, 0, len);
@@ -97,6 +99,7 @@ static enum err clear_rest(struct wal *w, struct disk_file *file, size_t index,
     size_t len;
     enum err err;
 
+    assert(w->segments.list[index].base + offset >= w->durable.lsn);
     memset(w->batch, 0, sizeof w->batch);
     for (; offset < w->segments.list[index].size; offset += len) {
         len = piece_at(w, index, offset);
@@ -172,6 +175,7 @@ static enum err mend_tail(struct wal *w, const struct wal_end *found, uint64_t d
     uint64_t end = w->durable.lsn - segment->base, from = WAL_SEGMENT_HEADER;
     enum err err = wal_open_segment(w, w->current, &w->file);
 
+    assert(wal_is_synced(w) && durable <= w->durable.lsn);
     if (err != ERR_OK)
         return err;
     if (durable > segment->base + from)

@@ -11,6 +11,7 @@
 
 static uint64_t scan_lsn(const struct scan *s)
 {
+    assert(s->at < s->segments.count);
     return s->segments.list[s->at].base + s->offset;
 }
 
@@ -21,6 +22,8 @@ static enum err scan_frame(struct scan *s, struct header *h, struct wal_frame *f
     size_t len;
     enum err err = wal_window_frame(&s->window, s->offset, &at, &len);
 
+    assert(s->window.segment == &s->segments.list[s->at]);
+    assert(s->offset >= WAL_SEGMENT_HEADER);
     if (err == ERR_IO && MUTANT(skip_unread))
         return ERR_NOT_FOUND;
     if (err != ERR_OK)
@@ -225,6 +228,7 @@ static enum err look_again(struct scan *s)
     struct header h;
     enum err err = wal_window_open(&s->window, &s->segments.list[s->at]);
 
+    assert(s->end->torn);
     if (err == ERR_OK)
         err = scan_next(s, &h, &frame);
     if (err == ERR_NOT_FOUND)

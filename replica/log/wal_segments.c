@@ -47,6 +47,7 @@ void wal_segment_header(const struct wal_segment *segment,
 {
     struct writer w = writer_of(bytes, WAL_SEGMENT_HEADER);
 
+    assert(segment->size >= WAL_SEGMENT_MIN);
     memset(bytes, 0, WAL_SEGMENT_HEADER);
     write_bytes(&w, segment_magic, sizeof segment_magic);
     write_u32(&w, WAL_FORMAT);
@@ -202,6 +203,7 @@ enum err wal_open_segment(struct wal *w, size_t index, struct disk_file **file)
 {
     char name[DISK_NAME_MAX + 1];
 
+    assert(index < w->segments.count);
     wal_segment_name(w->segments.list[index].number, name);
     return w->disk->ops->open(w->disk, name, file);
 }

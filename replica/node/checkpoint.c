@@ -85,6 +85,7 @@ static void frame(struct checkpoint_draft *d)
 {
     struct writer header = writer_of(d->w.start, HEADER);
 
+    assert(d->state > 0 && d->w.len >= HEADER + d->state);
     put_header(&header, &d->mark, d->state, d->w.len - HEADER - d->state);
     write_bytes(&d->w, d->key->public.byte, PUBLIC_KEY_BYTES);
 }
@@ -96,6 +97,8 @@ static void complete(void *arg)
     uint8_t signature[SIGNATURE_BYTES];
     struct hash hash;
 
+    /* This runs on the disk's thread, so the draft must no longer refer to the core. */
+    assert(d->snapshot == NULL);
     d->crypto->hash(&hash, d->w.start + HEADER, d->state);
     d->crypto->sign(signature, &hash, d->key);
     write_bytes(&d->w, signature, sizeof signature);
@@ -108,6 +111,7 @@ enum err checkpoint_draft_step(struct checkpoint_draft *d, size_t items)
 {
     size_t len;
 
+    assert(d->snapshot != NULL);
     if (d->state == 0) {
         if (core_snapshot_state(d->snapshot, &d->w, items))
             d->state = d->w.len - HEADER;

@@ -39,6 +39,7 @@ static enum err log_member(struct node *node)
     err = log_joins(node, false);
     if (err != ERR_OK || core_joins(node->core) || !core_unwritten(node->core))
         return err;
+    assert(node_is_synced(node));
     return core_written(node->core, node->config.reply, node->config.reply_arg);
 }
 
@@ -130,6 +131,7 @@ static enum err take_proof(struct node *node, const uint8_t *bytes, size_t len,
     struct core_record record[2];
     enum err err = ERR_OK;
 
+    assert(takes_blocks(node));
     if (!has_room(node, 2, len))
         return ERR_OK;
     *taken = core_take_proof(node->core, bytes, len, record);
@@ -192,6 +194,7 @@ static enum err log_doubt(struct node *node)
     struct core_figures figures;
     enum err err;
 
+    assert(core_stream_lost(node->core) && node_is_flushed(node));
     if (!core_stream_doubted(node->core) || wal_room(node->wal) < sizeof bytes)
         return ERR_OK;
     core_figures(node->core, &figures);
@@ -270,6 +273,8 @@ static enum err commit(struct node *node, struct node_time now)
         err = wal_sync(node->wal);
     if (err != ERR_OK || MUTANT(answer_before_sync))
         return err;
+    /* Nothing is applied or answered before it is durable. */
+    assert(node_is_synced(node) && !core_gathered(node->core));
     node->commits++;
     node->synced_ms = now.mono_ms;
     node->synced_lsn = wal_mark(node->wal).lsn;
@@ -291,6 +296,7 @@ enum err node_flush(struct node *node, struct node_time now)
     err = commit(node, now);
     if (err != ERR_OK)
         return err;
+    assert(node_is_flushed(node));
     if (core_stream_lost(node->core) && !MUTANT(keep_stream))
         err = renew_stream(node);
     if (node->forked)
@@ -360,6 +366,7 @@ enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
         err = log_member(node);
     if (err != ERR_OK)
         return err;
+    assert(!core_gathered(node->core));
     core_etcd_response(node->core,
                        wal_room(node->wal) >= CORE_NOTES_BYTES ? answer : &unknown);
     return node_flush(node, now);

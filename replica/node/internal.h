@@ -4,6 +4,7 @@
  *   maintenance.c  background work between commits: segments, checkpoints, compaction */
 #ifndef REPLICA_NODE_INTERNAL_H
 #define REPLICA_NODE_INTERNAL_H
+#include "replica/block/mutant.h"
 #include "replica/log/holes.h"
 #include "replica/node/adoption.h"
 #include "replica/node/compaction.h"
@@ -35,6 +36,20 @@ struct node {
     bool forked;
     uint64_t recovered_blocks, commits;
 };
+
+/* Returns true if all that the log has taken is on the disk. The mutant is exempt, so that
+ * the simulator's checks have to notice it, rather than an assertion. */
+static inline bool node_is_synced(const struct node *node)
+{
+    return wal_is_synced(node->wal) || MUTANT(hold_unsynced);
+}
+
+/* Returns true between commits: every op and block is durable and applied. */
+static inline bool node_is_flushed(const struct node *node)
+{
+    return !core_gathered(node->core) && !core_unwritten(node->core) &&
+           node_is_synced(node);
+}
 
 /* Returns true if the sync of peers' blocks may wait to share that of the next count. */
 bool node_defers_sync(const struct node *node, uint64_t now_ms);

@@ -39,8 +39,11 @@ static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 
 static enum err checkpoint_made(struct node *node, struct node_time now)
 {
-    enum err err = compaction_add(&node->kept, &node->making.mark);
+    enum err err;
 
+    /* A checkpoint never runs ahead of the durable log. */
+    assert(node->making.mark.lsn <= wal_mark(node->wal).lsn);
+    err = compaction_add(&node->kept, &node->making.mark);
     node->made = now;
     node->making.wanted = node->making.wanted && changed(node);
     return err;
@@ -108,6 +111,7 @@ static enum err take_over(struct node *node, struct node_time now)
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
+    assert(node_is_flushed(node));
     node->core = adoption_take_over(&node->adoption, node->core);
     search_forked(&node->search);
     err = checkpoint_made(node, now);
@@ -214,6 +218,7 @@ static enum err draft(struct node *node, enum preallocation_state as, struct cor
 {
     const struct wal_mark end = wal_mark(node->wal);
 
+    assert(node_is_flushed(node) && node->making.draft == NULL);
     return preallocation_draft(&node->making, as, core, &end, node->kept.newest + 1,
                                &node->config.core);
 }
@@ -221,6 +226,7 @@ static enum err draft(struct node *node, enum preallocation_state as, struct cor
 /* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
 static enum err draft_adopted(struct node *node)
 {
+    assert(adoption_is_under_way(&node->adoption));
     if (!is_level(node))
         return ERR_OK;
     return node->adoption.told_lsn > node->kept.last.mark.lsn
@@ -248,6 +254,7 @@ static enum err start_make(struct node *node, uint64_t now_ms)
 {
     enum err err = ERR_OK;
 
+    assert(!preallocation_is_under_way(&node->making));
     /* make_room() lets log go for the next checkpoint: that comes first. */
     if (node->making.state == PREALLOCATION_LACKS_ROOM && node->kept.alone &&
         has_needless(node))
@@ -352,6 +359,7 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
         err = maintain(node, now);
     if (err == ERR_OK)
         node_respond(node, now);
+    assert(err != ERR_OK || !core_gathered(node->core));
     holes_turn(&node->holes, node->wal, now.mono_ms);
     refusals_turn(&node->refusals, now.mono_ms);
     /* After a flush peers are to hear of it at once. */

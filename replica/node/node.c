@@ -2,6 +2,7 @@
  * statistics. */
 #include "replica/node/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -41,6 +42,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
                        .making.disk = n->config.disk,
                        .recovered_blocks = found.blocks,
                        .made.mono_ms = now.mono_ms};
+    assert(node_is_flushed(n));
     core_digest(n->core, &digest); /* Of all counters, before anybody waits for it. */
     core_figures(n->core, &figures);
     if (figures.streams > 0 && !config->rejoin &&
