@@ -1,11 +1,14 @@
-/* common/conf/check_addresses.c: whether this machine has the addresses at which a node with this tally.conf listens. */
+/* common/conf/check_addresses.c: Checks that the listen addresses in tally.conf exist on
+ * this host. */
 #include <errno.h>
 #include <unistd.h>
 
 #include "common/conf/conf.h"
 
-/* Returns 0, or errno if this machine cannot have a socket there, whatever its port. 0 also for an address that is not set. */
-static int try_address(const struct conf_listen *at)
+/* Test-binds the address to an ephemeral port. Returns EAFNOSUPPORT or EADDRNOTAVAIL if
+ * this host does not have the address. Otherwise returns 0, also for an unset address or
+ * a UNIX socket. */
+static int try_bind(const struct conf_listen *at)
 {
     struct sockaddr_storage any_port = at->addr;
     int fd, error = 0;
@@ -36,32 +39,34 @@ bool conf_lacks_ipv6(const struct conf_listen *at, int error)
            (error == EADDRNOTAVAIL && IN6_IS_ADDR_LOOPBACK(&in6->sin6_addr));
 }
 
-/* The first one of [fastagi], [metrics] or [web]; NULL: all are there. */
-static const struct conf_listen *missing_address(const struct conf *conf)
+/* Returns the first listen address of [fastagi], [metrics] or [web] that this host does
+ * not have, or NULL. Missing IPv6 support is tolerated for [fastagi] if another of its
+ * addresses works. */
+static const struct conf_listen *find_missing_address(const struct conf *conf)
 {
-    const struct conf_listen *left_out = NULL;
-    bool any = false;
+    const struct conf_listen *skipped = NULL;
+    bool any_usable = false;
 
     for (size_t i = 0; conf->workers > 0 && i < conf->listen_count; i++) {
         const struct conf_listen *at = &conf->listen[i];
-        int error = try_address(at);
+        int error = try_bind(at);
 
         if (error != 0 && !conf_lacks_ipv6(at, error))
             return at;
         if (error != 0)
-            left_out = at;
-        any = any || error == 0;
+            skipped = at;
+        any_usable = any_usable || error == 0;
     }
-    if (left_out != NULL && !any)
-        return left_out;
-    if (try_address(&conf->metrics.listen) != 0)
+    if (skipped != NULL && !any_usable)
+        return skipped;
+    if (try_bind(&conf->metrics.listen) != 0)
         return &conf->metrics.listen;
-    return try_address(&conf->web.listen) != 0 ? &conf->web.listen : NULL;
+    return try_bind(&conf->web.listen) != 0 ? &conf->web.listen : NULL;
 }
 
 enum err conf_check_listen(const struct conf *conf, struct conf_error *error)
 {
-    const struct conf_listen *at = missing_address(conf);
+    const struct conf_listen *at = find_missing_address(conf);
 
     if (at == NULL)
         return ERR_OK;

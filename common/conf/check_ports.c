@@ -1,10 +1,11 @@
-/* common/conf/check_ports.c: which addresses of a tally.conf exclude each other. */
+/* common/conf/check_ports.c: Detects conflicts between the listen addresses in
+ * tally.conf. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/conf/parse.h"
 
-/* 0: it is none, or a UNIX socket. */
+/* Returns the port in network byte order, or 0 for an unset address or a UNIX socket. */
 static in_port_t port_of(const struct conf_listen *at)
 {
     if (at->len == 0 || at->addr.ss_family == AF_UNIX)
@@ -14,8 +15,8 @@ static in_port_t port_of(const struct conf_listen *at)
                : ((const struct sockaddr_in *)&at->addr)->sin_port;
 }
 
-/* True for 0.0.0.0 and [::]. */
-static bool is_every_address(const struct conf_listen *at)
+/* Returns true for the wildcard addresses 0.0.0.0 and [::]. */
+static bool is_wildcard(const struct conf_listen *at)
 {
     if (at->addr.ss_family == AF_INET6)
         return IN6_IS_ADDR_UNSPECIFIED(
@@ -27,7 +28,7 @@ bool conf_clash(const struct conf_listen *a, const struct conf_listen *b)
 {
     return port_of(a) != 0 && port_of(a) == port_of(b) &&
            a->addr.ss_family == b->addr.ss_family &&
-           (is_every_address(a) || is_every_address(b) ||
+           (is_wildcard(a) || is_wildcard(b) ||
             (a->len == b->len && memcmp(&a->addr, &b->addr, a->len) == 0));
 }
 
@@ -38,7 +39,7 @@ bool conf_clashes_with_peers(const char *peer_listen, const struct conf_listen *
     if (peer_listen[0] == '\0' || value_listen_parse(peer_listen, &peers) != ERR_OK)
         return false;
     return conf_clash(&peers, at) ||
-           (peers.addr.ss_family == AF_INET6 && is_every_address(&peers) &&
+           (peers.addr.ss_family == AF_INET6 && is_wildcard(&peers) &&
             port_of(&peers) == port_of(at));
 }
 
@@ -55,9 +56,10 @@ static enum err refuse_port(struct conf_parse *p, const struct conf_listen *at,
         section, where);
 }
 
-/* No mistake: such a node counts, and it reaches those peers that it finds by itself. */
-static void warn_of_peers(struct conf_parse *p, const char *section,
-                          const struct conf_listen *at)
+/* Warns if peer-listen conflicts with `at`. This is not an error, because the node can
+ * still count and make outgoing connections to its peers. */
+static void warn_if_peer_port_clashes(struct conf_parse *p, const char *section,
+                                      const struct conf_listen *at)
 {
     const struct conf *conf = p->conf;
 
@@ -69,12 +71,14 @@ static void warn_of_peers(struct conf_parse *p, const char *section,
             conf->peer_listen, section);
 }
 
-/* One process serves calls, another one the page, and a third one figures. */
+/* FastAGI, the web pages and the metrics are served by separate processes, so they cannot
+ * share a port. */
 enum err conf_check_ports(struct conf_parse *p)
 {
     const struct conf *conf = p->conf;
     const struct conf_listen *web = &conf->web.listen, *metrics = &conf->metrics.listen;
-    size_t count = conf->workers > 0 ? conf->listen_count : 0; /* A witness has none. */
+    /* A witness (workers = 0) opens no FastAGI sockets. */
+    size_t count = conf->workers > 0 ? conf->listen_count : 0;
 
     for (size_t i = 0; i < count; i++) {
         if (conf_clash(web, &conf->listen[i]))
@@ -85,8 +89,8 @@ enum err conf_check_ports(struct conf_parse *p)
     if (conf_clash(web, metrics))
         return refuse_port(p, web, "metrics", metrics);
     for (size_t i = 0; i < count; i++)
-        warn_of_peers(p, "fastagi", &conf->listen[i]);
-    warn_of_peers(p, "metrics", metrics);
-    warn_of_peers(p, "web", web);
+        warn_if_peer_port_clashes(p, "fastagi", &conf->listen[i]);
+    warn_if_peer_port_clashes(p, "metrics", metrics);
+    warn_if_peer_port_clashes(p, "web", web);
     return ERR_OK;
 }

@@ -1,4 +1,5 @@
-/* common/conf/check_user.c: whether the user of [node] can run a node with this tally.conf. */
+/* common/conf/check_user.c: Checks that the user named in [node] exists and can access
+ * the node's files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -8,21 +9,23 @@
 
 #include "common/conf/conf.h"
 
-/* A child becomes the user and tries, because groups and the folders above the file matter, too. */
+/* Forks a child that switches to the user and tries open(). Checking the mode bits would
+ * miss the effects of group membership and parent directories. */
 bool conf_is_closed_to(const char *user, const char *path, int flags)
 {
-    const struct passwd *to = geteuid() == 0 && *user != '\0' ? getpwnam(user) : NULL;
+    const struct passwd *account =
+        geteuid() == 0 && *user != '\0' ? getpwnam(user) : NULL;
     int status;
     pid_t child;
 
-    if (to == NULL)
+    if (account == NULL)
         return false;
     child = fork();
     if (child == 0) {
-        if (initgroups(to->pw_name, to->pw_gid) != 0 || setgid(to->pw_gid) != 0 ||
-            setuid(to->pw_uid) != 0)
+        if (initgroups(account->pw_name, account->pw_gid) != 0 ||
+            setgid(account->pw_gid) != 0 || setuid(account->pw_uid) != 0)
             _exit(0);
-        /* O_NONBLOCK: opening a pipe would wait for its writer. */
+        /* O_NONBLOCK keeps open() from blocking on a FIFO that has no writer. */
         _exit(open(path, flags | O_CLOEXEC | O_NONBLOCK) < 0 && errno == EACCES);
     }
     return child > 0 && waitpid(child, &status, 0) == child && WIFEXITED(status) &&
@@ -56,7 +59,8 @@ enum err conf_check_user(const struct conf *conf, struct conf_error *error)
                        conf->user, files[i]);
         err = ERR_IO;
     }
-    /* The folder itself is made, or given to the user, when tallyd starts. */
+    /* Check only the parent directories: tallyd creates or chowns the state directory
+     * itself at startup. */
     if (err != ERR_OK || !conf_is_closed_to(conf->user, conf->state_dir, O_PATH))
         return err;
     conf_error_set(

@@ -1,10 +1,11 @@
-/* common/conf/lines.c: reads a tally.conf line by line, and hands each one to the section that it belongs to. */
+/* common/conf/lines.c: Splits tally.conf into lines, and passes section headers and
+ * settings on to sections.c. */
 #include <string.h>
 
 #include "common/conf/parse.h"
 #include "common/text/lenient.h"
 
-/* A line that begins with '['. */
+/* Parses a section header, that is, a line that starts with '['. */
 static enum err begin_section(struct conf_parse *p, const char *line)
 {
     char section[CONF_LINE_MAX + 1];
@@ -20,26 +21,27 @@ static enum err begin_section(struct conf_parse *p, const char *line)
     return conf_begin_section(p, section);
 }
 
-/* A line is left out. Some of them have no default that is safe to take: it would lead to another node's counters. */
-static void note_lost(struct conf_parse *p, const char *name)
+/* Records that the invalid setting `name` was skipped, if it locates the state directory
+ * or a node. Falling back to a default for those could select another node's counters. */
+static void record_skipped_setting(struct conf_parse *p, const char *name)
 {
     p->stateless |= strcmp(name, "state") == 0;
     p->placeless |= strcmp(p->section, "tally-agi") == 0 || strcmp(name, "node") == 0 ||
                     (strcmp(p->section, "fastagi") == 0 && strcmp(name, "listen") == 0);
 }
 
-/* "name = value", "name: value" and, as in Asterisk's files, "name => value" */
-static enum err read_value(struct conf_parse *p, const char *line)
+/* Parses "name = value", "name: value" or, as in Asterisk's files, "name => value". */
+static enum err read_setting(struct conf_parse *p, const char *line)
 {
-    char seen[CONF_LINE_MAX + 1], name[CONF_LINE_MAX + 1];
+    char normalized[CONF_LINE_MAX + 1], name[CONF_LINE_MAX + 1];
     size_t len = strcspn(line, "=:;#");
     const char *value = line + len + 1;
 
     if (line[len] != '=' && line[len] != ':')
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "expected [section], name = value, or # and a comment");
-    lenient_name(line, len, seen);
-    lenient_lower(seen, name);
+    lenient_name(line, len, normalized);
+    lenient_lower(normalized, name);
     if (p->section == NULL)
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "%s stands before the first [section]", name);
@@ -48,11 +50,11 @@ static enum err read_value(struct conf_parse *p, const char *line)
         return ERR_OK;
     }
     if (conf_take_line(p, name, value) != ERR_OK && p->named == NULL)
-        note_lost(p, name);
+        record_skipped_setting(p, name);
     return p->err;
 }
 
-/* Cut blanks at both ends, and the '\r' of a file from elsewhere. */
+/* Trims spaces and tabs at both ends, and the '\r' of a CRLF line ending. */
 static void trim(const char **line, size_t *len)
 {
     while (*len > 0 && (**line == ' ' || **line == '\t')) {
@@ -101,7 +103,7 @@ static enum err read_line(struct conf_parse *p, const char *from, size_t len)
     if (*line == '\0' || *line == '#' || *line == ';')
         return ERR_OK;
     if (*line != '[')
-        return read_value(p, line);
+        return read_setting(p, line);
     if (begin_section(p, line) != ERR_OK)
         p->section = "";
     return p->err;

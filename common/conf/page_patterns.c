@@ -1,4 +1,6 @@
-/* common/conf/page_patterns.c: the pages of a tally.conf, for the processes that serve them and find their counters. */
+/* common/conf/page_patterns.c: Read access to the parsed [page NAME] sections, for the
+ * web process, which serves the pages, and the state process, which matches their counter
+ * patterns. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -54,10 +56,10 @@ bool conf_pages_equal(const struct conf_pages *a, const struct conf_pages *b)
     return true;
 }
 
-/* ---- Counters ---- */
+/* ---- Counter patterns ---- */
 
-/* FNV-1a, with the NUL between one pattern and the next. */
-static uint64_t add_to_id(uint64_t id, const char *pattern)
+/* Adds a pattern to an FNV-1a hash. The NUL is included, to separate the patterns. */
+static uint64_t hash_pattern(uint64_t id, const char *pattern)
 {
     do
         id = (id ^ (unsigned char)*pattern) * UINT64_C(0x100000001b3);
@@ -74,12 +76,13 @@ void conf_pages_patterns(const struct conf_pages *pages,
     for (size_t i = 0; i < pages->counter_count; i++) {
         memcpy(patterns->pattern[i], pages->counter[i].pattern,
                sizeof patterns->pattern[i]);
-        patterns->id = add_to_id(patterns->id, patterns->pattern[i]);
+        patterns->id = hash_pattern(patterns->id, patterns->pattern[i]);
     }
 }
 
-/* Returns the number of digits, or 0 if the letter stands for no part of the time. */
-static size_t write_time(char letter, const struct tm *local, char out[8])
+/* Formats the strftime-style conversion %`letter`. Returns the number of digits, or 0 if
+ * the conversion is not supported. */
+static size_t format_time_field(char letter, const struct tm *local, char out[8])
 {
     switch (letter) {
     case 'Y':
@@ -105,7 +108,7 @@ bool conf_page_pattern_at(const char *pattern, const struct tm *local,
 
     for (; *pattern != '\0'; pattern++) {
         char digits[8] = {*pattern};
-        size_t count = *pattern == '%' ? write_time(*++pattern, local, digits) : 1;
+        size_t count = *pattern == '%' ? format_time_field(*++pattern, local, digits) : 1;
 
         if (count == 0 || len + count > CONF_PAGE_PATTERN_MAX)
             return false;

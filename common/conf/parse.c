@@ -1,4 +1,5 @@
-/* common/conf/parse.c: what all files that read tally.conf need: messages, words and lists. */
+/* common/conf/parse.c: Helpers shared by the tally.conf parser: error reporting, word
+ * lists and growable arrays. */
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -13,17 +14,18 @@ write_error(struct conf_error *error, const char *path, unsigned line, const cha
             va_list args)
 {
     enum {
+        /* Show only the last bytes of a longer path, so that the reason still fits. */
         PATH_SHOWN = 200
-    }; /* bytes; of a longer path its end, so that the reason fits */
+    };
     size_t len = strlen(path);
-    bool cut = len > PATH_SHOWN;
-    char place[16] = "";
+    bool truncated = len > PATH_SHOWN;
+    char line_suffix[16] = "";
     int prefix;
 
     if (line > 0)
-        snprintf(place, sizeof place, ":%u", line);
-    prefix = snprintf(error->text, sizeof error->text, "%s%s%s: ", cut ? "..." : "",
-                      cut ? path + len - PATH_SHOWN : path, place);
+        snprintf(line_suffix, sizeof line_suffix, ":%u", line);
+    prefix = snprintf(error->text, sizeof error->text, "%s%s%s: ", truncated ? "..." : "",
+                      truncated ? path + len - PATH_SHOWN : path, line_suffix);
     vsnprintf(error->text + prefix, sizeof error->text - (size_t)prefix, format, args);
 }
 
@@ -74,11 +76,13 @@ enum err conf_refuse_second(struct conf_parse *p, const char *name, unsigned lin
                        p->named->name, name, line);
 }
 
-enum err conf_refuse_unknown(struct conf_parse *p, const char *name, const char *near)
+enum err conf_refuse_unknown(struct conf_parse *p, const char *name,
+                             const char *suggestion)
 {
     return conf_refuse(p, p->line, ERR_MALFORMED, "[%s] has no setting named '%s'%s%s%s",
-                       p->section, name, near != NULL ? ": did you mean " : "",
-                       near != NULL ? near : "", near != NULL ? "?" : "");
+                       p->section, name, suggestion != NULL ? ": did you mean " : "",
+                       suggestion != NULL ? suggestion : "",
+                       suggestion != NULL ? "?" : "");
 }
 
 enum err conf_refuse_address(struct conf_parse *p, enum err err, const char *name,
@@ -142,11 +146,11 @@ const char *conf_next_word(const char **text, size_t *len)
 
 const char *conf_find_word(const char *words, const char *word, size_t len)
 {
-    const char *one;
-    size_t one_len;
+    const char *candidate;
+    size_t candidate_len;
 
-    while ((one = conf_next_word(&words, &one_len)) != NULL)
-        if (one_len == len && strncasecmp(one, word, len) == 0)
-            return one;
+    while ((candidate = conf_next_word(&words, &candidate_len)) != NULL)
+        if (candidate_len == len && strncasecmp(candidate, word, len) == 0)
+            return candidate;
     return NULL;
 }

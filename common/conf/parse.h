@@ -1,12 +1,14 @@
-/* common/conf/parse.h: what the files that read tally.conf offer one another. No other file includes this header.
- * conf.c reads a file, lines.c its lines, and sections.c hands each line to its section.
- * Each group of sections has one small file, such as section_log.c: its table of settings, the kinds of values that only they
- * have, and checks that look at several settings.
+/* common/conf/parse.h: Internals of the tally.conf parser, private to common/conf.
  *
- * A new setting is one row of such a table, one field of struct conf, of the width that its kind has, and one entry in
- * deploy/man/tally.conf.5.
- * A new section has a table, or functions if it has a name of its own, as [peer NAME] has. sections.c lists both.
- * A new check is a function that conf.c lists. */
+ * conf.c reads the file, lines.c splits it into lines, and sections.c dispatches each
+ * line to its section. Each group of sections has its own file, such as section_log.c,
+ * with its table of settings, its own value types, and its cross-setting checks.
+ *
+ * To add a setting, add a table row, a field in struct conf whose size matches the value
+ * type, and an entry in deploy/man/tally.conf.5.
+ * To add a section, define a table (or callbacks, for a named section such as
+ * [peer NAME]) and list it in sections.c.
+ * To add a cross-setting check, list its function in conf.c. */
 #ifndef COMMON_CONF_PARSE_H
 #define COMMON_CONF_PARSE_H
 #include <stdbool.h>
@@ -18,68 +20,76 @@
 #include "common/conf/value.h"
 
 enum {
-    CONF_TEXT_SIZE = 4096,      /* bytes of the longest value, a path, with its NUL */
-    CONF_SECTION_NAME_MAX = 32, /* bytes of the NAME in [peer NAME] */
+    CONF_TEXT_SIZE = 4096,      /* buffer size for the longest value (a path) */
+    CONF_SECTION_NAME_MAX = 32, /* max. bytes of NAME in a header like [peer NAME] */
 };
 
-/* A file that is being read. */
+/* Parser state for one configuration file. */
 struct conf_parse {
-    const char *path; /* as messages show it */
-    bool keyless;     /* a peer's key may be anything */
-    bool nodeless;    /* this machine may have no node */
-    bool lenient;     /* go on behind a mistake */
-    bool mistaken;    /* this was done: `error` has the first mistake */
-    bool stateless;   /* a mistake was about the state directory */
-    bool placeless;   /* a mistake was about where calls are taken */
-    unsigned line;    /* from 1; 0 behind the last line */
-    /* "log" or "peer b"; "" if its head has a mistake, so that its lines are left out; NULL before the first section */
+    const char *path; /* file name as shown in error messages */
+    bool keyless;     /* ignore missing or invalid peer keys */
+    bool nodeless;    /* do not require the settings that a node needs */
+    bool lenient;     /* continue after an error */
+    bool mistaken;    /* an error was skipped; `error` describes the first one */
+    bool stateless;   /* the `state` setting had an error */
+    bool placeless;   /* a setting that locates a node had an error */
+    unsigned line;    /* current line, from 1; 0 after the last line */
+    /* The current section, such as "log" or "peer b". NULL before the first section. ""
+     * if the section header was invalid, in which case its lines are skipped. */
     const char *section;
-    char title[CONF_LINE_MAX + 1];  /* where "peer b" stands */
-    const struct conf_named *named; /* the section's functions; NULL: it has a table */
-    const struct conf_setting *setting; /* whose value is read */
-    const char *literal;                /* this value byte for byte; NULL: a default */
+    char title[CONF_LINE_MAX + 1]; /* storage for a named section's `section` string */
+    /* Callbacks of the current section; NULL if the section is table-driven. */
+    const struct conf_named *named;
+    const struct conf_setting *setting; /* the setting being parsed */
+    const char *literal;                /* the value as written; NULL for a default */
     struct conf *conf;
     struct conf_error *error;
-    enum err err; /* the last mistake; nothing is read after it, unless `lenient` */
+    enum err err; /* latest error; it stops the parser unless `lenient` is set */
 };
 
-/* ---- Settings in a table ---- */
+/* ---- Table-driven settings ---- */
 
-/* Where the values of a list stand, in bytes from the setting's field on. */
+/* Memory layout of a list-valued setting. Offsets are relative to the setting's field. */
 struct conf_list {
-    size_t first, line; /* the first value, and the line of the file that it keeps */
-    size_t size;        /* of a value */
-    size_t count;       /* a size_t: how many there are */
+    size_t first, line; /* offsets of the first element and of its line number */
+    size_t size;        /* size of one element, in bytes */
+    size_t count;       /* offset of the element count, a size_t */
 };
-/* type: of the field. Its members are the values, an array, and their count. */
+/* Builds a conf_list for a field of struct type `type`, whose members `values` and
+ * `count` are the array and its element count. */
 #define CONF_LIST(type, values, count)                                                 \
     (&(const struct conf_list){offsetof(type, values), offsetof(type, values[0].line), \
                                sizeof((type *)0)->values[0], offsetof(type, count)})
 
-/* What values of one kind have in common. */
+/* A value type: how to parse, print and describe the values of a setting. */
 struct conf_kind {
-    const char *expected;           /* for messages: "a path" */
-    const struct value_unit *units; /* of a number from min to max; else NULL */
-    size_t width;                   /* of a number's field, in bytes */
-    bool is_name;                   /* a text of min to max letters */
-    bool is_address;                /* IPv6 addresses need brackets */
-    const struct conf_list *list;   /* NULL: a setting has one value */
-    bool may_be_empty; /* of a list: an empty value in the file stands for none */
-    /* What the file would have for an empty list. NULL: "" */
+    const char *expected;           /* description for errors: "a path" */
+    const struct value_unit *units; /* units of a numeric type; otherwise NULL */
+    size_t width;                   /* size of a numeric field, in bytes */
+    bool is_name;                   /* a name of `min` to `max` characters */
+    bool is_address;                /* errors mention missing IPv6 brackets */
+    const struct conf_list *list;   /* NULL if the setting has a single value */
+    bool may_be_empty;              /* for a list: an empty value means an empty list */
+    /* Returns the text that represents an empty list. If this pointer is NULL, "" is
+     * used. */
     const char *(*print_empty)(const void *field);
-    /* Take a value into the setting's field. If it returns an error without conf_refuse(), a message says what is expected. */
+    /* Parses `text` into the setting's field. If it fails without calling conf_refuse(),
+     * a generic error message is built from `expected`. */
     enum err (*parse)(struct conf_parse *p, void *field, const char *text);
-    /* Write the field, or one value of a list, as the file would have it. NULL: it is a number with a unit, or begins with a
-     * text. */
+    /* Formats the field, or one list element, in tally.conf syntax. If this pointer is
+     * NULL, the field is formatted as a number if `units` is set, and otherwise as a
+     * string. */
     void (*print)(const void *field, char out[CONF_TEXT_SIZE]);
 };
 
 struct conf_setting {
     const char *section, *name;
     const struct conf_kind *kind;
-    size_t offset;        /* of the field in struct conf */
-    uint64_t min, max;    /* of a number; of a text's length in bytes */
-    const char *standard; /* the default as in the file, a list's with blanks; or NULL */
+    size_t offset;     /* offset of the field in struct conf */
+    uint64_t min, max; /* range of a number, or of a string's length in bytes */
+    /* The default in tally.conf syntax, with list elements separated by spaces. NULL if
+     * there is no default. */
+    const char *standard;
 };
 
 struct conf_table {
@@ -89,7 +99,7 @@ struct conf_table {
 #define CONF_TABLE(rows) .settings = (rows), .count = sizeof(rows) / sizeof((rows)[0])
 
 #define FIELD(member) offsetof(struct conf, member)
-#define SECOND        UINT64_C(1000) /* in the unit of durations */
+#define SECOND        UINT64_C(1000) /* durations are in milliseconds */
 #define HOUR          (3600 * SECOND)
 #define MIB           (UINT64_C(1) << 20)
 #define TIB           (MIB << 20)
@@ -97,27 +107,31 @@ struct conf_table {
 extern const struct conf_table conf_node_table, conf_fastagi_table, conf_log_table,
     conf_web_table, conf_programs_table, conf_etcd_table, conf_tally_agi_table;
 
-/* Kinds for any section (value_types.c). */
+/* Value types shared by several sections (value_types.c). */
 extern const struct conf_kind kind_name, kind_path, kind_number, kind_duration, kind_size,
     kind_switch, kind_address;
 enum err conf_parse_path(struct conf_parse *p, void *field, const char *text);
-/* The same, with another way to look whether a path exists. */
+/* Parses a path like conf_parse_path(), but uses `exists` to test whether a file
+ * exists. */
 enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
                           bool (*exists)(const char *path));
 enum err conf_parse_number(struct conf_parse *p, void *field, const char *text);
 void conf_print_address(const void *field, char out[CONF_TEXT_SIZE]);
 
-/* ---- Sections with a name of their own ---- */
+/* ---- Named sections, such as [peer NAME] ---- */
 
 struct conf_named {
-    const char *name; /* "peer" for [peer NAME] */
-    /* What the NAME may have besides letters and digits, for messages: " and ._-" */
+    const char *name; /* section keyword: "peer" for [peer NAME] */
+    /* The punctuation allowed in NAME besides letters and digits, worded for error
+     * messages: " and ._-". */
     const char *marks;
-    /* Begin a section; the lines that follow are its own. */
+    /* Starts a new section called `name`, to which the following lines belong. */
     enum err (*begin)(struct conf_parse *p, const char *name);
-    /* Take "name = text" into the last section. The text is as typed: see common/text/lenient.h. */
+    /* Adds the line "name = text" to the current section. `text` is raw and may still
+     * contain quotes and a comment; see common/text/lenient.h. */
     enum err (*line)(struct conf_parse *p, const char *name, const char *text);
-    /* Does what conf_each() does, for all sections of this kind. */
+    /* Calls `found` for every value in all sections of this kind, on behalf of
+     * conf_each(). */
     void (*each)(const struct conf *conf, conf_found *found, void *user);
 };
 extern const struct conf_named conf_named_page, conf_named_peer, conf_named_script;
@@ -125,7 +139,7 @@ extern const struct conf_named conf_named_page, conf_named_peer, conf_named_scri
 void conf_pages_free(struct conf_pages *pages);
 void conf_scripts_free(struct conf *conf);
 
-/* ---- Checks across settings, and defaults that depend on others. Behind the last line, each once ---- */
+/* ---- Cross-setting checks and derived defaults, run once after the last line ---- */
 
 enum err conf_check_asterisks(struct conf_parse *p);
 enum err conf_check_archive(struct conf_parse *p);
@@ -137,49 +151,59 @@ enum err conf_check_etcd(struct conf_parse *p);
 enum err conf_check_copies(struct conf_parse *p);
 enum err conf_check_pages(struct conf_parse *p);
 
-/* ---- Messages, words and lists (parse.c) ---- */
+/* ---- Errors and helpers (parse.c) ---- */
 
-/* Note a mistake, and where, if it is the first one. Returns err. */
+/* Records the error `err` at `line` and returns it. In lenient mode, only the first
+ * error's message is kept. */
 enum err conf_refuse(struct conf_parse *p, unsigned line, enum err err,
                      const char *format, ...) __attribute__((format(printf, 4, 5)));
-/* This section has the setting already, on `line`. */
+/* Reports that the setting `name` was already set on `line`. */
 enum err conf_refuse_again(struct conf_parse *p, const char *name, unsigned line);
-/* There is a [peer NAME] of this name already, on `line`. */
+/* Reports that a named section called `name` was already defined on `line`. */
 enum err conf_refuse_second(struct conf_parse *p, const char *name, unsigned line);
-/* This section has no such setting. near: the one that may be meant, or NULL */
-enum err conf_refuse_unknown(struct conf_parse *p, const char *name, const char *near);
-/* The setting's text is no address. */
+/* Reports that the current section has no setting `name`. `suggestion` is a similar valid
+ * name, or NULL. */
+enum err conf_refuse_unknown(struct conf_parse *p, const char *name,
+                             const char *suggestion);
+/* Reports that `text` is not a valid address, with a hint if it is an IPv6 address
+ * without brackets. */
 enum err conf_refuse_address(struct conf_parse *p, enum err err, const char *name,
                              const char *text, const char *expected);
 
-/* Note the first thing that is taken, but may not be meant. */
+/* Records a warning about a setting that is accepted but probably unintended. Only the
+ * first warning is kept. */
 void conf_warn(struct conf_parse *p, unsigned line, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* True if the state directory has a list of nodes, or may have: this user cannot look. */
+/* Returns true if the state directory contains a roster (the cluster's member list), or
+ * if this user lacks permission to check. */
 bool conf_may_be_listed(const struct conf *conf);
 
-/* Returns false if a mistake ends the reading. */
+/* Returns false if an error must stop the parser. In lenient mode, clears any error other
+ * than ERR_MEMORY and returns true. */
 bool conf_may_go_on(struct conf_parse *p);
 
-/* Returns a list with room for one more item, which is all zero. `list` has `count` items of `size` bytes. Without memory it
- * refuses the file and returns NULL. */
+/* Reallocates `list`, an array of `count` elements of `size` bytes, with one more zeroed
+ * element. On failure, records ERR_MEMORY and returns NULL. */
 void *conf_grow(struct conf_parse *p, void *list, size_t count, size_t size);
 
-/* Words with blanks or commas between them. Returns the first one from *text on, its length in *len, or NULL. */
+/* Returns the next word of a list separated by whitespace or commas, or NULL at the end.
+ * Sets *len to the word's length and advances *text past it. */
 const char *conf_next_word(const char **text, size_t *len);
-/* Returns the word of the list that is meant, in any letter case, or NULL. `word` has len bytes. */
+/* Searches the list `words` for `word` (`len` bytes), ignoring case. Returns a pointer to
+ * the match within `words`, or NULL. */
 const char *conf_find_word(const char *words, const char *word, size_t len);
 
-/* ---- What conf.c and lines.c call ---- */
+/* ---- Entry points for conf.c and lines.c ---- */
 
-/* Read all lines. `text` has len bytes. */
+/* Parses all lines of the file, whose contents are the `len` bytes at `text`. */
 enum err conf_read_lines(struct conf_parse *p, const char *text, size_t len);
-/* Begin [section]. */
+/* Starts a section. `section` is the text between the brackets of its header. */
 enum err conf_begin_section(struct conf_parse *p, const char *section);
-/* Take a line of this section; text: all that stands behind the '='. */
+/* Parses one "name = text" line of the current section. `text` is everything after the
+ * '='. */
 enum err conf_take_line(struct conf_parse *p, const char *name, const char *text);
-/* Give settings that are not in the file their defaults. */
+/* Applies the defaults of all table-driven settings that the file does not set. */
 void conf_set_defaults(struct conf_parse *p);
 
 #endif

@@ -1,4 +1,5 @@
-/* common/conf/password.c: reads the password for etcd from its file. */
+/* common/conf/password.c: Reads the etcd password from the file named by
+ * password-file. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -9,43 +10,45 @@
 #include "common/conf/conf.h"
 #include "common/text/lenient.h"
 
-struct reading {
-    const char *path; /* of tally.conf */
+struct password_reader {
+    const char *path; /* path of tally.conf, for error messages */
     const struct conf_etcd *etcd;
     struct conf_error *error;
     char *password;
 };
 
-/* `cause` and `cure` are the two halves of the sentence. */
-static enum err refuse(const struct reading *r, enum err err, const char *cause,
-                       const char *cure)
+/* Clears the password, sets an error message of the form "cause: remedy", and returns
+ * `err`. */
+static enum err refuse(const struct password_reader *r, enum err err, const char *cause,
+                       const char *remedy)
 {
     r->password[0] = '\0';
     conf_error_set(r->error, r->path, r->etcd->password_line,
-                   "password-file = %s: %s: %s", r->etcd->password_file, cause, cure);
+                   "password-file = %s: %s: %s", r->etcd->password_file, cause, remedy);
     return err;
 }
 
-static enum err refuse_errno(const struct reading *r, int number)
+static enum err refuse_errno(const struct password_reader *r, int error)
 {
-    if (number == ENOENT)
+    if (error == ENOENT)
         return refuse(r, ERR_NOT_FOUND, "there is no such file",
                       "write the password of etcd's user into it");
-    if (number == EACCES)
+    if (error == EACCES)
         return refuse(r, ERR_IO, "this process may not read it",
                       "run chown, so that it belongs to the user of [node]; only that "
                       "user and root can check it");
-    return refuse(r, ERR_IO, strerror(number), "it has to be readable");
+    return refuse(r, ERR_IO, strerror(error), "it has to be readable");
 }
 
 static int open_file(const char *path)
 {
-    /* O_NONBLOCK: opening a pipe would wait for its writer. */
+    /* O_NONBLOCK keeps open() from blocking on a FIFO that has no writer. */
     return open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 }
 
-/* Root may read every file, but the node runs as another user. If there is no such user, tallyd says so when it starts. */
-static enum err check_reader(const struct reading *r)
+/* Checks that the node's user can read the password file, since this process may be root.
+ * A nonexistent user is not reported here; tallyd does that at startup. */
+static enum err check_reader(const struct password_reader *r)
 {
     char cause[96];
 
@@ -57,7 +60,7 @@ static enum err check_reader(const struct reading *r)
                   "that the user may enter");
 }
 
-static enum err check(const struct reading *r, int fd)
+static enum err check_file(const struct password_reader *r, int fd)
 {
     struct stat st;
 
@@ -72,11 +75,13 @@ static enum err check(const struct reading *r, int fd)
     return check_reader(r);
 }
 
-/* A password's last byte may be a blank, so only the line's end is cut. */
-static enum err read_line(const struct reading *r, int fd)
+/* Reads the password. Only the line ending is stripped, because a password may end in a
+ * space. */
+static enum err read_password(const struct password_reader *r, int fd)
 {
-    static const char mark[] = "\xef\xbb\xbf"; /* UTF-8's byte order mark */
-    /* Room for the mark, "\r\n", a byte of a second line, and a NUL. */
+    static const char bom[] = "\xef\xbb\xbf"; /* UTF-8 byte order mark */
+    /* The 7 extra bytes hold the byte order mark, "\r\n", one byte to detect a second
+     * line, and a NUL. */
     char text[CONF_PASSWORD_MAX + 7];
     ssize_t got = read(fd, text, sizeof text - 1);
     size_t len, next;
@@ -86,7 +91,7 @@ static enum err read_line(const struct reading *r, int fd)
         return refuse_errno(r, errno);
     if (lenient_is_utf16(text, (size_t)got))
         return refuse(r, ERR_MALFORMED, "it is UTF-16", "save it as UTF-8");
-    if (got >= 3 && memcmp(text, mark, 3) == 0) {
+    if (got >= 3 && memcmp(text, bom, 3) == 0) {
         got -= 3;
         memmove(text, text + 3, (size_t)got);
     }
@@ -115,7 +120,7 @@ enum err conf_etcd_password(const char *path, const struct conf_etcd *etcd,
                             char password[CONF_PASSWORD_MAX + 1],
                             struct conf_error *error)
 {
-    const struct reading r = {path, etcd, error, password};
+    const struct password_reader r = {path, etcd, error, password};
     enum err err;
     int fd;
 
@@ -125,9 +130,9 @@ enum err conf_etcd_password(const char *path, const struct conf_etcd *etcd,
     fd = open_file(etcd->password_file);
     if (fd < 0)
         return refuse_errno(&r, errno);
-    err = check(&r, fd);
+    err = check_file(&r, fd);
     if (err == ERR_OK)
-        err = read_line(&r, fd);
+        err = read_password(&r, fd);
     close(fd);
     return err;
 }

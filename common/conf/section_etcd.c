@@ -1,11 +1,12 @@
-/* common/conf/section_etcd.c: [etcd] of tally.conf. */
+/* common/conf/section_etcd.c: The [etcd] section of tally.conf. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/conf/parse.h"
 
-/* Refuse an endpoint that is well-formed and cannot be meant. `word` is what the file has. */
+/* Rejects an endpoint that is a wildcard address or a duplicate. `word` is the endpoint
+ * as written in the file. */
 static enum err check_endpoint(struct conf_parse *p, const struct conf_endpoint *endpoint,
                                const char *word)
 {
@@ -25,7 +26,7 @@ static enum err check_endpoint(struct conf_parse *p, const struct conf_endpoint 
     return ERR_OK;
 }
 
-/* One or several, as etcdctl takes them. */
+/* Parses "none" or a list of endpoints, in the format that etcdctl accepts. */
 static enum err parse_endpoints(struct conf_parse *p, void *field, const char *text)
 {
     struct conf_etcd *etcd = field;
@@ -63,7 +64,7 @@ static const char *print_no_endpoint(const void *field)
     return ((const struct conf_etcd *)field)->named ? "none" : "";
 }
 
-static const struct conf_kind kind_endpoint = {
+static const struct conf_kind type_endpoint = {
     .expected = "where etcd is reached, such as http://10.0.0.1:2379 or "
                 "https://[2001:db8::1]:2379, at most 127 bytes",
     .list = CONF_LIST(struct conf_etcd, endpoints, endpoint_count),
@@ -81,7 +82,7 @@ static enum err parse_prefix(struct conf_parse *p, void *field, const char *text
     return ERR_OK;
 }
 
-static const struct conf_kind kind_prefix = {
+static const struct conf_kind type_prefix = {
     .expected = "at most 64 bytes such as /tally, with a slash first, none last, and no "
                 "blanks",
     .parse = parse_prefix,
@@ -111,29 +112,30 @@ static void print_late(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", late_names[*(const enum conf_late *)field]);
 }
 
-static const struct conf_kind kind_late = {
+static const struct conf_kind type_late = {
     .expected = "provisional or fail",
     .parse = parse_late,
     .print = print_late,
 };
 
 static const struct conf_setting settings[] = {
-    {"etcd", "endpoint", &kind_endpoint, FIELD(etcd), 0, 0, NULL},
+    {"etcd", "endpoint", &type_endpoint, FIELD(etcd), 0, 0, NULL},
     {"etcd", "user", &kind_name, FIELD(etcd.user), 0, 32, ""},
     {"etcd", "password-file", &kind_path, FIELD(etcd.password_file), 0,
      CONF_TEXT_SIZE - 1, ""},
     {"etcd", "ca", &kind_path, FIELD(etcd.ca), 0, CONF_TEXT_SIZE - 1, ""},
     {"etcd", "cert", &kind_path, FIELD(etcd.cert), 0, CONF_TEXT_SIZE - 1, ""},
     {"etcd", "key", &kind_path, FIELD(etcd.key), 0, CONF_TEXT_SIZE - 1, ""},
-    {"etcd", "prefix", &kind_prefix, FIELD(etcd.prefix), 0, 0, "/tally"},
+    {"etcd", "prefix", &type_prefix, FIELD(etcd.prefix), 0, 0, "/tally"},
     {"etcd", "wait", &kind_duration, FIELD(etcd.wait_ms), 0, 60 * SECOND, "3s"},
-    {"etcd", "late", &kind_late, FIELD(etcd.late), 0, 0, "provisional"},
+    {"etcd", "late", &type_late, FIELD(etcd.late), 0, 0, "provisional"},
 };
 const struct conf_table conf_etcd_table = {CONF_TABLE(settings)};
 
 /* ---- Checks ---- */
 
-/* Refuse one of two settings that are good only together. */
+/* Checks that two settings which depend on each other are either both set or both
+ * unset. */
 static enum err check_pair(struct conf_parse *p, const char *one, const char *one_value,
                            const char *other, const char *other_value)
 {
@@ -146,7 +148,8 @@ static enum err check_pair(struct conf_parse *p, const char *one, const char *on
                        has_one ? other : one);
 }
 
-/* A CA or a certificate makes people expect that the connection is encrypted. */
+/* Rejects http:// endpoints if a CA or client certificate is set, because the operator
+ * then expects an encrypted connection. */
 static enum err check_tls(struct conf_parse *p)
 {
     const struct conf_etcd *etcd = &p->conf->etcd;
@@ -164,7 +167,9 @@ static enum err check_tls(struct conf_parse *p)
     return ERR_OK;
 }
 
-/* The state process is to answer before its worker gives up. A default that is too long gets shorter by itself. */
+/* Ensures that `wait` is shorter than answer-time, so that the state process responds
+ * before the worker times out. A default that is too long is reduced; an explicit value
+ * is rejected. */
 static enum err check_wait(struct conf_parse *p)
 {
     struct conf *conf = p->conf;
@@ -205,8 +210,9 @@ enum err conf_check_etcd(struct conf_parse *p)
             p, etcd->line,
             "[etcd] has no endpoint: it has no effect until tallyctl cluster has made a cluster");
     }
+    /* `wait` still matters: the node may join a cluster later. */
     if (!etcd->named)
-        return check_wait(p); /* The node may join a cluster at any time. */
+        return check_wait(p);
     if (etcd->endpoint_count == 0)
         return ERR_OK;
     memcpy(etcd->reader, p->conf->user, sizeof etcd->reader);

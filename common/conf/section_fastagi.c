@@ -1,5 +1,6 @@
-/* common/conf/section_fastagi.c: [fastagi] and [tally-agi] of tally.conf: where a node takes calls, from whom, and where tally-agi
- * finds nodes. */
+/* common/conf/section_fastagi.c: The [fastagi] section of tally.conf (where a node
+ * accepts calls, and from which clients) and the [tally-agi] section (which nodes
+ * tally-agi tries). */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -30,7 +31,7 @@ static enum err parse_listen(struct conf_parse *p, void *field, const char *text
     return ERR_OK;
 }
 
-static const struct conf_kind kind_listen = {
+static const struct conf_kind type_listen = {
     .expected =
         "an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or "
         "a socket's path, such as /run/tally/agi",
@@ -75,7 +76,7 @@ static void print_allow(const void *field, char out[CONF_TEXT_SIZE])
     value_network_format(field, out);
 }
 
-static const struct conf_kind kind_allow = {
+static const struct conf_kind type_allow = {
     .expected =
         "a network such as 10.0.0.0/8 or 2001:db8::/32 with no bits beyond its prefix, "
         "an address, or any",
@@ -84,7 +85,7 @@ static const struct conf_kind kind_allow = {
     .print = print_allow,
 };
 
-static const struct conf_kind kind_asterisk = {
+static const struct conf_kind type_asterisk = {
     .expected =
         "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
         "beyond its prefix",
@@ -107,7 +108,7 @@ static enum err parse_workers(struct conf_parse *p, void *field, const char *tex
     return ERR_OK;
 }
 
-static const struct conf_kind kind_workers = {
+static const struct conf_kind type_workers = {
     .expected = "auto (one per CPU) or a number",
     .units = value_plain,
     .width = sizeof(unsigned),
@@ -115,10 +116,10 @@ static const struct conf_kind kind_workers = {
 };
 
 static const struct conf_setting settings[] = {
-    {"fastagi", "listen", &kind_listen, 0, 0, 0, "127.0.0.1:4573 [::1]:4573"},
-    {"fastagi", "allow", &kind_allow, 0, 0, 0, "127.0.0.0/8 ::1/128"},
-    {"fastagi", "asterisk", &kind_asterisk, 0, 0, 0, NULL},
-    {"fastagi", "workers", &kind_workers, FIELD(workers), 0, CONF_WORKERS_MAX, "auto"},
+    {"fastagi", "listen", &type_listen, 0, 0, 0, "127.0.0.1:4573 [::1]:4573"},
+    {"fastagi", "allow", &type_allow, 0, 0, 0, "127.0.0.0/8 ::1/128"},
+    {"fastagi", "asterisk", &type_asterisk, 0, 0, 0, NULL},
+    {"fastagi", "workers", &type_workers, FIELD(workers), 0, CONF_WORKERS_MAX, "auto"},
     {"fastagi", "calls", &kind_number, FIELD(calls), 1, 100000, "10000"},
     {"fastagi", "backlog", &kind_number, FIELD(backlog), 1, 65535, "4096"},
     {"fastagi", "greeting-time", &kind_duration, FIELD(greeting_ms), 100, HOUR, "5s"},
@@ -132,7 +133,7 @@ static const struct conf_setting settings[] = {
 };
 const struct conf_table conf_fastagi_table = {CONF_TABLE(settings)};
 
-/* ---- Who may call ---- */
+/* ---- Client access control ---- */
 
 static bool prefix_equal(const struct in6_addr *a, const struct in6_addr *b,
                          unsigned bits)
@@ -144,8 +145,8 @@ static bool prefix_equal(const struct in6_addr *a, const struct in6_addr *b,
     return rest == 0 || ((a->s6_addr[whole] ^ b->s6_addr[whole]) >> (8 - rest)) == 0;
 }
 
-static bool has_client(const struct conf_network *list, size_t count, sa_family_t family,
-                       const struct in6_addr *client)
+static bool networks_contain(const struct conf_network *list, size_t count,
+                             sa_family_t family, const struct in6_addr *client)
 {
     for (const struct conf_network *network = list; network < list + count; network++)
         if (network->family == AF_UNSPEC ||
@@ -169,8 +170,8 @@ bool conf_allows(const struct conf *conf, const struct sockaddr_storage *addr)
     } else {
         return addr->ss_family == AF_UNIX;
     }
-    return has_client(conf->allow, conf->allow_count, family, &client) ||
-           has_client(conf->asterisks, conf->asterisk_count, family, &client);
+    return networks_contain(conf->allow, conf->allow_count, family, &client) ||
+           networks_contain(conf->asterisks, conf->asterisk_count, family, &client);
 }
 
 static bool is_loopback(const struct in6_addr *addr)
@@ -179,7 +180,7 @@ static bool is_loopback(const struct in6_addr *addr)
            (IN6_IS_ADDR_V4MAPPED(addr) && addr->s6_addr[12] == 127);
 }
 
-static bool is_for_others(const struct conf_listen *listen)
+static bool is_remotely_reachable(const struct conf_listen *listen)
 {
     const struct sockaddr_in *in = (const struct sockaddr_in *)&listen->addr;
     const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)&listen->addr;
@@ -189,7 +190,7 @@ static bool is_for_others(const struct conf_listen *listen)
     return listen->addr.ss_family == AF_INET6 && !is_loopback(&in6->sin6_addr);
 }
 
-static bool allows_others(const struct conf *conf)
+static bool allows_remote_clients(const struct conf *conf)
 {
     for (size_t i = 0; i < conf->allow_count; i++)
         if (conf->allow[i].family == AF_UNSPEC || !is_loopback(&conf->allow[i].addr))
@@ -199,40 +200,43 @@ static bool allows_others(const struct conf *conf)
 
 const struct conf_listen *conf_vain_listen(const struct conf *conf)
 {
-    for (size_t i = 0; i < conf->listen_count && !allows_others(conf); i++)
-        if (is_for_others(&conf->listen[i]))
+    for (size_t i = 0; i < conf->listen_count && !allows_remote_clients(conf); i++)
+        if (is_remotely_reachable(&conf->listen[i]))
             return &conf->listen[i];
     return NULL;
 }
 
-/* Let other machines of this family in, unless a line of the file does already. 0.0.0.0 or [::] takes the place of loopback,
- * with the same port. */
-static enum err open_to_others(struct conf_parse *p, sa_family_t family, unsigned line)
+/* Ensures that remote hosts of this address family can connect. Unless a non-loopback
+ * listen address already exists, replaces the loopback address with 0.0.0.0 or [::] on
+ * the same port. */
+static enum err listen_for_remote_clients(struct conf_parse *p, sa_family_t family,
+                                          unsigned line)
 {
     struct conf *conf = p->conf;
-    struct conf_listen all = {.line = line};
+    struct conf_listen wildcard = {.line = line};
     const char *port = ":4573";
-    char text[sizeof all.text];
+    char text[sizeof wildcard.text];
     size_t kept = 0;
 
     for (size_t i = conf->listen_count; i > 0; i--) {
         const struct conf_listen *at = &conf->listen[i - 1];
 
-        if (at->addr.ss_family == family && is_for_others(at))
+        if (at->addr.ss_family == family && is_remotely_reachable(at))
             return ERR_OK;
         if (at->addr.ss_family != AF_UNIX)
             port = strrchr(at->text, ':');
     }
     snprintf(text, sizeof text, "%s%s", family == AF_INET ? "0.0.0.0" : "[::]", port);
-    (void)value_listen_parse(text, &all); /* The port was read before. */
+    /* Cannot fail: the port is already validated. */
+    (void)value_listen_parse(text, &wildcard);
     for (size_t i = 0; i < conf->listen_count; i++)
-        if (!conf_clash(&all, &conf->listen[i]))
+        if (!conf_clash(&wildcard, &conf->listen[i]))
             conf->listen[kept++] = conf->listen[i];
     conf->listen_count = kept;
     if (kept == CONF_LISTEN_MAX)
         return conf_refuse(p, line, ERR_TOO_LONG,
                            "asterisk needs a listen line more than %d", CONF_LISTEN_MAX);
-    conf->listen[conf->listen_count++] = all;
+    conf->listen[conf->listen_count++] = wildcard;
     return ERR_OK;
 }
 
@@ -243,8 +247,8 @@ enum err conf_check_asterisks(struct conf_parse *p)
     for (size_t i = 0; i < p->conf->asterisk_count && err == ERR_OK; i++) {
         const struct conf_network *network = &p->conf->asterisks[i];
 
-        err = open_to_others(p, network->family == AF_INET6 ? AF_INET6 : AF_INET,
-                             network->line);
+        err = listen_for_remote_clients(
+            p, network->family == AF_INET6 ? AF_INET6 : AF_INET, network->line);
     }
     return err;
 }
@@ -268,7 +272,7 @@ static enum err parse_node(struct conf_parse *p, void *field, const char *text)
     return ERR_OK;
 }
 
-static const struct conf_kind kind_node = {
+static const struct conf_kind type_node = {
     .expected = "where a node takes calls, such as 192.0.2.7, node-b.example.net:4573 or "
                 "/run/tally/agi",
     .is_address = true,
@@ -277,7 +281,7 @@ static const struct conf_kind kind_node = {
 };
 
 static const struct conf_setting agi_settings[] = {
-    {"tally-agi", "node", &kind_node, 0, 0, 0, NULL},
+    {"tally-agi", "node", &type_node, 0, 0, 0, NULL},
 };
 const struct conf_table conf_tally_agi_table = {CONF_TABLE(agi_settings)};
 

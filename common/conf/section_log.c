@@ -1,24 +1,25 @@
-/* common/conf/section_log.c: [log] of tally.conf. */
+/* common/conf/section_log.c: The [log] section of tally.conf. */
 #include <stdio.h>
 #include <string.h>
 
 #include "common/base/file_exists.h"
 #include "common/conf/parse.h"
 
-/* A node goes on without its archive, which may be on a mount that hangs. */
+/* Parses the archive path with a timeout on the existence check. The archive may be on a
+ * hung mount, and the node must start without it. */
 static enum err parse_archive(struct conf_parse *p, void *field, const char *text)
 {
     return conf_choose_path(p, field, text, exists_soon);
 }
 
-static const struct conf_kind kind_archive = {
+static const struct conf_kind type_archive = {
     .expected = "a path",
     .parse = parse_archive,
 };
 
 static const struct value_unit value_days[] = {{"d", 1, " day days "}};
 
-static const struct conf_kind kind_days = {
+static const struct conf_kind type_days = {
     .expected = "a number of days such as 31d,",
     .units = value_days,
     .width = sizeof(unsigned),
@@ -36,7 +37,7 @@ static void print_level(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", log_level_name(*(const enum log_level *)field));
 }
 
-static const struct conf_kind kind_level = {
+static const struct conf_kind type_level = {
     .expected = "error, warn, info or debug",
     .parse = parse_level,
     .print = print_level,
@@ -47,16 +48,17 @@ static const struct conf_setting settings[] = {
     {"log", "checkpoint-size", &kind_size, FIELD(checkpoint_bytes), MIB, TIB, "64m"},
     {"log", "checkpoint-time", &kind_duration, FIELD(checkpoint_ms), SECOND, 168 * HOUR,
      "1h"},
-    {"log", "keep-time", &kind_days, FIELD(keep_days), 1, 36500, "31d"},
+    {"log", "keep-time", &type_days, FIELD(keep_days), 1, 36500, "31d"},
     {"log", "keep-size", &kind_size, FIELD(keep_bytes), 0, TIB, "1g"},
     {"log", "counters", &kind_number, FIELD(counters), 1, 100000000, "1000000"},
-    {"log", "archive", &kind_archive, FIELD(archive_dir), 0, CONF_TEXT_SIZE - 1, ""},
-    {"log", "level", &kind_level, FIELD(level), 0, 0, "info"},
+    {"log", "archive", &type_archive, FIELD(archive_dir), 0, CONF_TEXT_SIZE - 1, ""},
+    {"log", "level", &type_level, FIELD(level), 0, 0, "info"},
 };
 const struct conf_table conf_log_table = {CONF_TABLE(settings)};
 
-/* The next part of a path, without slashes and "." before it; *len 0: there is none. */
-static const char *path_part(const char *path, size_t *len)
+/* Returns the next component of `path`, skipping slashes and "." components. Sets *len to
+ * its length, or to 0 at the end of the path. */
+static const char *next_component(const char *path, size_t *len)
 {
     path += strspn(path, "/");
     while (path[0] == '.' && (path[1] == '/' || path[1] == '\0'))
@@ -65,8 +67,9 @@ static const char *path_part(const char *path, size_t *len)
     return path;
 }
 
-/* The log's own folder has each old file already, so it cannot be the archive. This only compares names: a folder on a mount
- * that is away can take long to answer. */
+/* Warns if the archive is the log directory itself, which already contains every old
+ * segment. Compares only the path names, because accessing an unreachable mount can
+ * block. */
 enum err conf_check_archive(struct conf_parse *p)
 {
     char log[CONF_TEXT_SIZE + sizeof "/log"];
@@ -77,8 +80,8 @@ enum err conf_check_archive(struct conf_parse *p)
         return ERR_OK;
     snprintf(log, sizeof log, "%s/log", p->conf->state_dir);
     do {
-        at = path_part(at, &len);
-        archive = path_part(archive, &archive_len);
+        at = next_component(at, &len);
+        archive = next_component(archive, &archive_len);
         if (len != archive_len || memcmp(at, archive, len) != 0)
             return ERR_OK;
         at += len;

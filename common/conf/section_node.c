@@ -1,4 +1,5 @@
-/* common/conf/section_node.c: [node] of tally.conf, and what its settings need of others. */
+/* common/conf/section_node.c: The [node] section of tally.conf, and its checks against
+ * other sections. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,9 +9,9 @@
 #include "common/text/name.h"
 #include "common/text/phone.h"
 
-/* One address as text, for the process that binds it. No host name: a look-up would keep everything else waiting until a name
- * server answers. */
-static enum err parse_bound(struct conf_parse *p, void *field, const char *text)
+/* Validates a listen address and stores it as text, for the process that binds it. Host
+ * names are not allowed, because a DNS lookup would block that process. */
+static enum err parse_peer_listen(struct conf_parse *p, void *field, const char *text)
 {
     struct conf_listen address;
     enum err err = *text != '\0' ? value_listen_parse(text, &address) : ERR_OK;
@@ -21,14 +22,14 @@ static enum err parse_bound(struct conf_parse *p, void *field, const char *text)
     return err;
 }
 
-static const struct conf_kind kind_bound = {
+static const struct conf_kind type_peer_listen = {
     .expected = "an address of this machine and a port from 1 to 65535, such as "
                 "0.0.0.0:4574, [::]:4574 or 192.0.2.1:4574",
     .is_address = true,
-    .parse = parse_bound,
+    .parse = parse_peer_listen,
 };
 
-/* "49", or as people write it before a number: "+49", "0049". */
+/* Parses a country calling code: "49", "+49" or "0049". */
 static enum err parse_country(struct conf_parse *p, void *field, const char *text)
 {
     uint64_t code = 0;
@@ -49,10 +50,10 @@ static void print_country(const void *field, char out[CONF_TEXT_SIZE])
 {
     const unsigned code = *(const unsigned *)field;
 
-    snprintf(out, CONF_TEXT_SIZE, "%.0u", code); /* "" for 0 */
+    snprintf(out, CONF_TEXT_SIZE, "%.0u", code); /* "%.0u" prints nothing for 0. */
 }
 
-static const struct conf_kind kind_country = {
+static const struct conf_kind type_country = {
     .expected =
         "the digits with which telephone numbers of the country begin abroad, such "
         "as 49 for Germany or 1 for the USA and Canada",
@@ -64,20 +65,21 @@ static const struct conf_setting settings[] = {
     {"node", "name", &kind_name, FIELD(node_name), 1, 32, NULL},
     {"node", "state", &kind_path, FIELD(state_dir), 1, CONF_TEXT_SIZE - 1, NULL},
     {"node", "user", &kind_name, FIELD(user), 0, 32, ""},
-    {"node", "peer-listen", &kind_bound, FIELD(peer_listen), 0, CONF_ADDRESS_MAX, ""},
+    {"node", "peer-listen", &type_peer_listen, FIELD(peer_listen), 0, CONF_ADDRESS_MAX,
+     ""},
     {"node", "join-wait", &kind_duration, FIELD(join_ms), 0, HOUR, "30s"},
     {"node", "copies", &kind_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
     {"node", "copies-wait", &kind_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
-    {"node", "country", &kind_country, FIELD(country), 0, 0, ""},
+    {"node", "country", &type_country, FIELD(country), 0, 0, ""},
     {"node", "format", &kind_number, FIELD(format), 4, 5, "5"},
 };
 const struct conf_table conf_node_table = {CONF_TABLE(settings)};
 
-/* The default is the host's name up to its first dot. */
+/* Defaults the node name to the host name up to its first dot. */
 enum err conf_check_node_name(struct conf_parse *p)
 {
     struct conf *conf = p->conf;
-    char host[65] = ""; /* HOST_NAME_MAX and a NUL */
+    char host[65] = ""; /* HOST_NAME_MAX plus the NUL */
     size_t len;
 
     memcpy(conf->own_name, conf->node_name, sizeof conf->own_name);
@@ -98,7 +100,8 @@ enum err conf_check_node_name(struct conf_parse *p)
     return ERR_OK;
 }
 
-/* Refuse copies that so few nodes cannot hold, and a wait for them that is longer than callers stay. */
+/* Rejects `copies` above the number of nodes, and a copies-wait that is not shorter than
+ * answer-time, after which the call stops waiting. */
 enum err conf_check_copies(struct conf_parse *p)
 {
     const struct conf *conf = p->conf;

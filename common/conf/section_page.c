@@ -1,4 +1,5 @@
-/* common/conf/section_page.c: the sections [page NAME] of tally.conf. */
+/* common/conf/section_page.c: Parses and validates the [page NAME] sections of
+ * tally.conf. */
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,25 +17,26 @@ static_assert((int)CONF_PAGE_PATTERN_MAX == (int)CONF_COUNTER_MAX + 1, "and a '*
 
 /* ---- Values ---- */
 
-/* JavaScript holds larger numbers only roughly. */
+/* JavaScript cannot represent larger integers exactly. */
 #define GOAL_MAX (UINT64_C(1) << 53)
 
 typedef char value_text[CONF_PAGE_TEXT_MAX + 1];
 
-static void put(value_text out, const char *text)
+static void copy_value(value_text out, const char *text)
 {
     memccpy(out, text, '\0', sizeof(value_text));
 }
 
-/* Each takes a value into its one spelling, and returns false if it is none. */
+/* Each parse_*() function for a value writes the canonical form of `text` to `out`, and
+ * returns false if the text is invalid. */
 
-static bool take_text(const char *text, value_text out)
+static bool parse_text(const char *text, value_text out)
 {
-    put(out, text);
+    copy_value(out, text);
     return true;
 }
 
-static bool take_goal(const char *text, value_text out)
+static bool parse_goal(const char *text, value_text out)
 {
     uint64_t goal;
 
@@ -45,23 +47,23 @@ static bool take_goal(const char *text, value_text out)
     return true;
 }
 
-static bool take_switch(const char *text, value_text out)
+static bool parse_switch(const char *text, value_text out)
 {
     bool on;
 
     if (!value_switch_parse(text, &on))
         return false;
-    put(out, on ? "yes" : "no");
+    copy_value(out, on ? "yes" : "no");
     return true;
 }
 
-static bool take_sites(const char *text, value_text out)
+static bool parse_sites(const char *text, value_text out)
 {
     return value_words(text, value_site_valid, out);
 }
 
-/* "c8102e" and "#fff", too. */
-static bool take_color(const char *text, value_text out)
+/* Accepts 3 or 6 hex digits with an optional '#', such as "c8102e" or "#fff". */
+static bool parse_color(const char *text, value_text out)
 {
     size_t len;
 
@@ -75,16 +77,17 @@ static bool take_color(const char *text, value_text out)
     return true;
 }
 
-static const char small[] = "abcdefghijklmnopqrstuvwxyz";
-static const char capitals[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
+static const char lowercase[] = "abcdefghijklmnopqrstuvwxyz";
+static const char uppercase[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ";
 
-/* "de", "de-AT" or "es-419". Programs also write "de_AT". A browser refuses any other form. */
-static bool take_language(const char *text, value_text out)
+/* Accepts a language tag such as "de", "de-AT" or "es-419", and converts the locale form
+ * "de_AT". Browsers reject malformed tags. */
+static bool parse_language(const char *text, value_text out)
 {
     size_t len, region;
 
     lenient_lower(text, out);
-    len = strspn(out, small);
+    len = strspn(out, lowercase);
     if (len < 2 || len > 3 || (out[len] != '\0' && out[len] != '-' && out[len] != '_'))
         return false;
     if (out[len] == '\0')
@@ -93,52 +96,52 @@ static bool take_language(const char *text, value_text out)
     region = strlen(out + len);
     if (region == 3)
         return strspn(out + len, "0123456789") == 3;
-    if (region != 2 || strspn(out + len, small) != 2)
+    if (region != 2 || strspn(out + len, lowercase) != 2)
         return false;
     for (char *c = out + len; *c != '\0'; c++)
-        *c = capitals[*c - 'a'];
+        *c = uppercase[*c - 'a'];
     return true;
 }
 
 static const struct setting {
-    const char *name, *standard;
-    const char *words; /* one of them is expected; NULL: `take` decides */
-    bool several;      /* or any number of them */
-    bool (*take)(const char *text, value_text out);
-    const char *expected; /* by `take` */
+    const char *name, *default_text;
+    const char *keywords; /* allowed keywords; NULL if `parse` validates the value */
+    bool multiple;        /* more than one keyword is allowed */
+    bool (*parse)(const char *text, value_text out);
+    const char *expected; /* describes what `parse` accepts, for errors */
 } settings[CONF_PAGE_SETTINGS] = {
-    /* The name of the page is its title, and its kind depends on the rest: conf_pages_end(). */
-    [CONF_PAGE_TITLE] = {"title", "", .take = take_text},
-    [CONF_PAGE_NOTE] = {"note", "", .take = take_text},
-    [CONF_PAGE_KIND] = {"kind", "", .words = "results number goal contest"},
-    [CONF_PAGE_GOAL] = {"goal", "", .take = take_goal,
+    /* The defaults of `title` and `kind` depend on the page; see set_defaults(). */
+    [CONF_PAGE_TITLE] = {"title", "", .parse = parse_text},
+    [CONF_PAGE_NOTE] = {"note", "", .parse = parse_text},
+    [CONF_PAGE_KIND] = {"kind", "", .keywords = "results number goal contest"},
+    [CONF_PAGE_GOAL] = {"goal", "", .parse = parse_goal,
                         .expected = "a whole number above 0, such as 15000"},
-    [CONF_PAGE_REACHED] = {"reached", "", .take = take_text},
-    [CONF_PAGE_UNIT] = {"unit", "", .take = take_text},
-    [CONF_PAGE_HIDE] = {"hide", "", .words = "votes percent total leader title state",
-                        .several = true},
-    [CONF_PAGE_ORDER] = {"order", "votes", .words = "votes listed"},
-    [CONF_PAGE_DECIMALS] = {"decimals", "0", .words = "0 1"},
-    [CONF_PAGE_LANGUAGE] = {"language", "en", .take = take_language,
+    [CONF_PAGE_REACHED] = {"reached", "", .parse = parse_text},
+    [CONF_PAGE_UNIT] = {"unit", "", .parse = parse_text},
+    [CONF_PAGE_HIDE] = {"hide", "", .keywords = "votes percent total leader title state",
+                        .multiple = true},
+    [CONF_PAGE_ORDER] = {"order", "votes", .keywords = "votes listed"},
+    [CONF_PAGE_DECIMALS] = {"decimals", "0", .keywords = "0 1"},
+    [CONF_PAGE_LANGUAGE] = {"language", "en", .parse = parse_language,
                             .expected = "a language such as de, fr or pt-BR"},
-    [CONF_PAGE_COLOR] = {"color", "", .take = take_color,
+    [CONF_PAGE_COLOR] = {"color", "", .parse = parse_color,
                          .expected = "a color such as #c8102e"},
-    [CONF_PAGE_LOOK] = {"look", "", .words = "dark light clear green"},
-    [CONF_PAGE_SOUND] = {"sound", "no", .take = take_switch, .expected = "yes or no"},
-    [CONF_PAGE_EMBED] = {"embed", "", .take = take_sites,
+    [CONF_PAGE_LOOK] = {"look", "", .keywords = "dark light clear green"},
+    [CONF_PAGE_SOUND] = {"sound", "no", .parse = parse_switch, .expected = "yes or no"},
+    [CONF_PAGE_EMBED] = {"embed", "", .parse = parse_sites,
                          .expected = "any, or sites without a path, such as "
                                      "https://www.example.org"},
 };
 
-static bool take_words(const struct setting *s, const char *text, value_text out)
+static bool parse_keywords(const struct setting *s, const char *text, value_text out)
 {
     const char *word;
     size_t len, used = 0;
 
     out[0] = '\0';
     while ((word = conf_next_word(&text, &len)) != NULL) {
-        word = conf_find_word(s->words, word, len);
-        if (word == NULL || (used > 0 && !s->several))
+        word = conf_find_word(s->keywords, word, len);
+        if (word == NULL || (used > 0 && !s->multiple))
             return false;
         if (conf_find_word(out, word, len) == NULL)
             used += (size_t)snprintf(out + used, sizeof(value_text) - used, "%s%.*s",
@@ -147,9 +150,9 @@ static bool take_words(const struct setting *s, const char *text, value_text out
     return true;
 }
 
-static bool take(const struct setting *s, const char *text, value_text out)
+static bool parse_value(const struct setting *s, const char *text, value_text out)
 {
-    return s->words != NULL ? take_words(s, text, out) : s->take(text, out);
+    return s->keywords != NULL ? parse_keywords(s, text, out) : s->parse(text, out);
 }
 
 static enum err refuse_value(struct conf_parse *p, const struct setting *s,
@@ -158,7 +161,7 @@ static enum err refuse_value(struct conf_parse *p, const struct setting *s,
     const char *hint =
         strstr(text, " #") != NULL ? ". Here a comment begins with ; and not with #" : "";
     char words[64] = "";
-    const char *word, *list = s->words;
+    const char *word, *list = s->keywords;
     size_t len, used = 0;
 
     while (list != NULL && (word = conf_next_word(&list, &len)) != NULL)
@@ -168,18 +171,19 @@ static enum err refuse_value(struct conf_parse *p, const struct setting *s,
                                                  : ", ",
                                  (int)len, word);
     return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: expected %s%s%s", s->name,
-                       text, s->several ? "one or more of " : "",
-                       s->words != NULL ? words : s->expected, hint);
+                       text, s->multiple ? "one or more of " : "",
+                       s->keywords != NULL ? words : s->expected, hint);
 }
 
 /* ---- Counters ---- */
 
-static bool is_pattern(const char *pattern)
+static bool has_wildcard(const char *pattern)
 {
     return pattern[0] != '\0' && pattern[strlen(pattern) - 1] == '*';
 }
 
-/* Any time has as many digits as any other. */
+/* Validates a counter pattern by expanding it. Any time will do, because all conversions
+ * have a fixed width. */
 static bool pattern_valid(const char *pattern)
 {
     const struct tm local = {.tm_year = 100, .tm_mday = 1};
@@ -188,19 +192,20 @@ static bool pattern_valid(const char *pattern)
     return conf_page_pattern_at(pattern, &local, name);
 }
 
-/* People also quote a text that has quotes around it. */
+/* Removes all layers of enclosing quotes, since users sometimes quote a text twice. */
 static void unquote(const char *from, value_text out)
 {
     value_text outer;
 
     lenient_unquote(from, out);
     do {
-        put(outer, out);
+        copy_value(outer, out);
         lenient_unquote(outer, out);
     } while (strcmp(outer, out) != 0);
 }
 
-/* "song-1 A text" */
+/* Parses the value of a `counter` line: a pattern and an optional label, as in "song-1
+ * First song". */
 static enum err add_counter(struct conf_parse *p, struct conf_page *page,
                             const char *value)
 {
@@ -271,7 +276,7 @@ static enum err set_value(struct conf_parse *p, const struct setting *s,
 {
     if (value->line != 0)
         return conf_refuse_again(p, s->name, value->line);
-    if (text[0] != '\0' && !take(s, text, value->text)) {
+    if (text[0] != '\0' && !parse_value(s, text, value->text)) {
         value->text[0] = '\0';
         return refuse_value(p, s, text);
     }
@@ -279,7 +284,7 @@ static enum err set_value(struct conf_parse *p, const struct setting *s,
     return ERR_OK;
 }
 
-static enum err take_line(struct conf_parse *p, const char *name, const char *text)
+static enum err parse_line(struct conf_parse *p, const char *name, const char *text)
 {
     struct conf_page *page = &p->conf->pages.page[p->conf->pages.count - 1];
     struct nearest near = nearest_to(name);
@@ -300,7 +305,8 @@ static enum err take_line(struct conf_parse *p, const char *name, const char *te
     return conf_refuse_unknown(p, name, near.best);
 }
 
-/* Its counters, then its settings in the table's order. */
+/* Passes each page's values to `found`: first its counters, then its settings in table
+ * order. */
 static void each_page(const struct conf *conf, conf_found *found, void *user)
 {
     char section[sizeof "page " + CONF_PAGE_NAME_MAX],
@@ -323,33 +329,34 @@ static void each_page(const struct conf *conf, conf_found *found, void *user)
     }
 }
 
-const struct conf_named conf_named_page = {"page", ", - and _", begin_page, take_line,
+const struct conf_named conf_named_page = {"page", ", - and _", begin_page, parse_line,
                                            each_page};
 
-/* ---- A page as a whole ---- */
+/* ---- Defaults and checks ---- */
 
 static const char *default_kind(const struct conf_pages *pages,
                                 const struct conf_page *page)
 {
     if (page->value[CONF_PAGE_GOAL].text[0] != '\0')
         return "goal";
-    return page->count == 1 && !is_pattern(pages->counter[page->first].pattern)
+    return page->count == 1 && !has_wildcard(pages->counter[page->first].pattern)
                ? "number"
                : "results";
 }
 
-/* An empty value stands for the default, too. But a page may have no title. */
+/* Applies the defaults to unset or empty settings. The exception is an explicitly empty
+ * title, which stays empty. */
 static void set_defaults(const struct conf_pages *pages, struct conf_page *page)
 {
     const char *kind = default_kind(pages, page);
 
     if (page->value[CONF_PAGE_TITLE].line == 0)
-        put(page->value[CONF_PAGE_TITLE].text, page->name);
+        copy_value(page->value[CONF_PAGE_TITLE].text, page->name);
     if (page->value[CONF_PAGE_KIND].text[0] == '\0')
-        put(page->value[CONF_PAGE_KIND].text, kind);
+        copy_value(page->value[CONF_PAGE_KIND].text, kind);
     for (size_t i = 0; i < CONF_PAGE_SETTINGS; i++)
         if (page->value[i].text[0] == '\0')
-            put(page->value[i].text, settings[i].standard);
+            copy_value(page->value[i].text, settings[i].default_text);
 }
 
 static enum err check_page(struct conf_parse *p, const struct conf_page *page)

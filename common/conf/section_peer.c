@@ -1,4 +1,4 @@
-/* common/conf/section_peer.c: the sections [peer NAME] of tally.conf. */
+/* common/conf/section_peer.c: The [peer NAME] sections of tally.conf. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,7 +25,7 @@ static enum err begin_peer(struct conf_parse *p, const char *name)
     return ERR_OK;
 }
 
-static enum err take_key(struct conf_parse *p, struct conf_peer *peer, const char *text)
+static enum err parse_key(struct conf_parse *p, struct conf_peer *peer, const char *text)
 {
     size_t bytes;
 
@@ -51,8 +51,8 @@ static enum err take_key(struct conf_parse *p, struct conf_peer *peer, const cha
     return ERR_OK;
 }
 
-static enum err take_address(struct conf_parse *p, struct conf_peer *peer,
-                             const char *text)
+static enum err parse_address(struct conf_parse *p, struct conf_peer *peer,
+                              const char *text)
 {
     enum err err;
 
@@ -83,7 +83,7 @@ static enum err take_address(struct conf_parse *p, struct conf_peer *peer,
     return ERR_OK;
 }
 
-static enum err take_line(struct conf_parse *p, const char *name, const char *text)
+static enum err parse_line(struct conf_parse *p, const char *name, const char *text)
 {
     struct conf_peer *peer = &p->conf->peers[p->conf->peer_count - 1];
     bool is_key = strcmp(name, "key") == 0;
@@ -98,7 +98,7 @@ static enum err take_line(struct conf_parse *p, const char *name, const char *te
         return conf_refuse_again(p, name, *line);
     *line = p->line;
     lenient_value(text, value);
-    return is_key ? take_key(p, peer, value) : take_address(p, peer, value);
+    return is_key ? parse_key(p, peer, value) : parse_address(p, peer, value);
 }
 
 static void each_peer(const struct conf *conf, conf_found *found, void *user)
@@ -116,10 +116,10 @@ static void each_peer(const struct conf *conf, conf_found *found, void *user)
     }
 }
 
-const struct conf_named conf_named_peer = {"peer", " and ._-", begin_peer, take_line,
+const struct conf_named conf_named_peer = {"peer", " and ._-", begin_peer, parse_line,
                                            each_peer};
 
-static enum err check_count(struct conf_parse *p)
+static enum err check_peer_count(struct conf_parse *p)
 {
     const struct conf *conf = p->conf;
     size_t count = 0;
@@ -137,7 +137,7 @@ enum err conf_check_peers(struct conf_parse *p)
 {
     const struct conf *conf = p->conf;
 
-    if (check_count(p) != ERR_OK)
+    if (check_peer_count(p) != ERR_OK)
         return p->err;
     for (size_t i = 0; i < conf->peer_count; i++) {
         const struct conf_peer *peer = &conf->peers[i];

@@ -1,11 +1,12 @@
-/* common/conf/section_programs.c: [programs] of tally.conf. */
+/* common/conf/section_programs.c: The [programs] section of tally.conf, which gives local
+ * API clients access to the node. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/conf/parse.h"
 
-static const struct conf_kind kind_socket = {
+static const struct conf_kind type_socket = {
     .expected = "a path of at most 107 bytes, as UNIX sockets have it",
     .parse = conf_parse_path,
 };
@@ -29,7 +30,7 @@ static void print_notes(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", notes_names[*(const enum conf_notes *)field]);
 }
 
-static const struct conf_kind kind_notes = {
+static const struct conf_kind type_notes = {
     .expected = "no, read or write",
     .parse = parse_notes,
     .print = print_notes,
@@ -37,13 +38,15 @@ static const struct conf_kind kind_notes = {
 
 static const struct conf_setting settings[] = {
     {"programs", "group", &kind_name, FIELD(programs.group), 0, 32, ""},
-    {"programs", "socket", &kind_socket, FIELD(programs.socket), 0, CONF_SOCKET_MAX,
+    {"programs", "socket", &type_socket, FIELD(programs.socket), 0, CONF_SOCKET_MAX,
      NULL},
-    {"programs", "notes", &kind_notes, FIELD(programs.notes), 0, 0, "no"},
+    {"programs", "notes", &type_notes, FIELD(programs.notes), 0, 0, "no"},
 };
 const struct conf_table conf_programs_table = {CONF_TABLE(settings)};
 
-/* Each node of a machine has a state directory of its own, and its unit makes a folder of the same name below /run. */
+/* Sets the default socket path, /run/NAME/GROUP/socket, or "" if that is not possible.
+ * NAME is the last component of the state directory: each node on a host has its own, and
+ * its systemd unit creates /run/NAME. */
 static void set_default_socket(const char *state_dir, struct conf_programs *programs)
 {
     const char *end = state_dir + strlen(state_dir), *name;

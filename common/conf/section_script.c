@@ -1,4 +1,5 @@
-/* common/conf/section_script.c: the sections [script NAME] of tally.conf, whose lines common/script/script.h compiles. */
+/* common/conf/section_script.c: The [script NAME] sections of tally.conf. Their lines are
+ * only collected here; common/script/script.h compiles them. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,8 +28,9 @@ static enum err begin_script(struct conf_parse *p, const char *name)
     return ERR_OK;
 }
 
-/* Asterisk gets a text that is not UTF-8 byte for byte. */
-static enum err take_line(struct conf_parse *p, const char *name, const char *text)
+/* Appends a line to the current script. A value that is not UTF-8 causes a warning, and
+ * reaches Asterisk byte for byte. */
+static enum err parse_line(struct conf_parse *p, const char *name, const char *text)
 {
     struct conf_script *script = &p->conf->scripts[p->conf->script_count - 1];
     char value[CONF_LINE_MAX + 1];
@@ -70,7 +72,7 @@ static void each_script(const struct conf *conf, conf_found *found, void *user)
 }
 
 const struct conf_named conf_named_script = {"script", " and ._-", begin_script,
-                                             take_line, each_script};
+                                             parse_line, each_script};
 
 void conf_scripts_free(struct conf *conf)
 {

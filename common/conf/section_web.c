@@ -1,9 +1,9 @@
-/* common/conf/section_web.c: [metrics] and [web] of tally.conf. */
+/* common/conf/section_web.c: The [metrics] and [web] sections of tally.conf. */
 #include <string.h>
 
 #include "common/conf/parse.h"
 
-static enum err parse_shown(struct conf_parse *p, void *field, const char *text)
+static enum err parse_counters(struct conf_parse *p, void *field, const char *text)
 {
     struct conf_web *web = field;
     const char *word;
@@ -22,22 +22,22 @@ static enum err parse_shown(struct conf_parse *p, void *field, const char *text)
     return ERR_OK;
 }
 
-static const struct conf_kind kind_shown = {
+static const struct conf_kind type_counters = {
     .expected =
         "counters' names, or their beginnings with a * behind them, such as song-*",
     .list = CONF_LIST(struct conf_web, counters, count),
     .may_be_empty = true,
-    .parse = parse_shown,
+    .parse = parse_counters,
 };
 
-/* The field has room for a whole line. */
+/* Needs no length check, because the field can hold a whole configuration line. */
 static enum err parse_hosts(struct conf_parse *p, void *field, const char *text)
 {
     (void)p;
     return value_words(text, value_host_valid, field) ? ERR_OK : ERR_MALFORMED;
 }
 
-static const struct conf_kind kind_hosts = {
+static const struct conf_kind type_hosts = {
     .expected = "names without https:// and port, such as votes.example.org",
     .parse = parse_hosts,
 };
@@ -48,18 +48,18 @@ static enum err parse_sites(struct conf_parse *p, void *field, const char *text)
     return value_words(text, value_site_valid, field) ? ERR_OK : ERR_MALFORMED;
 }
 
-static const struct conf_kind kind_sites = {
+static const struct conf_kind type_sites = {
     .expected = "any, or sites without a path, such as https://www.example.org",
     .parse = parse_sites,
 };
 
 static const struct conf_setting settings[] = {
     {"metrics", "listen", &kind_address, FIELD(metrics.listen), 0, 0, ""},
-    {"metrics", "counters", &kind_shown, FIELD(metrics), 0, 0, NULL},
+    {"metrics", "counters", &type_counters, FIELD(metrics), 0, 0, NULL},
     {"web", "listen", &kind_address, FIELD(web.listen), 0, 0, ""},
-    {"web", "counters", &kind_shown, FIELD(web), 0, 0, NULL},
-    {"web", "host", &kind_hosts, FIELD(web_hosts), 0, 0, ""},
-    {"web", "embed", &kind_sites, FIELD(web_embed), 0, 0, ""},
+    {"web", "counters", &type_counters, FIELD(web), 0, 0, NULL},
+    {"web", "host", &type_hosts, FIELD(web_hosts), 0, 0, ""},
+    {"web", "embed", &type_sites, FIELD(web_embed), 0, 0, ""},
     {"web", "overview", &kind_switch, FIELD(web_overview), 0, 0, "yes"},
 };
 const struct conf_table conf_web_table = {CONF_TABLE(settings)};

@@ -1,4 +1,5 @@
-/* common/conf/sections.c: lists all sections of tally.conf, and reads and writes the settings of those that have a table. */
+/* common/conf/sections.c: The list of all tally.conf sections, and the generic code that
+ * parses and prints table-driven settings. */
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,14 +9,14 @@
 #include "common/text/name.h"
 #include "common/text/nearest.h"
 
-/* In the order in which conf_each() gives them. */
+/* All setting tables, in the order in which conf_each() reports them. */
 static const struct conf_table *const tables[] = {
     &conf_node_table,     &conf_fastagi_table, &conf_log_table,      &conf_web_table,
     &conf_programs_table, &conf_etcd_table,    &conf_tally_agi_table};
 static const struct conf_named *const named[] = {&conf_named_page, &conf_named_peer,
                                                  &conf_named_script};
 
-/* Returns setting i of all tables, or NULL behind the last one. */
+/* Returns the i-th setting across all tables, or NULL if `i` is past the end. */
 static const struct conf_setting *setting_at(size_t i)
 {
     for (size_t t = 0; t < sizeof tables / sizeof tables[0]; t++) {
@@ -26,9 +27,9 @@ static const struct conf_setting *setting_at(size_t i)
     return NULL;
 }
 
-/* ---- A value that is refused ---- */
+/* ---- Errors for invalid values ---- */
 
-static enum err refuse_number(struct conf_parse *p, const char *text)
+static enum err refuse_out_of_range(struct conf_parse *p, const char *text)
 {
     const struct conf_setting *s = p->setting;
     char limit[VALUE_NUMBER_SIZE];
@@ -43,31 +44,31 @@ static enum err refuse_number(struct conf_parse *p, const char *text)
 static enum err refuse_value(struct conf_parse *p, enum err err, const char *text)
 {
     const struct conf_setting *s = p->setting;
-    const struct conf_kind *kind = s->kind;
+    const struct conf_kind *type = s->kind;
     char min[VALUE_NUMBER_SIZE], max[VALUE_NUMBER_SIZE];
 
-    if (err == ERR_RANGE && kind->units != NULL)
-        return refuse_number(p, text);
+    if (err == ERR_RANGE && type->units != NULL)
+        return refuse_out_of_range(p, text);
     if (!lenient_is_utf8(text))
         return conf_refuse(p, p->line, err, "%s = %s: %s", s->name, text,
                            lenient_not_utf8);
-    if (kind->is_address)
-        return conf_refuse_address(p, err, s->name, text, kind->expected);
-    if (kind->is_name)
+    if (type->is_address)
+        return conf_refuse_address(p, err, s->name, text, type->expected);
+    if (type->is_name)
         return conf_refuse(p, p->line, err, "%s = %s: expected %u to %u %s", s->name,
-                           text, (unsigned)s->min, (unsigned)s->max, kind->expected);
-    if (kind->units == NULL)
+                           text, (unsigned)s->min, (unsigned)s->max, type->expected);
+    if (type->units == NULL)
         return conf_refuse(p, p->line, err, "%s = %s: expected %s", s->name, text,
-                           kind->expected);
-    value_number_format(s->min, kind->units, min);
-    value_number_format(s->max, kind->units, max);
+                           type->expected);
+    value_number_format(s->min, type->units, min);
+    value_number_format(s->max, type->units, max);
     return conf_refuse(p, p->line, err, "%s = %s: expected %s from %s to %s", s->name,
-                       text, kind->expected, min, max);
+                       text, type->expected, min, max);
 }
 
 /* ---- Lines ---- */
 
-static enum err refuse_section(struct conf_parse *p, const char *section)
+static enum err refuse_unknown_section(struct conf_parse *p, const char *section)
 {
     struct nearest near = nearest_to(section);
     const struct conf_setting *s;
@@ -107,29 +108,29 @@ static enum err begin_named(struct conf_parse *p, const struct conf_named *kind,
 
 enum err conf_begin_section(struct conf_parse *p, const char *section)
 {
-    char low[CONF_LINE_MAX + 1];
+    char lower[CONF_LINE_MAX + 1];
     const struct conf_setting *s;
 
-    lenient_lower(section, low);
+    lenient_lower(section, lower);
     for (size_t i = 0; i < sizeof named / sizeof named[0]; i++) {
         size_t len = strlen(named[i]->name);
 
-        if (strncmp(low, named[i]->name, len) == 0 && low[len] == ' ')
+        if (strncmp(lower, named[i]->name, len) == 0 && lower[len] == ' ')
             return begin_named(p, named[i], section + len + 1);
     }
     for (size_t i = 0; (s = setting_at(i)) != NULL; i++) {
-        if (strcmp(s->section, low) != 0)
+        if (strcmp(s->section, lower) != 0)
             continue;
         p->named = NULL;
         p->section = s->section;
-        if (strcmp(low, "etcd") == 0 && p->conf->etcd.line == 0)
+        if (strcmp(lower, "etcd") == 0 && p->conf->etcd.line == 0)
             p->conf->etcd.line = p->line;
         return ERR_OK;
     }
-    return refuse_section(p, section);
+    return refuse_unknown_section(p, section);
 }
 
-static enum err refuse_name(struct conf_parse *p, const char *name)
+static enum err refuse_unknown_setting(struct conf_parse *p, const char *name)
 {
     struct nearest near = nearest_to(name);
     const struct conf_setting *s;
@@ -138,7 +139,8 @@ static enum err refuse_name(struct conf_parse *p, const char *name)
     for (size_t i = 0; (s = setting_at(i)) != NULL; i++) {
         if (strcmp(s->section, p->section) == 0) {
             nearest_try(&near, s->name);
-            /* "password" is too far from password-file for nearest_try(). */
+            /* Also suggest by prefix: the edit distance from "password" to
+             * "password-file" is too large for nearest_try(). */
             if (near.best == NULL && len > 2 && strncmp(s->name, name, len) == 0)
                 near.best = s->name;
         } else if (strcmp(s->name, name) == 0) {
@@ -160,7 +162,8 @@ static enum err parse_value(struct conf_parse *p, const struct conf_setting *s,
     return err == ERR_OK || p->err != ERR_OK ? err : refuse_value(p, err, text);
 }
 
-static enum err take_setting(struct conf_parse *p, const char *name, const char *text)
+static enum err parse_table_setting(struct conf_parse *p, const char *name,
+                                    const char *text)
 {
     char value[CONF_LINE_MAX + 1], literal[CONF_LINE_MAX + 1];
     struct conf *conf = p->conf;
@@ -172,14 +175,14 @@ static enum err take_setting(struct conf_parse *p, const char *name, const char 
            (strcmp(s->section, p->section) != 0 || strcmp(s->name, name) != 0))
         i++;
     if (s == NULL)
-        return refuse_name(p, name);
+        return refuse_unknown_setting(p, name);
     line = conf_line_of(conf, s->section, name);
     if (line != 0 && s->kind->list == NULL)
         return conf_refuse_again(p, name, line);
     lenient_value(text + (*text == '>'), value);
     lenient_literal(text, literal);
     p->literal = literal;
-    /* After a mistake it has its default, if the reading goes on. */
+    /* An invalid setting is not marked as set, so in lenient mode it gets its default. */
     if (parse_value(p, s, value) == ERR_OK && line == 0)
         conf->set[conf->set_count++] = (struct conf_set){s->section, s->name, p->line};
     p->literal = NULL;
@@ -189,12 +192,13 @@ static enum err take_setting(struct conf_parse *p, const char *name, const char 
 enum err conf_take_line(struct conf_parse *p, const char *name, const char *text)
 {
     return p->named != NULL ? p->named->line(p, name, text + (*text == '>'))
-                            : take_setting(p, name, text);
+                            : parse_table_setting(p, name, text);
 }
 
-/* ---- All settings ---- */
+/* ---- Defaults and enumeration ---- */
 
-/* A default that its own parser does not take would be a bug of the table. */
+/* Defaults go through the normal parser. A default that fails to parse is a bug in the
+ * table, hence the assertion. */
 void conf_set_defaults(struct conf_parse *p)
 {
     const struct conf_setting *s;
@@ -213,20 +217,20 @@ void conf_set_defaults(struct conf_parse *p)
             assert(err == ERR_OK);
         }
     }
-    assert(i <= CONF_SETTINGS_MAX); /* conf->set has room for all. */
+    assert(i <= CONF_SETTINGS_MAX); /* conf->set must be able to hold every setting. */
 }
 
-static const char *print(const struct conf_setting *s, const void *field,
-                         char out[CONF_TEXT_SIZE])
+static const char *format_value(const struct conf_setting *s, const void *field,
+                                char out[CONF_TEXT_SIZE])
 {
-    const struct conf_kind *kind = s->kind;
+    const struct conf_kind *type = s->kind;
 
-    if (kind->print != NULL)
-        kind->print(field, out);
-    else if (kind->units != NULL)
-        value_number_format(kind->width == sizeof(size_t) ? *(const size_t *)field
+    if (type->print != NULL)
+        type->print(field, out);
+    else if (type->units != NULL)
+        value_number_format(type->width == sizeof(size_t) ? *(const size_t *)field
                                                           : *(const unsigned *)field,
-                            kind->units, out);
+                            type->units, out);
     else
         return field;
     return out;
@@ -251,7 +255,8 @@ static void each_value(const struct conf *conf, const struct conf_setting *s,
 
         if (list != NULL)
             line = *(const unsigned *)(field + list->line + i * list->size);
-        found(user, &(struct conf_value){s->section, s->name, print(s, at, text), line});
+        found(user,
+              &(struct conf_value){s->section, s->name, format_value(s, at, text), line});
     }
 }
 

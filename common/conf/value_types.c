@@ -1,5 +1,5 @@
-/* common/conf/value_types.c: the kinds of values that several sections of tally.conf have: names, paths, numbers, switches and
- * addresses. */
+/* common/conf/value_types.c: The value types shared by several sections of tally.conf:
+ * names, paths, numbers, booleans and addresses. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -28,32 +28,34 @@ const struct conf_kind kind_name = {
 
 /* ---- Paths ---- */
 
-/* Relative paths begin at the file's folder, so that a tree can be moved as a whole. */
-static enum err put_path(struct conf_parse *p, char *field, const char *text)
+/* Stores a path. A relative path is resolved against the directory of tally.conf, so that
+ * the whole tree can be moved. */
+static enum err store_path(struct conf_parse *p, char *field, const char *text)
 {
     const char *file = p->conf->path;
-    size_t folder = 0, len = strlen(text);
+    size_t dir_len = 0, len = strlen(text);
 
     if (len < p->setting->min)
         return ERR_RANGE;
     if (len > 0 && *text != '/')
-        folder = (size_t)(strrchr(file, '/') + 1 - file);
-    if (folder + len > p->setting->max)
+        dir_len = (size_t)(strrchr(file, '/') + 1 - file);
+    if (dir_len + len > p->setting->max)
         return ERR_RANGE;
-    memcpy(field, file, folder);
-    memcpy(field + folder, text, len + 1);
+    memcpy(field, file, dir_len);
+    memcpy(field + dir_len, text, len + 1);
     return ERR_OK;
 }
 
-/* A path that exists exactly as it is written is the one that is in use, with its counters, however odd it looks. */
+/* If a path exists exactly as written, it is used verbatim with a warning, however odd it
+ * looks. It may hold live data, which normalizing the path would abandon. */
 enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
                           bool (*exists)(const char *path))
 {
-    const char *fault = lenient_path_fault(text), *literal = p->literal;
+    const char *problem = lenient_path_fault(text), *literal = p->literal;
     const char *name = p->setting->name;
-    bool odd = literal != NULL && (fault != NULL || strcmp(text, literal) != 0);
+    bool odd = literal != NULL && (problem != NULL || strcmp(text, literal) != 0);
 
-    if (odd && literal[0] != '\0' && put_path(p, field, literal) == ERR_OK &&
+    if (odd && literal[0] != '\0' && store_path(p, field, literal) == ERR_OK &&
         exists(field)) {
         conf_warn(
             p, p->line,
@@ -61,24 +63,24 @@ enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
             name, literal);
         return ERR_OK;
     }
-    if (fault != NULL)
-        return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, text, fault);
-    return put_path(p, field, text);
+    if (problem != NULL)
+        return conf_refuse(p, p->line, ERR_MALFORMED, "%s = %s: %s", name, text, problem);
+    return store_path(p, field, text);
 }
 
-static bool exists_now(const char *path)
+static bool path_exists(const char *path)
 {
     return access(path, F_OK) == 0;
 }
 
 enum err conf_parse_path(struct conf_parse *p, void *field, const char *text)
 {
-    return conf_choose_path(p, field, text, exists_now);
+    return conf_choose_path(p, field, text, path_exists);
 }
 
 const struct conf_kind kind_path = {.expected = "a path", .parse = conf_parse_path};
 
-/* ---- Numbers and switches ---- */
+/* ---- Numbers and booleans ---- */
 
 enum err conf_parse_number(struct conf_parse *p, void *field, const char *text)
 {
@@ -167,7 +169,7 @@ void conf_print_address(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", ((const struct conf_listen *)field)->text);
 }
 
-/* One address, which this process binds. */
+/* A single IP address and port to listen on; an empty value disables the listener. */
 const struct conf_kind kind_address = {
     .expected =
         "an address and a port from 1 to 65535, such as 127.0.0.1:9464 or [::1]:9464",
