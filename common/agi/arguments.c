@@ -6,34 +6,37 @@
 #include "common/agi/variables.h"
 #include "common/request/verb.h"
 
-/* ---- names and values ---- */
+/* ---- Names and values ---- */
 
-/* Bytes of the blank that text begins with. Web pages and editors may have put U+00A0 there. */
-static size_t blank_at(const char *text, size_t len)
+/* Returns the length in bytes of the whitespace character at the start of `text`, or 0.
+ * Includes the non-breaking space U+00A0, which gets pasted from web pages and
+ * editors. */
+static size_t leading_space_len(const char *text, size_t len)
 {
     if (len >= 2 && memcmp(text, "\xc2\xa0", 2) == 0)
         return 2;
     return len >= 1 && (*text == ' ' || *text == '\t' || *text == '\r');
 }
 
-/* The same at its end. */
-static size_t blank_before(const char *end, size_t len)
+/* Returns the length in bytes of the whitespace character just before `end`, or 0. */
+static size_t trailing_space_len(const char *end, size_t len)
 {
-    if (len >= 2 && blank_at(end - 2, 2) == 2)
+    if (len >= 2 && leading_space_len(end - 2, 2) == 2)
         return 2;
-    return len >= 1 ? blank_at(end - 1, 1) : 0;
+    return len >= 1 ? leading_space_len(end - 1, 1) : 0;
 }
 
 struct agi_text argument_trim(struct agi_text text)
 {
-    size_t blank;
+    size_t space_len;
 
-    while ((blank = blank_at(text.at, text.len)) > 0) {
-        text.at += blank;
-        text.len -= blank;
+    while ((space_len = leading_space_len(text.at, text.len)) > 0) {
+        text.at += space_len;
+        text.len -= space_len;
     }
-    while (text.len > 0 && (blank = blank_before(text.at + text.len, text.len)) > 0)
-        text.len -= blank;
+    while (text.len > 0 &&
+           (space_len = trailing_space_len(text.at + text.len, text.len)) > 0)
+        text.len -= space_len;
     return text;
 }
 
@@ -42,8 +45,9 @@ bool argument_is_word(const struct agi_text *text, const char *word)
     return text->len == strlen(word) && strncasecmp(text->at, word, text->len) == 0;
 }
 
-/* True if it is an option of a count: scripts have arguments of their own. */
-static bool is_option(const struct agi_text *name)
+/* Returns true if `name` is an option of the count verb, as opposed to an argument that a
+ * script defines. */
+static bool is_count_option(const struct agi_text *name)
 {
     const enum verb_option option = verb_option_named(name->at, name->len);
 
@@ -65,17 +69,19 @@ static bool split_at(const struct agi_text *argument, char separator,
     return true;
 }
 
-/* A name may hold a colon, as in "sip:100@host=1", unless it is that of an option. */
+/* "=" takes precedence, because a name may contain a colon, as in "sip:100@host=1". A
+ * colon wins only if it follows the name of a count option. */
 bool argument_split(const struct agi_text *argument, struct agi_text *name,
                     struct agi_text *value)
 {
-    return (split_at(argument, ':', name, value) && is_option(name)) ||
+    return (split_at(argument, ':', name, value) && is_count_option(name)) ||
            split_at(argument, '=', name, value) || split_at(argument, ':', name, value);
 }
 
-/* How many arguments have this name. *value is that of the first one. */
-static size_t find_all(const struct agi_env *env, const char *wanted, bool exact,
-                       struct agi_text *value)
+/* Returns the number of arguments named `wanted`, and stores the first one's value in
+ * *value. Skips arguments that may come from the caller. */
+static size_t count_matches(const struct agi_env *env, const char *wanted,
+                            bool match_case, struct agi_text *value)
 {
     struct agi_text name, found;
     size_t count = 0;
@@ -83,7 +89,7 @@ static size_t find_all(const struct agi_env *env, const char *wanted, bool exact
     for (size_t i = 0; i < env->args; i++) {
         if (!argument_split(&env->arg[i], &name, &found) ||
             !argument_is_word(&name, wanted) ||
-            (exact && memcmp(name.at, wanted, name.len) != 0) ||
+            (match_case && memcmp(name.at, wanted, name.len) != 0) ||
             argument_is_callers(env, &env->arg[i]))
             continue;
         if (count++ == 0)
@@ -92,22 +98,24 @@ static size_t find_all(const struct agi_env *env, const char *wanted, bool exact
     return count;
 }
 
-/* A caller may have such a name as his number, which stays as it is: with "agi_uniqueid" he would be another one in each call. */
+/* Caller data is never expanded: a caller who set their number to "agi_uniqueid" would
+ * otherwise get a new identity on every call. */
 enum err argument_read_sent(const struct agi_env *env, const char *name,
                             struct agi_text *value)
 {
-    const struct sent sent = sent_find(name, value);
+    const struct sent var = sent_find(name, value);
     struct agi_text found = {0};
 
-    if (sent.kind == SENT_TEXT || argument_is_callers(env, value))
+    if (var.kind == SENT_TEXT || argument_is_callers(env, value))
         return ERR_OK;
-    if (sent.kind == SENT_MISTAKE || sent.kind == SENT_SAME)
+    if (var.kind == SENT_MISTAKE || var.kind == SENT_SAME)
         return ERR_NOT_FOUND;
-    if (sent.kind == SENT_LINE)
-        found = env->value[sent.index];
-    else if (sent.index < env->args)
-        found = argument_trim(env->arg[sent.index]);
-    /* An empty value is not the same as no argument. */
+    if (var.kind == SENT_LINE)
+        found = env->value[var.index];
+    else if (var.index < env->args)
+        found = argument_trim(env->arg[var.index]);
+    /* Keep the pointer non-NULL, to distinguish an empty value from a missing
+     * argument. */
     *value = found.len > 0 ? found : (struct agi_text){value->at, 0};
     return ERR_OK;
 }
@@ -119,19 +127,19 @@ enum err argument_value(const struct agi_env *env, const char *name,
     size_t count = 0;
 
     *value = (struct agi_text){0};
-    /* Names of a script's own may differ in capital letters only. */
-    if (!is_option(&wanted))
-        count = find_all(env, name, true, value);
+    /* A script's own arguments may differ only in case, so prefer an exact match. */
+    if (!is_count_option(&wanted))
+        count = count_matches(env, name, true, value);
     if (count == 0)
-        count = find_all(env, name, false, value);
+        count = count_matches(env, name, false, value);
     if (count > 1)
         return ERR_EXISTS;
     return count == 1 ? argument_read_sent(env, name, value) : ERR_OK;
 }
 
-/* ---- what a caller sent ---- */
+/* ---- Detection of caller-supplied arguments ---- */
 
-/* Asterisk takes these away where it takes arguments apart. */
+/* Skips quotes and backslashes, which Asterisk removes when it splits the arguments. */
 static size_t skip_quotes(const struct agi_text *text, size_t at)
 {
     while (at < text->len && (text->at[at] == '"' || text->at[at] == '\\'))
@@ -139,9 +147,10 @@ static size_t skip_quotes(const struct agi_text *text, size_t at)
     return at;
 }
 
-/* True if the argument stands in the value from `at` to a comma or the end. */
-static bool stands_at(const struct agi_text *value, size_t at,
-                      const struct agi_text *argument)
+/* Returns true if `argument` matches `value` from offset `at` up to a comma or the end,
+ * ignoring quotes and backslashes. */
+static bool matches_at(const struct agi_text *value, size_t at,
+                       const struct agi_text *argument)
 {
     size_t i = skip_quotes(argument, 0);
 
@@ -153,34 +162,35 @@ static bool stands_at(const struct agi_text *value, size_t at,
     return i == argument->len && (at == value->len || value->at[at] == ',');
 }
 
-static bool holds(const struct agi_text *value, const struct agi_text *argument)
+static bool contains_argument(const struct agi_text *value,
+                              const struct agi_text *argument)
 {
     for (size_t at = 0; at < value->len; at++)
-        if ((at == 0 || value->at[at - 1] == ',') && stands_at(value, at, argument))
+        if ((at == 0 || value->at[at - 1] == ',') && matches_at(value, at, argument))
             return true;
     return false;
 }
 
-static const enum agi_name callers_lines[] = {
+static const enum agi_name caller_variables[] = {
     AGI_CALLERID,  AGI_CALLERIDNAME, AGI_DNID,    AGI_RDNIS,
     AGI_EXTENSION, AGI_UNIQUEID,     AGI_CHANNEL, AGI_ACCOUNTCODE};
-enum { CALLERS_LINES = sizeof callers_lines / sizeof *callers_lines };
+enum { CALLER_VARIABLES = sizeof caller_variables / sizeof *caller_variables };
 
 bool argument_is_callers(const struct agi_env *env, const struct agi_text *argument)
 {
-    for (size_t i = 0; i < CALLERS_LINES; i++)
-        if (holds(&env->value[callers_lines[i]], argument))
+    for (size_t i = 0; i < CALLER_VARIABLES; i++)
+        if (contains_argument(&env->value[caller_variables[i]], argument))
             return true;
     return false;
 }
 
 bool argument_is_part(const struct agi_env *env, const struct agi_text *argument)
 {
-    for (size_t i = 0; i < CALLERS_LINES; i++) {
-        const struct agi_text *line = &env->value[callers_lines[i]];
+    for (size_t i = 0; i < CALLER_VARIABLES; i++) {
+        const struct agi_text *value = &env->value[caller_variables[i]];
 
-        if (line->len > 0 && memchr(line->at, ',', line->len) != NULL &&
-            holds(line, argument))
+        if (value->len > 0 && memchr(value->at, ',', value->len) != NULL &&
+            contains_argument(value, argument))
             return true;
     }
     return false;

@@ -1,6 +1,8 @@
-/* common/agi/arguments.h: the arguments of AGI(), as people type them. No I/O.
- * Asterisk passes on what stands between two commas. Blanks around an argument do not belong to it, nor those around the
- * name and the value of NAME=VALUE. A name may be written in capital letters, and ":" will do for "=". */
+/* common/agi/arguments.h: Lenient parsing of the arguments of the dialplan's AGI() call.
+ * No I/O.
+ * Asterisk splits the arguments at commas and keeps their whitespace. Here, whitespace
+ * around an argument, and around the name and value of NAME=VALUE, is ignored. Names are
+ * case-insensitive, and ":" is accepted in place of "=". */
 #ifndef COMMON_AGI_ARGUMENTS_H
 #define COMMON_AGI_ARGUMENTS_H
 #include <stdbool.h>
@@ -8,35 +10,40 @@
 
 #include "common/agi/agi.h"
 
-/* The text without the blanks around it. */
+/* Returns `text` without leading and trailing whitespace. */
 struct agi_text argument_trim(struct agi_text text);
 
-/* True if the text is this word, whatever letters are capital ones. */
+/* Returns true if `text` equals `word`, ignoring case. */
 bool argument_is_word(const struct agi_text *text, const char *word);
 
-/* Take NAME=VALUE apart. False if the argument is no such pair. */
+/* Splits NAME=VALUE into its trimmed name and value. Returns false if the argument has no
+ * separator. */
 bool argument_split(const struct agi_text *argument, struct agi_text *name,
                     struct agi_text *value);
 
-/* Find the value of the argument NAME=VALUE. *value is empty if there is none. A VALUE such as "agi_callerid" stands for what
- * Asterisk sends under that name (variables.h), so that a caller's number need not stand in AGI().
- * Errors: ERR_EXISTS     there are two such arguments; *value is that of the first
- *         ERR_NOT_FOUND  *value looks like a variable, but Asterisk sends none of that name; or it is the same for all
- *                        callers, who would be one */
+/* Looks up the argument NAME=VALUE. *value is empty if there is none. A VALUE such as
+ * "agi_callerid" is replaced by the AGI variable of that name (variables.h), so that the
+ * dialplan need not put untrusted caller data into AGI().
+ * Errors: ERR_EXISTS     the argument is repeated; *value is the first one's value
+ *         ERR_NOT_FOUND  *value names an unknown AGI variable, or one that is the same
+ *                        for all callers and so cannot tell them apart */
 enum err argument_value(const struct agi_env *env, const char *name,
                         struct agi_text *value);
 
-/* Put what Asterisk sends in the place of a value such as "agi_callerid". `name` is whose value it is. Errors: ERR_NOT_FOUND, as
- * above. */
+/* If *value names an AGI variable, such as "agi_callerid", replaces it with that
+ * variable's value. `name` is the argument that the value belongs to.
+ * Errors: ERR_NOT_FOUND  the variable is unknown, or cannot tell callers apart */
 enum err argument_read_sent(const struct agi_env *env, const char *name,
                             struct agi_text *value);
 
-/* True if the text is all of the caller's number or name, or of another line about the call, or what stands there between two
- * commas. A dialplan that puts ${CALLERID(num)} into AGI() lets a caller write arguments, such as "4930123,by=99". So
- * argument_value() leaves these alone. */
+/* Returns true if the text may have been supplied by the caller: it matches the caller ID
+ * number or name, or another per-call variable, either in full or between commas. A
+ * dialplan that puts ${CALLERID(num)} into AGI() lets a caller inject arguments with a
+ * number such as "4930123,by=99", so argument_value() ignores such arguments. */
 bool argument_is_callers(const struct agi_env *env, const struct agi_text *argument);
 
-/* True if the text is a part of such a line, which has a comma. */
+/* Returns true if the argument results from a comma in caller data, that is, it matches
+ * part of a per-call variable (such as the caller ID) that contains a comma. */
 bool argument_is_part(const struct agi_env *env, const struct agi_text *argument);
 
 #endif

@@ -6,8 +6,9 @@
 
 #include "common/text/nearest.h"
 
-/* Write what follows "agi_", in small letters. False if the value is no name of that kind. */
-static bool read_name(const struct agi_text *value, char name[NEAREST_WORD_MAX + 1])
+/* Copies the part after "agi_" into `name`, in lower case. Returns false if the value
+ * does not have the form of a variable name. */
+static bool parse_name(const struct agi_text *value, char name[NEAREST_WORD_MAX + 1])
 {
     size_t len = 0;
 
@@ -24,7 +25,7 @@ static bool read_name(const struct agi_text *value, char name[NEAREST_WORD_MAX +
            strspn(name, "abcdefghijklmnopqrstuvwxyz_0123456789") == len;
 }
 
-static bool read_argument(const char *name, uint16_t *index)
+static bool parse_argument_index(const char *name, uint16_t *index)
 {
     int64_t number;
 
@@ -36,11 +37,12 @@ static bool read_argument(const char *name, uint16_t *index)
     return true;
 }
 
-/* The variable that was probably meant: a letter is wrong, or more follows, as in "callerid_num". NULL: none. */
-static const char *meant_by(const char *name)
+/* Returns the variable that `name` probably misspells, or NULL. Catches a wrong letter or
+ * an added suffix, as in "callerid_num". */
+static const char *suggest_variable(const char *name)
 {
     struct nearest near = nearest_to(name);
-    const char *meant = NULL;
+    const char *suggestion = NULL;
 
     near.distance = 2;
     for (enum agi_name n = 0; n < AGI_NAME_COUNT; n++)
@@ -49,29 +51,32 @@ static const char *meant_by(const char *name)
         return near.best;
     for (enum agi_name n = 0; n < AGI_NAME_COUNT; n++)
         if (strncmp(name, agi_name(n), strlen(agi_name(n))) == 0 &&
-            (meant == NULL || strlen(agi_name(n)) > strlen(meant)))
-            meant = agi_name(n);
-    return meant;
+            (suggestion == NULL || strlen(agi_name(n)) > strlen(suggestion)))
+            suggestion = agi_name(n);
+    return suggestion;
 }
 
-/* True if dialplans may use such a text: "agi_order1042" as an id, and any as a tag. */
-static bool may_be_text(const char *option, const char *name)
+/* Returns true if an unknown agi_ name is a plausible literal for this option. An id
+ * needs a digit, as in "agi_order1042"; for once and vote it is never plausible. */
+static bool may_be_literal(const char *option, const char *name)
 {
     if (strcasecmp(option, "id") == 0)
         return strpbrk(name, "0123456789") != NULL;
     return strcasecmp(option, "once") != 0 && strcasecmp(option, "vote") != 0;
 }
 
-/* True if callers with the same value of this option are one. */
-static bool names_somebody(const char *option)
+/* Returns true if the option identifies a caller or request, so that calls with the same
+ * value are deduplicated. */
+static bool is_identity_option(const char *option)
 {
     return strcasecmp(option, "once") == 0 || strcasecmp(option, "id") == 0;
 }
 
-/* "once=callerid" lacks the agi_. Without this, all callers would be one. */
-static const char *meant_without_agi(const char *option, const struct agi_text *value)
+/* Returns the variable's name if the value is that name without its agi_ prefix, or else
+ * NULL. Taken literally, "once=callerid" would treat all callers as one. */
+static const char *match_without_prefix(const char *option, const struct agi_text *value)
 {
-    if (!names_somebody(option) || value->len == 0)
+    if (!is_identity_option(option) || value->len == 0)
         return NULL;
     for (enum agi_name n = 0; n < AGI_NAME_COUNT; n++)
         if (strlen(agi_name(n)) == value->len &&
@@ -83,36 +88,37 @@ static const char *meant_without_agi(const char *option, const struct agi_text *
 struct sent sent_find(const char *option, const struct agi_text *value)
 {
     char name[NEAREST_WORD_MAX + 1];
-    struct sent sent = {.meant = meant_without_agi(option, value),
-                        .index = AGI_NAME_COUNT};
-    enum agi_name line;
+    struct sent var = {.meant = match_without_prefix(option, value),
+                       .index = AGI_NAME_COUNT};
+    enum agi_name variable;
 
-    if (sent.meant != NULL)
-        sent.kind = strcasecmp(option, "once") == 0 ? SENT_MISTAKE : SENT_SAME;
-    if (!read_name(value, name))
-        return sent;
-    line = agi_name_find(name, strlen(name));
-    if (line != AGI_NAME_COUNT)
-        return (struct sent){.kind = names_somebody(option) && !agi_name_differs(line)
-                                         ? SENT_SAME
-                                         : SENT_LINE,
-                             .index = (uint16_t)line};
-    if (read_argument(name, &sent.index)) {
-        sent.kind = SENT_ARGUMENT;
-        return sent;
+    if (var.meant != NULL)
+        var.kind = strcasecmp(option, "once") == 0 ? SENT_MISTAKE : SENT_SAME;
+    if (!parse_name(value, name))
+        return var;
+    variable = agi_name_find(name, strlen(name));
+    if (variable != AGI_NAME_COUNT)
+        return (struct sent){
+            .kind = is_identity_option(option) && !agi_name_differs(variable) ? SENT_SAME
+                                                                              : SENT_LINE,
+            .index = (uint16_t)variable};
+    if (parse_argument_index(name, &var.index)) {
+        var.kind = SENT_ARGUMENT;
+        return var;
     }
-    sent.meant = meant_by(name);
-    if (sent.meant != NULL || !may_be_text(option, name))
-        sent.kind = SENT_MISTAKE;
-    return sent;
+    var.meant = suggest_variable(name);
+    if (var.meant != NULL || !may_be_literal(option, name))
+        var.kind = SENT_MISTAKE;
+    return var;
 }
 
-void sent_explain(const struct sent *sent, const char *option,
-                  const struct agi_text *value, char why[SENT_WHY_SIZE])
+void sent_explain(const struct sent *var, const char *option,
+                  const struct agi_text *value, char error[SENT_WHY_SIZE])
 {
-    snprintf(why, SENT_WHY_SIZE, "%s=%.*s: %s%s%s%s", option, (int)value->len, value->at,
-             sent->kind == SENT_SAME ? "this is the same for all callers"
-                                     : "Asterisk sends no such variable",
-             sent->meant != NULL ? "; did you mean agi_" : "",
-             sent->meant != NULL ? sent->meant : "", sent->meant != NULL ? "?" : "");
+    snprintf(error, SENT_WHY_SIZE, "%s=%.*s: %s%s%s%s", option, (int)value->len,
+             value->at,
+             var->kind == SENT_SAME ? "this is the same for all callers"
+                                    : "Asterisk sends no such variable",
+             var->meant != NULL ? "; did you mean agi_" : "",
+             var->meant != NULL ? var->meant : "", var->meant != NULL ? "?" : "");
 }

@@ -8,8 +8,9 @@
 
 #include "common/base/timed_call.h"
 
-/* Returns something else than NULL if it exists. The path is freed here, since nobody may wait for this any longer. */
-static void *look(void *path)
+/* Thread function: returns non-NULL if `path` exists. Frees `path`, because the caller
+ * may have timed out and returned. */
+static void *check_exists(void *path)
 {
     static char yes;
     const bool found = access(path, F_OK) == 0;
@@ -22,26 +23,26 @@ bool exists_soon(const char *path)
 {
     char *copy = strdup(path);
     void *found = NULL;
-    bool begun = false;
+    bool started = false;
 
-    if (copy != NULL && timed_call(EXISTS_WAIT_S, look, copy, &found, &begun))
+    if (copy != NULL && timed_call(EXISTS_WAIT_S, check_exists, copy, &found, &started))
         return found != NULL;
-    if (!begun)
+    if (!started)
         free(copy);
     return false;
 }
 
 bool exists_in_path(const char *program, char path[PATH_MAX])
 {
-    const char *folders = getenv("PATH");
+    const char *dirs = getenv("PATH");
     struct stat file;
 
-    if (folders == NULL)
-        folders = "/usr/bin";
-    for (size_t len; *folders != '\0'; folders += len + (folders[len] == ':')) {
-        len = strcspn(folders, ":");
-        snprintf(path, PATH_MAX, "%.*s/%s", (int)len, folders, program);
-        if (folders[0] == '/' && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
+    if (dirs == NULL)
+        dirs = "/usr/bin";
+    for (size_t len; *dirs != '\0'; dirs += len + (dirs[len] == ':')) {
+        len = strcspn(dirs, ":");
+        snprintf(path, PATH_MAX, "%.*s/%s", (int)len, dirs, program);
+        if (dirs[0] == '/' && stat(path, &file) == 0 && S_ISREG(file.st_mode) &&
             access(path, X_OK) == 0)
             return true;
     }

@@ -1,4 +1,5 @@
-/* common/base/file_exists.h: whether a file is there, on a mount that may hang. */
+/* common/base/file_exists.h: Checks for files on a mount that may hang, and for programs
+ * in PATH. */
 #ifndef COMMON_BASE_FILE_EXISTS_H
 #define COMMON_BASE_FILE_EXISTS_H
 #include <limits.h>
@@ -6,10 +7,13 @@
 
 enum { EXISTS_WAIT_S = 2 };
 
-/* Returns false also if the mount does not answer within EXISTS_WAIT_S. A thread waits for it then until the process ends. */
+/* Returns true if `path` exists. Returns false if it does not, or if the file system does
+ * not respond within FILE_EXISTS_TIMEOUT_S seconds. After a timeout, a detached thread
+ * stays blocked on the check, possibly until the process exits. */
 bool exists_soon(const char *path);
 
-/* True if a folder of PATH, given from the root, has a program of this name. Its path is written then. */
+/* Searches the absolute directories in $PATH for an executable named `program`. Returns
+ * true, with its full name in `path`, if there is one. */
 bool exists_in_path(const char *program, char path[PATH_MAX]);
 
 #endif

@@ -7,7 +7,8 @@ void standard_fill(void)
 {
     int fd;
 
-    /* For reading only, so that a program still notices that its output goes nowhere. */
+    /* Open read-only, so that writes still fail and the program notices the lost
+     * output. */
     do {
         fd = open("/dev/null", O_RDONLY);
     } while (fd >= 0 && fd <= STDERR_FILENO);

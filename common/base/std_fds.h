@@ -1,9 +1,10 @@
-/* common/base/std_fds.h: the three files that each program begins with. */
+/* common/base/std_fds.h: Ensures that file descriptors 0, 1 and 2 are open. */
 #ifndef COMMON_BASE_STD_FDS_H
 #define COMMON_BASE_STD_FDS_H
 
-/* Fill standard input, output and error with /dev/null if the program was started without them. Otherwise the next file or
- * socket that it opens gets their number, and messages are written into that. To be called first of all. */
+/* Opens /dev/null on each of stdin, stdout and stderr that is closed. Otherwise the next
+ * file or socket would get that descriptor, and messages would be written into it. Call
+ * this first in main(). */
 void standard_fill(void);
 
 #endif

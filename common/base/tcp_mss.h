@@ -1,13 +1,15 @@
-/* common/base/tcp_mss.h: keep packets of a TCP connection small enough for every path. VPNs and PPPoE often drop larger ones without
- * telling the sender. Then short messages arrive, and long ones never do. */
+/* common/base/tcp_mss.h: Clamps the TCP maximum segment size (MSS) to avoid path MTU
+ * black holes. VPNs and PPPoE links often drop large packets without notifying the
+ * sender, so that short messages arrive and long ones never do. */
 #ifndef COMMON_BASE_TCP_MSS_H
 #define COMMON_BASE_TCP_MSS_H
 
-/* Bytes that one packet carries, at most: with its headers it has 1280, the smallest limit that IPv6 allows. */
+/* Maximum payload per segment, in bytes. With the IPv6 and TCP headers this makes 1280,
+ * the minimum MTU of IPv6. */
 enum { PACKETS_SEGMENT_MAX = 1220 };
 
-/* Keep to this in both directions. The socket is not connected yet, or it listens: then this is for the connections that it
- * accepts from now on. A failure is logged. */
+/* Limits segments in both directions to TCP_MSS_LIMIT. Call it before connect(), or on a
+ * listening socket, where it applies to connections accepted later. Logs any failure. */
 void packets_limit(int fd);
 
 #endif

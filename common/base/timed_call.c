@@ -4,31 +4,32 @@
 #include <signal.h>
 #include <time.h>
 
-/* The process's signals are not for this thread. */
-static bool begin(pthread_t *thread, void *(*fn)(void *arg), void *arg)
+/* Starts a thread with all signals blocked, so that it never receives the process's
+ * signals. */
+static bool start_thread(pthread_t *thread, void *(*fn)(void *arg), void *arg)
 {
-    sigset_t all, before;
+    sigset_t all, old_mask;
     int failed;
 
     sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pthread_sigmask(SIG_SETMASK, &all, &old_mask);
     failed = pthread_create(thread, NULL, fn, arg);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
     return failed == 0;
 }
 
 bool timed_call(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
-                bool *begun)
+                bool *started)
 {
-    struct timespec until;
+    struct timespec deadline;
     pthread_t thread;
 
-    *begun = begin(&thread, fn, arg);
-    if (!*begun)
+    *started = start_thread(&thread, fn, arg);
+    if (!*started)
         return false;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += seconds;
-    if (pthread_timedjoin_np(thread, result, &until) == 0)
+    clock_gettime(CLOCK_REALTIME, &deadline);
+    deadline.tv_sec += seconds;
+    if (pthread_timedjoin_np(thread, result, &deadline) == 0)
         return true;
     pthread_detach(thread);
     return false;

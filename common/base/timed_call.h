@@ -1,12 +1,15 @@
-/* common/base/timed_call.h: do what may take for ever, such as a look at a folder on a mount whose server is away. */
+/* common/base/timed_call.h: Runs a function with a timeout. Meant for calls that can
+ * block forever, such as accessing a network mount whose server is down. */
 #ifndef COMMON_BASE_TIMED_CALL_H
 #define COMMON_BASE_TIMED_CALL_H
 #include <stdbool.h>
 
-/* Call fn(arg) in a thread of its own, without the process's signals, and wait for it. *result: what it returned.
- * Returns false if it does not return within so many seconds, or if there can be no thread. *begun tells these apart: if it is true, the
- * thread waits on until the process ends, and needs arg as long. */
+/* Runs fn(arg) in a new thread with all signals blocked, and waits up to `seconds` for
+ * it. Returns true, with fn's return value in *result, if it finishes in time.
+ * Returns false on timeout (*started is true) or if no thread could be created (*started
+ * is false). After a timeout the thread keeps running detached, possibly until the
+ * process exits, so `arg` must stay valid. */
 bool timed_call(unsigned seconds, void *(*fn)(void *arg), void *arg, void **result,
-                bool *begun);
+                bool *started);
 
 #endif

@@ -1,12 +1,14 @@
-/* common/ipc/sp_framing.h: the bytes of nng's protocol ("SP") on a UNIX stream socket, and of the frames that earlier versions used
- * there instead. No I/O.
- *   greeting  each end's first: 00 'S' 'P' 00, u16 protocol, u16 0
- *   message   01, u64 length, and so many bytes. PAIR0: the content. REQ and REP: u32 id of the request, its top bit
- *             set, then the content; an answer has the id of its request.
- *   frame     no greeting; u32 length, little-endian, and so many bytes of content
- * Other integers are big-endian. A request that came through a device (nng_device()) has more before its id: it is
- * malformed here.
- * Source: nng 1.5.2, src/sp/transport/ipc/ipc.c and src/sp/protocol/reqrep0/; tests/golden/sp-*.hex are nngcat's. */
+/* common/ipc/sp_framing.h: Wire format of nng's Scalability Protocols (SP) on a UNIX
+ * stream socket, and of the legacy frames that older Tally releases use instead. No I/O.
+ *   greeting  sent first by each side: 00 'S' 'P' 00, u16 protocol, u16 0
+ *   message   01, u64 length, body. For PAIR0 the body is the payload. For REQ and REP it
+ *             is a u32 request id with the top bit set, then the payload; a response
+ *             repeats the id of its request.
+ *   legacy    no greeting; each frame is a little-endian u32 length and the payload
+ * All other integers are big-endian. A request forwarded by nng_device() carries routing
+ * ids before its request id, and is rejected as malformed.
+ * Source: nng 1.5.2, src/sp/transport/ipc/ipc.c and src/sp/protocol/reqrep0/.
+ * tests/golden/sp-*.hex were captured from nngcat. */
 #ifndef COMMON_IPC_SP_FRAMING_H
 #define COMMON_IPC_SP_FRAMING_H
 #include <stddef.h>
@@ -15,8 +17,8 @@
 #include "common/base/err.h"
 
 enum sp_protocol {
-    SP_NONE, /* not known yet */
-    SP_OLD,  /* the frames of earlier versions */
+    SP_NONE, /* protocol not detected yet */
+    SP_OLD,  /* length-prefixed frames of older Tally releases */
     SP_PAIR0 = 0x10,
     SP_REQ = 0x30,
     SP_REP = 0x31,
@@ -26,35 +28,39 @@ enum sp_protocol {
 enum {
     SP_GREETING = 8,
     SP_HEAD_MAX = 1 + 8 + 4,
-    /* The longest content of an old frame: that of a longer one might begin like a greeting. */
+    /* Maximum payload of a legacy frame. The length prefix of a larger frame could be
+     * mistaken for the start of an SP greeting. */
     SP_OLD_MAX = 4 * 1024 * 1024,
 };
 
-/* The greatest id of a request, whose top bit is left out here. */
+/* Largest request id. Ids in this API exclude the top bit, which is set on the wire. */
 #define SP_ID_MAX 0x7fffffffu
 
 void sp_put_greeting(uint8_t to[SP_GREETING], enum sp_protocol own);
 
-/* What does the other end speak, judged by its first bytes? *spoken is `own`, and the greeting is SP_GREETING bytes long,
- * or it is SP_OLD, and these bytes are a frame's.
- * Errors: ERR_AGAIN      that cannot be told yet
- *         ERR_MALFORMED  a greeting, but not of the protocol that belongs to `own` */
+/* Detects the peer's protocol from the first bytes that it sent. Sets *protocol to `own`
+ * if they are a compatible greeting of SP_GREETING_SIZE bytes, or to SP_LEGACY if they
+ * are the start of a legacy frame.
+ * Errors: ERR_AGAIN      more bytes are needed
+ *         ERR_MALFORMED  a greeting for a protocol that does not pair with `own` */
 enum err sp_read_greeting(const uint8_t *bytes, size_t len, enum sp_protocol own,
-                          enum sp_protocol *spoken);
+                          enum sp_protocol *protocol);
 
-/* What stands before the content. */
+/* The decoded header that precedes a payload. */
 struct sp_head {
-    size_t size;  /* its own, in bytes */
-    uint64_t len; /* of the content */
-    uint32_t id;  /* of the request; 0 if the protocol has none */
+    size_t size;  /* size of the header, in bytes */
+    uint64_t len; /* size of the payload, in bytes */
+    uint32_t id;  /* request id; 0 if the protocol has none */
 };
 
-/* Returns the size. id: as in sp_head. */
-size_t sp_put_head(uint8_t to[SP_HEAD_MAX], enum sp_protocol spoken, uint32_t id,
+/* Encodes the header for a payload of `len` bytes, and returns the header's size. The
+ * request id is used only by SP_REQ and SP_REP. */
+size_t sp_put_head(uint8_t to[SP_HEAD_MAX], enum sp_protocol protocol, uint32_t id,
                    size_t len);
-/* Errors: ERR_AGAIN      more bytes are needed
- *         ERR_MALFORMED  no message: nothing behind it can be found */
-enum err sp_read_head(const uint8_t *bytes, size_t len, enum sp_protocol spoken,
-                      struct sp_head *head);
+/* Decodes the message header at the start of `bytes`.
+ * Errors: ERR_AGAIN      more bytes are needed
+ *         ERR_MALFORMED  invalid header; the stream cannot be resynchronized */
+enum err sp_read_head(const uint8_t *bytes, size_t len, enum sp_protocol protocol,
+                      struct sp_head *header);
 
 #endif

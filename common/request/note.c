@@ -16,15 +16,15 @@ static bool is_one_of(const char *const words[], size_t count, const char *text,
     return false;
 }
 
-static bool begins_with(const char *text, size_t len, const char *with)
+static bool begins_with(const char *text, size_t len, const char *prefix)
 {
-    return len >= strlen(with) && memcmp(text, with, strlen(with)) == 0;
+    return len >= strlen(prefix) && memcmp(text, prefix, strlen(prefix)) == 0;
 }
 
 const char *note_refuse_name(const char *name, size_t len)
 {
     static const char *const options[] = {"of", "for", "if", "default"};
-    static const char *const asterisks[] = {
+    static const char *const asterisk_variables[] = {
         "CALLINGPRES", "CALLINGANI2", "CALLINGTON", "CALLINGTNS", "HINT",
         "HINTNAME",    "EXTEN",       "CONTEXT",    "PRIORITY",   "CHANNEL",
         "UNIQUEID",    "HANGUPCAUSE", "EPOCH",      "SYSTEMNAME", "ENTITYID"};
@@ -33,7 +33,8 @@ const char *note_refuse_name(const char *name, size_t len)
         return "expected a note's name: 1 to 64 letters, digits and ._-";
     if (is_one_of(options, sizeof options / sizeof *options, name, len))
         return "this is an option: expected a note's name";
-    if (is_one_of(asterisks, sizeof asterisks / sizeof *asterisks, name, len) ||
+    if (is_one_of(asterisk_variables,
+                  sizeof asterisk_variables / sizeof *asterisk_variables, name, len) ||
         (begins_with(name, len, "AST") && begins_with(name + len - 3, 3, "DIR")))
         return "Asterisk has a variable of this name, which keeps its value: expected "
                "another name";

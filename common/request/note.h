@@ -1,4 +1,5 @@
-/* common/request/note.h: what people may write of notes: their names, their texts, and whose they are. No I/O. */
+/* common/request/note.h: Validation of the names, values and keys of notes, Tally's
+ * replicated key-value entries. No I/O. */
 #ifndef COMMON_REQUEST_NOTE_H
 #define COMMON_REQUEST_NOTE_H
 #include <stdbool.h>
@@ -7,21 +8,25 @@
 
 #include "common/request/voter.h"
 
-/* The longest time after which a note may end, in milliseconds: 100 years. */
+/* Maximum lifetime of a note, in milliseconds: 100 years. */
 #define NOTE_FOR_MAX_MS (UINT64_C(36525) * 24 * 3600 * 1000)
 
 #define NOTE_EXPECTED_TEXT \
     "expected a text of at most 255 bytes without control characters"
 
-/* Returns NULL if a note may have this name, or what was expected. A dialplan reads a note from the channel variable of its name, so
- * Asterisk's own variables are none. Source: Asterisk main/pbx_variables.c, ast_str_retrieve_variable(). */
+/* Returns NULL if `name` is a valid note name, or else a static error message. A dialplan
+ * reads a note from the channel variable of the same name, so the names of Asterisk's
+ * built-in variables are reserved.
+ * Source: Asterisk main/pbx_variables.c, ast_str_retrieve_variable(). */
 const char *note_refuse_name(const char *name, size_t len);
 
-/* True if it can be a note's value. */
+/* Returns true if `text` is a valid note value: at most TEXT_MAX_BYTES, with no control
+ * characters. */
 bool note_text_valid(const char *text, size_t len);
 
-/* Write the key under which the notes of this person, phone or thing are, and its length. Returns NULL, or what was expected. The key
- * is empty for a caller who hides his number: he has no notes, which is no mistake of the dialplan's. */
+/* Normalizes `text`, the value of of=, into the key under which notes are stored, and
+ * sets *len. Returns NULL on success, or a static error message. A withheld caller ID
+ * yields an empty key: such a caller has no notes, which is not a dialplan error. */
 const char *note_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
                           uint8_t *len);
 

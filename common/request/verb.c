@@ -9,7 +9,7 @@
 #include "common/request/note.h"
 #include "common/text/name.h"
 
-/* ---- the tables ---- */
+/* ---- Option and verb tables ---- */
 
 #define EXPECTED_NAME "expected 1 to 64 letters, digits and ._-"
 
@@ -43,14 +43,14 @@ const struct verb_option_row verb_options[VERB_OPTIONS] = {
                         NOTE_EXPECTED_TEXT, false},
 };
 
-static const char *refuse_counter(const char *name, size_t len)
+static const char *check_counter_name(const char *name, size_t len)
 {
     return name_valid(name, len)
                ? NULL
                : "expected a counter's name: 1 to 64 letters, digits and ._-";
 }
 
-static const char *refuse_limit(const char *name, size_t len)
+static const char *check_limit_name(const char *name, size_t len)
 {
     if (!name_valid(name, len))
         return "expected a limit's name: 1 to 64 letters, digits and ._-";
@@ -69,7 +69,7 @@ const struct verb_row verb_rows[VERBS] = {
                     .words = "[COUNTER]",
                     .writes = true,
                     .counts = true,
-                    .refuse_name = refuse_counter,
+                    .refuse_name = check_counter_name,
                     .contexts = {[OPTION_BY] = EVERYWHERE,
                                  [OPTION_ID] = EVERYWHERE,
                                  [OPTION_TAG] = EVERYWHERE,
@@ -85,7 +85,7 @@ const struct verb_row verb_rows[VERBS] = {
                   .subject = "name",
                   .words = "[COUNTER]",
                   .counts = true,
-                  .refuse_name = refuse_counter,
+                  .refuse_name = check_counter_name,
                   .contexts = {[OPTION_OF] = EVERYWHERE}},
     [VERB_RECALL] = {.number = VERB_RECALL,
                      .name = "recall",
@@ -125,7 +125,7 @@ const struct verb_row verb_rows[VERBS] = {
                     .writes = true,
                     .has_value = true,
                     .counts = true,
-                    .refuse_name = refuse_limit,
+                    .refuse_name = check_limit_name,
                     .contexts = {[OPTION_OF] = IN_CALL}},
     [VERB_FREE] = {.number = VERB_FREE,
                    .name = "free",
@@ -134,16 +134,16 @@ const struct verb_row verb_rows[VERBS] = {
                    .for_calls = true,
                    .writes = true,
                    .counts = true,
-                   .refuse_name = refuse_limit,
+                   .refuse_name = check_limit_name,
                    .contexts = {[OPTION_OF] = IN_CALL}},
     [VERB_RENEW] = {.number = VERB_RENEW, .name = "keep", .for_calls = true},
 };
 
-/* What people write for an option. */
+/* Wrong names that users often try, and the option to suggest for each. */
 static const struct {
     const char *word;
-    enum verb_option meant;
-} others[] = {
+    enum verb_option option;
+} misnomers[] = {
     {"amount", OPTION_BY},    {"count", OPTION_BY},    {"add", OPTION_BY},
     {"plus", OPTION_BY},      {"inc", OPTION_BY},      {"step", OPTION_BY},
     {"increment", OPTION_BY}, {"times", OPTION_BY},    {"quantity", OPTION_BY},
@@ -175,9 +175,9 @@ enum verb_option verb_option_named(const char *name, size_t len)
 
 enum verb_option verb_option_meant(const char *word)
 {
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
-        if (strcmp(others[i].word, word) == 0)
-            return others[i].meant;
+    for (size_t i = 0; i < sizeof misnomers / sizeof *misnomers; i++)
+        if (strcmp(misnomers[i].word, word) == 0)
+            return misnomers[i].option;
     return VERB_OPTIONS;
 }
 
@@ -192,39 +192,39 @@ void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE])
                                     verb_options[o].name, verb_options[o].value);
 }
 
-/* ---- one option ---- */
+/* ---- Option values ---- */
 
-/* From 0 to most. */
-static bool read_digits(const char *text, size_t len, int64_t most, int64_t *number)
+/* Parses an unsigned decimal number. Returns false unless it is in the range 0 to max. */
+static bool parse_digits(const char *text, size_t len, int64_t max, int64_t *number)
 {
     *number = 0;
-    for (size_t i = 0; i < len && *number <= most; i++) {
-        if (text[i] < '0' || text[i] > '9' || *number > most / 10)
+    for (size_t i = 0; i < len && *number <= max; i++) {
+        if (text[i] < '0' || text[i] > '9' || *number > max / 10)
             return false;
         *number = 10 * *number + text[i] - '0';
     }
-    return len > 0 && *number <= most;
+    return len > 0 && *number <= max;
 }
 
 const char *verb_read_slots(const char *text, size_t len, int64_t *max)
 {
-    return read_digits(text, len, INT32_MAX, max)
+    return parse_digits(text, len, INT32_MAX, max)
                ? NULL
                : "expected how many calls there may be: a number from 0 to 2147483647";
 }
 
-static bool read_amount(const char *text, size_t len, int32_t *amount)
+static bool parse_amount(const char *text, size_t len, int32_t *amount)
 {
     int64_t number;
 
     *amount = 0;
-    if (read_digits(text, len, INT32_MAX, &number))
+    if (parse_digits(text, len, INT32_MAX, &number))
         *amount = (int32_t)number;
     return *amount > 0;
 }
 
-/* A longer wait than any is as good as the longest. */
-static bool read_wait(const char *text, struct msg_request *request)
+/* Parses `wait`. A duration that overflows is clamped to the maximum, not rejected. */
+static bool parse_wait(const char *text, struct msg_request *request)
 {
     enum err err = conf_duration(text, &request->wait_ms);
 
@@ -234,17 +234,17 @@ static bool read_wait(const char *text, struct msg_request *request)
     return request->waits;
 }
 
-static bool read_late(const char *text, struct msg_request *request)
+static bool parse_late(const char *text, struct msg_request *request)
 {
     enum conf_late late = CONF_LATE_PROVISIONAL;
-    bool good = conf_late(text, &late) == ERR_OK;
+    bool valid = conf_late(text, &late) == ERR_OK;
 
-    request->late_provisional = good && late == CONF_LATE_PROVISIONAL;
-    request->late_fails = good && late == CONF_LATE_FAIL;
-    return good;
+    request->late_provisional = valid && late == CONF_LATE_PROVISIONAL;
+    request->late_fails = valid && late == CONF_LATE_FAIL;
+    return valid;
 }
 
-static bool read_tag(const char *text, size_t len, struct msg_request *request)
+static bool parse_tag(const char *text, size_t len, struct msg_request *request)
 {
     if (!tag_valid(text, len))
         return false;
@@ -252,8 +252,9 @@ static bool read_tag(const char *text, size_t len, struct msg_request *request)
     return true;
 }
 
-/* A time that ends after the year 10000 is refused, rather than taken for one that is over. */
-static bool read_for(const char *text, struct msg_request *request)
+/* Parses `for`. Durations above 100 years are rejected, so that the expiry time cannot
+ * overflow and appear to be in the past. */
+static bool parse_for(const char *text, struct msg_request *request)
 {
     return value_number_parse(text, value_period, &request->for_ms) == ERR_OK &&
            request->for_ms > 0 && request->for_ms <= NOTE_FOR_MAX_MS;
@@ -262,55 +263,56 @@ static bool read_for(const char *text, struct msg_request *request)
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
                              struct msg_request *request)
 {
-    char word[32] = ""; /* Nothing longer is a duration or a word that is known. */
-    bool good = true;
+    /* Stays empty if the text is too long for a duration or keyword. */
+    char word[32] = "";
+    bool valid = true;
 
     if (len < sizeof word && memchr(text, '\0', len) == NULL)
         memcpy(word, text, len);
     switch (option) {
     case OPTION_BY:
-        good = read_amount(text, len, &request->amount);
+        valid = parse_amount(text, len, &request->amount);
         break;
     case OPTION_MAX:
-        good = read_digits(text, len, TOTAL_MAX, &request->max) && request->max > 0;
+        valid = parse_digits(text, len, TOTAL_MAX, &request->max) && request->max > 0;
         break;
     case OPTION_TAG:
-        good = read_tag(text, len, request);
+        valid = parse_tag(text, len, request);
         break;
     case OPTION_WAIT:
-        good = read_wait(word, request);
+        valid = parse_wait(word, request);
         break;
     case OPTION_LATE:
-        good = read_late(word, request);
+        valid = parse_late(word, request);
         break;
     case OPTION_VOTE:
-        good = name_valid(text, len);
+        valid = name_valid(text, len);
         break;
     case OPTION_FOR:
-        good = read_for(word, request);
+        valid = parse_for(word, request);
         break;
     case OPTION_IF:
-        good = note_text_valid(text, len);
+        valid = note_text_valid(text, len);
         request->compares = true;
-        request->old = (struct msg_text){text, good ? (uint8_t)len : 0};
+        request->old = (struct msg_text){text, valid ? (uint8_t)len : 0};
         break;
     case OPTION_DEFAULT:
-        good = note_text_valid(text, len);
+        valid = note_text_valid(text, len);
         break;
     case OPTION_OF:
-        good = len > 0 && len <= VOTER_KEY_MAX;
+        valid = len > 0 && len <= VOTER_KEY_MAX;
         break;
     case OPTION_ID:
     case OPTION_ONCE:
     case VERB_OPTIONS:
         break;
     }
-    return good ? NULL : verb_options[option].expected;
+    return valid ? NULL : verb_options[option].expected;
 }
 
-/* ---- errors ---- */
+/* ---- Error messages ---- */
 
-enum { CITED_MAX = 80 }; /* bytes of what was given */
+enum { QUOTED_MAX = 80 }; /* max. bytes of user input quoted in an error */
 
 const char verb_not_of_quotas[] =
     "a count with of or for takes by, id and max, and no other option";
@@ -321,49 +323,51 @@ void verb_refuse(enum verb_context context, enum verb_option option,
                  char error[VERB_ERROR_SIZE])
 {
     const char *name = verb_options[option].name;
-    int cited = (int)text_cut(text->at, text->len, CITED_MAX);
+    int quoted_len = (int)text_cut(text->at, text->len, QUOTED_MAX);
 
     switch (context) {
     case IN_CALL:
-        snprintf(error, VERB_ERROR_SIZE, "%s=%.*s: %s", name, cited, text->at, expected);
+        snprintf(error, VERB_ERROR_SIZE, "%s=%.*s: %s", name, quoted_len, text->at,
+                 expected);
         break;
-    case IN_REQUEST: /* The program knows what it sent. */
+    case IN_REQUEST: /* The API client knows what it sent, so omit the value. */
         snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", name, expected);
         break;
     case IN_CTL:
-        snprintf(error, VERB_ERROR_SIZE, "--%s%s%.*s: %s", name, cited > 0 ? " " : "",
-                 cited, text->at, expected);
+        snprintf(error, VERB_ERROR_SIZE, "--%s%s%.*s: %s", name,
+                 quoted_len > 0 ? " " : "", quoted_len, text->at, expected);
         break;
     }
 }
 
-/* ---- a whole question ---- */
+/* ---- Complete requests ---- */
 
-/* Returns NULL, or what was expected. */
-static const char *read_id(const struct voter_text *text, struct msg_request *request)
+/* Derives the request id from `id`, the client's idempotency key. Returns NULL on
+ * success, or an error message. */
+static const char *parse_id(const struct voter_text *text, struct msg_request *request)
 {
-    struct voter_names names;
+    struct voter_names ids;
 
     if (text->len == 0)
         return verb_options[OPTION_ID].expected;
-    if (voter_read(VOTER_ID, request->name, request->name_len, text, &names) !=
-        VOTER_KNOWN)
+    if (voter_read(VOTER_ID, request->name, request->name_len, text, &ids) != VOTER_KNOWN)
         return "this is the same for everybody, and all requests with it would be one: "
                "expected a text that no other count of this counter has";
-    msg_set_request_ids(request, VOTER_ID, &names);
+    msg_set_request_ids(request, VOTER_ID, &ids);
     request->shared = true;
     return NULL;
 }
 
-/* Of a vote with this name. */
-static const char *read_once(const struct voter_text *text, const struct voter_text *vote,
-                             struct msg_request *request)
+/* Derives the voter's id from `once`, within the vote named `vote`. Returns NULL on
+ * success, or an error message. */
+static const char *parse_once(const struct voter_text *text,
+                              const struct voter_text *vote, struct msg_request *request)
 {
-    struct voter_names names;
+    struct voter_names ids;
 
     if (text->len == 0)
         return verb_options[OPTION_ONCE].expected;
-    switch (voter_read(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &names)) {
+    switch (voter_read(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &ids)) {
     case VOTER_NOBODY:
         return "this names nobody, as a hidden number does: expected who is counted, such "
                "as a caller's number";
@@ -373,41 +377,44 @@ static const char *read_once(const struct voter_text *text, const struct voter_t
     case VOTER_KNOWN:
         break;
     }
-    msg_set_request_ids(request, VOTER_ONCE, &names);
+    msg_set_request_ids(request, VOTER_ONCE, &ids);
     request->votes = true;
     return NULL;
 }
 
-/* Whose the note is. Programs and people name somebody on purpose, so nobody is a mistake. */
-static const char *read_of(struct verb_given *given, struct msg_request *request)
+/* Parses `of` into a key. Returns NULL on success, or an error message. Unlike in a call,
+ * an anonymous key is an error: API clients and tallyctl users choose the key
+ * themselves. */
+static const char *parse_of(struct verb_given *args, struct msg_request *request)
 {
-    const struct voter_text *text = &given->option[OPTION_OF];
-    const char *expected = note_read_key(text, given->key, &request->of.len);
+    const struct voter_text *text = &args->option[OPTION_OF];
+    const char *expected = note_read_key(text, args->key, &request->of.len);
 
-    request->of.bytes = given->key;
+    request->of.bytes = args->key;
     if (expected == NULL && request->of.len == 0)
         return "this names nobody, as a hidden number does: expected a key, such as a "
                "caller's number";
     return expected;
 }
 
-/* False: error says what is wrong. */
-static bool read_given(enum verb_context context, enum verb_option option,
-                       struct verb_given *given, struct msg_request *request,
-                       char error[VERB_ERROR_SIZE])
+/* Parses one option, if it is present. Returns false, with a message in `error`, if its
+ * value is invalid. */
+static bool parse_argument(enum verb_context context, enum verb_option option,
+                           struct verb_given *args, struct msg_request *request,
+                           char error[VERB_ERROR_SIZE])
 {
-    const struct voter_text *text = &given->option[option],
-                            *vote = &given->option[OPTION_VOTE];
+    const struct voter_text *text = &args->option[option],
+                            *vote = &args->option[OPTION_VOTE];
     const char *expected;
 
     if (text->at == NULL)
         return true;
     if (option == OPTION_ID)
-        expected = read_id(text, request);
+        expected = parse_id(text, request);
     else if (option == OPTION_ONCE)
-        expected = read_once(text, vote->at != NULL ? vote : &given->name, request);
+        expected = parse_once(text, vote->at != NULL ? vote : &args->name, request);
     else if (option == OPTION_OF)
-        expected = read_of(given, request);
+        expected = parse_of(args, request);
     else
         expected = verb_read_option(option, text->at, text->len, request);
     if (expected != NULL)
@@ -415,8 +422,8 @@ static bool read_given(enum verb_context context, enum verb_option option,
     return expected == NULL;
 }
 
-/* Returns NULL, or what was expected. */
-static const char *refuse_name(const struct verb_row *verb, const struct voter_text *name)
+/* Returns NULL if the name is valid for this verb, or else an error message. */
+static const char *check_name(const struct verb_row *verb, const struct voter_text *name)
 {
     const char *at = name->at != NULL ? name->at : "";
 
@@ -425,11 +432,11 @@ static const char *refuse_name(const struct verb_row *verb, const struct voter_t
     return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
 }
 
-static bool read_name(const struct verb_row *verb, enum verb_context context,
-                      const struct voter_text *name, struct msg_request *request,
-                      char error[VERB_ERROR_SIZE])
+static bool parse_name(const struct verb_row *verb, enum verb_context context,
+                       const struct voter_text *name, struct msg_request *request,
+                       char error[VERB_ERROR_SIZE])
 {
-    const char *expected = refuse_name(verb, name);
+    const char *expected = check_name(verb, name);
 
     if (expected == NULL) {
         memcpy(request->name, name->at, name->len);
@@ -443,9 +450,9 @@ static bool read_name(const struct verb_row *verb, enum verb_context context,
     return false;
 }
 
-/* What a note is to hold. */
-static bool read_value(enum verb_context context, const struct voter_text *value,
-                       struct msg_request *request, char error[VERB_ERROR_SIZE])
+/* Validates the value to store in a note, and points request->text at it. */
+static bool parse_value(enum verb_context context, const struct voter_text *value,
+                        struct msg_request *request, char error[VERB_ERROR_SIZE])
 {
     if (value->at != NULL && note_text_valid(value->at, value->len)) {
         request->text = (struct msg_text){value->at, (uint8_t)value->len};
@@ -457,33 +464,33 @@ static bool read_value(enum verb_context context, const struct voter_text *value
 }
 
 bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *given, struct msg_request *request,
+               struct verb_given *args, struct msg_request *request,
                char error[VERB_ERROR_SIZE])
 {
-    const struct voter_text *vote = &given->option[OPTION_VOTE];
+    const struct voter_text *vote = &args->option[OPTION_VOTE];
     const bool is_quota =
         verb->number == VERB_COUNT &&
-        (given->option[OPTION_OF].at != NULL || given->option[OPTION_FOR].at != NULL);
+        (args->option[OPTION_OF].at != NULL || args->option[OPTION_FOR].at != NULL);
 
     *request = verb->number == VERB_COUNT
                    ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
                    : (struct msg_request){.verb = verb->number};
-    if (!read_name(verb, context, &given->name, request, error) ||
-        (verb->has_value && !read_value(context, &given->value, request, error)))
+    if (!parse_name(verb, context, &args->name, request, error) ||
+        (verb->has_value && !parse_value(context, &args->value, request, error)))
         return false;
-    if (vote->at != NULL && given->option[OPTION_ONCE].at == NULL) {
+    if (vote->at != NULL && args->option[OPTION_ONCE].at == NULL) {
         verb_refuse(context, OPTION_VOTE, vote, verb_lacks_once, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
-        if (given->option[o].at == NULL || verb_quota_takes(o))
+        if (args->option[o].at == NULL || verb_quota_takes(o))
             continue;
-        verb_refuse(context, o, &given->option[o], verb_not_of_quotas, error);
+        verb_refuse(context, o, &args->option[o], verb_not_of_quotas, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (o != OPTION_ONCE && !read_given(context, o, given, request, error))
+        if (o != OPTION_ONCE && !parse_argument(context, o, args, request, error))
             return false;
-    return read_given(context, OPTION_ONCE, given, request,
-                      error); /* The vote's name is good. */
+    /* Parse `once` last: it uses the vote's name, which is valid by now. */
+    return parse_argument(context, OPTION_ONCE, args, request, error);
 }

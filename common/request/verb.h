@@ -1,6 +1,13 @@
-/* common/request/verb.h: what can be asked of the state, and which options a question takes. Steps of call scripts, the arguments of AGI(),
- * requests of programs and tallyctl read their options by these tables, and take their help and their errors from them. So an
- * option is a row here, and a case in verb_read_option(). No I/O. */
+/* common/request/verb.h: The operations (verbs) that clients can request from the state
+ * process, and their options. No I/O.
+ *
+ * In the request "count hits by=5", `count` is the verb, `hits` names the counter (or,
+ * for other verbs, the note or limit), and `by` is an option. Call scripts, AGI()
+ * arguments, the JSON API and tallyctl all take their options, help text and error
+ * messages from the tables declared here.
+ *
+ * To add an option, add it to enum verb_option and verb_options[], enable it for its
+ * verbs in verb_specs[], and handle it in verb_parse_option(). */
 #ifndef COMMON_REQUEST_VERB_H
 #define COMMON_REQUEST_VERB_H
 #include <stdbool.h>
@@ -10,14 +17,15 @@
 #include "common/request/msg.h"
 #include "common/request/voter.h"
 
-/* Where people write an option. */
+/* The interface through which a request arrives. The values are bit flags. */
 enum verb_context {
-    IN_CALL = 1,    /* step = count hits by=5, and AGI(agi://HOST/count,hits,by=5) */
-    IN_REQUEST = 2, /* {"do": "count", "counter": "hits", "by": 5} */
-    IN_CTL = 4,     /* tallyctl count hits --by 5 */
+    IN_CALL = 1,    /* call script or AGI() argument: count hits by=5 */
+    IN_REQUEST = 2, /* JSON API: {"do": "count", "counter": "hits", "by": 5} */
+    IN_CTL = 4,     /* command line: tallyctl count hits --by 5 */
 };
 #define EVERYWHERE (IN_CALL | IN_REQUEST | IN_CTL)
 
+/* The options of all verbs. verb_options[] in verb.c has a line of help for each. */
 enum verb_option {
     OPTION_BY,
     OPTION_ID,
@@ -31,88 +39,105 @@ enum verb_option {
     OPTION_FOR,
     OPTION_IF,
     OPTION_DEFAULT,
-    VERB_OPTIONS /* also: there is no such option */
+    VERB_OPTIONS /* number of options; lookups return it for "no such option" */
 };
 
 struct verb_option_row {
-    const char *name, *value; /* "by", and what usage shows behind it: "N" */
-    const char *help;         /* one line */
-    const char *expected;     /* "expected a number ...", for errors */
-    bool is_number;           /* JSON has it without quotation marks */
+    const char *name, *value; /* name, and placeholder in usage text: "by", "N" */
+    const char *help;         /* one-line help text */
+    const char *expected;     /* error text for an invalid value: "expected ..." */
+    bool is_number;           /* the JSON value is a number, not a string */
 };
 extern const struct verb_option_row verb_options[VERB_OPTIONS];
 
-/* A verb. Those that calls can ask are in verb_rows. A component may have more rows in its own file, for programs and tallyctl. */
+/* Describes one verb. verb_specs[] holds the verbs available to calls. A component may
+ * define further verbs in its own file, for the JSON API and tallyctl. */
 struct verb_row {
-    uint8_t number; /* in struct msg_request */
+    uint8_t number; /* wire value, as in msg_request.verb */
     const char *name;
-    const char *subject; /* how JSON calls what is counted or read */
-    const char *words;   /* what usage shows behind the verb: "[COUNTER]" */
-    const char *noun;    /* what its name stands for, in errors: "note" */
-    const char *example; /* of its argument, if it has a value: "agent=201" */
-    bool for_calls;      /* only a call can ask it */
-    bool writes;         /* it may change something; else it only looks */
-    bool has_value;      /* it is written NAME=VALUE */
-    bool counts;         /* its answer has a number; else a text */
-    /* Returns NULL for a good name, or what was expected. NULL: name_valid() decides. */
+    const char *subject; /* JSON member that holds the name: "counter" */
+    const char *words;   /* synopsis for usage text: "[COUNTER]" */
+    const char *noun;    /* kind of object, for error messages: "note" */
+    const char *example; /* sample NAME=VALUE for errors: "agent=201" */
+    bool for_calls;      /* not available to the JSON API or tallyctl */
+    bool writes;         /* may modify state; false if read-only */
+    bool has_value;      /* the operand has the form NAME=VALUE */
+    bool counts;         /* the result is a number, not a text */
+    /* Validates the name of the counter, note or limit. Returns NULL if it is valid, or
+     * else an error message. If this pointer is NULL, name_valid() is used. */
     const char *(*refuse_name)(const char *name, size_t len);
-    /* What STATUS_DENIED means, for programs and people. Counts have replica/control/count.c for that. */
+    /* Explains STATUS_DENIED to API clients and tallyctl users. NULL for count, whose
+     * denials are explained in replica/control/count.c. */
     const char *denied;
-    /* Where each option is offered: enum verb_context; 0: nowhere. */
+    /* For each option, a bit mask of the contexts (enum verb_context) in which this verb
+     * accepts it; 0 if the verb never does. */
     uint8_t contexts[VERB_OPTIONS];
 };
-extern const struct verb_row verb_rows[VERBS]; /* by enum verb */
+extern const struct verb_row verb_rows[VERBS]; /* indexed by enum verb */
 
-/* True if the question may change something. If its answer is missing, that may have happened. */
+/* Returns true if the verb may modify state. If the response to such a request is lost,
+ * the change may or may not have been applied. */
 static inline bool verb_writes(uint8_t verb)
 {
     return verb < VERBS && verb_rows[verb].writes;
 }
 
+/* Returns true if the verb accepts the option in `context`. */
 bool verb_takes(const struct verb_row *verb, enum verb_context context,
                 enum verb_option option);
 
-/* The option of this name, whatever letters are capital ones. VERB_OPTIONS: none. */
+/* Looks up an option by name, ignoring case. Returns VERB_OPTIONS if there is none. */
 enum verb_option verb_option_named(const char *name, size_t len);
-/* The one that people mean by another word: "amount" is by. */
+/* Maps a common wrong name to the option that the user probably meant, such as "amount"
+ * to `by`. Returns VERB_OPTIONS if there is no suggestion. */
 enum verb_option verb_option_meant(const char *word);
 
-enum { VERB_USAGE_SIZE = 256, VERB_ERROR_SIZE = 320 }; /* bytes, with the NUL */
+enum { VERB_USAGE_SIZE = 256, VERB_ERROR_SIZE = 320 }; /* buffer sizes, including NUL */
 
-/* "count [COUNTER] [by=N] ...", as a step has it. What is behind `remember` needs no brackets. */
+/* Formats the verb's synopsis as a call script step: "count [COUNTER] [by=N] ...". */
 void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
 
-/* Read what was given for an option into *ask. Returns NULL, or what was expected. Of `vote`, `of` and `default` the
- * form is only checked. `id`, `once` and `of` name somebody: verb_read() reads them, and for calls server/call/voter.h and
- * call/note.h. The text of `if` has to live on. */
+/* Parses the value of one option into *request. Returns NULL on success, or a static
+ * error message. For `if`, *request points into `text`, which must outlive it.
+ *
+ * `vote`, `of` and `default` are validated but not stored, and `id` and `once` are
+ * ignored. To derive ids and keys from `id`, `once` and `of`, use verb_parse_request()
+ * or, in a call, server/call/voter.h and server/call/note.h. */
 const char *verb_read_option(enum verb_option option, const char *text, size_t len,
                              struct msg_request *request);
 
-/* Read the MAX of `limit NAME=MAX`. Returns NULL, or what was expected. */
+/* Parses MAX, the number of slots, in "limit NAME=MAX". Returns NULL on success, or a
+ * static error message. */
 const char *verb_read_slots(const char *text, size_t len, int64_t *max);
 
-/* A count with `of` or `for` is one of a quota. True if that takes the option; the text says what is wrong with others. */
+/* Returns true if the option is allowed in a quota count, that is, a count with `of` or
+ * `for`. verb_error_quota_option is the error message for the options that are not. */
 bool verb_quota_takes(enum verb_option option);
 extern const char verb_not_of_quotas[];
 
-/* What is wrong with a vote without `once`. */
+/* Error message for `vote` without `once`. */
 extern const char verb_lacks_once[];
 
-/* "by=0: expected a number from 1 to 2147483647", as that place writes options. `text` is what was given. */
+/* Formats the error for an invalid option value, in the syntax of `context`. `text` is
+ * the rejected value and `expected` the reason:
+ * "by=0: expected a number from 1 to 2147483647". */
 void verb_refuse(enum verb_context context, enum verb_option option,
                  const struct voter_text *text, const char *expected,
                  char error[VERB_ERROR_SIZE]);
 
-/* What a program or a person gives in words. An option whose text is NULL is not given. */
+/* The unparsed arguments of a request from the JSON API or tallyctl. An option is absent
+ * if its `at` pointer is NULL. */
 struct verb_given {
     struct voter_text name, option[VERB_OPTIONS];
-    struct voter_text value; /* what a note is to hold */
-    char key[VOTER_KEY_MAX]; /* verb_read() writes it, and *ask points to it */
+    struct voter_text value; /* the value to store in a note */
+    char key[VOTER_KEY_MAX]; /* output: the normalized `of` key */
 };
 
-/* Read all of a question. *ask points into *given, and to its texts. False: error says what is wrong. */
+/* Validates *args and builds *request from them. Returns false, with a message in
+ * `error`, if an argument is invalid. *request points into *args and into the strings
+ * that *args refers to, so both must outlive it. */
 bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *given, struct msg_request *request,
+               struct verb_given *args, struct msg_request *request,
                char error[VERB_ERROR_SIZE]);
 
 #endif

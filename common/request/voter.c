@@ -8,8 +8,8 @@
 #include "common/text/phone.h"
 
 enum {
-    PLAIN_MAX =
-        128, /* bytes of a text that may be a number or a word; a longer one is neither */
+    /* A text of more bytes is never treated as a phone number or keyword. */
+    PLAIN_MAX = 128,
     WORD_MAX = 24,
 };
 
@@ -22,16 +22,17 @@ static bool is_one_of(const char *word, const char *const words[], size_t count)
 }
 #define IS_ONE_OF(word, words) is_one_of(word, words, sizeof(words) / sizeof *(words))
 
-/* ---- what is written around a number or a name ---- */
+/* ---- Normalization ---- */
 
-/* A text as people see it: one blank between words, and none around them. */
+/* A copy of a text with invisible characters removed, runs of whitespace collapsed to one
+ * space, and both ends trimmed. */
 struct plain {
     char text[PLAIN_MAX + 1];
-    const char *at; /* in text */
+    const char *at; /* start of the part of `text` still under consideration */
     size_t len;
 };
 
-static bool skip(struct plain *plain, const char *prefix)
+static bool skip_prefix(struct plain *plain, const char *prefix)
 {
     const size_t len = strlen(prefix);
 
@@ -42,7 +43,7 @@ static bool skip(struct plain *plain, const char *prefix)
     return true;
 }
 
-static void cut_at(struct plain *plain, char end)
+static void truncate_at(struct plain *plain, char end)
 {
     const char *found = memchr(plain->at, end, plain->len);
 
@@ -50,23 +51,28 @@ static void cut_at(struct plain *plain, char end)
         plain->len = (size_t)(found - plain->at);
 }
 
-/* Leave the number of "sip:+4930123@host;user=phone". What has no "sip:" may be a mail address, which is another name. */
-static void leave_user(struct plain *plain)
+/* Reduces a URI such as "sip:+4930123@host;user=phone" to its user part. A text without a
+ * scheme may be an email address and is left intact, unless it starts with "+" or ends in
+ * ".invalid". */
+static void extract_uri_user(struct plain *plain)
 {
-    static const char nowhere[] = ".invalid"; /* RFC 3323: a hidden number's host */
-    const size_t host = sizeof nowhere - 1;
-    bool address = skip(plain, "sip:") || skip(plain, "sips:") || skip(plain, "tel:");
+    static const char invalid_tld[] =
+        ".invalid"; /* RFC 3323: domain of anonymous callers */
+    const size_t tld_len = sizeof invalid_tld - 1;
+    bool is_uri = skip_prefix(plain, "sip:") || skip_prefix(plain, "sips:") ||
+                  skip_prefix(plain, "tel:");
 
-    if (plain->len > host &&
-        strncasecmp(plain->at + plain->len - host, nowhere, host) == 0)
-        address = true;
-    if (!address && (plain->len == 0 || *plain->at != '+'))
+    if (plain->len > tld_len &&
+        strncasecmp(plain->at + plain->len - tld_len, invalid_tld, tld_len) == 0)
+        is_uri = true;
+    if (!is_uri && (plain->len == 0 || *plain->at != '+'))
         return;
-    cut_at(plain, '@');
-    cut_at(plain, ';');
+    truncate_at(plain, '@');
+    truncate_at(plain, ';');
 }
 
-/* Files of Windows leave a carriage return behind each line, and people leave blanks. */
+/* Strips leading and trailing spaces and control characters, such as the carriage return
+ * of a Windows line ending. */
 static struct voter_text trim(struct voter_text text)
 {
     while (text.len > 0 && (unsigned char)*text.at <= ' ') {
@@ -78,10 +84,11 @@ static struct voter_text trim(struct voter_text text)
     return text;
 }
 
-/* False if the text is too long to be a number or a word. */
-static bool read_plain(const struct voter_text *text, struct plain *plain)
+/* Fills *plain from `text`. Returns false if the text is too long to be a phone number or
+ * keyword, or contains a NUL. */
+static bool normalize(const struct voter_text *text, struct plain *plain)
 {
-    char copy[PLAIN_MAX + 1]; /* with the NUL that lenient_name() needs */
+    char copy[PLAIN_MAX + 1]; /* lenient_name() needs a NUL terminator. */
     const char *open;
 
     if (text->len > PLAIN_MAX)
@@ -94,7 +101,7 @@ static bool read_plain(const struct voter_text *text, struct plain *plain)
     lenient_name(copy, text->len, plain->text);
     plain->at = plain->text;
     plain->len = strlen(plain->text);
-    /* "Anna" <4930123>, as CALLERID(all) has it. */
+    /* Extract the number from the CALLERID(all) format: "Anna" <4930123>. */
     open = strrchr(plain->text, '<');
     if (open != NULL && plain->text[plain->len - 1] == '>') {
         plain->at = open + 1;
@@ -103,29 +110,31 @@ static bool read_plain(const struct voter_text *text, struct plain *plain)
     return true;
 }
 
-/* The letters of a text as small ones: "Out of Area" and "out-of-area" are one word. False if it has anything else than
- * letters and signs, or too many letters. */
-static bool read_word(const struct plain *plain, char word[WORD_MAX + 1])
+/* Copies only the letters of the text into `word`, in lower case, so that "Out of Area"
+ * and "out-of-area" compare equal. Returns false if the text contains digits or non-ASCII
+ * bytes, or has more than WORD_MAX letters. */
+static bool extract_letters(const struct plain *plain, char word[WORD_MAX + 1])
 {
     size_t len = 0;
 
     for (size_t i = 0; i < plain->len; i++) {
-        const char c = plain->at[i], small = (char)(c | 0x20);
+        const char c = plain->at[i], lower = (char)(c | 0x20);
 
         if ((c >= '0' && c <= '9') || ((unsigned char)c & 0x80) != 0)
             return false;
-        if (small < 'a' || small > 'z')
+        if (lower < 'a' || lower > 'z')
             continue;
         if (len == WORD_MAX)
             return false;
-        word[len++] = small;
+        word[len++] = lower;
     }
     word[len] = '\0';
     return true;
 }
 
-/* What Asterisk, networks, gateways and programs say in the place of a number. */
-static bool is_nobody(const struct plain *plain)
+/* Returns true for the placeholders that Asterisk, carriers, gateways and API clients
+ * send when there is no caller ID. */
+static bool is_anonymous(const struct plain *plain)
 {
     static const char *const words[] = {
         "",           "unknown",       "anonymous",     "anonym",
@@ -137,13 +146,14 @@ static bool is_nobody(const struct plain *plain)
         "none",       "null",          "nil",           "undefined"};
     char word[WORD_MAX + 1];
 
-    return read_word(plain, word) && IS_ONE_OF(word, words);
+    return extract_letters(plain, word) && IS_ONE_OF(word, words);
 }
 
-/* ---- the same for everybody ---- */
+/* ---- Values that are the same for all callers ---- */
 
-/* A variable that nothing was put in for: "${UNIQUEID", "$ORDER", "{{id}}", "%ORDER%". */
-static bool is_left_over(const struct plain *plain)
+/* Returns true if the text contains a variable reference that was never expanded:
+ * "${UNIQUEID", "$ORDER", "{{id}}", "%ORDER%". */
+static bool has_unexpanded_variable(const struct plain *plain)
 {
     const char *at = plain->text;
     const size_t len = strlen(at);
@@ -153,34 +163,36 @@ static bool is_left_over(const struct plain *plain)
            (len > 2 && at[0] == '%' && at[len - 1] == '%');
 }
 
-/* "CALL_ID", "CHANNEL(name)", "ARG1": the name of a variable, without the ${} around it. */
-static bool is_variable(const char *text)
+/* Returns true if the text looks like a dialplan variable name without its ${}:
+ * "CALL_ID", "CHANNEL(name)", "ARG1". */
+static bool is_variable_name(const char *text)
 {
     static const char *const known[] = {"EXTEN", "CHANNEL", "CALLID"};
     const size_t capitals = strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ_");
-    const char *behind = text + capitals;
+    const char *rest = text + capitals;
 
     if (capitals < 2)
         return false;
-    if (capitals == 3 && strncmp(text, "ARG", 3) == 0 && *behind != '\0')
-        return behind[strspn(behind, "0123456789")] == '\0';
-    if (*behind == '(')
-        return behind[strlen(behind) - 1] == ')';
-    return *behind == '\0' && (strchr(text, '_') != NULL || IS_ONE_OF(text, known));
+    if (capitals == 3 && strncmp(text, "ARG", 3) == 0 && *rest != '\0')
+        return rest[strspn(rest, "0123456789")] == '\0';
+    if (*rest == '(')
+        return rest[strlen(rest) - 1] == ')';
+    return *rest == '\0' && (strchr(text, '_') != NULL || IS_ONE_OF(text, known));
 }
 
-/* "uniqueid", "CallerID(num)": a variable that differs from call to call, without the ${} around it. */
-static bool is_callers_variable(const struct plain *plain)
+/* Returns true if the text names a per-call variable, in any letter case and without its
+ * ${}: "uniqueid", "CallerID(num)". */
+static bool is_call_variable_name(const struct plain *plain)
 {
     static const char *const words[] = {"uniqueid",    "linkedid",    "callerid",
                                         "threadid",    "calleridnum", "calleridnumber",
                                         "calleridall", "calleridname"};
     char word[WORD_MAX + 1];
 
-    return read_word(plain, word) && IS_ONE_OF(word, words);
+    return extract_letters(plain, word) && IS_ONE_OF(word, words);
 }
 
-static bool is_everybody(const struct plain *plain, enum voter_source from)
+static bool is_constant(const struct plain *plain, enum voter_source from)
 {
     static const char *const words[] = {"yes", "no",  "true",  "false",
                                         "on",  "off", "always"};
@@ -188,24 +200,25 @@ static bool is_everybody(const struct plain *plain, enum voter_source from)
 
     if (from == VOTER_FROM_CALLER)
         return false;
-    return is_left_over(plain) || is_variable(plain->text) ||
-           is_callers_variable(plain) ||
-           (read_word(plain, word) && IS_ONE_OF(word, words));
+    return has_unexpanded_variable(plain) || is_variable_name(plain->text) ||
+           is_call_variable_name(plain) ||
+           (extract_letters(plain, word) && IS_ONE_OF(word, words));
 }
 
-/* The same for the key of a note. A note may be a team's, and the team's name SALES_EN. */
-static bool is_slip(const struct plain *plain, enum voter_source from)
+/* Returns true if a note key is probably a mistyped variable reference. Upper-case names
+ * with an underscore are allowed, since a key may be a team name such as SALES_EN. */
+static bool is_mistyped_key(const struct plain *plain, enum voter_source from)
 {
     if (from == VOTER_FROM_CALLER)
         return false;
-    return is_left_over(plain) || is_callers_variable(plain) ||
-           (is_variable(plain->text) && strchr(plain->text, '_') == NULL);
+    return has_unexpanded_variable(plain) || is_call_variable_name(plain) ||
+           (is_variable_name(plain->text) && strchr(plain->text, '_') == NULL);
 }
 
-/* ---- the interface ---- */
+/* ---- Ids and keys ---- */
 
-static struct id id_of(enum voter_use use, const char *name, uint8_t name_len,
-                       const char *text, size_t len)
+static struct id make_id(enum voter_use use, const char *name, uint8_t name_len,
+                         const char *text, size_t len)
 {
     return use == VOTER_ONCE ? id_of_voter(name, name_len, text, len)
                              : id_of_text(name, name_len, text, len);
@@ -213,64 +226,66 @@ static struct id id_of(enum voter_use use, const char *name, uint8_t name_len,
 
 struct voter_names voter_names_of(enum voter_use use, const char *name, uint8_t name_len,
                                   const struct voter_text *text,
-                                  const struct voter_text *given)
+                                  const struct voter_text *original)
 {
-    struct voter_names names = {.id = id_of(use, name, name_len, text->at, text->len)};
+    struct voter_names ids = {.id = make_id(use, name, name_len, text->at, text->len)};
 
-    if (text->len != given->len || memcmp(text->at, given->at, text->len) != 0)
-        names.spelling[names.count++] = id_of(use, name, name_len, given->at, given->len);
-    return names;
+    if (text->len != original->len || memcmp(text->at, original->at, text->len) != 0)
+        ids.spelling[ids.count++] =
+            make_id(use, name, name_len, original->at, original->len);
+    return ids;
 }
 
-/* One that is not there yet. */
-static void add_spelling(struct voter_names *names, struct id id)
+/* Adds an alternative id, unless *ids already contains it. */
+static void add_spelling(struct voter_names *ids, struct id id)
 {
-    if (id_equal(&id, &names->id))
+    if (id_equal(&id, &ids->id))
         return;
-    for (size_t i = 0; i < names->count; i++)
-        if (id_equal(&id, &names->spelling[i]))
+    for (size_t i = 0; i < ids->count; i++)
+        if (id_equal(&id, &ids->spelling[i]))
             return;
-    names->spelling[names->count++] = id;
+    ids->spelling[ids->count++] = id;
 }
 
-/* number: of a phone, as phone_read() wrote it. */
-static void name_phone(enum voter_use use, const char *name, uint8_t name_len,
-                       const struct voter_text *text, const char *number,
-                       struct voter_names *names)
+/* Derives the ids of a phone number and of its other spellings. `number` is the canonical
+ * form from phone_parse(). */
+static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_len,
+                           const struct voter_text *text, const char *number,
+                           struct voter_names *ids)
 {
     char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE];
     const size_t count = phone_spell(number, text->country, spelling);
 
     static_assert(PHONE_SPELLINGS + 1 <= VOTER_SPELLINGS,
                   "with the text as it was given");
-    names->id = id_of(use, name, name_len, number, strlen(number));
-    names->spelling[0] = id_of(use, name, name_len, text->at, text->len);
-    names->count = 1;
+    ids->id = make_id(use, name, name_len, number, strlen(number));
+    ids->spelling[0] = make_id(use, name, name_len, text->at, text->len);
+    ids->count = 1;
     for (size_t i = 0; i < count; i++)
-        add_spelling(names, id_of(use, name, name_len, spelling[i], strlen(spelling[i])));
+        add_spelling(ids, make_id(use, name, name_len, spelling[i], strlen(spelling[i])));
 }
 
 enum voter_kind voter_read(enum voter_use use, const char *name, uint8_t name_len,
-                           const struct voter_text *text, struct voter_names *names)
+                           const struct voter_text *text, struct voter_names *ids)
 {
     const struct voter_text trimmed = trim(*text);
     enum phone_kind phone = PHONE_NONE;
     char number[PHONE_SIZE];
     struct plain plain;
 
-    if (read_plain(&trimmed, &plain)) {
-        if (is_everybody(&plain, text->from))
+    if (normalize(&trimmed, &plain)) {
+        if (is_constant(&plain, text->from))
             return VOTER_EVERYBODY;
-        leave_user(&plain);
+        extract_uri_user(&plain);
         if (use == VOTER_ONCE || text->from == VOTER_FROM_CALLER || *plain.at == '+')
             phone = phone_read(plain.at, plain.len, text->country, number);
-        if (phone == PHONE_HIDDEN || is_nobody(&plain))
+        if (phone == PHONE_HIDDEN || is_anonymous(&plain))
             return VOTER_NOBODY;
     }
     if (phone == PHONE_NUMBER)
-        name_phone(use, name, name_len, text, number, names);
+        make_phone_ids(use, name, name_len, text, number, ids);
     else
-        *names = voter_names_of(use, name, name_len, &trimmed, text);
+        *ids = voter_names_of(use, name, name_len, &trimmed, text);
     return VOTER_KNOWN;
 }
 
@@ -283,13 +298,13 @@ enum voter_kind voter_read_key(const struct voter_text *text, char key[VOTER_KEY
     struct plain plain;
 
     static_assert((int)VOTER_KEY_MAX <= (int)PLAIN_MAX, "read_plain() takes any key");
-    if (trimmed.len > VOTER_KEY_MAX || !read_plain(&trimmed, &plain))
+    if (trimmed.len > VOTER_KEY_MAX || !normalize(&trimmed, &plain))
         return VOTER_NOBODY;
-    if (is_slip(&plain, text->from))
+    if (is_mistyped_key(&plain, text->from))
         return VOTER_EVERYBODY;
-    leave_user(&plain);
+    extract_uri_user(&plain);
     phone = phone_read(plain.at, plain.len, text->country, number);
-    if (phone == PHONE_HIDDEN || is_nobody(&plain))
+    if (phone == PHONE_HIDDEN || is_anonymous(&plain))
         return VOTER_NOBODY;
     *len = (uint8_t)(phone == PHONE_NUMBER ? strlen(number) : trimmed.len);
     memcpy(key, phone == PHONE_NUMBER ? number : trimmed.at, *len);

@@ -1,5 +1,6 @@
-/* common/request/voter.h: who is calling. What Asterisk, a dialplan, a program or a person gives for once= or id= becomes an id here,
- * and nowhere else: the same one for each spelling of a phone's number. No I/O. */
+/* common/request/voter.h: Identifies callers and requests. This is the only module that
+ * turns the values of once= (who is voting) and id= (an idempotency key) into ids. All
+ * spellings of one phone number yield the same id. No I/O. */
 #ifndef COMMON_REQUEST_VOTER_H
 #define COMMON_REQUEST_VOTER_H
 #include <stdbool.h>
@@ -9,54 +10,61 @@
 #include "common/base/id.h"
 
 enum voter_kind {
-    VOTER_KNOWN,  /* somebody who can be told from others */
-    VOTER_NOBODY, /* a caller without a number, or who hides it */
-    VOTER_EVERYBODY, /* the same for all: "UNIQUEID" in the place of "${UNIQUEID}", or "yes" */
+    VOTER_KNOWN,  /* identifies one caller or request */
+    VOTER_NOBODY, /* the caller ID is missing or withheld */
+    /* The text would be the same for all callers, so it is probably a typo: "UNIQUEID"
+     * instead of "${UNIQUEID}", or "yes". */
+    VOTER_EVERYBODY,
 };
 
 enum voter_source {
-    VOTER_FROM_CALLER, /* Asterisk says it of the caller: it is no slip, whatever it is */
-    VOTER_GIVEN,       /* it stood in AGI(), in a request, or behind tallyctl */
+    VOTER_FROM_CALLER, /* caller data sent by Asterisk; never treated as a typo */
+    VOTER_GIVEN,       /* from AGI() arguments, the JSON API or tallyctl */
 };
 
 struct voter_text {
     const char *at;
     size_t len;
     enum voter_source from;
-    unsigned country; /* as phone_read() takes it */
+    unsigned country; /* the node's country calling code; 0 if unknown */
 };
 
 enum { VOTER_SPELLINGS = 4 };
 
-/* How a request, or a voter, is known. */
+/* The ids under which a request or a voter may be recorded. */
 struct voter_names {
     struct id id;
-    /* Earlier versions knew him by what was given, in that spelling. So he may be known by one of these, too. The first is of
-     * the text as it was given now. 0: the text has one spelling only, and `id` is of it. */
+    /* Number of alternative ids in spelling[]; 0 if the text has only one spelling. Older
+     * releases hashed the text without normalizing it, so an existing record may use any
+     * of these ids. spelling[0] is the id of the text exactly as supplied. */
     uint8_t count;
     struct id spelling[VOTER_SPELLINGS];
 };
 
 enum voter_use {
-    VOTER_ONCE, /* once=: the ids are those of id_of_voter(), and the name is the vote's */
-    /* id=: they are those of id_of_text(), and the name is the counter's. Only a caller's number, and what begins with +, is a
-     * telephone number then: an order may have the number 0012. */
+    VOTER_ONCE, /* once=: ids come from id_of_voter(); `name` names the vote */
+    /* id=: ids come from id_of_text(), and `name` names the counter. The text is treated
+     * as a phone number only if it is caller data or starts with "+", because an order
+     * number such as 0012 must not be normalized. */
     VOTER_ID,
 };
 
-/* Only VOTER_KNOWN writes to *names. */
+/* Classifies `text` and derives its ids. *ids is written only if the result is
+ * VOTER_KNOWN. */
 enum voter_kind voter_read(enum voter_use use, const char *name, uint8_t name_len,
-                           const struct voter_text *text, struct voter_names *names);
+                           const struct voter_text *text, struct voter_names *ids);
 
-/* The names of a text that is known already: `text` has the caller's number in its one spelling, and `given` as it came. */
+/* Derives the ids of a text that is already normalized. `text` is the normalized form and
+ * `original` the text as it was received. */
 struct voter_names voter_names_of(enum voter_use use, const char *name, uint8_t name_len,
                                   const struct voter_text *text,
-                                  const struct voter_text *given);
+                                  const struct voter_text *original);
 
-enum { VOTER_KEY_MAX = 128 }; /* bytes */
+enum { VOTER_KEY_MAX = 128 }; /* maximum key length, in bytes */
 
-/* Write the text by which somebody's notes are found: a phone's number in its one spelling, or the text without the blanks
- * around it. Only VOTER_KNOWN writes to key. A text that is longer than VOTER_KEY_MAX names nobody. */
+/* Normalizes `text` into a lookup key for notes: the canonical form of a phone number, or
+ * any other text with surrounding whitespace removed. `key` and *len are written only if
+ * the result is VOTER_KNOWN. A text longer than VOTER_KEY_MAX yields VOTER_ANONYMOUS. */
 enum voter_kind voter_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
                                uint8_t *len);
 

@@ -4,7 +4,7 @@
 
 #include "common/agi/agi.h"
 
-static void line_quoted(struct draft *line, const struct draft *word)
+static void add_quoted(struct draft *line, const struct draft *word)
 {
     draft_puts(line, "\"");
     for (size_t i = 0; i < word->count; i++) {
@@ -30,11 +30,11 @@ void step_word(struct draft *line, const struct word *word)
 
     draft_puts(line, " ");
     if (!word_fixed(word, &fixed, &len)) {
-        line_quoted(line, &word->draft);
+        add_quoted(line, &word->draft);
         return;
     }
     agi_put_word(&command, fixed, len);
-    assert(command.err == ERR_OK); /* tally.conf's lines hold neither newline nor NUL. */
+    assert(command.err == ERR_OK); /* A tally.conf line has no newline or NUL. */
     draft_text(line, text, command.len);
 }
 

@@ -1,12 +1,14 @@
-/* common/script/agi_line.h: the line for Asterisk that a step becomes. */
+/* common/script/agi_line.h: Builds the AGI command line that a script step sends to
+ * Asterisk. */
 #ifndef COMMON_SCRIPT_AGI_LINE_H
 #define COMMON_SCRIPT_AGI_LINE_H
 #include "common/script/step.h"
 
-/* Put a blank and the word behind the line, quoted if Asterisk needs that. */
+/* Appends a space and `word` to the line, quoting the word if Asterisk requires it. */
 void step_word(struct draft *line, const struct word *word);
 
-/* End the draft's line, and keep it as the step's command. ERR_MEMORY, told. */
+/* Terminates s->line with a newline and stores it as the step's command. Returns
+ * ERR_MEMORY, with a message in c->error, if allocation fails. */
 enum err step_line(struct compiler *c, struct step_draft *s);
 
 #endif

@@ -16,7 +16,8 @@ bool fixed_is_line(const char *name)
     return false;
 }
 
-/* NULL: there is none. ERR_EXISTS: there are two. */
+/* Sets *found to the script's line for the option `name`, or to NULL if there is none.
+ * Returns ERR_EXISTS if the option is set twice. */
 static enum err find_line(struct compiler *c, const struct conf_script *source,
                           const char *name, const struct conf_line **found)
 {
@@ -32,7 +33,8 @@ static enum err find_line(struct compiler *c, const struct conf_script *source,
     return ERR_OK;
 }
 
-/* Compile a count with this line alone, so that a mistake is told with the line's place. */
+/* Compiles a count step with only this option, so that an error is reported with the
+ * option's own line number. */
 static enum err check_line(struct compiler *c, const struct conf_line *line,
                            struct step_draft *draft)
 {
@@ -53,16 +55,17 @@ static enum err check_line(struct compiler *c, const struct conf_line *line,
     return err;
 }
 
-/* "count by=1 id=${arg.id} ...": what is not fixed comes from AGI(). */
-static enum err write_count(struct compiler *c, const struct conf_script *source,
-                            struct step_draft *draft, char text[CONF_LINE_MAX + 1])
+/* Builds the text of the count step, such as "count by=1 id=${arg.id} ...". Options that
+ * the script does not set are taken from the AGI() arguments. */
+static enum err build_count_step(struct compiler *c, const struct conf_script *source,
+                                 struct step_draft *draft, char text[CONF_LINE_MAX + 1])
 {
     int len = snprintf(text, CONF_LINE_MAX + 1, "count");
     enum err err = ERR_OK;
 
     for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++) {
         const char *name = verb_options[o].name;
-        const size_t room = CONF_LINE_MAX + 1 - (size_t)len;
+        const size_t capacity = CONF_LINE_MAX + 1 - (size_t)len;
         const struct conf_line *line;
 
         if (!verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o))
@@ -72,8 +75,8 @@ static enum err write_count(struct compiler *c, const struct conf_script *source
             err = check_line(c, line, draft);
         if (err != ERR_OK)
             break;
-        len += line != NULL ? snprintf(text + len, room, " %s=%s", name, line->value)
-                            : snprintf(text + len, room, " %s=${arg.%s}", name, name);
+        len += line != NULL ? snprintf(text + len, capacity, " %s=%s", name, line->value)
+                            : snprintf(text + len, capacity, " %s=${arg.%s}", name, name);
         if (len > CONF_LINE_MAX)
             err = compiler_refuse(c, ERR_TOO_LONG,
                                   "the lines of this count are too long together");
@@ -81,7 +84,7 @@ static enum err write_count(struct compiler *c, const struct conf_script *source
     return err;
 }
 
-static const struct conf_script *ready_count(const struct script_ready *ready)
+static const struct conf_script *find_builtin_count(const struct script_ready *ready)
 {
     for (size_t i = 0; i < ready->count; i++)
         if (strcmp(ready->script[i].name, "count") == 0)
@@ -89,18 +92,19 @@ static const struct conf_script *ready_count(const struct script_ready *ready)
     return NULL;
 }
 
-/* The steps of `count`, with this one for its count. */
-static enum err write_steps(struct compiler *c, const struct conf_script *source,
+/* Copies the steps of the built-in `count` script, replacing its count step with the text
+ * in `count`. */
+static enum err build_steps(struct compiler *c, const struct conf_script *source,
                             const char *count, struct conf_script *steps)
 {
-    const struct conf_script *like;
+    const struct conf_script *builtin;
     struct script_ready ready;
 
     if (script_ready(c->table, &ready) != ERR_OK)
         return compiler_no_memory(c);
-    like = ready_count(&ready);
-    assert(like != NULL);
-    *steps = *like;
+    builtin = find_builtin_count(&ready);
+    assert(builtin != NULL);
+    *steps = *builtin;
     for (size_t i = 0; i < steps->count; i++) {
         struct conf_line *line = &steps->lines[i];
 
@@ -117,27 +121,27 @@ static enum err write_steps(struct compiler *c, const struct conf_script *source
 enum err fixed_steps(struct compiler *c, const struct conf_script *source,
                      struct step_draft *draft, struct conf_script *steps)
 {
-    const struct conf_line *fixed = NULL;
+    const struct conf_line *first_option = NULL;
     char count[CONF_LINE_MAX + 1];
     bool has_steps = false, has_counter = false;
     enum err err;
 
     *steps = *source;
     for (size_t i = 0; i < source->count; i++) {
-        if (fixed == NULL && fixed_is_line(source->lines[i].name))
-            fixed = &source->lines[i];
+        if (first_option == NULL && fixed_is_line(source->lines[i].name))
+            first_option = &source->lines[i];
         has_steps |= strcmp(source->lines[i].name, "step") == 0;
         has_counter |= strcmp(source->lines[i].name, "counter") == 0;
     }
-    if (fixed == NULL && (has_steps || !has_counter))
+    if (first_option == NULL && (has_steps || !has_counter))
         return ERR_OK;
-    if (fixed != NULL)
-        c->line = fixed->line;
+    if (first_option != NULL)
+        c->line = first_option->line;
     if (has_steps)
         return compiler_refuse(
             c, ERR_MALFORMED,
             "%s = beside steps: write it into the step, as in step = count %s=%s",
-            fixed->name, fixed->name, fixed->value);
-    err = write_count(c, source, draft, count);
-    return err == ERR_OK ? write_steps(c, source, count, steps) : err;
+            first_option->name, first_option->name, first_option->value);
+    err = build_count_step(c, source, draft, count);
+    return err == ERR_OK ? build_steps(c, source, count, steps) : err;
 }

@@ -1,20 +1,25 @@
-/* common/script/declarative.h: a script of tally.conf that has no steps, but says what is counted and how:
+/* common/script/declarative.h: Declarative scripts, which have no steps and only state
+ * what to count and how:
  *     [script contest]
  *     counter = contest-%Y
  *     by = 1
  *     tag = ${callerid}
- * It counts and tells the dialplan, as the ready-made `count` does. But no argument of AGI() changes by, id, tag, wait, late,
- * once or vote where they stand there. */
+ * Such a script counts and reports the result to the dialplan, like the built-in `count`
+ * script. Options that it sets cannot be overridden by AGI() arguments. */
 #ifndef COMMON_SCRIPT_DECLARATIVE_H
 #define COMMON_SCRIPT_DECLARATIVE_H
 #include "common/script/step.h"
 
-/* True if it is a line of such a script: by, id, tag, wait or late. */
+/* Returns true if `name` is a count option that a declarative script can set, such as by,
+ * id or tag. */
 bool fixed_is_line(const char *name);
 
-/* The script's steps, as they would stand in tally.conf. *steps is the source itself if it says nothing of its count. The
- * table owns the lines. Errors, told: ERR_MALFORMED (also if there are steps), ERR_EXISTS (a line is there twice),
- * ERR_TOO_LONG, ERR_RANGE, ERR_MEMORY */
+/* Expands a declarative script into the equivalent script with steps. If `source` is not
+ * declarative, *steps is a shallow copy of it. Generated lines belong to c->table.
+ * Errors, with a message in c->error:
+ *         ERR_MALFORMED  an invalid option, or options mixed with steps
+ *         ERR_EXISTS     an option is set twice
+ *         ERR_TOO_LONG, ERR_RANGE, ERR_MEMORY */
 enum err fixed_steps(struct compiler *c, const struct conf_script *source,
                      struct step_draft *draft, struct conf_script *steps);
 

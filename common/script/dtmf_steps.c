@@ -7,7 +7,8 @@
 #include "common/script/rules.h"
 #include "common/script/variable.h"
 
-/* into=NAME and digits=KEYS, for what asks for keys. */
+/* Compiles into=NAME, the variable that receives up to `max` keys, and digits=KEYS, the
+ * keys to accept. */
 static enum err compile_keys(struct compiler *c, struct step_draft *s, unsigned max)
 {
     struct script_slot slot = {.kind = SCRIPT_SLOT_INTO, .max = (uint16_t)max};
@@ -36,7 +37,7 @@ static enum err compile_keys(struct compiler *c, struct step_draft *s, unsigned 
     return variable_slot(c, &slot, &s->step->into);
 }
 
-/* tries=N: how often the caller is asked until he presses a key that counts. */
+/* Compiles tries=N, the maximum number of times to prompt the caller for a valid key. */
 static enum err compile_tries(struct compiler *c, struct step_draft *s)
 {
     int64_t tries = 1;
@@ -48,14 +49,14 @@ static enum err compile_tries(struct compiler *c, struct step_draft *s)
     return err;
 }
 
-static enum err compile_key_time(struct compiler *c, struct step_draft *s, size_t place,
-                                 unsigned standard)
+static enum err compile_timeout(struct compiler *c, struct step_draft *s, size_t position,
+                                unsigned default_ms)
 {
     enum err err = ERR_OK;
 
-    s->step->ms = standard;
-    if (s->place[place] != NULL)
-        err = rule_duration(c, s->place[place], &s->step->ms);
+    s->step->ms = default_ms;
+    if (s->place[position] != NULL)
+        err = rule_duration(c, s->place[position], &s->step->ms);
     if (err == ERR_OK && (s->step->ms == 0 || s->step->ms > SCRIPT_KEY_MS_MAX))
         err = compiler_refuse(c, ERR_RANGE,
                               "the time to wait for a key: expected 1ms to 1h");
@@ -66,7 +67,7 @@ enum err keys_get_data(struct compiler *c, struct step_draft *s)
 {
     int64_t max = 16;
     char text[32];
-    enum err err = compile_key_time(c, s, 1, 5000);
+    enum err err = compile_timeout(c, s, 1, 5000);
 
     c->sound = true;
     if (err == ERR_OK && s->places > 2)
@@ -88,7 +89,7 @@ enum err keys_get_data(struct compiler *c, struct step_draft *s)
 enum err keys_wait_for_digit(struct compiler *c, struct step_draft *s)
 {
     char text[32];
-    enum err err = compile_key_time(c, s, 0, 5000);
+    enum err err = compile_timeout(c, s, 0, 5000);
 
     if (err == ERR_OK)
         err = compile_keys(c, s, 1);

@@ -6,7 +6,7 @@
 #include "common/script/rules.h"
 #include "common/script/variable.h"
 
-static enum err name_counter(struct compiler *c, struct step_draft *s)
+static enum err compile_counter_name(struct compiler *c, struct step_draft *s)
 {
     static const struct script_piece counter = {.from = SCRIPT_COUNTER};
 
@@ -20,14 +20,15 @@ static enum err name_counter(struct compiler *c, struct step_draft *s)
 static enum err refuse_option(struct compiler *c, enum verb_option option,
                               const struct draft *word, const char *expected)
 {
-    const struct voter_text given = {.at = word->bytes, .len = word->len};
+    const struct voter_text value = {.at = word->bytes, .len = word->len};
     char error[VERB_ERROR_SIZE];
 
-    verb_refuse(IN_CALL, option, &given, expected, error);
+    verb_refuse(IN_CALL, option, &value, expected, error);
     return compiler_refuse(c, ERR_MALFORMED, "%s", error);
 }
 
-/* Without a variable in once=, all callers would be one; and without once=, a vote would count every call. */
+/* Rejects a constant once=, which would treat all callers as one voter, and vote= without
+ * once=, which would count every call. */
 static enum err check_vote(struct compiler *c, const struct word *once,
                            const struct word *vote)
 {
@@ -44,7 +45,8 @@ static enum err check_vote(struct compiler *c, const struct word *once,
                            (int)len, text);
 }
 
-/* What is written out must make sense. Of a vote's name, that is also so beside a variable. */
+/* Validates a constant option value at compile time. Values with variables are skipped,
+ * except that the literal parts of a vote's name are still checked. */
 static enum err check_option(struct compiler *c, enum verb_option option,
                              const struct word *word)
 {
@@ -58,13 +60,13 @@ static enum err check_option(struct compiler *c, enum verb_option option,
     return expected == NULL ? ERR_OK : refuse_option(c, option, &word->draft, expected);
 }
 
-static enum err read_options(struct compiler *c, struct step_draft *s)
+static enum err check_options(struct compiler *c, struct step_draft *s)
 {
     enum err err = ERR_OK;
     const char *text;
     size_t len;
 
-    /* What is written as agi_NAME becomes that variable. */
+    /* Turn constant values of the form agi_NAME into references to that AGI variable. */
     for (enum verb_option o = 0; o < VERB_OPTIONS && err == ERR_OK; o++)
         if (s->option[o] != NULL && word_fixed(s->option[o], &text, &len))
             err = variable_sent(c, verb_options[o].name, &s->option[o]->draft);
@@ -74,7 +76,7 @@ static enum err read_options(struct compiler *c, struct step_draft *s)
     return err;
 }
 
-static enum err keep_options(struct compiler *c, struct step_draft *s)
+static enum err store_options(struct compiler *c, struct step_draft *s)
 {
     enum err err = ERR_OK;
 
@@ -86,28 +88,30 @@ static enum err keep_options(struct compiler *c, struct step_draft *s)
 
 enum err ask_get(struct compiler *c, struct step_draft *s)
 {
-    enum err err = name_counter(c, s);
+    enum err err = compile_counter_name(c, s);
 
     if (err == ERR_OK)
-        err = read_options(c, s);
-    return err == ERR_OK ? keep_options(c, s) : err;
+        err = check_options(c, s);
+    return err == ERR_OK ? store_options(c, s) : err;
 }
 
 enum err ask_count(struct compiler *c, struct step_draft *s)
 {
-    enum err err = name_counter(c, s);
+    enum err err = compile_counter_name(c, s);
 
     if (err == ERR_OK)
-        err = read_options(c, s);
+        err = check_options(c, s);
     if (err == ERR_OK)
         err = check_vote(c, s->option[OPTION_ONCE], s->option[OPTION_VOTE]);
-    return err == ERR_OK ? keep_options(c, s) : err;
+    return err == ERR_OK ? store_options(c, s) : err;
 }
 
-/* ---- notes and places ---- */
+/* ---- Notes and limits ---- */
 
-/* Take NAME=VALUE apart, at the first "=" that is written out. False: there is none. */
-static bool split_note(const struct draft *word, struct draft *name, struct draft *value)
+/* Splits NAME=VALUE at the first literal "=", ignoring any that a variable may expand to.
+ * Returns false if there is none. */
+static bool split_assignment(const struct draft *word, struct draft *name,
+                             struct draft *value)
 {
     struct draft *to = name;
 
@@ -136,9 +140,10 @@ static bool split_note(const struct draft *word, struct draft *name, struct draf
     return to == value;
 }
 
-/* The name, and ${note.NAME} for the steps behind this one. */
-static enum err keep_note(struct compiler *c, const struct verb_row *verb,
-                          const struct word *word, struct script_text *out)
+/* Validates and stores the name of a note or limit. For a note with a constant name, also
+ * defines ${note.NAME} for later steps. */
+static enum err store_name(struct compiler *c, const struct verb_row *verb,
+                           const struct word *word, struct script_text *out)
 {
     struct script_slot slot = {.kind = SCRIPT_SLOT_NOTE, .max = TEXT_MAX_BYTES};
     char name[NAME_MAX_BYTES + 1];
@@ -161,7 +166,7 @@ static enum err keep_note(struct compiler *c, const struct verb_row *verb,
     return variable_slot(c, &slot, &index);
 }
 
-static enum err keep_value(struct compiler *c, struct step_draft *s, struct word *value)
+static enum err store_value(struct compiler *c, struct step_draft *s, struct word *value)
 {
     enum err err = ERR_OK;
     const char *text;
@@ -180,35 +185,36 @@ static enum err keep_value(struct compiler *c, struct step_draft *s, struct word
     return err == ERR_OK ? draft_keep(c, &value->draft, &s->step->text) : err;
 }
 
-/* Makes two words of the one behind `remember`. */
+/* Splits the NAME=VALUE operand of `remember` or `limit`. The name stays as the operand,
+ * and the value is stored in the step. */
 static enum err compile_value(struct compiler *c, struct step_draft *s)
 {
-    struct word *both = s->place[0], *value = &s->words.word[s->words.count];
+    struct word *operand = s->place[0], *value = &s->words.word[s->words.count];
     struct draft *name = &s->line;
 
-    if (both == NULL)
+    if (operand == NULL)
         return ERR_OK;
-    if (!split_note(&both->draft, name, &value->draft))
+    if (!split_assignment(&operand->draft, name, &value->draft))
         return compiler_refuse(c, ERR_MALFORMED, "expected NAME=VALUE, such as %s",
                                verb_rows[s->step->asks].example);
-    both->draft = *name;
+    operand->draft = *name;
     s->line.count = s->line.len = 0;
-    return keep_value(c, s, value);
+    return store_value(c, s, value);
 }
 
 enum err ask_notes(struct compiler *c, struct step_draft *s)
 {
     struct script_text *note =
         script_keep(c->table, (s->places + 1) * sizeof *s->step->note);
-    enum err err = note != NULL ? read_options(c, s) : compiler_no_memory(c);
+    enum err err = note != NULL ? check_options(c, s) : compiler_no_memory(c);
 
     if (err == ERR_OK && verb_rows[s->step->asks].has_value)
         err = compile_value(c, s);
     for (size_t i = 0; i < s->places && err == ERR_OK; i++)
-        err = keep_note(c, &verb_rows[s->step->asks], s->place[i], &note[i]);
+        err = store_name(c, &verb_rows[s->step->asks], s->place[i], &note[i]);
     if (err != ERR_OK)
         return err;
     s->step->note = note;
     s->step->notes = s->places;
-    return keep_options(c, s);
+    return store_options(c, s);
 }

@@ -1,12 +1,14 @@
-/* common/script/request_steps.h: the steps that ask the state process. Their options are those of common/request/verb.h. */
+/* common/script/request_steps.h: Compiles the script steps that send a request to the
+ * state process. Their options are defined in common/request/verb.h. */
 #ifndef COMMON_SCRIPT_REQUEST_STEPS_H
 #define COMMON_SCRIPT_REQUEST_STEPS_H
 #include "common/script/step.h"
 
-/* Errors of all, told: those of step_compile(). */
+/* Compile a count or get step. All functions in this header report errors as
+ * step_compile() does. */
 enum err ask_count(struct compiler *c, struct step_draft *s);
 enum err ask_get(struct compiler *c, struct step_draft *s);
-/* recall, remember and forget. */
+/* Compiles a step on notes (recall, remember, forget) or on limits (limit, free). */
 enum err ask_notes(struct compiler *c, struct step_draft *s);
 
 #endif

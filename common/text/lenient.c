@@ -8,12 +8,13 @@ const char lenient_not_utf8[] =
 
 /* ---- Characters ---- */
 
-/* Returns the length in bytes of the character at text, and 0 if these bytes are no UTF-8. */
-static size_t decode(const char *text, uint32_t *c)
+/* Decodes the UTF-8 character at `text` into *c. Returns its length in bytes, or 0 if the
+ * sequence is invalid. */
+static size_t decode_utf8(const char *text, uint32_t *c)
 {
     static const struct {
         uint8_t mask, lead;
-        uint32_t least;
+        uint32_t min;
     } forms[] = {
         {0x80, 0x00, 0}, {0xe0, 0xc0, 0x80}, {0xf0, 0xe0, 0x800}, {0xf8, 0xf0, 0x10000}};
     const uint8_t *byte = (const uint8_t *)text;
@@ -29,64 +30,67 @@ static size_t decode(const char *text, uint32_t *c)
             return 0;
         *c = *c << 6 | (byte[i] & 0x3f);
     }
-    if (*c < forms[len].least || *c > 0x10ffff || (*c >= 0xd800 && *c <= 0xdfff))
+    if (*c < forms[len].min || *c > 0x10ffff || (*c >= 0xd800 && *c <= 0xdfff))
         return 0;
     return len + 1;
 }
 
-enum look { LOOK_VISIBLE, LOOK_BLANK, LOOK_NOTHING };
+enum char_class { CHAR_VISIBLE, CHAR_SPACE, CHAR_ZERO_WIDTH };
 
-static enum look look_of(uint32_t c)
+static enum char_class classify(uint32_t c)
 {
     static const struct {
         uint32_t first, last;
-        enum look look;
-    } hidden[] = {
-        {'\t', '\t', LOOK_BLANK},       {' ', ' ', LOOK_BLANK},
-        {0x85, 0x85, LOOK_BLANK},       {0xa0, 0xa0, LOOK_BLANK}, /* non-breaking */
-        {0xad, 0xad, LOOK_NOTHING},     {0x1680, 0x1680, LOOK_BLANK},
-        {0x2000, 0x200a, LOOK_BLANK},   {0x200b, 0x200b, LOOK_NOTHING},
-        {0x200e, 0x200f, LOOK_NOTHING}, {0x2028, 0x2029, LOOK_BLANK},
-        {0x202a, 0x202e, LOOK_NOTHING}, {0x202f, 0x202f, LOOK_BLANK},
-        {0x205f, 0x205f, LOOK_BLANK},   {0x2060, 0x2060, LOOK_NOTHING},
-        {0x2066, 0x2069, LOOK_NOTHING}, {0x3000, 0x3000, LOOK_BLANK},
-        {0xfeff, 0xfeff, LOOK_NOTHING}, /* byte order mark */
+        enum char_class cls;
+    } invisible[] = {
+        {'\t', '\t', CHAR_SPACE},          {' ', ' ', CHAR_SPACE},
+        {0x85, 0x85, CHAR_SPACE},          {0xa0, 0xa0, CHAR_SPACE}, /* no-break space */
+        {0xad, 0xad, CHAR_ZERO_WIDTH},     {0x1680, 0x1680, CHAR_SPACE},
+        {0x2000, 0x200a, CHAR_SPACE},      {0x200b, 0x200b, CHAR_ZERO_WIDTH},
+        {0x200e, 0x200f, CHAR_ZERO_WIDTH}, {0x2028, 0x2029, CHAR_SPACE},
+        {0x202a, 0x202e, CHAR_ZERO_WIDTH}, {0x202f, 0x202f, CHAR_SPACE},
+        {0x205f, 0x205f, CHAR_SPACE},      {0x2060, 0x2060, CHAR_ZERO_WIDTH},
+        {0x2066, 0x2069, CHAR_ZERO_WIDTH}, {0x3000, 0x3000, CHAR_SPACE},
+        {0xfeff, 0xfeff, CHAR_ZERO_WIDTH}, /* byte order mark */
     };
 
-    for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
-        if (c >= hidden[i].first && c <= hidden[i].last)
-            return hidden[i].look;
-    return LOOK_VISIBLE;
+    for (size_t i = 0; i < sizeof invisible / sizeof *invisible; i++)
+        if (c >= invisible[i].first && c <= invisible[i].last)
+            return invisible[i].cls;
+    return CHAR_VISIBLE;
 }
 
-/* How the character at text looks, and its length in bytes. A byte that is no UTF-8 is a character by itself. */
-static enum look look_at(const char *text, size_t *len)
+/* Classifies the character at `text` and sets *len to its length in bytes. A byte that is
+ * not valid UTF-8 counts as one visible character. */
+static enum char_class classify_at(const char *text, size_t *len)
 {
     uint32_t c;
 
-    *len = decode(text, &c);
+    *len = decode_utf8(text, &c);
     if (*len > 0)
-        return look_of(c);
+        return classify(c);
     *len = 1;
-    return LOOK_VISIBLE;
+    return CHAR_VISIBLE;
 }
 
 enum quote { QUOTE_NONE, QUOTE_SINGLE, QUOTE_DOUBLE };
 
-/* Which kind of quote stands at text, opening or closing, and its length in bytes. */
+/* Returns the kind of quote, opening or closing, at `text`, or QUOTE_NONE. Sets *len to
+ * the character's length in bytes. */
 static enum quote quote_at(const char *text, size_t *len)
 {
-    static const uint32_t single[] = {'\'', '`', 0xb4, 0x2018, 0x2019, 0x201a, 0x201b};
-    static const uint32_t twofold[] = {'"',    0xab,   0xbb,   0x201c,
-                                       0x201d, 0x201e, 0x201f, 0x2033};
+    static const uint32_t single_quotes[] = {'\'',   '`',    0xb4,  0x2018,
+                                             0x2019, 0x201a, 0x201b};
+    static const uint32_t double_quotes[] = {'"',    0xab,   0xbb,   0x201c,
+                                             0x201d, 0x201e, 0x201f, 0x2033};
     uint32_t c;
 
-    *len = decode(text, &c);
-    for (size_t i = 0; *len > 0 && i < sizeof single / sizeof *single; i++)
-        if (c == single[i])
+    *len = decode_utf8(text, &c);
+    for (size_t i = 0; *len > 0 && i < sizeof single_quotes / sizeof *single_quotes; i++)
+        if (c == single_quotes[i])
             return QUOTE_SINGLE;
-    for (size_t i = 0; *len > 0 && i < sizeof twofold / sizeof *twofold; i++)
-        if (c == twofold[i])
+    for (size_t i = 0; *len > 0 && i < sizeof double_quotes / sizeof *double_quotes; i++)
+        if (c == double_quotes[i])
             return QUOTE_DOUBLE;
     return QUOTE_NONE;
 }
@@ -104,7 +108,7 @@ bool lenient_is_utf8(const char *text)
     size_t len;
 
     for (; *text != '\0'; text += len) {
-        len = decode(text, &c);
+        len = decode_utf8(text, &c);
         if (len == 0)
             return false;
     }
@@ -115,25 +119,26 @@ const char *lenient_skip_blanks(const char *text)
 {
     size_t len;
 
-    while (look_at(text, &len) != LOOK_VISIBLE)
+    while (classify_at(text, &len) != CHAR_VISIBLE)
         text += len;
     return text;
 }
 
 /* ---- Names and values of settings ---- */
 
-/* Copies a text as it looks, without blanks around it. */
-static void copy_seen(const char *from, const char *end, char *to)
+/* Copies [from, end), dropping zero-width characters, converting Unicode spaces to ASCII
+ * and trimming both ends. */
+static void copy_normalized(const char *from, const char *end, char *to)
 {
     char *begin = to;
     size_t len;
 
     for (from = lenient_skip_blanks(from); from < end; from += len) {
-        enum look look = look_at(from, &len);
+        enum char_class cls = classify_at(from, &len);
 
-        if (look == LOOK_BLANK) {
+        if (cls == CHAR_SPACE) {
             *to++ = *from == '\t' ? '\t' : ' ';
-        } else if (look == LOOK_VISIBLE) {
+        } else if (cls == CHAR_VISIBLE) {
             memcpy(to, from, len);
             to += len;
         }
@@ -147,12 +152,12 @@ void lenient_name(const char *from, size_t len, char *to)
 {
     char *out = to;
 
-    copy_seen(from, from + len, to);
+    copy_normalized(from, from + len, to);
     for (const char *c = to; *c != '\0'; c++) {
-        bool blank = *c == ' ' || *c == '\t';
+        bool is_space = *c == ' ' || *c == '\t';
 
-        if (!blank || (c[1] != ' ' && c[1] != '\t'))
-            *out++ = (char)(blank ? ' ' : *c);
+        if (!is_space || (c[1] != ' ' && c[1] != '\t'))
+            *out++ = (char)(is_space ? ' ' : *c);
     }
     *out = '\0';
 }
@@ -164,93 +169,98 @@ void lenient_lower(const char *from, char *to)
     } while (*from++ != '\0');
 }
 
-/* What begins a comment, where settings, texts and parts of them stand. */
-static const char setting_marks[] = "#;", text_marks[] = ";", no_marks[] = "";
+/* The characters that start a comment in a setting's value, in a display text, and in a
+ * fragment that cannot have a comment. */
+static const char setting_comment_chars[] = "#;", text_comment_chars[] = ";",
+                  no_comment_chars[] = "";
 
-static bool begins_comment(char c, const char *marks)
+static bool begins_comment(char c, const char *comment_chars)
 {
-    return c != '\0' && strchr(marks, c) != NULL;
+    return c != '\0' && strchr(comment_chars, c) != NULL;
 }
 
-/* Returns the next quote of this kind, or the text's end. */
+/* Returns the next quote of the given kind, or the terminating NUL if there is none. */
 static const char *find_quote(const char *from, enum quote quote)
 {
     size_t len;
 
     while (*from != '\0' && quote_at(from, &len) != quote) {
-        look_at(from, &len);
+        classify_at(from, &len);
         from += len;
     }
     return from;
 }
 
-/* Returns where the text ends that the quote at `from` encloses, and NULL if more stands behind it than a comment. Any quote
- * of the same kind closes it if the same one does not come. */
-static const char *quoted_end(const char *from, const char *marks)
+/* Returns the quote that closes the one at `from`. Returns NULL if there is none, or if
+ * anything but a comment follows it. An identical ASCII quote is preferred; failing that,
+ * any quote of the same kind (single or double) matches. */
+static const char *quoted_end(const char *from, const char *comment_chars)
 {
     size_t len;
     enum quote quote = quote_at(from, &len);
-    const char *end = len == 1 ? strchr(from + 1, *from) : NULL, *behind;
+    const char *end = len == 1 ? strchr(from + 1, *from) : NULL, *rest;
 
     if (end == NULL)
         end = find_quote(from + len, quote);
     if (*end == '\0')
         return NULL;
     quote_at(end, &len);
-    behind = lenient_skip_blanks(end + len);
-    return *behind == '\0' || begins_comment(*behind, marks) ? end : NULL;
+    rest = lenient_skip_blanks(end + len);
+    return *rest == '\0' || begins_comment(*rest, comment_chars) ? end : NULL;
 }
 
-static const char *find_comment(const char *text, const char *marks)
+static const char *find_comment(const char *text, const char *comment_chars)
 {
-    bool blank = true;
+    bool after_space = true;
     size_t len;
 
-    for (; *text != '\0' && !(blank && begins_comment(*text, marks)); text += len) {
-        enum look look = look_at(text, &len);
+    for (; *text != '\0' && !(after_space && begins_comment(*text, comment_chars));
+         text += len) {
+        enum char_class cls = classify_at(text, &len);
 
-        if (look != LOOK_NOTHING)
-            blank = look == LOOK_BLANK;
+        if (cls != CHAR_ZERO_WIDTH)
+            after_space = cls == CHAR_SPACE;
     }
     return text;
 }
 
-static void copy_value(const char *from, char *to, const char *marks)
+static void copy_value(const char *from, char *to, const char *comment_chars)
 {
     const char *end = NULL;
     size_t len;
 
     from = lenient_skip_blanks(from);
     if (quote_at(from, &len) != QUOTE_NONE)
-        end = quoted_end(from, marks);
+        end = quoted_end(from, comment_chars);
     if (end != NULL)
-        copy_seen(from + len, end, to);
+        copy_normalized(from + len, end, to);
     else
-        copy_seen(from, find_comment(from, marks), to);
+        copy_normalized(from, find_comment(from, comment_chars), to);
 }
 
 void lenient_value(const char *from, char *to)
 {
-    copy_value(from, to, setting_marks);
+    copy_value(from, to, setting_comment_chars);
 }
 
 void lenient_text(const char *from, char *to)
 {
-    copy_value(from, to, text_marks);
+    copy_value(from, to, text_comment_chars);
 }
 
 void lenient_unquote(const char *from, char *to)
 {
-    copy_value(from, to, no_marks);
+    copy_value(from, to, no_comment_chars);
 }
 
 void lenient_literal(const char *from, char *to)
 {
     char *begin = to;
 
-    for (bool blank = false; *from != '\0' && !(blank && *from == ';'); from++) {
-        blank = *from == ' ' || *from == '\t';
-        if (!blank || to > begin)
+    for (bool after_space = false; *from != '\0' && !(after_space && *from == ';');
+         from++) {
+        after_space = *from == ' ' || *from == '\t';
+        if (!after_space || to > begin)
             *to++ = *from;
     }
     while (to > begin && (to[-1] == ' ' || to[-1] == '\t'))
@@ -258,27 +268,28 @@ void lenient_literal(const char *from, char *to)
     *to = '\0';
 }
 
-/* ---- Lines of scripts ---- */
+/* ---- Script lines ---- */
 
-static bool word_ends(const char *text)
+static bool at_word_end(const char *text)
 {
     size_t len;
-    enum look look = look_at(text, &len);
+    enum char_class cls = classify_at(text, &len);
 
-    while (look == LOOK_NOTHING) {
+    while (cls == CHAR_ZERO_WIDTH) {
         text += len;
-        look = look_at(text, &len);
+        cls = classify_at(text, &len);
     }
-    return *text == '\0' || look == LOOK_BLANK;
+    return *text == '\0' || cls == CHAR_SPACE;
 }
 
-/* Returns the quote that closes the word, or NULL: the next one, if it stands at the word's end. `from` is behind a plain
- * quote, which a plain one closes wherever it stands, or behind a typographic one. */
-static const char *closing_quote(const char *from, bool plain)
+/* Returns the closing quote of the quoted text that starts at `from`, or NULL. If the
+ * opening quote was ASCII (`ascii`), the next unescaped ASCII quote closes it. Failing
+ * that, the next double quote of any style does, provided that it ends a word. */
+static const char *closing_quote(const char *from, bool ascii)
 {
     size_t len;
 
-    for (const char *c = from; plain && *c != '\0';
+    for (const char *c = from; ascii && *c != '\0';
          c += *c == '\\' && c[1] != '\0' ? 2 : 1)
         if (*c == '"')
             return c;
@@ -286,23 +297,23 @@ static const char *closing_quote(const char *from, bool plain)
     if (*from == '\0')
         return NULL;
     quote_at(from, &len);
-    return word_ends(from + len) ? from : NULL;
+    return at_word_end(from + len) ? from : NULL;
 }
 
-/* If a quoted text begins at `from`, copies it with plain quotes around it. Returns what follows, or `from` if there is
- * none. */
-static const char *copy_quoted(const char *from, bool word_begins, char **to)
+/* If a quoted text starts at `from`, copies it to *to with ASCII quotes and returns the
+ * position after it. Otherwise returns `from`. */
+static const char *copy_quoted(const char *from, bool at_word_start, char **to)
 {
-    bool plain = *from == '"';
+    bool ascii = *from == '"';
     const char *end;
     size_t len;
 
-    if (!plain && (!word_begins || quote_at(from, &len) != QUOTE_DOUBLE))
+    if (!ascii && (!at_word_start || quote_at(from, &len) != QUOTE_DOUBLE))
         return from;
-    end = closing_quote(from + (plain ? 1 : len), plain);
-    if (end == NULL && !plain)
+    end = closing_quote(from + (ascii ? 1 : len), ascii);
+    if (end == NULL && !ascii)
         return from;
-    from += plain ? 1 : len;
+    from += ascii ? 1 : len;
     len = end != NULL ? (size_t)(end - from) : strlen(from);
     *(*to)++ = '"';
     memcpy(*to, from, len);
@@ -314,19 +325,20 @@ static const char *copy_quoted(const char *from, bool word_begins, char **to)
     return end + len;
 }
 
-/* Copies one character outside quotes; a backslash protects the next one. Returns what follows. */
-static const char *copy_plain(const char *from, char **to, bool *blank)
+/* Copies one unquoted character, or a backslash and the byte that it escapes, to *to.
+ * Returns the position after it. */
+static const char *copy_unquoted(const char *from, char **to, bool *after_space)
 {
     size_t len;
-    enum look look = look_at(from, &len);
+    enum char_class cls = classify_at(from, &len);
 
     if (*from == '\\' && from[1] != '\0')
         len = 2;
-    if (look != LOOK_NOTHING)
-        *blank = look == LOOK_BLANK;
-    if (look == LOOK_BLANK) {
+    if (cls != CHAR_ZERO_WIDTH)
+        *after_space = cls == CHAR_SPACE;
+    if (cls == CHAR_SPACE) {
         *(*to)++ = *from == '\t' ? '\t' : ' ';
-    } else if (look == LOOK_VISIBLE) {
+    } else if (cls == CHAR_VISIBLE) {
         memcpy(*to, from, len);
         *to += len;
     }
@@ -336,17 +348,17 @@ static const char *copy_plain(const char *from, char **to, bool *blank)
 void lenient_script(const char *from, char *to)
 {
     const char *begin = to;
-    bool blank = true;
+    bool after_space = true;
 
     from = lenient_skip_blanks(from);
-    while (*from != '\0' && !(blank && *from == ';')) {
-        const char *behind = copy_quoted(from, blank || to[-1] == '=', &to);
+    while (*from != '\0' && !(after_space && *from == ';')) {
+        const char *rest = copy_quoted(from, after_space || to[-1] == '=', &to);
 
-        if (behind != from)
-            blank = false;
+        if (rest != from)
+            after_space = false;
         else
-            behind = copy_plain(from, &to, &blank);
-        from = behind;
+            rest = copy_unquoted(from, &to, &after_space);
+        from = rest;
     }
     while (to > begin && (to[-1] == ' ' || to[-1] == '\t'))
         to--;
@@ -355,12 +367,12 @@ void lenient_script(const char *from, char *to)
 
 /* ---- Paths ---- */
 
-static bool names_variable(const char *path)
+static bool has_variable(const char *path)
 {
-    const char *sign = strchr(path, '$');
+    const char *dollar = strchr(path, '$');
 
-    for (; sign != NULL; sign = strchr(sign + 1, '$')) {
-        char next = sign[1];
+    for (; dollar != NULL; dollar = strchr(dollar + 1, '$')) {
+        char next = dollar[1];
 
         if ((next >= 'a' && next <= 'z') || (next >= 'A' && next <= 'Z') || next == '_' ||
             next == '{' || next == '(')
@@ -377,7 +389,7 @@ const char *lenient_path_fault(const char *path)
         return lenient_not_utf8;
     if (path[0] == '~')
         return "~ stands for no folder here: write the path in full";
-    if (names_variable(path))
+    if (has_variable(path))
         return "variables are not replaced here: write the path in full";
     if (strstr(path, "://") != NULL)
         return "this is a URL: expected a path such as /var/lib/tally";

@@ -1,45 +1,54 @@
-/* common/text/lenient.h: tally.conf as people type, paste and save it, read as they mean it. No I/O.
- * Nobody sees the difference between a blank and a non-breaking space, so both are blanks here; a character without
- * width, such as a byte order mark in the middle of a file, counts as nothing. Web pages and word processors also
- * replace plain quotes by typographic ones.
- * Texts end with a NUL byte. `to` needs room for as many bytes as `from` has, and the NUL. */
+/* common/text/lenient.h: Tolerant lexing of tally.conf, whose text is often pasted from
+ * web pages and word processors. No I/O.
+ * Unicode spaces such as the non-breaking space count as whitespace. Zero-width
+ * characters, such as a byte order mark in the middle of a file, are ignored. Typographic
+ * quotes are accepted in place of ASCII quotes.
+ * Strings are NUL-terminated. The output buffer `to` must be at least as large as the
+ * input `from`, including the NUL. */
 #ifndef COMMON_TEXT_LENIENT_H
 #define COMMON_TEXT_LENIENT_H
 #include <stdbool.h>
 #include <stddef.h>
 
-/* True if a file with this content is UTF-16, as some programs of Windows save it. */
+/* Returns true if the first two bytes suggest UTF-16, which some Windows editors
+ * write. */
 bool lenient_is_utf16(const char *text, size_t len);
 
 bool lenient_is_utf8(const char *text);
-/* What to tell people if it is not. */
+/* Error message for a line that is not valid UTF-8. */
 extern const char lenient_not_utf8[];
 
-/* Returns the first character of text that is no blank. */
+/* Skips whitespace and zero-width characters. Returns a pointer to the first visible
+ * character, or to the terminating NUL. */
 const char *lenient_skip_blanks(const char *text);
 
-/* The name of a setting or section, which is len bytes long: with one blank between words and none around them. */
+/* Copies a setting or section name of `len` bytes, trimming both ends and collapsing each
+ * run of whitespace to one space. */
 void lenient_name(const char *from, size_t len, char *to);
-/* The same text in small letters. */
+/* Copies a string, converting ASCII letters to lower case. */
 void lenient_lower(const char *from, char *to);
 
-/* The value of a setting, without quotes around it and without a comment. A comment begins with '#' or ';' behind a
- * blank, but not inside the quotes. */
+/* Copies a setting's value without its enclosing quotes or trailing comment. A comment
+ * starts at a '#' or ';' that begins a word outside the quotes. */
 void lenient_value(const char *from, char *to);
 
-/* The same for a text that people will read: '#' is part of it, because songs, colors and rooms are written with it. */
+/* Copies a display text without its enclosing quotes or trailing comment. Only ';' starts
+ * a comment, because '#' occurs in song titles, colors and room numbers. */
 void lenient_text(const char *from, char *to);
-/* A value, or a part of it, without quotes if they enclose all of it. */
+/* Copies a string, removing quotes that enclose all of it. Does not strip comments. */
 void lenient_unquote(const char *from, char *to);
 
-/* The value of a script's line: '#' is part of it, and so is a ';' inside quotes. Quotes stay, and become plain ones.
- * What they enclose stays as it is. */
+/* Copies the value of a script line up to its comment, which starts at an unquoted ';'
+ * that begins a word ('#' is ordinary text). Quotes are kept and converted to ASCII; the
+ * quoted text is copied unchanged. */
 void lenient_script(const char *from, char *to);
 
-/* The value byte for byte, up to a ';' behind a blank: a path that exists may be written so. */
+/* Copies a value verbatim, apart from trimming it and dropping a " ;" comment. This
+ * allows an existing path with unusual characters to be used exactly as written. */
 void lenient_literal(const char *from, char *to);
 
-/* Returns why this path was probably not meant as it stands, or NULL. */
+/* Returns a static error message if `path` looks like a user error, such as "~/x",
+ * "$HOME/x" or a URL. Otherwise returns NULL. */
 const char *lenient_path_fault(const char *path);
 
 #endif

@@ -5,19 +5,24 @@
 #include <string.h>
 
 enum {
-    DIGITS_MAX = PHONE_SIZE + 4, /* of a number with a prefix before it */
-    DIGITS_MIN =
-        7, /* Fewer are a phone of the house, unless the country has so short numbers. */
-    ZEROS_MIN = 6, /* behind a country's code: fewer may be a phone of the house */
+    DIGITS_MAX = PHONE_SIZE + 4, /* max. digits, including a dialing prefix */
+    /* A number with fewer digits is an internal extension, unless the country's national
+     * numbers are that short. */
+    DIGITS_MIN = 7,
+    /* Zeros needed after a country code to indicate a withheld number. With fewer, it may
+     * be an internal extension. */
+    ZEROS_MIN = 6,
 };
 
-/* How numbers are written inside of a country. Source: the metadata of Google's libphonenumber; where it lists numbers of
- * many lengths, the length that nearly all phones have. */
+/* National numbering plans, sorted by country calling code. Source: the metadata of
+ * Google's libphonenumber. Where that lists many lengths, this table has the length that
+ * nearly all numbers use. */
 static const struct country {
     uint16_t code;
-    char prefix[3]; /* before a national number: "0" in "030 1234567"; "": none */
-    /* Digits of a number without any prefix. 0: their number varies too much to know a national number by it. */
-    uint8_t least, most;
+    char trunk_prefix[3]; /* trunk prefix, such as "0" in "030 1234567"; "" if none */
+    /* Length range of a national number without prefixes. 0 if lengths vary too much to
+     * recognize a national number by its length. */
+    uint8_t min_len, max_len;
 } countries[] = {
     {1, "1", 10, 10},  {7, "8", 10, 10},   {20, "0", 0, 0},   {27, "0", 9, 9},
     {30, "", 10, 10},  {31, "0", 9, 9},    {32, "0", 8, 9},   {33, "0", 9, 9},
@@ -73,22 +78,24 @@ static const struct country {
     {996, "0", 9, 9},  {998, "", 9, 9},
 };
 
-/* What people dial before a country's code. Everywhere else it is 00, which is also read in these. */
+/* International call prefixes of the countries that do not use 00. 00 is accepted in
+ * these countries as well. */
 static const struct {
     uint16_t code;
     char prefix[5];
-} abroad[] = {{1, "011"},   {7, "810"},   {53, "119"},  {61, "0011"},
-              {66, "001"},  {81, "010"},  {234, "009"}, {254, "000"},
-              {375, "810"}, {976, "001"}, {992, "810"}, {993, "810"}};
+} exit_codes[] = {{1, "011"},   {7, "810"},   {53, "119"},  {61, "0011"},
+                  {66, "001"},  {81, "010"},  {234, "009"}, {254, "000"},
+                  {375, "810"}, {976, "001"}, {992, "810"}, {993, "810"}};
 
-/* A number that is taken apart. */
+/* A phone number being normalized. */
 struct digits {
-    char text[DIGITS_MAX + 1]; /* without what separates them */
+    char text[DIGITS_MAX + 1]; /* digits only, NUL-terminated */
     size_t len;
-    bool international; /* the first digits are a country's code */
+    bool international; /* the digits start with a country code */
 };
 
-/* NULL: no country has this code. */
+/* Returns the numbering plan for a country calling code, or NULL if the code is
+ * unknown. */
 static const struct country *find_country(unsigned code)
 {
     size_t from = 0, to = sizeof countries / sizeof *countries;
@@ -111,25 +118,28 @@ bool phone_country_exists(unsigned country)
     return find_country(country) != NULL;
 }
 
-static bool begins_with(const char *text, const char *with)
+static bool begins_with(const char *text, const char *prefix)
 {
-    return strncmp(text, with, strlen(with)) == 0;
+    return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
-/* ---- what separates digits ---- */
+/* ---- Separators and digits ---- */
 
-/* Bytes of the separator at text: a blank, a hyphen or a dash, a bracket, a slash or a dot. 0: it is none. */
-static size_t separator_at(const char *text, size_t len)
+/* Returns the length in bytes of the separator at `text` (whitespace, hyphen, dash,
+ * parenthesis, slash or dot), or 0 if there is none. */
+static size_t separator_len(const char *text, size_t len)
 {
+    /* U+2000-203F (dashes, thin and zero-width spaces), U+2212 (minus) */
     if (len >= 3 &&
         (memcmp(text, "\xe2\x80", 2) == 0 || memcmp(text, "\xe2\x88\x92", 3) == 0))
-        return 3; /* Typographic dashes, thin blanks and marks without width; and the minus. */
+        return 3;
     if (len >= 2 && memcmp(text, "\xc2\xa0", 2) == 0)
         return 2;
     return len > 0 && *text != '\0' && strchr(" \t\r\n-()/.", *text) != NULL;
 }
 
-/* Asterisk's ids look like "1766349112.17". No number with one dot is written like that, unless it begins with 0 or +. */
+/* Returns true for an Asterisk unique id, such as "1766349112.17". A phone number written
+ * with a single dot always starts with 0 or "+". */
 static bool is_asterisk_id(const char *text, size_t len)
 {
     size_t dots = 0;
@@ -142,24 +152,25 @@ static bool is_asterisk_id(const char *text, size_t len)
     return dots == 1 && *text != '0';
 }
 
-/* Take digits and what separates them. False if there is anything else, or too much. */
-static bool read_digits(const char *text, size_t len, struct digits *digits)
+/* Extracts the digits from `text`, skipping separators and a leading "+". Returns false
+ * if there are no digits, too many, or any other characters. */
+static bool extract_digits(const char *text, size_t len, struct digits *digits)
 {
     size_t at = 0, separator;
 
     *digits = (struct digits){.len = 0};
-    while ((separator = separator_at(text + at, len - at)) > 0)
+    while ((separator = separator_len(text + at, len - at)) > 0)
         at += separator;
     digits->international = at < len && text[at] == '+';
     at += digits->international;
     while (at < len) {
-        /* "+49 (0)30": the 0 is only dialled inside of the country. */
+        /* Skip the "(0)" in "+49 (0)30": it is dialed only within the country. */
         if (len - at >= 3 && memcmp(text + at, "(0)", 3) == 0 &&
             (digits->international || begins_with(digits->text, "00"))) {
             at += 3;
             continue;
         }
-        separator = separator_at(text + at, len - at);
+        separator = separator_len(text + at, len - at);
         at += separator;
         if (separator > 0)
             continue;
@@ -170,45 +181,48 @@ static bool read_digits(const char *text, size_t len, struct digits *digits)
     return digits->len > 0;
 }
 
-/* ---- what digits say ---- */
+/* ---- Prefixes and country codes ---- */
 
-static void drop(struct digits *digits, size_t count)
+static void drop_leading(struct digits *digits, size_t count)
 {
     digits->len -= count;
     memmove(digits->text, digits->text + count, digits->len + 1);
 }
 
-/* Drop what is dialled before a country's code. */
-static void read_abroad(struct digits *digits, const struct country *home)
+/* Removes an international call prefix such as 00, and marks the number as international
+ * if it had one. */
+static void strip_exit_code(struct digits *digits, const struct country *home)
 {
-    for (size_t i = 0; i < sizeof abroad / sizeof *abroad && !digits->international; i++)
-        if (home != NULL && home->code == abroad[i].code &&
-            begins_with(digits->text, abroad[i].prefix)) {
-            drop(digits, strlen(abroad[i].prefix));
+    for (size_t i = 0;
+         i < sizeof exit_codes / sizeof *exit_codes && !digits->international; i++)
+        if (home != NULL && home->code == exit_codes[i].code &&
+            begins_with(digits->text, exit_codes[i].prefix)) {
+            drop_leading(digits, strlen(exit_codes[i].prefix));
             digits->international = true;
         }
     if (!digits->international && begins_with(digits->text, "00")) {
-        drop(digits, 2);
+        drop_leading(digits, 2);
         digits->international = true;
     }
 }
 
 static bool is_national_length(const struct country *home, size_t len)
 {
-    return home->least > 0 && len >= home->least && len <= home->most;
+    return home->min_len > 0 && len >= home->min_len && len <= home->max_len;
 }
 
-/* Put the country's code before a national number, in the place of its prefix. What is no national number begins with a code
- * already, and only lacks the +. */
-static void add_code(struct digits *digits, const struct country *home)
+/* Converts a national number to international form by replacing its trunk prefix with the
+ * country code. Any other number is left unchanged, on the assumption that it already
+ * starts with a country code and only lacks the "+". */
+static void add_country_code(struct digits *digits, const struct country *home)
 {
-    const size_t prefix = strlen(home->prefix);
+    const size_t prefix = strlen(home->trunk_prefix);
     char number[DIGITS_MAX + 4];
 
-    if (prefix > 0 && begins_with(digits->text, home->prefix) &&
-        (*home->prefix == '0' ? digits->len >= DIGITS_MIN
-                              : is_national_length(home, digits->len - prefix)))
-        drop(digits, prefix);
+    if (prefix > 0 && begins_with(digits->text, home->trunk_prefix) &&
+        (*home->trunk_prefix == '0' ? digits->len >= DIGITS_MIN
+                                    : is_national_length(home, digits->len - prefix)))
+        drop_leading(digits, prefix);
     else if (!is_national_length(home, digits->len) &&
              (prefix > 0 || *digits->text != '0' || digits->len < DIGITS_MIN))
         return;
@@ -219,21 +233,23 @@ static void add_code(struct digits *digits, const struct country *home)
     digits->international = true;
 }
 
-/* "+49 030 1234567": some exchanges put the code before the whole national number. */
-static void drop_zero(struct digits *digits, const struct country *home)
+/* Removes a trunk prefix 0 after the country code. Some exchanges prepend the code to the
+ * whole national number, as in "+49 030 1234567". */
+static void strip_trunk_zero(struct digits *digits, const struct country *home)
 {
-    char both[8];
-    const size_t code = (size_t)snprintf(both, sizeof both, "%u0", home->code) - 1;
+    char code_and_zero[8];
+    const size_t code =
+        (size_t)snprintf(code_and_zero, sizeof code_and_zero, "%u0", home->code) - 1;
 
-    if (strcmp(home->prefix, "0") != 0 || !begins_with(digits->text, both))
+    if (strcmp(home->trunk_prefix, "0") != 0 || !begins_with(digits->text, code_and_zero))
         return;
     digits->len--;
     memmove(digits->text + code, digits->text + code + 1, digits->len - code + 1);
 }
 
-/* ---- hidden numbers ---- */
+/* ---- Withheld numbers ---- */
 
-/* Zeros, or a country's code and zeros. */
+/* Returns true if the number consists of zeros, optionally after a country code. */
 static bool is_zeros(const struct digits *digits)
 {
     const char *zeros = strchr(digits->text, '0');
@@ -252,8 +268,9 @@ static bool is_zeros(const struct digits *digits)
     return false;
 }
 
-/* Some networks send a word as it is typed on a phone's keys. */
-static bool is_typed_word(const struct digits *digits)
+/* Returns true if the digits spell a word such as "anonymous" on a phone keypad. Some
+ * carriers send these for a withheld number. */
+static bool is_keypad_word(const struct digits *digits)
 {
     static const char *const words[] = {
         "266696687",   /* anonymous */
@@ -269,7 +286,7 @@ static bool is_typed_word(const struct digits *digits)
     return false;
 }
 
-/* ---- the interface ---- */
+/* ---- Public functions ---- */
 
 enum phone_kind phone_read(const char *text, size_t len, unsigned country,
                            char number[PHONE_SIZE])
@@ -277,17 +294,17 @@ enum phone_kind phone_read(const char *text, size_t len, unsigned country,
     const struct country *home = find_country(country);
     struct digits digits;
 
-    if (len == 0 || is_asterisk_id(text, len) || !read_digits(text, len, &digits))
+    if (len == 0 || is_asterisk_id(text, len) || !extract_digits(text, len, &digits))
         return PHONE_NONE;
     if (is_zeros(&digits))
         return PHONE_HIDDEN;
-    read_abroad(&digits, home);
-    if (digits.international && is_typed_word(&digits))
+    strip_exit_code(&digits, home);
+    if (digits.international && is_keypad_word(&digits))
         return PHONE_HIDDEN;
     if (!digits.international && home != NULL)
-        add_code(&digits, home);
+        add_country_code(&digits, home);
     if (digits.international && home != NULL)
-        drop_zero(&digits, home);
+        strip_trunk_zero(&digits, home);
     if (is_zeros(&digits))
         return PHONE_HIDDEN;
     if (digits.len < DIGITS_MIN || digits.len >= PHONE_SIZE)
@@ -296,34 +313,38 @@ enum phone_kind phone_read(const char *text, size_t len, unsigned country,
     return PHONE_NUMBER;
 }
 
-/* Keep the last one if it is read as this phone: what is no possible number of its country may be read as another one. */
-static size_t keep_spelling(const char *spelling, size_t count, const char *number,
-                            unsigned country)
+/* Returns count + 1 if `spelling` parses back to `number`, or else `count`. A number that
+ * is invalid in its country could parse back to a different one. */
+static size_t keep_if_round_trips(const char *spelling, size_t count, const char *number,
+                                  unsigned country)
 {
-    char read[PHONE_SIZE];
+    char parsed[PHONE_SIZE];
 
     return count +
-           (phone_read(spelling, strlen(spelling), country, read) == PHONE_NUMBER &&
-            strcmp(read, number) == 0);
+           (phone_read(spelling, strlen(spelling), country, parsed) == PHONE_NUMBER &&
+            strcmp(parsed, number) == 0);
 }
 
 size_t phone_spell(const char *number, unsigned country,
                    char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE])
 {
-    static const char *const abroad_too[] = {"+", "00"};
+    static const char *const international_prefixes[] = {"+", "00"};
     const struct country *home = find_country(country);
     size_t count = 0, code;
     char text[8];
 
     for (size_t i = 0; i < 2; i++) {
-        snprintf(spelling[count], PHONE_SPELLING_SIZE, "%s%s", abroad_too[i], number);
-        count = keep_spelling(spelling[count], count, number, country);
+        snprintf(spelling[count], PHONE_SPELLING_SIZE, "%s%s", international_prefixes[i],
+                 number);
+        count = keep_if_round_trips(spelling[count], count, number, country);
     }
     code = (size_t)snprintf(text, sizeof text, "%u", country);
     if (home == NULL || !begins_with(number, text))
         return count;
-    /* With a prefix that is the code itself, as in North America, it is the international number. */
+    /* Add the national form. Omit a trunk prefix that equals the country code, as in
+     * North America, because it would just reproduce the canonical number. */
     snprintf(spelling[count], PHONE_SPELLING_SIZE, "%s%s",
-             strcmp(home->prefix, text) == 0 ? "" : home->prefix, number + code);
-    return keep_spelling(spelling[count], count, number, country);
+             strcmp(home->trunk_prefix, text) == 0 ? "" : home->trunk_prefix,
+             number + code);
+    return keep_if_round_trips(spelling[count], count, number, country);
 }

@@ -1,32 +1,36 @@
-/* common/text/phone.h: telephone numbers, as networks send them and as people write them. No I/O.
- * "+49 30 1234567", "0049301234567" and "49301234567" are one phone, and stand for it as "49301234567": its international
- * number, with the country's code first (ITU-T E.164). If it is known in which country the node is, so is "030 1234567". */
+/* common/text/phone.h: Normalizes phone numbers as sent by carriers or typed by users. No
+ * I/O.
+ * The canonical form is the international number (ITU-T E.164) without a "+". "+49 30
+ * 1234567", "0049301234567" and "49301234567" all become "49301234567", and so does "030
+ * 1234567" if the node's country is set to 49. */
 #ifndef COMMON_TEXT_PHONE_H
 #define COMMON_TEXT_PHONE_H
 #include <stdbool.h>
 #include <stddef.h>
 
 enum {
-    PHONE_SIZE = 15 + 1, /* of an international number, with its NUL */
+    PHONE_SIZE = 15 + 1, /* buffer size for a canonical number and its NUL */
     PHONE_SPELLINGS = 3,
     PHONE_SPELLING_SIZE = PHONE_SIZE + 2,
 };
 
 enum phone_kind {
-    PHONE_NONE,   /* the text is no telephone number, or too short to be known as one */
-    PHONE_NUMBER, /* the phone with this number */
-    PHONE_HIDDEN, /* what networks send for a number that is hidden: zeros, "+266696687" */
+    PHONE_NONE,   /* not a phone number, or too short to be recognized as one */
+    PHONE_NUMBER, /* a recognized phone number */
+    PHONE_HIDDEN, /* placeholder for a withheld number: zeros, "+266696687" */
 };
 
-/* True if countries have this code, such as 49. */
+/* Returns true if `country` is a known country calling code, such as 49. */
 bool phone_country_exists(unsigned country);
 
-/* Write the number of the phone that the text names. country: the code of the country where the node is, which
- * national numbers lack; 0: not known, and they stay as they are. `number` is only written for PHONE_NUMBER. */
+/* Parses `text` as a phone number. `country` is the node's country calling code, which is
+ * added to national numbers; if it is 0 (unknown), they are left as they are. The
+ * canonical form is written to `number` only if the result is PHONE_NUMBER. */
 enum phone_kind phone_read(const char *text, size_t len, unsigned country,
                            char number[PHONE_SIZE]);
 
-/* Write in which other ways networks send the number that phone_read() wrote. Returns how many there are. */
+/* Lists the other formats in which carriers may send the canonical `number`: with "+",
+ * with "00", and as a national number. Returns how many it wrote. */
 size_t phone_spell(const char *number, unsigned country,
                    char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE]);
 
