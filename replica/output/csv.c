@@ -13,7 +13,7 @@ static void copy_text(const char *text, size_t len, char to[CSV_TEXT_MAX + 1])
     to[len] = '\0';
 }
 
-/* "-3", "+4930123456", "0.5" */
+/* Returns true for a decimal number with an optional sign: "-3", "+4930123456", "0.5". */
 static bool is_number(const char *text)
 {
     static const char digits[] = "0123456789";
@@ -27,7 +27,8 @@ static bool is_number(const char *text)
     return whole > 0 && *text == '\0';
 }
 
-/* Spreadsheets of East Asia take the wide forms of = + - @, too. */
+/* Returns true if the text starts with = + - or @, or with their full-width forms, which
+ * also start a formula in East Asian spreadsheets. */
 static bool begins_formula(const char *text)
 {
     static const char *const signs[] = {"=",      "+",      "-",      "@",
@@ -58,7 +59,8 @@ bool csv_is_marked(const char *text, size_t len)
            (begins_formula(begin) && !is_number(begin));
 }
 
-/* Returns how many bytes the character at text has; 0 if it is a control byte or no UTF-8. */
+/* Returns the length in bytes of the character at `text`, or 0 for a control byte or
+ * invalid UTF-8. */
 static size_t character_bytes(const char *text, size_t len)
 {
     char character[5];
@@ -99,30 +101,32 @@ void csv_write(const char *text, size_t len, char cell[CSV_CELL_SIZE])
 
 bool csv_is_changed(const char *text, size_t len)
 {
-    enum { KEPT = 15 }; /* digits of a number that a spreadsheet keeps */
+    enum { PRECISION = 15 }; /* digits of precision in a spreadsheet number */
     size_t digits = strspn(text, "0123456789");
 
     if (strspn(text, "0123456789+-.,:/ eE%") != len ||
         strpbrk(text, "0123456789") == NULL)
         return false;
-    return digits != len || len > KEPT || (len > 1 && text[0] == '0');
+    return digits != len || len > PRECISION || (len > 1 && text[0] == '0');
 }
 
-/* Read the two digits of "\xNN". False: they are none, as csv_write() has them. */
-static bool read_hex(const char *digits, char *byte)
+/* Parses the two digits of "\xNN". Returns false unless they are lower-case hex, as
+ * csv_escape() writes them. */
+static bool parse_hex(const char *digits, char *byte)
 {
-    static const char all[] = "0123456789abcdef";
-    const char *high = memchr(all, digits[0], sizeof all - 1),
-               *low = memchr(all, digits[1], sizeof all - 1);
+    static const char hex[] = "0123456789abcdef";
+    const char *high = memchr(hex, digits[0], sizeof hex - 1),
+               *low = memchr(hex, digits[1], sizeof hex - 1);
 
     if (high == NULL || low == NULL)
         return false;
-    *byte = (char)((high - all) * 16 + (low - all));
+    *byte = (char)((high - hex) * 16 + (low - hex));
     return true;
 }
 
-/* Take "\\" and "\xNN" back. Returns the length, or CSV_TEXT_MAX + 1 if it is no such text. */
-static size_t take_back(const char *from, const char *end, char text[CSV_TEXT_MAX])
+/* Decodes the "\\" and "\xNN" escapes into `text`. Returns the decoded length, or
+ * CSV_TEXT_MAX + 1 if the input is malformed or too long. */
+static size_t decode_escapes(const char *from, const char *end, char text[CSV_TEXT_MAX])
 {
     size_t len = 0;
 
@@ -131,7 +135,7 @@ static size_t take_back(const char *from, const char *end, char text[CSV_TEXT_MA
             text[len++] = *from;
         } else if (end - from >= 2 && from[1] == '\\') {
             text[len++] = *from++;
-        } else if (end - from >= 4 && read_hex(from + 2, &text[len])) {
+        } else if (end - from >= 4 && parse_hex(from + 2, &text[len])) {
             len++;
             from += 3;
         } else {
@@ -143,22 +147,23 @@ static size_t take_back(const char *from, const char *end, char text[CSV_TEXT_MA
 
 size_t csv_read(char *cell, size_t len)
 {
-    char text[CSV_TEXT_MAX + 1], again[CSV_CELL_SIZE];
-    size_t is;
+    char text[CSV_TEXT_MAX + 1], reescaped[CSV_CELL_SIZE];
+    size_t text_len;
 
     if (len == 0 || cell[0] != '\'')
         return len;
-    is = take_back(cell + 1, cell + len, text);
-    if (is >= CSV_TEXT_MAX + 1)
+    text_len = decode_escapes(cell + 1, cell + len, text);
+    if (text_len >= CSV_TEXT_MAX + 1)
         return len;
-    text[is] = '\0';
-    if (csv_is_changed(text, is)) {
-        memcpy(cell, text, is);
-        return is;
+    text[text_len] = '\0';
+    if (csv_is_changed(text, text_len)) {
+        memcpy(cell, text, text_len);
+        return text_len;
     }
-    csv_write(text, is, again);
-    if (strlen(again) != len || memcmp(again, cell, len) != 0)
-        return len; /* Somebody has written it so. */
-    memcpy(cell, text, is);
-    return is;
+    csv_write(text, text_len, reescaped);
+    /* csv_escape() did not write this; the apostrophe is data. */
+    if (strlen(reescaped) != len || memcmp(reescaped, cell, len) != 0)
+        return len;
+    memcpy(cell, text, text_len);
+    return text_len;
 }

@@ -17,11 +17,11 @@ bool json_get_true(const json_t *json, const char *name)
     return json_is_true(json_object_get(json, name));
 }
 
-const char *json_get_text(const json_t *json, const char *name, const char *otherwise)
+const char *json_get_text(const json_t *json, const char *name, const char *fallback)
 {
     const char *text = json_string_value(json_object_get(json, name));
 
-    return text != NULL ? text : otherwise;
+    return text != NULL ? text : fallback;
 }
 
 int json_get_width(const json_t *list, const char *member)

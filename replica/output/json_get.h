@@ -1,20 +1,23 @@
-/* replica/output/json_get.h: members of a JSON object, such as a node's reply, and what to take if
- * one is missing or of another type. json may be NULL: then all are missing. */
+/* replica/output/json_get.h: Accessors for the members of a JSON object, such as a node's
+ * response. Each returns a default if the member is missing or has the wrong type, or if
+ * `json` is NULL. */
 #ifndef REPLICA_OUTPUT_JSON_GET_H
 #define REPLICA_OUTPUT_JSON_GET_H
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
-/* An integer, or 0. */
+/* Returns an integer member, or 0 by default. */
 json_int_t json_get_number(const json_t *json, const char *name);
-/* The same, for what is never negative: sizes, numbers of things, times. */
+/* Returns an integer member that is never negative (a size, count or time), or 0 by
+ * default. */
 uint64_t json_get_unsigned(const json_t *json, const char *name);
-/* True if the member is true. */
+/* Returns true only if the member exists and is JSON true. */
 bool json_get_true(const json_t *json, const char *name);
-/* A text, which lives as long as json does, or `otherwise`. */
-const char *json_get_text(const json_t *json, const char *name, const char *otherwise);
-/* For a table of a list of objects: the length of the member's longest text, or of its name. */
+/* Returns a string member, which is valid as long as `json` is, or `fallback`. */
+const char *json_get_text(const json_t *json, const char *name, const char *fallback);
+/* Returns the column width needed to print `member` for an array of objects: the length
+ * of its longest string value or of its name, whichever is greater. */
 int json_get_width(const json_t *list, const char *member);
 
 #endif

@@ -26,7 +26,7 @@ static void put_character(uint32_t character)
     put_unit(0xdc00 + ((character - 0x10000) & 0x3ff));
 }
 
-/* text is good UTF-8: in a lead byte, the ones in front say how many bytes the character has. */
+/* Converts `text`, which must be valid UTF-8, to UTF-16 and writes it. */
 static void put_utf8(const char *text)
 {
     while (*text != '\0') {
@@ -40,7 +40,7 @@ static void put_utf8(const char *text)
     }
 }
 
-/* ---- cells ---- */
+/* ---- Cells ---- */
 
 void sheet_put_text(const char *text, size_t len)
 {
@@ -92,7 +92,7 @@ void sheet_put_date(uint64_t ms)
     put_unit('\t');
 }
 
-/* ---- rows ---- */
+/* ---- Rows ---- */
 
 void sheet_begin(const char *titles)
 {

@@ -1,20 +1,24 @@
-/* replica/output/spreadsheet.h: rows that Excel and LibreOffice show rightly as soon as a file is opened, in every country. It is UTF-16 with a
- * byte order mark and has tabs between cells. Excel takes UTF-8 without a mark for an old character set, and where the comma is the
- * decimal mark it does not take a comma between cells. Writes to standard output. */
+/* replica/output/spreadsheet.h: Writes tables to standard output in a format that Excel
+ * and LibreOffice open correctly in every locale: tab-separated UTF-16 with a byte order
+ * mark. Plain CSV is not enough, because Excel reads UTF-8 without a byte order mark as a
+ * legacy code page, and does not split at commas in locales that use a decimal comma. */
 #ifndef REPLICA_OUTPUT_SPREADSHEET_H
 #define REPLICA_OUTPUT_SPREADSHEET_H
 #include <stddef.h>
 #include <stdint.h>
 
-/* The byte order mark, and the titles of the columns: a comma is between them. */
+/* Writes the byte order mark and the header row. `titles` is a comma-separated list of
+ * column titles. */
 void sheet_begin(const char *titles);
-/* A cell with a text of at most CSV_TEXT_MAX bytes. It is as csv_write() has it. A text that would become another number, or a date, has an
- * apostrophe in front, too, such as 030123 and 2026-12. */
+/* Writes a text cell of at most CSV_TEXT_MAX bytes, escaped by csv_escape(). Text that a
+ * spreadsheet would reformat as a number or date, such as 030123 or 2026-12, is also
+ * prefixed with an apostrophe. */
 void sheet_put_text(const char *text, size_t len);
 void sheet_put_number(int64_t number);
-/* A date and time; it has no fraction, whose mark differs between countries. ms: since 1970. */
+/* Writes a date and time cell; `ms` is Unix time in milliseconds. Fractional seconds are
+ * dropped, because the decimal separator depends on the locale. */
 void sheet_put_time(uint64_t ms);
-/* The day alone. */
+/* Writes a date cell without the time of day; `ms` is Unix time in milliseconds. */
 void sheet_put_date(uint64_t ms);
 void sheet_end_row(void);
 

@@ -12,11 +12,11 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-/* 0, or errno. */
+/* Waits for a non-blocking connect() to complete. Returns 0 or an errno value. */
 static int wait_connected(int fd)
 {
-    struct pollfd until = {.fd = fd, .events = POLLOUT};
-    int error = ETIMEDOUT, ready = poll(&until, 1, REACH_MS);
+    struct pollfd pfd = {.fd = fd, .events = POLLOUT};
+    int error = ETIMEDOUT, ready = poll(&pfd, 1, REACH_MS);
     socklen_t len = sizeof error;
 
     if (ready < 0 ||
@@ -32,8 +32,8 @@ static int set_blocking(int fd)
     return flags < 0 || fcntl(fd, F_SETFL, flags & ~O_NONBLOCK) < 0 ? errno : 0;
 }
 
-/* A socket, or -1 with errno. */
-static int try_address(const struct sockaddr *address, socklen_t len)
+/* Connects with a timeout. Returns a blocking socket, or -1 with errno set. */
+static int connect_address(const struct sockaddr *address, socklen_t len)
 {
     int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     int error = 0;
@@ -51,15 +51,15 @@ static int try_address(const struct sockaddr *address, socklen_t len)
     return -1;
 }
 
-static int try_path(const char *path)
+static int connect_unix(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
 
     memccpy(address.sun_path, path, '\0', sizeof address.sun_path);
-    return try_address((const struct sockaddr *)&address, sizeof address);
+    return connect_address((const struct sockaddr *)&address, sizeof address);
 }
 
-static int try_host(char *host, const char *port, const char **why)
+static int connect_host(char *host, const char *port, const char **reason)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICSERV};
@@ -67,12 +67,12 @@ static int try_host(char *host, const char *port, const char **why)
     int fd = -1, error = getaddrinfo(host, port, &hints, &found);
 
     if (error != 0) {
-        *why = gai_strerror(error);
+        *reason = gai_strerror(error);
         return -1;
     }
     for (const struct addrinfo *a = found; a != NULL && fd < 0; a = a->ai_next) {
-        fd = try_address(a->ai_addr, a->ai_addrlen);
-        *why = strerror(errno);
+        fd = connect_address(a->ai_addr, a->ai_addrlen);
+        *reason = strerror(errno);
     }
     freeaddrinfo(found);
     return fd;
@@ -81,12 +81,12 @@ static int try_host(char *host, const char *port, const char **why)
 int reach_node(const char *address)
 {
     char text[CONF_ADDRESS_MAX + 1], *host = text, *colon;
-    const char *why = "";
+    const char *reason = "";
     int fd;
 
     if (*address == '/') {
-        fd = try_path(address);
-        why = strerror(errno);
+        fd = connect_unix(address);
+        reason = strerror(errno);
     } else {
         memccpy(text, address, '\0', sizeof text);
         colon = strrchr(text, ':');
@@ -95,10 +95,10 @@ int reach_node(const char *address)
             host++;
             colon[-1] = '\0';
         }
-        fd = try_host(host, colon + 1, &why);
+        fd = connect_host(host, colon + 1, &reason);
     }
     if (fd < 0)
-        fprintf(stderr, "tally-agi: cannot reach the node at %s: %s\n", address, why);
+        fprintf(stderr, "tally-agi: cannot reach the node at %s: %s\n", address, reason);
     return fd;
 }
 
@@ -114,19 +114,21 @@ const char *reach_address(const struct conf *conf, size_t i)
 bool reach_was_refused(int node)
 {
     enum { STEP_MS = 10 };
-    struct pollfd changed = {.fd = node};
+    struct pollfd pfd = {.fd = node};
 
     for (int waited = 0; waited < REACH_MS; waited += STEP_MS) {
-        int unread, error = 0;
+        int unacked, error = 0;
         socklen_t len = sizeof error;
 
-        /* In this order: what is reset is no longer waited for. */
-        if (ioctl(node, SIOCOUTQ, &unread) != 0 ||
+        /* Check the send queue before the error. A reset also empties the queue, so in
+         * the other order a reset between the two calls would look like a full
+         * delivery. */
+        if (ioctl(node, SIOCOUTQ, &unacked) != 0 ||
             getsockopt(node, SOL_SOCKET, SO_ERROR, &error, &len) != 0)
             return false;
-        if (error != 0 || unread == 0)
+        if (error != 0 || unacked == 0)
             return error != 0;
-        poll(&changed, 1, STEP_MS);
+        poll(&pfd, 1, STEP_MS);
     }
     return false;
 }

@@ -1,4 +1,5 @@
-/* server/relay/connect.h: which nodes may take a call, and a connection to one of them. */
+/* server/relay/connect.h: Lists the nodes to which tally-agi can relay a call, and
+ * connects to them. */
 #ifndef SERVER_RELAY_CONNECT_H
 #define SERVER_RELAY_CONNECT_H
 #include <stdbool.h>
@@ -6,19 +7,24 @@
 
 #include "common/conf/conf.h"
 
-/* For each address, as Asterisk allows for a FastAGI server. */
+/* Connect timeout per address. It matches Asterisk's timeout for a FastAGI server. */
 enum { REACH_MS = 2000 };
 
-/* The address to try as number i, from 0 on; NULL: there are no more. These are the nodes of [tally-agi]; without any, the
- * places where this machine's node takes calls. conf NULL: its defaults. Belongs to conf. */
+/* Returns the i-th address to try, counting from 0, or NULL if there are no more. The
+ * addresses are the nodes of [tally-agi] or, if there are none, the local node's
+ * [fastagi] listen addresses. If `conf` is NULL, the default address is used. The string
+ * is valid as long as `conf` is. */
 const char *reach_address(const struct conf *conf, size_t i);
 
-/* Connect. address: a path, or HOST:PORT, where an IPv6 address has brackets. Returns a socket that blocks, or -1 after
- * saying on standard error which node could not be reached, and why. */
+/* Connects to a node. `address` is a UNIX socket path or HOST:PORT, with an IPv6 host in
+ * brackets. Returns a blocking socket, or -1 after printing the address and the error to
+ * standard error. */
 int reach_node(const char *address);
 
-/* After read() has returned 0: true if the node closed the connection before it read all that was sent. The kernel then
- * resets the connection, perhaps a moment later, and never acknowledges the rest. */
+/* Returns true if the node closed the connection without reading everything sent to it.
+ * Call this after read() has returned 0. The node's kernel resets such a connection and
+ * never acknowledges the remaining data; this waits up to RELAY_CONNECT_TIMEOUT_MS for
+ * the reset. */
 bool reach_was_refused(int node);
 
 #endif

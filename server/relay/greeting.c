@@ -15,12 +15,12 @@ size_t greeting_end(const char *text, size_t len)
     return end != NULL ? (size_t)(end - text) + 2 : 0;
 }
 
-size_t greeting_size(size_t len, const struct greeting_call *call)
+size_t greeting_size(size_t len, const struct greeting_call *args)
 {
     size_t size = len + sizeof network + sizeof script + sizeof request + 2;
 
-    for (size_t i = 0; i < call->count; i++)
-        size += 2 * strlen(call->words[i]) + ARGUMENT_MAX;
+    for (size_t i = 0; i < args->count; i++)
+        size += 2 * strlen(args->words[i]) + ARGUMENT_MAX;
     return size;
 }
 
@@ -29,7 +29,8 @@ static char *put(char *out, const char *text)
     return stpcpy(out, text);
 }
 
-/* A line's end inside a word would begin a line of its own. */
+/* Appends `word` and a newline. Newlines inside the word become spaces, so that it cannot
+ * inject a line. */
 static char *put_word(char *out, const char *word)
 {
     char *at = stpcpy(out, word);
@@ -40,20 +41,20 @@ static char *put_word(char *out, const char *word)
     return at;
 }
 
-static bool begins(const char *line, size_t len, const char *name)
+static bool starts_with(const char *line, size_t len, const char *prefix)
 {
-    return len >= strlen(name) && memcmp(line, name, strlen(name)) == 0;
+    return len >= strlen(prefix) && memcmp(line, prefix, strlen(prefix)) == 0;
 }
 
 static bool is_replaced(const char *line, size_t len)
 {
-    return begins(line, len, "agi_network") || begins(line, len, "agi_request:") ||
-           begins(line, len, argument);
+    return starts_with(line, len, "agi_network") ||
+           starts_with(line, len, "agi_request:") || starts_with(line, len, argument);
 }
 
-static char *put_request(char *out, const struct greeting_call *call)
+static char *put_request(char *out, const struct greeting_call *args)
 {
-    const char *path = call->count > 0 ? call->words[0] : "";
+    const char *path = args->count > 0 ? args->words[0] : "";
 
     path += *path == '/';
     out = put(out, network);
@@ -62,12 +63,12 @@ static char *put_request(char *out, const struct greeting_call *call)
     return put_word(put(out, request), path);
 }
 
-size_t greeting_write(const char *text, size_t len, const struct greeting_call *call,
+size_t greeting_write(const char *text, size_t len, const struct greeting_call *args,
                       char *out)
 {
-    char *at = put_request(out, call);
+    char *at = put_request(out, args);
 
-    while (len > 1) { /* The last line is the empty one. */
+    while (len > 1) { /* Stop at the final empty line. */
         size_t line = (size_t)((const char *)memchr(text, '\n', len) - text) + 1;
 
         if (!is_replaced(text, line)) {
@@ -77,9 +78,9 @@ size_t greeting_write(const char *text, size_t len, const struct greeting_call *
         text += line;
         len -= line;
     }
-    for (size_t i = 1; i < call->count; i++) {
+    for (size_t i = 1; i < args->count; i++) {
         at += sprintf(at, "%s%zu: ", argument, i);
-        at = put_word(at, call->words[i]);
+        at = put_word(at, args->words[i]);
     }
     *at++ = '\n';
     return (size_t)(at - out);

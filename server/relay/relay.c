@@ -1,7 +1,10 @@
-/* server/relay/relay.c: tally-agi, a program for the dialplan's AGI(): it joins Asterisk's pipes with a node, which then
- * serves the call as one that came with agi://. It takes the next node if the first one is down or refuses the call.
- * Source: Asterisk's res/res_agi.c. launch_script() starts the program with the words of AGI() as its arguments; run_agi()
- * sends it SIGHUP when the caller has hung up, where a server gets the line HANGUP; its exit code sets AGISTATUS. */
+/* server/relay/relay.c: The tally-agi program, which the dialplan runs with AGI(). It
+ * relays between Asterisk's pipes and a node's FastAGI socket, so that the node serves
+ * the call as if it had come through agi://. If a node is down or refuses the call, it
+ * fails over to the next one.
+ * Source: Asterisk res/res_agi.c. launch_script() passes the AGI() arguments in argv. On
+ * hangup, run_agi() sends a program SIGHUP, whereas a FastAGI server gets the line
+ * HANGUP. The exit code determines AGISTATUS. */
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -17,9 +20,9 @@
 #include "server/relay/greeting.h"
 
 enum {
-    GREETING_MAX = 1 << 20, /* bytes; that of a node's greeting-size at most */
-    PIECE = 16 * 1024,
-    EXIT_NO_NODE = 1, /* AGISTATUS is FAILURE, as with agi:// */
+    GREETING_MAX = 1 << 20, /* bytes; the upper bound of the greeting-size setting */
+    CHUNK_SIZE = 16 * 1024,
+    EXIT_NO_NODE = 1, /* sets AGISTATUS to FAILURE, as a failed agi:// does */
     EXIT_USAGE = 2,
 };
 
@@ -48,7 +51,7 @@ static bool write_all(int fd, const char *bytes, size_t len)
     return true;
 }
 
-/* Up to size bytes; 0 at the end, or if the other end has gone. */
+/* Reads up to `size` bytes, retrying on EINTR. Returns 0 on end of file or on error. */
 static size_t read_some(int fd, char *bytes, size_t size)
 {
     ssize_t got;
@@ -59,10 +62,11 @@ static size_t read_some(int fd, char *bytes, size_t size)
     return got > 0 ? (size_t)got : 0;
 }
 
-/* ---- the greeting ---- */
+/* ---- Greeting ---- */
 
-/* Asterisk's, whole. What has come behind it is kept in `text`, too: *len bytes in all. Returns the greeting's length; 0 if
- * there was none. */
+/* Reads Asterisk's AGI environment from standard input. Returns its length, or 0 if no
+ * complete one arrived. *len is the total number of bytes in `text`, which may include
+ * data that followed the environment. */
 static size_t read_greeting(char text[GREETING_MAX], size_t *len)
 {
     size_t end = 0, got = 1;
@@ -76,23 +80,23 @@ static size_t read_greeting(char text[GREETING_MAX], size_t *len)
     return end;
 }
 
-/* What a node is sent first. */
+/* The first bytes to send to a node. */
 struct greeting {
-    char *text; /* NULL: Asterisk has sent none */
+    char *text; /* NULL if Asterisk sent no environment, or allocation failed */
     size_t len;
-    bool followed; /* by something that Asterisk sent behind it */
+    bool has_extra; /* `text` includes data that followed the environment */
 };
 
-static struct greeting make_greeting(const struct greeting_call *call)
+static struct greeting make_greeting(const struct greeting_call *args)
 {
     char *text = malloc(GREETING_MAX);
     size_t len = 0, end = text != NULL ? read_greeting(text, &len) : 0;
-    struct greeting g = {.followed = len > end};
+    struct greeting g = {.has_extra = len > end};
 
     if (end > 0)
-        g.text = malloc(greeting_size(end, call) + len - end);
+        g.text = malloc(greeting_size(end, args) + len - end);
     if (g.text != NULL) {
-        g.len = greeting_write(text, end, call, g.text);
+        g.len = greeting_write(text, end, args, g.text);
         memcpy(g.text + g.len, text + end, len - end);
         g.len += len - end;
     }
@@ -100,57 +104,58 @@ static struct greeting make_greeting(const struct greeting_call *call)
     return g;
 }
 
-/* ---- the call ---- */
+/* ---- Relay ---- */
 
 struct relay {
     int node, signals;
-    bool mid_line; /* of what the node has been given */
-    bool hung_up;  /* and the node has not been told */
-    bool told;     /* the node was sent more than the greeting */
-    bool heard;    /* the node has sent something */
-    bool closed;   /* the node has closed the connection */
-    bool reset;    /* it did so before it had read everything */
-    bool over;     /* one of the two ends is closed */
+    bool mid_line;       /* the data sent to the node ends in a partial line */
+    bool hangup_pending; /* SIGHUP arrived, but HANGUP has not been sent yet */
+    bool sent_extra;     /* the node was sent data beyond the greeting */
+    bool responded;      /* the node has sent data */
+    bool closed;         /* the node has closed the connection */
+    bool reset;          /* the node closed with unread data (connection reset) */
+    bool done;           /* Asterisk or the node has disconnected */
 };
 
-static bool from_asterisk(struct relay *r)
+static bool forward_from_asterisk(struct relay *r)
 {
-    char piece[PIECE];
-    size_t len = read_some(STDIN_FILENO, piece, sizeof piece);
+    char chunk[CHUNK_SIZE];
+    size_t len = read_some(STDIN_FILENO, chunk, sizeof chunk);
 
     if (len == 0)
         return false;
-    r->mid_line = piece[len - 1] != '\n';
-    r->told = true;
-    return write_all(r->node, piece, len);
+    r->mid_line = chunk[len - 1] != '\n';
+    r->sent_extra = true;
+    return write_all(r->node, chunk, len);
 }
 
-static bool from_node(struct relay *r)
+static bool forward_from_node(struct relay *r)
 {
-    char piece[PIECE];
+    char chunk[CHUNK_SIZE];
     size_t len;
 
     errno = 0;
-    len = read_some(r->node, piece, sizeof piece);
-    r->heard |= len > 0;
+    len = read_some(r->node, chunk, sizeof chunk);
+    r->responded |= len > 0;
     r->closed = len == 0;
     r->reset = len == 0 && (errno == ECONNRESET || errno == EPIPE);
-    return len > 0 && write_all(STDOUT_FILENO, piece, len);
+    return len > 0 && write_all(STDOUT_FILENO, chunk, len);
 }
 
-/* Between two lines only, or it would end up inside an answer. */
-static bool tell_hangup(struct relay *r)
+/* Sends a pending HANGUP line to the node, but only at a line boundary, so that it does
+ * not corrupt an AGI response. Returns false if the write fails. */
+static bool send_hangup(struct relay *r)
 {
     static const char line[] = "HANGUP\n";
 
-    if (!r->hung_up || r->mid_line)
+    if (!r->hangup_pending || r->mid_line)
         return true;
-    r->hung_up = false;
-    r->told = true;
+    r->hangup_pending = false;
+    r->sent_extra = true;
     return write_all(r->node, line, sizeof line - 1);
 }
 
-/* Wait for news from either side, and pass it on. */
+/* Waits for data from Asterisk or the node, or for SIGHUP, and forwards it. */
 static void relay(struct relay *r)
 {
     enum { ASTERISK, NODE, SIGNALS, COUNT };
@@ -158,43 +163,46 @@ static void relay(struct relay *r)
                                  [NODE] = {.fd = r->node, .events = POLLIN},
                                  [SIGNALS] = {.fd = r->signals, .events = POLLIN}};
     struct signalfd_siginfo signal;
-    bool both = poll(from, COUNT, -1) >= 0 || errno == EINTR;
+    bool connected = poll(from, COUNT, -1) >= 0 || errno == EINTR;
 
     if (from[SIGNALS].revents != 0 &&
         read(r->signals, &signal, sizeof signal) == sizeof signal)
-        r->hung_up = true;
-    if (both && from[ASTERISK].revents != 0)
-        both = from_asterisk(r);
-    if (both && from[NODE].revents != 0)
-        both = from_node(r);
-    r->over = !both || !tell_hangup(r);
+        r->hangup_pending = true;
+    if (connected && from[ASTERISK].revents != 0)
+        connected = forward_from_asterisk(r);
+    if (connected && from[NODE].revents != 0)
+        connected = forward_from_node(r);
+    r->done = !connected || !send_hangup(r);
 }
 
-/* Returns false if the node has certainly not begun with the call, because it has not read the whole greeting. Then another
- * node may take the call, and nothing is counted twice. A node that reads the greeting and closes without a word may have
- * counted: a script need not send Asterisk anything. */
-static bool offer(struct relay *r, const struct greeting *greeting)
+/* Sends the greeting and relays until the node responds or the call ends. Returns false
+ * only if the node cannot have started the call, because it did not read the whole
+ * greeting; only then can another node take over without counting twice. A node that
+ * reads the greeting and closes silently may have counted, since a script need not send
+ * any command. */
+static bool offer_call(struct relay *r, const struct greeting *greeting)
 {
-    r->told = greeting->followed;
+    r->sent_extra = greeting->has_extra;
     if (!write_all(r->node, greeting->text, greeting->len))
         return false;
-    while (!r->heard && !r->over)
+    while (!r->responded && !r->done)
         relay(r);
-    return r->heard || r->told || !r->closed || !(r->reset || reach_was_refused(r->node));
+    return r->responded || r->sent_extra || !r->closed ||
+           !(r->reset || reach_was_refused(r->node));
 }
 
-/* Find a node that takes the call. */
+/* Offers the call to each configured node in turn. Returns true once one accepts it. */
 static bool find_node(struct relay *r, const struct conf *conf,
                       const struct greeting *greeting)
 {
     const char *address;
 
     for (size_t i = 0; (address = reach_address(conf, i)) != NULL; i++) {
-        *r = (struct relay){.signals = r->signals, .hung_up = r->hung_up};
+        *r = (struct relay){.signals = r->signals, .hangup_pending = r->hangup_pending};
         r->node = reach_node(address);
         if (r->node < 0)
             continue;
-        if (offer(r, greeting))
+        if (offer_call(r, greeting))
             return true;
         close(r->node);
         fprintf(
@@ -206,8 +214,9 @@ static bool find_node(struct relay *r, const struct conf *conf,
     return false;
 }
 
-/* SIGHUP is read where it fits, and a pipe without a reader is seen as such. */
-static int take_signals(void)
+/* Returns a signalfd for SIGHUP, or -1, so that a hangup is handled in the poll loop.
+ * Also ignores SIGPIPE, so that writing to a closed pipe fails with EPIPE. */
+static int setup_signals(void)
 {
     sigset_t hangup;
 
@@ -219,15 +228,17 @@ static int take_signals(void)
                : -1;
 }
 
-/* Returns false if the file does not tell where nodes are. A mistake is told on standard error, and others of its lines still
- * hold. *conf is NULL if this user may not read the standard file, or there is none. */
-static bool read_conf(const char *path, bool asked_for, struct conf **conf)
+/* Reads the node addresses from tally.conf. Errors are printed to standard error, and the
+ * valid lines still apply. Returns false if the file yields no usable addresses. If no
+ * file was given with -c and the default file is missing or unreadable, returns true with
+ * *conf set to NULL. */
+static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
 {
     struct conf_error error;
     enum err err;
 
     *conf = NULL;
-    if (!asked_for && access(path, R_OK) != 0)
+    if (!explicit_path && access(path, R_OK) != 0)
         return true;
     err = conf_read_nodes(path, conf, &error);
     if (error.text[0] != '\0')
@@ -237,10 +248,10 @@ static bool read_conf(const char *path, bool asked_for, struct conf **conf)
 
 int main(int argc, char **argv)
 {
-    struct greeting_call call = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
+    struct greeting_call args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
     const char *path = "/etc/tally/tally.conf";
-    bool asked_for = call.count > 1 && strcmp(call.words[0], "-c") == 0;
-    bool help = call.count > 0 && strcmp(call.words[0], "--help") == 0;
+    bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
+    bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
     struct relay r = {0};
     struct greeting greeting;
     struct conf *conf;
@@ -251,19 +262,19 @@ int main(int argc, char **argv)
         fputs(usage, help ? stdout : stderr);
         return help ? 0 : EXIT_USAGE;
     }
-    r.signals = take_signals();
-    if (asked_for) {
-        path = call.words[1];
-        call.words += 2;
-        call.count -= 2;
+    r.signals = setup_signals();
+    if (explicit_path) {
+        path = args.words[1];
+        args.words += 2;
+        args.count -= 2;
     }
-    if (r.signals < 0 || !read_conf(path, asked_for, &conf))
+    if (r.signals < 0 || !read_conf(path, explicit_path, &conf))
         return EXIT_NO_NODE;
-    greeting = make_greeting(&call);
+    greeting = make_greeting(&args);
     found = greeting.text != NULL && find_node(&r, conf, &greeting);
     free(greeting.text);
     conf_free(conf);
-    while (found && !r.over)
+    while (found && !r.done)
         relay(&r);
     return found ? 0 : EXIT_NO_NODE;
 }

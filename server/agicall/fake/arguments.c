@@ -3,8 +3,9 @@
 #include <stdbool.h>
 #include <string.h>
 
-/* Follow an opening or closing byte of a pair; one that closes nothing is an ordinary byte. */
-static void follow_pair(char byte, const char pair[2], unsigned *depth)
+/* Updates the nesting depth for one kind of bracket. An unmatched closing bracket is
+ * treated as an ordinary byte. */
+static void track_depth(char byte, const char pair[2], unsigned *depth)
 {
     if (byte == pair[0])
         ++*depth;
@@ -12,7 +13,7 @@ static void follow_pair(char byte, const char pair[2], unsigned *depth)
         --*depth;
 }
 
-size_t fake_arguments_split(char *text, const char *words[], size_t most)
+size_t fake_arguments_split(char *text, const char *words[], size_t max_words)
 {
     unsigned parentheses = 0, brackets = 0;
     bool quoted = false;
@@ -21,12 +22,12 @@ size_t fake_arguments_split(char *text, const char *words[], size_t most)
 
     words[0] = text;
     for (const char *at = text; *at != '\0'; at++) {
-        if (count == most) {
+        if (count == max_words) {
             memmove(to, at, strlen(at) + 1);
             return count;
         }
-        follow_pair(*at, "()", &parentheses);
-        follow_pair(*at, "[]", &brackets);
+        track_depth(*at, "()", &parentheses);
+        track_depth(*at, "[]", &brackets);
         if (*at == '"') {
             quoted = !quoted;
         } else if (*at == '\\' && at[1] != '\0') {
