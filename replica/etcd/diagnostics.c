@@ -4,64 +4,65 @@
 #include "common/base/log.h"
 
 enum {
-    BESIDE_MS = 5000,    /* time limit of what no caller waits for */
-    REFRESH_MS = 600000, /* between two questions */
-    AGAIN_MS = 60000,    /* the same if there is something to do about the answer */
+    TIMEOUT_MS = 5000,           /* timeout of a background request */
+    CHECK_INTERVAL_MS = 600000,  /* interval between checks */
+    RECHECK_INTERVAL_MS = 60000, /* interval between checks while there is a warning */
 };
 
-static void on_figures(void *arg, const struct web_reply *reply)
+static void on_metrics(void *arg, const struct web_reply *response)
 {
-    struct advice *advice = arg;
-    const char *before = advice->of_database;
+    struct advice *diag = arg;
+    const char *previous = diag->of_database;
 
-    if (reply->trouble != TROUBLE_NONE || reply->status != 200)
+    if (response->trouble != TROUBLE_NONE || response->status != 200)
         return;
-    advice->of_database = health_of_database(reply->body, reply->len, clock_wall_ms());
-    if (*advice->of_database != '\0' && advice->of_database != before)
-        log_warn("etcd: %s: %s", advice->url, advice->of_database);
+    diag->of_database =
+        health_of_database(response->body, response->len, clock_wall_ms());
+    if (*diag->of_database != '\0' && diag->of_database != previous)
+        log_warn("etcd: %s: %s", diag->url, diag->of_database);
 }
 
-static void ask_beside(struct advice *advice, const char *path, web_done *done)
+static void fetch(struct advice *diag, const char *path, web_done *done)
 {
-    const struct web_question question = {
-        .endpoint = advice->url, .path = path, .limit_ms = BESIDE_MS};
+    const struct web_question request = {
+        .endpoint = diag->url, .path = path, .limit_ms = TIMEOUT_MS};
 
-    /* Without memory it is asked next time. */
-    (void)web_ask(advice->web, &question, done, advice);
+    /* If memory runs out, the next periodic check repeats the request. */
+    (void)web_ask(diag->web, &request, done, diag);
 }
 
-static void on_version(void *arg, const struct web_reply *reply)
+static void on_version(void *arg, const struct web_reply *response)
 {
-    struct advice *advice = arg;
-    const char *before = advice->of_version;
+    struct advice *diag = arg;
+    const char *previous = diag->of_version;
 
-    if (reply->trouble != TROUBLE_NONE ||
-        !etcd_text_version(reply->body, reply->len, advice->version))
+    if (response->trouble != TROUBLE_NONE ||
+        !etcd_text_version(response->body, response->len, diag->version))
         return;
-    advice->too_old =
-        trouble_of_version(advice->version, &advice->of_version) == TROUBLE_VERSION;
-    if (advice->too_old)
-        health_note(advice->health, advice->url, TROUBLE_VERSION, advice->version, false);
-    if (*advice->of_version != '\0' && advice->of_version != before)
-        log_warn("etcd: %s has version %s: %s", advice->url, advice->version,
-                 advice->of_version);
-    ask_beside(advice, "/metrics", on_figures);
+    diag->too_old =
+        trouble_of_version(diag->version, &diag->of_version) == TROUBLE_VERSION;
+    if (diag->too_old)
+        health_note(diag->health, diag->url, TROUBLE_VERSION, diag->version, false);
+    if (*diag->of_version != '\0' && diag->of_version != previous)
+        log_warn("etcd: %s has version %s: %s", diag->url, diag->version,
+                 diag->of_version);
+    fetch(diag, "/metrics", on_metrics);
 }
 
-void advice_refresh(struct advice *advice)
+void advice_refresh(struct advice *diag)
 {
-    const bool well = *advice->of_version == '\0' && *advice->of_database == '\0';
+    const bool healthy = *diag->of_version == '\0' && *diag->of_database == '\0';
     uint64_t now_ms = clock_mono_ms();
 
-    if (advice->asked_ms != 0 &&
-        now_ms - advice->asked_ms < (well ? REFRESH_MS : AGAIN_MS))
+    if (diag->asked_ms != 0 &&
+        now_ms - diag->asked_ms < (healthy ? CHECK_INTERVAL_MS : RECHECK_INTERVAL_MS))
         return;
-    advice->asked_ms = now_ms;
-    ask_beside(advice, "/version", on_version);
+    diag->asked_ms = now_ms;
+    fetch(diag, "/version", on_version);
 }
 
-struct advice advice_new(const char *url, struct web *web, struct health *health)
+struct advice advice_new(const char *url, struct web *http, struct health *health)
 {
     return (struct advice){
-        .url = url, .web = web, .health = health, .of_version = "", .of_database = ""};
+        .url = url, .web = http, .health = health, .of_version = "", .of_database = ""};
 }

@@ -1,4 +1,5 @@
-/* replica/etcd/diagnostics.h: the version and the database of the etcd behind one endpoint, and what people should do about them. */
+/* replica/etcd/diagnostics.h: Periodically checks the version and the database of the
+ * etcd server at one endpoint, and produces warnings for the operator. */
 #ifndef REPLICA_ETCD_DIAGNOSTICS_H
 #define REPLICA_ETCD_DIAGNOSTICS_H
 #include <stdbool.h>
@@ -11,16 +12,18 @@
 struct advice {
     const char *url;
     struct web *web;
-    struct health *health;          /* is told if the version is too old */
-    char version[ETCD_VERSION_MAX]; /* "" if not known */
+    struct health *health;          /* notified if the version is too old */
+    char version[ETCD_VERSION_MAX]; /* "" if not known yet */
     bool too_old;
-    const char *of_version, *of_database; /* sentences; "" if there is nothing to do */
-    uint64_t asked_ms; /* when etcd was asked for both last; 0: ask it again */
+    /* Warnings for the operator, as static strings; "" if no action is needed. */
+    const char *of_version, *of_database;
+    uint64_t asked_ms; /* time of the last check; 0 forces a new check */
 };
 
-struct advice advice_new(const char *url, struct web *web, struct health *health);
+struct advice advice_new(const char *url, struct web *http, struct health *health);
 
-/* The endpoint answers: ask for its version and its figures, now and then. */
-void advice_refresh(struct advice *advice);
+/* Fetches /version and /metrics in the background if a check is due. Call whenever the
+ * endpoint has responded. */
+void advice_refresh(struct advice *diag);
 
 #endif

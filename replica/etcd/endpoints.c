@@ -3,14 +3,17 @@
 #include "common/base/clock.h"
 
 enum {
-    LOOK_MS = 5000,       /* between two looks at the members */
-    LOOK_AGAIN_MS = 1000, /* the same while requests fail */
-    RESTART_MS = 200,     /* no etcd ends and answers again within it */
-    FAILING_MS = 5000,    /* from then on members with lower revisions are asked, too */
+    PROBE_INTERVAL_MS = 5000, /* interval between probes of the members' revisions */
+    PROBE_RETRY_MS = 1000,    /* probe interval while requests are failing */
+    RESTART_MIN_MS = 200,     /* no etcd server can restart in less time than this */
+    /* Once requests have failed for this long, failover includes members with skewed
+     * revisions. */
+    ALLOW_SKEWED_MS = 5000,
 };
 
-/* Look at the members if the last look began so long ago. */
-static void look(struct endpoints *e, uint64_t interval_ms)
+/* Probes the members' revisions, unless the last probe started less than interval_ms
+ * ago. */
+static void probe_if_due(struct endpoints *e, uint64_t interval_ms)
 {
     uint64_t now_ms = clock_mono_ms();
 
@@ -20,47 +23,49 @@ static void look(struct endpoints *e, uint64_t interval_ms)
     members_look(e->members);
 }
 
-static void leave(struct endpoints *e)
+static void fail_over(struct endpoints *e)
 {
-    bool is_long = clock_mono_ms() - e->failing_ms >= FAILING_MS;
+    bool allow_skewed = clock_mono_ms() - e->failing_ms >= ALLOW_SKEWED_MS;
 
-    e->used = is_long ? (e->used + 1) % e->count : members_next(e->members, e->used);
+    e->used = allow_skewed ? (e->used + 1) % e->count : members_next(e->members, e->used);
 }
 
-void endpoints_learn(struct endpoints *e, size_t endpoint, const struct web_reply *reply,
-                     enum trouble trouble, const char *detail, bool writes)
+void endpoints_learn(struct endpoints *e, size_t endpoint,
+                     const struct web_reply *response, enum trouble error,
+                     const char *detail, bool writes)
 {
-    struct advice *advice = &e->list[endpoint];
+    struct advice *diag = &e->list[endpoint];
 
-    /* Before 3.4 the gateway had other paths, and looks as if it were switched off. */
-    if (trouble == TROUBLE_GATEWAY && advice->too_old)
-        trouble = TROUBLE_VERSION;
-    health_note(&e->health, advice->url, trouble, detail, writes);
-    e->reached = reply->trouble == TROUBLE_NONE;
+    /* Before 3.4, etcd's JSON gateway used other URL paths, so an old server looks like
+     * one with the gateway disabled. */
+    if (error == TROUBLE_GATEWAY && diag->too_old)
+        error = TROUBLE_VERSION;
+    health_note(&e->health, diag->url, error, detail, writes);
+    e->reached = response->trouble == TROUBLE_NONE;
     if (!e->reached) {
-        /* It may come back as another version. */
-        advice->asked_ms = 0;
+        /* The server may come back with another version, so check it again then. */
+        diag->asked_ms = 0;
     } else {
-        e->answer_us = reply->took_us;
-        advice_refresh(advice);
+        e->answer_us = response->took_us;
+        advice_refresh(diag);
     }
-    if (!trouble_is_local(trouble)) {
+    if (!trouble_is_local(error)) {
         e->failing_ms = 0;
-        look(e, LOOK_MS);
+        probe_if_due(e, PROBE_INTERVAL_MS);
         return;
     }
     if (e->failing_ms == 0)
         e->failing_ms = clock_mono_ms();
-    look(e, LOOK_AGAIN_MS);
+    probe_if_due(e, PROBE_RETRY_MS);
     if (endpoint == e->used)
-        leave(e);
+        fail_over(e);
 }
 
-bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool connected)
+bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool new_connection)
 {
-    if (!connected && !members_is_lower(e->members, endpoint))
+    if (!new_connection && !members_is_lower(e->members, endpoint))
         return false;
-    look(e, RESTART_MS);
+    probe_if_due(e, RESTART_MIN_MS);
     return members_are_awaited(e->members);
 }
 
@@ -69,7 +74,7 @@ bool endpoints_is_wrong(const struct endpoints *e, size_t endpoint)
     return members_better(e->members, endpoint) != endpoint;
 }
 
-static void on_seen(void *arg)
+static void on_probe_done(void *arg)
 {
     struct endpoints *e = arg;
 
@@ -77,17 +82,18 @@ static void on_seen(void *arg)
     e->seen(e->arg);
 }
 
-/* What is urgent comes first. */
-static const char *text_of(const struct endpoints *e)
+/* Returns the most urgent message for the operator: a request error, then revision skew,
+ * then the database and version warnings. */
+static const char *health_message(const struct endpoints *e)
 {
-    const struct advice *advice = &e->list[e->used];
-    const char *members = members_text(e->members);
+    const struct advice *diag = &e->list[e->used];
+    const char *skew_warning = members_text(e->members);
 
     if (e->health.trouble != TROUBLE_NONE || e->health.is_ours)
         return e->health.text;
-    if (*members != '\0')
-        return members;
-    return *advice->of_database != '\0' ? advice->of_database : advice->of_version;
+    if (*skew_warning != '\0')
+        return skew_warning;
+    return *diag->of_database != '\0' ? diag->of_database : diag->of_version;
 }
 
 struct etcd_health endpoints_health(const struct endpoints *e)
@@ -98,23 +104,24 @@ struct etcd_health endpoints_health(const struct endpoints *e)
         .answer_us = e->answer_us,
         .version = e->list[e->used].version,
         .trouble = e->health.trouble,
-        .text = text_of(e),
+        .text = health_message(e),
     };
 }
 
 bool endpoints_init(struct endpoints *e, const struct etcd_config *config,
-                    struct web *web, char *const *token, void (*seen)(void *arg),
+                    struct web *http, char *const *token, void (*on_probe)(void *arg),
                     void *arg)
 {
-    *e = (struct endpoints){.count = config->endpoint_count, .seen = seen, .arg = arg};
+    *e =
+        (struct endpoints){.count = config->endpoint_count, .seen = on_probe, .arg = arg};
     for (size_t i = 0; i < e->count; i++)
-        e->list[i] = advice_new(config->endpoints[i], web, &e->health);
+        e->list[i] = advice_new(config->endpoints[i], http, &e->health);
     e->health.is_ours = config->is_ours;
-    e->members = members_new(&(struct members_config){.web = web,
+    e->members = members_new(&(struct members_config){.web = http,
                                                       .endpoints = config->endpoints,
                                                       .count = e->count,
                                                       .token = token,
-                                                      .seen = on_seen,
+                                                      .seen = on_probe_done,
                                                       .arg = e});
     return e->members != NULL;
 }

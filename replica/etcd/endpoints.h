@@ -1,7 +1,9 @@
-/* replica/etcd/endpoints.h: which endpoint of etcd is asked, and how etcd does.
+/* replica/etcd/endpoints.h: Selects the etcd endpoint to send requests to, and tracks
+ * etcd's health.
  *
- * One endpoint is used until it fails. A member with lower revisions than the others (revision_skew.h) is used only if requests to the
- * others have failed for longer than electing a leader takes. */
+ * One endpoint is used until it fails. A member whose revisions are lower than the
+ * others' (revision_skew.h) is used only after requests to the others have failed for
+ * longer than a leader election takes. */
 #ifndef REPLICA_ETCD_ENDPOINTS_H
 #define REPLICA_ETCD_ENDPOINTS_H
 #include <stdbool.h>
@@ -18,9 +20,10 @@ struct endpoints {
     struct members *members;
     struct advice list[ETCD_ENDPOINTS_MAX];
     size_t count;
-    size_t used;         /* the one to ask */
-    uint64_t looked_ms;  /* when the members were looked at last; 0: never */
-    uint64_t failing_ms; /* since when all requests have failed; 0: they do not */
+    size_t used;        /* index of the endpoint in use */
+    uint64_t looked_ms; /* start of the last revision probe; 0 if there was none */
+    /* Time since which every request has failed; 0 if requests are not failing. */
+    uint64_t failing_ms;
     struct health health;
     bool reached;
     uint64_t answer_us;
@@ -28,24 +31,31 @@ struct endpoints {
     void *arg;
 };
 
-/* `seen` is called when more is known of a member. `token`, `web` and the endpoints live longer. `e` stays where it is.
- * Returns false without memory. */
+/* Initializes *e, which must not be moved afterwards. `on_probe` is called whenever the
+ * revision probe of a member ends. `token`, `http` and the endpoint strings must outlive
+ * *e. Returns false if out of memory. */
 bool endpoints_init(struct endpoints *e, const struct etcd_config *config,
-                    struct web *web, char *const *token, void (*seen)(void *arg),
+                    struct web *http, char *const *token, void (*on_probe)(void *arg),
                     void *arg);
 
-/* After web_free(). */
+/* Call only after etcd_http_free(), which cancels the probes in flight. */
 void endpoints_end(struct endpoints *e);
 
-/* A request to this endpoint ended with a reply, and this trouble. `detail`: the words of etcd or libcurl. `writes`: it has a put. */
-void endpoints_learn(struct endpoints *e, size_t endpoint, const struct web_reply *reply,
-                     enum trouble trouble, const char *detail, bool writes);
+/* Records the outcome of a request to `endpoint`, and fails over if another endpoint may
+ * do better. `detail` is the message from etcd or libcurl. `writes` is true if the
+ * request was a write. */
+void endpoints_learn(struct endpoints *e, size_t endpoint,
+                     const struct web_reply *response, enum trouble error,
+                     const char *detail, bool writes);
 
-/* Returns true if an answer has to wait for a look at the members, which then is under way. `connected`: it is the first one over a
- * connection. The member may have been started again before, and that is when its revision falls. */
-bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool connected);
+/* Returns true if a response must be held until a probe of the members' revisions has
+ * finished; starts the probe if necessary. `new_connection` is true for the first
+ * response on a connection: the member may have just restarted, which is when its
+ * revision can drop. */
+bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool new_connection);
 
-/* Returns true if an answer from this endpoint is no good: its member has lower revisions than one that can be asked. */
+/* Returns true if responses from this endpoint must be discarded, because its member has
+ * lower revisions than another member that is available. */
 bool endpoints_is_wrong(const struct endpoints *e, size_t endpoint);
 
 struct etcd_health endpoints_health(const struct endpoints *e);

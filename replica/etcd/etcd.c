@@ -13,40 +13,40 @@
 #include "replica/etcd/json.h"
 
 enum {
-    /* etcd forgets a token after 300 s by default (--auth-token-ttl). */
-    TOKEN_RENEW_MS =
-        120000, /* from then on a new one is fetched, while the old one is used */
-    TOKEN_OLD_MS = 240000, /* from then on requests wait for the new one */
-    RENEWAL_MS = 5000,     /* time limit of fetching one, while no request waits */
-    LOOK_WAIT_MS = 500,    /* an answer waits for a look at the members at most so long */
+    /* By default, etcd expires an auth token after 300 s (--auth-token-ttl). */
+    /* At this age a token is renewed in the background, and stays in use meanwhile. */
+    TOKEN_RENEW_MS = 120000,
+    TOKEN_MAX_AGE_MS = 240000, /* at this age, requests wait for a new token */
+    RENEW_TIMEOUT_MS = 5000,   /* timeout of a background token renewal */
+    PROBE_WAIT_MS = 500,       /* longest time a response is held for a revision probe */
 };
 
 struct etcd {
     struct etcd_config config;
-    struct web_files files;
-    struct web *web;
+    struct web_files tls;
+    struct web *http;
     struct endpoints endpoints;
-    char *token; /* NULL: none yet; "": etcd asks for none */
+    char *token; /* auth token; NULL before login, "" if etcd has auth disabled */
     uint64_t token_ms;
     bool renewing;
-    size_t renewed_at; /* the endpoint that was asked for the new one */
+    size_t renew_endpoint; /* the endpoint that the token renewal was sent to */
     struct request *requests;
-    uv_timer_t soon;     /* for requests that are over before they were sent */
-    uv_timer_t patience; /* for answers that wait for a look at the members */
-    unsigned timers;     /* that are not closed yet */
+    uv_timer_t fail_timer; /* completes requests that failed before being sent */
+    uv_timer_t hold_timer; /* limits how long responses are held for a revision probe */
+    unsigned open_timers;  /* number of timers not yet closed */
 };
 
 struct request {
     struct etcd *etcd;
     size_t endpoint;
     struct etcd_shape shape;
-    char *body; /* NULL: it is sent, or over */
-    uint64_t end_ms;
-    bool new_token; /* it has been fetched for this request */
-    bool over;      /* with this outcome: */
+    char *body; /* NULL once it has been passed to the HTTP client */
+    uint64_t deadline_ms;
+    bool new_token; /* a token was fetched specifically for this request */
+    bool failed;    /* failed before being sent; `outcome` says how */
     enum kv_outcome outcome;
-    bool held; /* the answer came, and waits for a look at the members */
-    struct etcd_text_answer text;
+    bool held; /* the response has arrived and waits for a revision probe */
+    struct etcd_text_answer decoded;
     etcd_done *done;
     void *arg;
     struct request *prev, *next;
@@ -54,135 +54,141 @@ struct request {
 
 /* ---- requests ---- */
 
-static void forget(struct request *request)
+static void free_request(struct request *request)
 {
     DL_DELETE(request->etcd->requests, request);
-    etcd_text_free(&request->text);
+    etcd_text_free(&request->decoded);
     free(request->body);
     free(request);
 }
 
-static void finish(struct request *request, const struct kv_answer *answer)
+static void complete(struct request *request, const struct kv_answer *response)
 {
-    request->done(request->arg, answer);
-    forget(request);
+    request->done(request->arg, response);
+    free_request(request);
 }
 
-static void finish_as(struct request *request, enum kv_outcome outcome)
+static void complete_with(struct request *request, enum kv_outcome outcome)
 {
-    finish(request, &(struct kv_answer){.outcome = outcome});
+    complete(request, &(struct kv_answer){.outcome = outcome});
 }
 
-static void on_soon(uv_timer_t *timer)
+static void on_fail_timer(uv_timer_t *timer)
 {
     struct etcd *etcd = timer->data;
     struct request *request = etcd->requests;
 
-    /* `done` may add requests, but removes none. */
+    /* `done` may add requests to the list, but never removes any. */
     while (request != NULL) {
-        struct request *over = request->over ? request : NULL;
+        struct request *failed = request->failed ? request : NULL;
 
-        if (over != NULL)
-            finish_as(over, over->outcome);
-        request = over != NULL ? etcd->requests : request->next;
+        if (failed != NULL)
+            complete_with(failed, failed->outcome);
+        request = failed != NULL ? etcd->requests : request->next;
     }
 }
 
-static void finish_soon(struct request *request, enum kv_outcome outcome)
+static void fail_async(struct request *request, enum kv_outcome outcome)
 {
-    request->over = true;
+    request->failed = true;
     request->outcome = outcome;
-    uv_timer_start(&request->etcd->soon, on_soon, 0, 0);
+    uv_timer_start(&request->etcd->fail_timer, on_fail_timer, 0, 0);
 }
 
-static void forget_token(struct etcd *etcd)
+static void clear_token(struct etcd *etcd)
 {
     free(etcd->token);
     etcd->token = NULL;
 }
 
-/* A token that etcd no longer knows is no trouble unless it is new. Nor is it one if the user may not list the members, which
- * some versions of etcd permit to root alone: numbers do not depend on that. */
-static bool is_trouble(const struct request *request, const struct etcd_text_answer *text)
+/* Returns true if the response should count towards etcd's health. Two errors do not. One
+ * is a rejected token, unless it was just fetched or no user is configured. The other is
+ * a denied member list: some etcd versions allow it only to root, and FINAL numbers do
+ * not depend on it. */
+static bool affects_health(const struct request *request,
+                           const struct etcd_text_answer *decoded)
 {
-    if (request->shape.kind == KV_MEMBERS && text->trouble == TROUBLE_PERMISSION)
+    if (request->shape.kind == KV_MEMBERS && decoded->trouble == TROUBLE_PERMISSION)
         return false;
-    return !text->token_refused || request->new_token ||
+    return !decoded->token_refused || request->new_token ||
            request->etcd->config.user == NULL;
 }
 
-/* The asker compares revisions, so an answer with wrong ones is none. The request may have been applied. */
-static void give_answer(struct request *request)
+/* Passes the response to the caller. The caller compares revisions, so a response from a
+ * member with skewed revisions becomes KV_UNKNOWN: the request may have been applied. */
+static void deliver_response(struct request *request)
 {
     if (endpoints_is_wrong(&request->etcd->endpoints, request->endpoint))
-        finish_as(request, KV_UNKNOWN);
+        complete_with(request, KV_UNKNOWN);
     else
-        finish(request, &request->text.answer);
+        complete(request, &request->decoded.answer);
 }
 
-static void give_held_answers(struct etcd *etcd)
+static void deliver_held_responses(struct etcd *etcd)
 {
     struct request *request = etcd->requests;
 
-    uv_timer_stop(&etcd->patience);
+    uv_timer_stop(&etcd->hold_timer);
     while (request != NULL) {
         struct request *held = request->held ? request : NULL;
 
         if (held != NULL)
-            give_answer(held);
+            deliver_response(held);
         request = held != NULL ? etcd->requests : request->next;
     }
 }
 
-static void on_patience_over(uv_timer_t *timer)
+static void on_hold_timeout(uv_timer_t *timer)
 {
-    give_held_answers(timer->data);
+    deliver_held_responses(timer->data);
 }
 
-static void on_member_seen(void *arg)
+static void on_probe_done(void *arg)
 {
     struct etcd *etcd = arg;
 
     if (!members_are_awaited(etcd->endpoints.members))
-        give_held_answers(etcd);
+        deliver_held_responses(etcd);
 }
 
-static void hold_answer(struct request *request)
+static void hold_response(struct request *request)
 {
-    uv_timer_t *patience = &request->etcd->patience;
+    uv_timer_t *hold_timer = &request->etcd->hold_timer;
 
     request->held = true;
-    if (!uv_is_active((uv_handle_t *)patience))
-        uv_timer_start(patience, on_patience_over, LOOK_WAIT_MS, 0);
+    if (!uv_is_active((uv_handle_t *)hold_timer))
+        uv_timer_start(hold_timer, on_hold_timeout, PROBE_WAIT_MS, 0);
 }
 
-static void on_reply(void *arg, const struct web_reply *reply)
+static void on_response(void *arg, const struct web_reply *response)
 {
     struct request *request = arg;
     struct etcd *etcd = request->etcd;
-    struct etcd_text_answer *text = &request->text;
+    struct etcd_text_answer *decoded = &request->decoded;
 
-    if (reply->trouble != TROUBLE_NONE) {
-        endpoints_learn(&etcd->endpoints, request->endpoint, reply, reply->trouble,
-                        reply->error, false);
-        finish_as(request, reply->sent ? KV_UNKNOWN : KV_REFUSED);
+    if (response->trouble != TROUBLE_NONE) {
+        endpoints_learn(&etcd->endpoints, request->endpoint, response, response->trouble,
+                        response->error, false);
+        complete_with(request, response->sent ? KV_UNKNOWN : KV_REFUSED);
         return;
     }
-    etcd_text_read(&request->shape, reply->status, reply->body, reply->len, text);
-    if (text->token_refused)
-        forget_token(etcd);
-    if (is_trouble(request, text))
-        endpoints_learn(&etcd->endpoints, request->endpoint, reply, text->trouble,
-                        text->error, request->shape.writes);
-    /* A login may have made the connection. */
+    etcd_text_read(&request->shape, response->status, response->body, response->len,
+                   decoded);
+    if (decoded->token_refused)
+        clear_token(etcd);
+    if (affects_health(request, decoded))
+        endpoints_learn(&etcd->endpoints, request->endpoint, response, decoded->trouble,
+                        decoded->error, request->shape.writes);
+    /* If the request had to log in first, the login may have opened the new
+     * connection. */
     if (endpoints_must_look(&etcd->endpoints, request->endpoint,
-                            reply->connected || request->new_token))
-        hold_answer(request);
+                            response->connected || request->new_token))
+        hold_response(request);
     else
-        give_answer(request);
+        deliver_response(request);
 }
 
-static const char *used_url(const struct etcd *etcd)
+static const char *current_url(const struct etcd *etcd)
 {
     return etcd->config.endpoints[etcd->endpoints.used];
 }
@@ -191,109 +197,115 @@ static uint64_t time_left(const struct request *request)
 {
     uint64_t now = clock_mono_ms();
 
-    return request->end_ms > now ? request->end_ms - now : 1;
+    return request->deadline_ms > now ? request->deadline_ms - now : 1;
 }
 
 static void send_request(struct request *request)
 {
     struct etcd *etcd = request->etcd;
-    const struct web_question question = {.endpoint = used_url(etcd),
-                                          .path = etcd_text_path(&request->shape),
-                                          .body = request->body,
-                                          .token = etcd->token,
-                                          .limit_ms = time_left(request)};
+    const struct web_question http_request = {.endpoint = current_url(etcd),
+                                              .path = etcd_text_path(&request->shape),
+                                              .body = request->body,
+                                              .token = etcd->token,
+                                              .limit_ms = time_left(request)};
 
     request->body = NULL;
     request->endpoint = etcd->endpoints.used;
-    if (web_ask(etcd->web, &question, on_reply, request) != ERR_OK)
-        finish_soon(request, KV_REFUSED);
+    if (web_ask(etcd->http, &http_request, on_response, request) != ERR_OK)
+        fail_async(request, KV_REFUSED);
 }
 
-/* ---- the user's token ---- */
+/* ---- authentication ---- */
 
-/* Returns false if there is none in the reply. */
-static bool take_token(struct etcd *etcd, size_t endpoint, const struct web_reply *reply)
+/* Stores the token from a login response. Returns false, and records the error, if the
+ * login failed. */
+static bool store_token(struct etcd *etcd, size_t endpoint,
+                        const struct web_reply *response)
 {
-    struct etcd_text_answer why = {.trouble = reply->trouble};
+    struct etcd_text_answer failure = {.trouble = response->trouble};
     char *token;
 
-    if (reply->trouble != TROUBLE_NONE) {
-        endpoints_learn(&etcd->endpoints, endpoint, reply, reply->trouble, reply->error,
-                        false);
+    if (response->trouble != TROUBLE_NONE) {
+        endpoints_learn(&etcd->endpoints, endpoint, response, response->trouble,
+                        response->error, false);
         return false;
     }
-    token = etcd_text_token(reply->status, reply->body, reply->len, &why);
+    token = etcd_text_token(response->status, response->body, response->len, &failure);
     if (token == NULL) {
-        endpoints_learn(&etcd->endpoints, endpoint, reply, why.trouble, why.error, false);
+        endpoints_learn(&etcd->endpoints, endpoint, response, failure.trouble,
+                        failure.error, false);
         return false;
     }
-    forget_token(etcd);
+    clear_token(etcd);
     etcd->token = token;
     etcd->token_ms = clock_mono_ms();
     return true;
 }
 
-static void on_token(void *arg, const struct web_reply *reply)
+static void on_login(void *arg, const struct web_reply *response)
 {
     struct request *request = arg;
 
     request->new_token = true;
-    if (take_token(request->etcd, request->endpoint, reply))
+    if (store_token(request->etcd, request->endpoint, response))
         send_request(request);
     else
-        finish_as(request, KV_REFUSED);
+        complete_with(request, KV_REFUSED);
 }
 
-static void on_renewal(void *arg, const struct web_reply *reply)
+static void on_renewal(void *arg, const struct web_reply *response)
 {
     struct etcd *etcd = arg;
 
     etcd->renewing = false;
-    take_token(etcd, etcd->renewed_at, reply);
+    store_token(etcd, etcd->renew_endpoint, response);
 }
 
-static enum err log_in(struct etcd *etcd, uint64_t limit_ms, web_done *done, void *arg)
+static enum err log_in(struct etcd *etcd, uint64_t timeout_ms, web_done *done, void *arg)
 {
-    const struct web_question question = {
-        .endpoint = used_url(etcd),
+    const struct web_question http_request = {
+        .endpoint = current_url(etcd),
         .path = "/v3/auth/authenticate",
         .body = etcd_text_login(etcd->config.user, etcd->config.password),
-        .limit_ms = limit_ms};
+        .limit_ms = timeout_ms};
 
-    return question.body == NULL ? ERR_MEMORY : web_ask(etcd->web, &question, done, arg);
+    return http_request.body == NULL ? ERR_MEMORY
+                                     : web_ask(etcd->http, &http_request, done, arg);
 }
 
-/* Returns true if the request can be sent now. */
-static bool has_token(struct etcd *etcd)
+/* Returns true if a request can be sent without logging in first. Starts a background
+ * renewal if the token is getting old. */
+static bool check_token(struct etcd *etcd)
 {
     uint64_t age = clock_mono_ms() - etcd->token_ms;
 
     if (etcd->config.user == NULL)
         return true;
-    if (etcd->token == NULL || age >= TOKEN_OLD_MS)
+    if (etcd->token == NULL || age >= TOKEN_MAX_AGE_MS)
         return false;
     if (age >= TOKEN_RENEW_MS && !etcd->renewing) {
-        etcd->renewed_at = etcd->endpoints.used;
-        etcd->renewing = log_in(etcd, RENEWAL_MS, on_renewal, etcd) == ERR_OK;
+        etcd->renew_endpoint = etcd->endpoints.used;
+        etcd->renewing = log_in(etcd, RENEW_TIMEOUT_MS, on_renewal, etcd) == ERR_OK;
     }
     return true;
 }
 
-/* ---- the interface ---- */
+/* ---- public interface ---- */
 
-/* Returns false without memory. */
-static bool begin(struct request *request, const struct kv_request *asked)
+/* Encodes and sends the request, logging in first if necessary. Returns false if out of
+ * memory. */
+static bool start_request(struct request *request, const struct kv_request *kv)
 {
-    request->body = etcd_text_request(asked, &request->shape);
+    request->body = etcd_text_request(kv, &request->shape);
     if (request->body == NULL)
         return false;
-    if (!has_token(request->etcd))
-        return log_in(request->etcd, time_left(request), on_token, request) == ERR_OK;
+    if (!check_token(request->etcd))
+        return log_in(request->etcd, time_left(request), on_login, request) == ERR_OK;
     send_request(request);
     return true;
 }
 
-enum err etcd_ask(struct etcd *etcd, const struct kv_request *asked, uint64_t timeout_ms,
+enum err etcd_ask(struct etcd *etcd, const struct kv_request *kv, uint64_t timeout_ms,
                   etcd_done *done, void *arg)
 {
     struct request *request = calloc(1, sizeof *request);
@@ -302,14 +314,14 @@ enum err etcd_ask(struct etcd *etcd, const struct kv_request *asked, uint64_t ti
         return ERR_MEMORY;
     request->etcd = etcd;
     request->endpoint = etcd->endpoints.used;
-    request->end_ms = clock_mono_ms() + timeout_ms;
+    request->deadline_ms = clock_mono_ms() + timeout_ms;
     request->done = done;
     request->arg = arg;
     DL_APPEND(etcd->requests, request);
-    if (!etcd_text_fits(asked))
-        finish_soon(request, KV_TOO_MANY);
-    else if (!begin(request, asked))
-        finish_soon(request, KV_REFUSED);
+    if (!etcd_text_fits(kv))
+        fail_async(request, KV_TOO_MANY);
+    else if (!start_request(request, kv))
+        fail_async(request, KV_REFUSED);
     return ERR_OK;
 }
 
@@ -318,8 +330,8 @@ struct etcd_health etcd_health(const struct etcd *etcd)
     return endpoints_health(&etcd->endpoints);
 }
 
-/* "http://host:port" or "https://host:port", and no more. */
-static bool is_endpoint(const char *url)
+/* Returns true if `url` is exactly "http://host:port" or "https://host:port". */
+static bool is_valid_endpoint(const char *url)
 {
     const char *host = strstr(url, "://"), *port = strrchr(url, ':');
 
@@ -336,7 +348,7 @@ static enum err check_endpoints(const struct etcd_config *config)
 {
     assert(config->endpoint_count >= 1 && config->endpoint_count <= ETCD_ENDPOINTS_MAX);
     for (size_t i = 0; i < config->endpoint_count; i++)
-        if (!is_endpoint(config->endpoints[i])) {
+        if (!is_valid_endpoint(config->endpoints[i])) {
             log_error("etcd: \"%s\" is no endpoint: write http://HOST:PORT or "
                       "https://HOST:PORT",
                       config->endpoints[i]);
@@ -345,19 +357,19 @@ static enum err check_endpoints(const struct etcd_config *config)
     return ERR_OK;
 }
 
-/* Returns false without memory. */
-static bool open_web(struct etcd *etcd)
+/* Creates the HTTP client and the endpoint list. Returns false if out of memory. */
+static bool open_http(struct etcd *etcd)
 {
     const struct etcd_config *config = &etcd->config;
 
-    etcd->files = (struct web_files){config->ca, config->cert, config->key};
-    etcd->web = web_new(config->loop, &etcd->files);
-    if (etcd->web == NULL)
+    etcd->tls = (struct web_files){config->ca, config->cert, config->key};
+    etcd->http = web_new(config->loop, &etcd->tls);
+    if (etcd->http == NULL)
         return false;
-    if (endpoints_init(&etcd->endpoints, config, etcd->web, &etcd->token, on_member_seen,
+    if (endpoints_init(&etcd->endpoints, config, etcd->http, &etcd->token, on_probe_done,
                        etcd))
         return true;
-    web_free(etcd->web);
+    web_free(etcd->http);
     return false;
 }
 
@@ -365,10 +377,10 @@ static void open_timer(struct etcd *etcd, uv_timer_t *timer)
 {
     uv_timer_init(etcd->config.loop, timer);
     timer->data = etcd;
-    etcd->timers++;
+    etcd->open_timers++;
 }
 
-enum err etcd_new(const struct etcd_config *config, struct etcd **made)
+enum err etcd_new(const struct etcd_config *config, struct etcd **out)
 {
     enum err err = check_endpoints(config);
     struct etcd *etcd;
@@ -379,13 +391,13 @@ enum err etcd_new(const struct etcd_config *config, struct etcd **made)
     if (etcd == NULL)
         return ERR_MEMORY;
     etcd->config = *config;
-    if (!open_web(etcd)) {
+    if (!open_http(etcd)) {
         free(etcd);
         return ERR_MEMORY;
     }
-    open_timer(etcd, &etcd->soon);
-    open_timer(etcd, &etcd->patience);
-    *made = etcd;
+    open_timer(etcd, &etcd->fail_timer);
+    open_timer(etcd, &etcd->hold_timer);
+    *out = etcd;
     return ERR_OK;
 }
 
@@ -393,7 +405,7 @@ static void on_closed(uv_handle_t *handle)
 {
     struct etcd *etcd = handle->data;
 
-    if (--etcd->timers == 0)
+    if (--etcd->open_timers == 0)
         free(etcd);
 }
 
@@ -401,11 +413,11 @@ void etcd_free(struct etcd *etcd)
 {
     struct request *request, *next;
 
-    web_free(etcd->web);
+    web_free(etcd->http);
     endpoints_end(&etcd->endpoints);
     DL_FOREACH_SAFE(etcd->requests, request, next)
-    forget(request);
-    forget_token(etcd);
-    uv_close((uv_handle_t *)&etcd->soon, on_closed);
-    uv_close((uv_handle_t *)&etcd->patience, on_closed);
+    free_request(request);
+    clear_token(etcd);
+    uv_close((uv_handle_t *)&etcd->fail_timer, on_closed);
+    uv_close((uv_handle_t *)&etcd->hold_timer, on_closed);
 }

@@ -8,13 +8,14 @@
 
 enum {
     NEARLY_FULL_PERCENT = 75,
-    /* etcd compacts its history for the first time when it has run for --auto-compaction-retention, mostly a day. */
-    COMPACTED_S = 3 * 86400,
+    /* Uptime after which etcd should have compacted its history. The first compaction
+     * comes after --auto-compaction-retention, typically one day. */
+    COMPACTION_DUE_S = 3 * 86400,
 };
 
-static void note_well(struct health *health, const char *endpoint, bool writes)
+static void record_success(struct health *health, const char *endpoint, bool writes)
 {
-    /* A read that succeeds shows nothing about writing. */
+    /* A successful read does not clear an error that only affects writes. */
     if (trouble_is_of_writing(health->trouble) && !writes)
         return;
     if (health->trouble != TROUBLE_NONE || health->endpoint != endpoint)
@@ -22,18 +23,18 @@ static void note_well(struct health *health, const char *endpoint, bool writes)
     *health = (struct health){.is_ours = health->is_ours, .endpoint = endpoint};
 }
 
-void health_note(struct health *health, const char *endpoint, enum trouble trouble,
+void health_note(struct health *health, const char *endpoint, enum trouble error,
                  const char *detail, bool writes)
 {
-    const uint32_t bit = UINT32_C(1) << trouble;
+    const uint32_t bit = UINT32_C(1) << error;
 
-    if (trouble == TROUBLE_NONE) {
-        note_well(health, endpoint, writes);
+    if (error == TROUBLE_NONE) {
+        record_success(health, endpoint, writes);
         return;
     }
-    health->trouble = trouble;
+    health->trouble = error;
     health->endpoint = endpoint;
-    (health->is_ours ? trouble_name : trouble_explain)(trouble, endpoint, detail,
+    (health->is_ours ? trouble_name : trouble_explain)(error, endpoint, detail,
                                                        health->text);
     if ((health->told & bit) == 0)
         log_write(health->is_ours ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "etcd: %s",
@@ -41,8 +42,9 @@ void health_note(struct health *health, const char *endpoint, enum trouble troub
     health->told |= bit;
 }
 
-/* The value of the line "NAME VALUE"; 0 if there is none. */
-static double figure(const char *text, size_t len, const char *name)
+/* Returns the value on the Prometheus line "NAME VALUE", or 0 if there is no such
+ * line. */
+static double metric_value(const char *text, size_t len, const char *name)
 {
     char start[64], value[32] = "";
     int start_len = snprintf(start, sizeof start, "\n%s ", name);
@@ -59,18 +61,19 @@ static double figure(const char *text, size_t len, const char *name)
 
 const char *health_of_database(const char *text, size_t len, uint64_t now_ms)
 {
-    double bytes = figure(text, len, "etcd_mvcc_db_total_size_in_bytes");
-    double limit = figure(text, len, "etcd_server_quota_backend_bytes");
-    double begun_s = figure(text, len, "process_start_time_seconds");
-    double compacted = figure(text, len, "etcd_debugging_mvcc_compact_revision");
+    double bytes = metric_value(text, len, "etcd_mvcc_db_total_size_in_bytes");
+    double limit = metric_value(text, len, "etcd_server_quota_backend_bytes");
+    double started_s = metric_value(text, len, "process_start_time_seconds");
+    double compacted = metric_value(text, len, "etcd_debugging_mvcc_compact_revision");
 
     if (limit > 0 && bytes * 100 > limit * NEARLY_FULL_PERCENT)
         return "its database is nearly full, and etcd writes nothing once it is. Where URL is "
                "that of a member, run " TROUBLE_MAKE_ROOM
                ", and start etcd with --auto-compaction-retention=24h and a larger "
                "--quota-backend-bytes";
-    /* -1: never. */
-    if (compacted < 0 && begun_s > 0 && (double)now_ms / 1000 - begun_s > COMPACTED_S)
+    /* The compact revision is -1 if etcd has never compacted. */
+    if (compacted < 0 && started_s > 0 &&
+        (double)now_ms / 1000 - started_s > COMPACTION_DUE_S)
         return "etcd keeps all its history until its database is full: start it with "
                "--auto-compaction-retention=24h";
     return "";

@@ -1,4 +1,5 @@
-/* replica/etcd/health.h: how etcd does, as its answers show, for people and metrics. Each change is logged once. */
+/* replica/etcd/health.h: Tracks etcd's health from the outcomes of requests, for the
+ * operator and for metrics. Each change is logged once. */
 #ifndef REPLICA_ETCD_HEALTH_H
 #define REPLICA_ETCD_HEALTH_H
 #include <stdbool.h>
@@ -7,23 +8,25 @@
 
 #include "replica/etcd/errors.h"
 
-/* Zero-initialised: nothing is known. */
+/* A zero-initialized tracker means that no request has completed yet. */
 struct health {
-    bool is_ours; /* as in etcd_config */
+    bool is_ours; /* Tally runs this etcd itself, so messages suggest no remedy */
     enum trouble trouble;
-    const char *
-        endpoint; /* that answered last, or that has the trouble; NULL: nothing is known */
-    char text[TROUBLE_TEXT_MAX]; /* cause and cure; "" with TROUBLE_NONE */
-    uint32_t told; /* a bit for each trouble that was logged since all was well */
+    /* Endpoint of the last recorded success or error; NULL before the first. */
+    const char *endpoint;
+    char text[TROUBLE_TEXT_MAX]; /* cause and remedy; "" with ETCD_ERR_NONE */
+    uint32_t told; /* bit mask of the errors logged since etcd was last healthy */
 };
 
-/* A request to `endpoint` ended like this. `detail`: the words of etcd or libcurl. `writes`: the request has a put. The endpoint
- * is kept by pointer: one endpoint is one string. */
-void health_note(struct health *health, const char *endpoint, enum trouble trouble,
+/* Records the outcome of a request to `endpoint`. `detail` is the message from etcd or
+ * libcurl. `writes` is true if the request was a write. `endpoint` is stored and compared
+ * by pointer, so always pass the same string for one endpoint. */
+void health_note(struct health *health, const char *endpoint, enum trouble error,
                  const char *detail, bool writes);
 
-/* A member of etcd says how its database is, in the text that it gives Prometheus (GET /metrics). now_ms: the wall clock.
- * Returns a sentence that says what to do before etcd refuses to write, or "" if there is nothing to do. It is static. */
+/* Checks a member's database, given its Prometheus metrics (GET /metrics). `now_ms` is
+ * wall-clock time. Returns a static message that says what to do before etcd runs out of
+ * space and refuses writes, or "" if no action is needed. */
 const char *health_of_database(const char *text, size_t len, uint64_t now_ms);
 
 #endif

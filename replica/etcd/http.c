@@ -13,53 +13,54 @@
 
 struct web {
     uv_loop_t *loop;
-    const struct web_files *files;
+    const struct web_files *tls;
     CURLM *multi;
-    uv_timer_t timer; /* libcurl has one for all */
-    struct asked *asked;
-    bool telling; /* `done` runs */
+    uv_timer_t timer; /* libcurl's single timer for all requests */
+    struct transfer *transfers;
+    bool in_callback; /* a `done` callback is running */
 };
 
-/* One request. */
-struct asked {
-    struct web *web;
+/* One HTTP request in flight. */
+struct transfer {
+    struct web *http;
     CURL *easy;
     struct curl_slist *headers;
     char *body;
     web_done *done;
     void *arg;
-    uint64_t begun_us;
-    unsigned sendings; /* times that libcurl began to send it */
-    char error[CURL_ERROR_SIZE];
-    char *reply;
-    size_t reply_len, reply_size;
-    struct asked *prev, *next;
+    uint64_t started_us;
+    unsigned send_attempts; /* how many times libcurl has started to send it */
+    char message[CURL_ERROR_SIZE];
+    char *response;
+    size_t response_len, response_size;
+    struct transfer *prev, *next;
 };
 
-struct watched {
+struct socket_watcher {
     uv_poll_t poll;
-    struct web *web;
+    struct web *http;
     curl_socket_t socket;
 };
 
-/* ---- what is wrong ---- */
+/* ---- error classification ---- */
 
-static enum trouble of_connecting(const struct asked *asked)
+static enum trouble classify_connect_error(const struct transfer *transfer)
 {
     long error = 0;
 
-    curl_easy_getinfo(asked->easy, CURLINFO_OS_ERRNO, &error);
+    curl_easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &error);
     return error == ECONNREFUSED ? TROUBLE_REFUSED : TROUBLE_UNREACHABLE;
 }
 
-/* With TLS 1.3 a server judges the client's certificate after the client has begun to send. */
-static enum trouble of_talking(const struct asked *asked)
+/* Classifies an error after the handshake. With TLS 1.3, the server's rejection of a
+ * client certificate arrives only after the client has started to send. */
+static enum trouble classify_transfer_error(const struct transfer *transfer)
 {
-    return strstr(asked->error, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
-                                                       : TROUBLE_BROKEN;
+    return strstr(transfer->message, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
+                                                            : TROUBLE_BROKEN;
 }
 
-static enum trouble trouble_of(const struct asked *asked, CURLcode code)
+static enum trouble classify_error(const struct transfer *transfer, CURLcode code)
 {
     switch (code) {
     case CURLE_OK:
@@ -67,7 +68,7 @@ static enum trouble trouble_of(const struct asked *asked, CURLcode code)
     case CURLE_COULDNT_RESOLVE_HOST:
         return TROUBLE_NAME;
     case CURLE_COULDNT_CONNECT:
-        return of_connecting(asked);
+        return classify_connect_error(transfer);
     case CURLE_OPERATION_TIMEDOUT:
         return TROUBLE_LATE;
     case CURLE_PEER_FAILED_VERIFICATION:
@@ -76,123 +77,128 @@ static enum trouble trouble_of(const struct asked *asked, CURLcode code)
     case CURLE_SSL_CACERT_BADFILE:
         return TROUBLE_FILES;
     case CURLE_SSL_CONNECT_ERROR:
-        return strstr(asked->error, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
-                                                           : TROUBLE_NOT_TLS;
+        return strstr(transfer->message, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
+                                                                : TROUBLE_NOT_TLS;
     default:
-        return of_talking(asked);
+        return classify_transfer_error(transfer);
     }
 }
 
-static const char *error_of(const struct asked *asked, CURLcode code)
+static const char *error_message(const struct transfer *transfer, CURLcode code)
 {
     if (code == CURLE_WRITE_ERROR)
         return "the answer is too large";
-    if (asked->sendings > 1)
+    if (transfer->send_attempts > 1)
         return "the connection broke";
-    return code == CURLE_OK || asked->error[0] != '\0' ? asked->error
-                                                       : curl_easy_strerror(code);
+    return code == CURLE_OK || transfer->message[0] != '\0' ? transfer->message
+                                                            : curl_easy_strerror(code);
 }
 
-/* ---- one request ---- */
+/* ---- requests ---- */
 
-static void forget(struct asked *asked)
+static void free_transfer(struct transfer *transfer)
 {
-    DL_DELETE(asked->web->asked, asked);
-    curl_multi_remove_handle(asked->web->multi, asked->easy);
-    curl_easy_cleanup(asked->easy);
-    curl_slist_free_all(asked->headers);
-    free(asked->body);
-    free(asked->reply);
-    free(asked);
+    DL_DELETE(transfer->http->transfers, transfer);
+    curl_multi_remove_handle(transfer->http->multi, transfer->easy);
+    curl_easy_cleanup(transfer->easy);
+    curl_slist_free_all(transfer->headers);
+    free(transfer->body);
+    free(transfer->response);
+    free(transfer);
 }
 
-/* libcurl sends a request again if a connection that was kept alive breaks before the first byte of the reply. The server may
- * have done it all the same. The parameters' types are libcurl's: NOLINTNEXTLINE(readability-non-const-parameter) */
-static int on_sending(void *arg, char *peer, char *own, int peer_port, int own_port)
+/* Aborts libcurl's automatic retry. libcurl resends a request if a reused connection
+ * breaks before the first byte of the response, but the server may already have executed
+ * it. libcurl dictates the parameter types:
+ * NOLINTNEXTLINE(readability-non-const-parameter) */
+static int on_before_send(void *arg, char *peer, char *own, int peer_port, int own_port)
 {
-    struct asked *asked = arg;
+    struct transfer *transfer = arg;
 
     (void)peer;
     (void)own;
     (void)peer_port;
     (void)own_port;
-    return asked->sendings++ == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+    return transfer->send_attempts++ == 0 ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
 }
 
-static size_t on_reply(char *bytes, size_t one, size_t len, void *arg)
+static size_t on_body_data(char *bytes, size_t item_size, size_t len, void *arg)
 {
-    struct asked *asked = arg;
+    struct transfer *transfer = arg;
 
-    (void)one;
-    if (len > WEB_BODY_MAX - asked->reply_len)
+    (void)item_size;
+    if (len > WEB_BODY_MAX - transfer->response_len)
         return 0;
-    if (asked->reply_len + len > asked->reply_size) {
-        size_t size = 2 * (asked->reply_len + len);
-        char *more = realloc(asked->reply, size);
+    if (transfer->response_len + len > transfer->response_size) {
+        size_t size = 2 * (transfer->response_len + len);
+        char *grown = realloc(transfer->response, size);
 
-        if (more == NULL)
+        if (grown == NULL)
             return 0;
-        asked->reply = more;
-        asked->reply_size = size;
+        transfer->response = grown;
+        transfer->response_size = size;
     }
-    memcpy(asked->reply + asked->reply_len, bytes, len);
-    asked->reply_len += len;
+    memcpy(transfer->response + transfer->response_len, bytes, len);
+    transfer->response_len += len;
     return len;
 }
 
-/* To be freed; NULL without memory. */
-static char *join(const char *begin, const char *end)
+/* Returns the concatenation, which the caller frees, or NULL if out of memory. */
+static char *concat(const char *prefix, const char *suffix)
 {
     char *text;
 
-    return asprintf(&text, "%s%s", begin, end) < 0 ? NULL : text;
+    return asprintf(&text, "%s%s", prefix, suffix) < 0 ? NULL : text;
 }
 
-static bool add_header(struct asked *asked, const char *name, const char *value)
+static bool add_header(struct transfer *transfer, const char *name, const char *value)
 {
-    char *line = join(name, value);
-    struct curl_slist *longer =
-        line == NULL ? NULL : curl_slist_append(asked->headers, line);
+    char *line = concat(name, value);
+    struct curl_slist *headers =
+        line == NULL ? NULL : curl_slist_append(transfer->headers, line);
 
     free(line);
-    asked->headers = longer != NULL ? longer : asked->headers;
-    return longer != NULL;
+    transfer->headers = headers != NULL ? headers : transfer->headers;
+    return headers != NULL;
 }
 
-static bool set_headers(struct asked *asked, const char *token)
+static bool set_headers(struct transfer *transfer, const char *token)
 {
-    /* An empty Expect: a large body is sent at once. */
-    return add_header(asked, "Content-Type: ", "application/json") &&
-           add_header(asked, "Expect:", "") &&
+    /* The empty Expect header stops libcurl from waiting for "100 Continue" before it
+     * sends a large body. */
+    return add_header(transfer, "Content-Type: ", "application/json") &&
+           add_header(transfer, "Expect:", "") &&
            (token == NULL || *token == '\0' ||
-            add_header(asked, "Authorization: ", token)) &&
-           curl_easy_setopt(asked->easy, CURLOPT_HTTPHEADER, asked->headers) == CURLE_OK;
+            add_header(transfer, "Authorization: ", token)) &&
+           curl_easy_setopt(transfer->easy, CURLOPT_HTTPHEADER, transfer->headers) ==
+               CURLE_OK;
 }
 
-static bool set_url(CURL *easy, const struct web_question *question)
+static bool set_url(CURL *easy, const struct web_question *request)
 {
-    char *url = join(question->endpoint, question->path);
+    char *url = concat(request->endpoint, request->path);
     bool set = url != NULL && curl_easy_setopt(easy, CURLOPT_URL, url) == CURLE_OK;
 
     free(url);
     return set;
 }
 
-static bool set_files(CURL *easy, const struct web_files *files)
+static bool set_tls_files(CURL *easy, const struct web_files *tls)
 {
-#if LIBCURL_VERSION_NUM >= 0x075700 /* 7.87 */
-    /* libcurl remembers the CA file for a day, and it may be replaced. Each connection serves many requests. The system's own CAs
-     * are large. */
-    if (files->ca != NULL)
+#if LIBCURL_VERSION_NUM >= 0x075700 /* libcurl 7.87 */
+    /* libcurl caches CA certificates for a day, but a configured CA file may be replaced,
+     * so disable the cache. That is cheap because connections are reused. The system's CA
+     * store is large, and stays cached. */
+    if (tls->ca != NULL)
         curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, 0L);
 #endif
-    return (files->ca == NULL ||
-            (curl_easy_setopt(easy, CURLOPT_CAINFO, files->ca) == CURLE_OK &&
+    return (tls->ca == NULL ||
+            (curl_easy_setopt(easy, CURLOPT_CAINFO, tls->ca) == CURLE_OK &&
              curl_easy_setopt(easy, CURLOPT_CAPATH, NULL) == CURLE_OK)) &&
-           (files->cert == NULL ||
-            curl_easy_setopt(easy, CURLOPT_SSLCERT, files->cert) == CURLE_OK) &&
-           (files->key == NULL ||
-            curl_easy_setopt(easy, CURLOPT_SSLKEY, files->key) == CURLE_OK);
+           (tls->cert == NULL ||
+            curl_easy_setopt(easy, CURLOPT_SSLCERT, tls->cert) == CURLE_OK) &&
+           (tls->key == NULL ||
+            curl_easy_setopt(easy, CURLOPT_SSLKEY, tls->key) == CURLE_OK);
 }
 
 static int on_new_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
@@ -203,202 +209,204 @@ static int on_new_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
     return CURL_SOCKOPT_OK;
 }
 
-static void set_callbacks(struct asked *asked)
+static void set_callbacks(struct transfer *transfer)
 {
-    CURL *easy = asked->easy;
+    CURL *easy = transfer->easy;
 
-    curl_easy_setopt(easy, CURLOPT_PRIVATE, asked);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, asked->error);
+    curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->message);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_new_socket);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_reply);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, asked);
-    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_sending);
-    curl_easy_setopt(easy, CURLOPT_PREREQDATA, asked);
+    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, on_body_data);
+    curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer);
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, on_before_send);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
 }
 
-static bool set_all(struct asked *asked, const struct web_question *question)
+static bool set_options(struct transfer *transfer, const struct web_question *request)
 {
-    CURL *easy = asked->easy;
+    CURL *easy = transfer->easy;
 
     if (easy == NULL)
         return false;
-    set_callbacks(asked);
+    set_callbacks(transfer);
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)question->limit_ms);
-    /* Otherwise the end of a request waits for a look-up of its name, and the loop with it. */
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->limit_ms);
+    /* Without this option, ending a request waits for its DNS lookup and blocks the event
+     * loop. */
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
-    if (asked->body != NULL) {
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, asked->body);
+    if (transfer->body != NULL) {
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, transfer->body);
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE,
-                         (curl_off_t)strlen(asked->body));
+                         (curl_off_t)strlen(transfer->body));
     }
     return curl_easy_setopt(easy, CURLOPT_PROXY, "") == CURLE_OK &&
            curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") == CURLE_OK &&
-           set_url(easy, question) && set_headers(asked, question->token) &&
-           set_files(easy, asked->web->files);
+           set_url(easy, request) && set_headers(transfer, request->token) &&
+           set_tls_files(easy, transfer->http->tls);
 }
 
-enum err web_ask(struct web *web, const struct web_question *question, web_done *done,
+enum err web_ask(struct web *http, const struct web_question *request, web_done *done,
                  void *arg)
 {
-    struct asked *asked = calloc(1, sizeof *asked);
+    struct transfer *transfer = calloc(1, sizeof *transfer);
 
-    if (asked == NULL) {
-        free(question->body);
+    if (transfer == NULL) {
+        free(request->body);
         return ERR_MEMORY;
     }
-    asked->web = web;
-    asked->body = question->body;
-    asked->done = done;
-    asked->arg = arg;
-    asked->begun_us = clock_mono_us();
-    asked->easy = curl_easy_init();
-    DL_APPEND(web->asked, asked);
-    if (!set_all(asked, question) ||
-        curl_multi_add_handle(web->multi, asked->easy) != CURLM_OK) {
-        forget(asked);
+    transfer->http = http;
+    transfer->body = request->body;
+    transfer->done = done;
+    transfer->arg = arg;
+    transfer->started_us = clock_mono_us();
+    transfer->easy = curl_easy_init();
+    DL_APPEND(http->transfers, transfer);
+    if (!set_options(transfer, request) ||
+        curl_multi_add_handle(http->multi, transfer->easy) != CURLM_OK) {
+        free_transfer(transfer);
         return ERR_MEMORY;
     }
     return ERR_OK;
 }
 
-static void finish(struct asked *asked, CURLcode code)
+static void complete_transfer(struct transfer *transfer, CURLcode code)
 {
-    struct web *web = asked->web;
+    struct web *http = transfer->http;
     long status = 0, connections = 0;
-    struct web_reply reply = {
-        .trouble = trouble_of(asked, code),
-        .sent = asked->sendings > 0,
-        .error = error_of(asked, code),
-        .body = asked->reply,
-        .len = asked->reply_len,
-        .took_us = clock_mono_us() - asked->begun_us,
+    struct web_reply response = {
+        .trouble = classify_error(transfer, code),
+        .sent = transfer->send_attempts > 0,
+        .error = error_message(transfer, code),
+        .body = transfer->response,
+        .len = transfer->response_len,
+        .took_us = clock_mono_us() - transfer->started_us,
     };
 
-    curl_easy_getinfo(asked->easy, CURLINFO_RESPONSE_CODE, &status);
-    reply.status = (unsigned)status;
-    curl_easy_getinfo(asked->easy, CURLINFO_NUM_CONNECTS, &connections);
-    reply.connected = connections > 0;
-    web->telling = true;
-    asked->done(asked->arg, &reply);
-    web->telling = false;
-    forget(asked);
+    curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    response.status = (unsigned)status;
+    curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
+    response.connected = connections > 0;
+    http->in_callback = true;
+    transfer->done(transfer->arg, &response);
+    http->in_callback = false;
+    free_transfer(transfer);
 }
 
-/* ---- the loop ---- */
+/* ---- event loop integration ---- */
 
-static void act(struct web *web, curl_socket_t socket, int events)
+static void drive_curl(struct web *http, curl_socket_t socket, int events)
 {
     int left;
     CURLMsg *message;
 
-    curl_multi_socket_action(web->multi, socket, events, &left);
-    while ((message = curl_multi_info_read(web->multi, &left)) != NULL) {
-        struct asked *asked;
+    curl_multi_socket_action(http->multi, socket, events, &left);
+    while ((message = curl_multi_info_read(http->multi, &left)) != NULL) {
+        struct transfer *transfer;
 
-        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&asked);
-        finish(asked, message->data.result);
+        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&transfer);
+        complete_transfer(transfer, message->data.result);
     }
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    act(timer->data, CURL_SOCKET_TIMEOUT, 0);
+    drive_curl(timer->data, CURL_SOCKET_TIMEOUT, 0);
 }
 
 static void on_ready(uv_poll_t *poll, int status, int events)
 {
-    struct watched *watched = poll->data;
+    struct socket_watcher *watcher = poll->data;
     int flags = status < 0 ? CURL_CSELECT_ERR : 0;
 
     flags |= (events & UV_READABLE) != 0 ? CURL_CSELECT_IN : 0;
     flags |= (events & UV_WRITABLE) != 0 ? CURL_CSELECT_OUT : 0;
-    act(watched->web, watched->socket, flags);
+    drive_curl(watcher->http, watcher->socket, flags);
 }
 
-static void on_unwatched(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     free(handle->data);
 }
 
-static struct watched *watch(struct web *web, curl_socket_t socket)
+static struct socket_watcher *watch_socket(struct web *http, curl_socket_t socket)
 {
-    struct watched *watched = calloc(1, sizeof *watched);
+    struct socket_watcher *watcher = calloc(1, sizeof *watcher);
 
-    if (watched == NULL || uv_poll_init(web->loop, &watched->poll, socket) != 0) {
-        free(watched);
+    if (watcher == NULL || uv_poll_init(http->loop, &watcher->poll, socket) != 0) {
+        free(watcher);
         return NULL;
     }
-    watched->poll.data = watched;
-    watched->web = web;
-    watched->socket = socket;
-    curl_multi_assign(web->multi, socket, watched);
-    return watched;
+    watcher->poll.data = watcher;
+    watcher->http = http;
+    watcher->socket = socket;
+    curl_multi_assign(http->multi, socket, watcher);
+    return watcher;
 }
 
-/* libcurl wants to know when a socket is ready, or no longer. */
-static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg, void *known)
+/* libcurl's socket callback: starts, changes or stops polling a socket. */
+static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg,
+                     void *socket_data)
 {
-    struct web *web = arg;
-    struct watched *watched = known;
+    struct web *http = arg;
+    struct socket_watcher *watcher = socket_data;
     int events = 0;
 
     (void)easy;
     if (what == CURL_POLL_REMOVE) {
-        if (watched != NULL)
-            uv_close((uv_handle_t *)&watched->poll, on_unwatched);
-        curl_multi_assign(web->multi, socket, NULL);
+        if (watcher != NULL)
+            uv_close((uv_handle_t *)&watcher->poll, on_closed);
+        curl_multi_assign(http->multi, socket, NULL);
         return 0;
     }
-    watched = watched != NULL ? watched : watch(web, socket);
-    if (watched == NULL)
+    watcher = watcher != NULL ? watcher : watch_socket(http, socket);
+    if (watcher == NULL)
         return -1;
     events |= (what & CURL_POLL_IN) != 0 ? UV_READABLE : 0;
     events |= (what & CURL_POLL_OUT) != 0 ? UV_WRITABLE : 0;
-    return uv_poll_start(&watched->poll, events, on_ready) == 0 ? 0 : -1;
+    return uv_poll_start(&watcher->poll, events, on_ready) == 0 ? 0 : -1;
 }
 
-static int on_time_wanted(CURLM *multi, long ms, void *arg)
+static int on_set_timer(CURLM *multi, long ms, void *arg)
 {
-    struct web *web = arg;
+    struct web *http = arg;
 
     (void)multi;
     if (ms < 0)
-        uv_timer_stop(&web->timer);
+        uv_timer_stop(&http->timer);
     else
-        uv_timer_start(&web->timer, on_timer, (uint64_t)ms, 0);
+        uv_timer_start(&http->timer, on_timer, (uint64_t)ms, 0);
     return 0;
 }
 
-struct web *web_new(uv_loop_t *loop, const struct web_files *files)
+struct web *web_new(uv_loop_t *loop, const struct web_files *tls)
 {
-    struct web *web = calloc(1, sizeof *web);
+    struct web *http = calloc(1, sizeof *http);
 
-    if (web == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
-        (web->multi = curl_multi_init()) == NULL) {
-        free(web);
+    if (http == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
+        (http->multi = curl_multi_init()) == NULL) {
+        free(http);
         return NULL;
     }
-    web->loop = loop;
-    web->files = files;
-    uv_timer_init(loop, &web->timer);
-    web->timer.data = web;
-    curl_multi_setopt(web->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
-    curl_multi_setopt(web->multi, CURLMOPT_SOCKETDATA, web);
-    curl_multi_setopt(web->multi, CURLMOPT_TIMERFUNCTION, on_time_wanted);
-    curl_multi_setopt(web->multi, CURLMOPT_TIMERDATA, web);
-    return web;
+    http->loop = loop;
+    http->tls = tls;
+    uv_timer_init(loop, &http->timer);
+    http->timer.data = http;
+    curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
+    curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
+    curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_set_timer);
+    curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
+    return http;
 }
 
-void web_free(struct web *web)
+void web_free(struct web *http)
 {
-    struct asked *asked, *next;
+    struct transfer *transfer, *next;
 
-    assert(!web->telling);
-    DL_FOREACH_SAFE(web->asked, asked, next)
-    forget(asked);
-    curl_multi_cleanup(web->multi);
-    uv_close((uv_handle_t *)&web->timer, on_unwatched);
+    assert(!http->in_callback);
+    DL_FOREACH_SAFE(http->transfers, transfer, next)
+    free_transfer(transfer);
+    curl_multi_cleanup(http->multi);
+    uv_close((uv_handle_t *)&http->timer, on_closed);
 }

@@ -1,5 +1,6 @@
-/* replica/etcd/http.h: HTTP/1.1 requests in a libuv loop, by libcurl. Connections are kept alive and used again. Nothing is sent
- * twice, no redirection is followed, and proxies that the environment names are not used. */
+/* replica/etcd/http.h: An HTTP/1.1 client for a libuv loop, built on libcurl. Connections
+ * are kept alive and reused. It never retries a request, follows no redirects, and
+ * ignores proxy settings in the environment. */
 #ifndef REPLICA_ETCD_HTTP_H
 #define REPLICA_ETCD_HTTP_H
 #include <stdbool.h>
@@ -10,47 +11,52 @@
 #include "common/base/err.h"
 #include "replica/etcd/errors.h"
 
-enum { WEB_BODY_MAX = 64 * 1024 * 1024 }; /* bytes of a reply; more is TROUBLE_BROKEN */
+/* Maximum size of a response body, in bytes. A larger one fails with ETCD_ERR_BROKEN. */
+enum { WEB_BODY_MAX = 64 * 1024 * 1024 };
 
-/* Names of PEM files, NULL if not used. They are read for each new connection, so renewed ones are taken. */
+/* Paths of PEM files, each NULL if unused. They are reread for each new connection, so
+ * renewed certificates take effect. */
 struct web_files {
-    const char *ca; /* NULL: the system's */
+    const char *ca; /* NULL to use the system's trusted CAs */
     const char *cert, *key;
 };
 
 struct web_question {
-    const char *endpoint, *path; /* "http://host:port", "/version" */
-    char *body;        /* for a POST. web_ask() frees it in any case. NULL: a GET */
-    const char *token; /* for the header Authorization; NULL or "": none */
-    uint64_t limit_ms; /* from now to the last byte of the reply, at least 1 */
+    const char *endpoint, *path; /* for example "http://host:port" and "/version" */
+    /* POST body, or NULL for a GET. etcd_http_send() takes ownership, even if it
+     * fails. */
+    char *body;
+    const char *token; /* value of the Authorization header; NULL or "" to omit it */
+    uint64_t limit_ms; /* time allowed until the response is complete; at least 1 */
 };
 
-/* Good until the function that was given it returns. */
+/* The result of a request. Valid only until the `done` callback returns. */
 struct web_reply {
-    enum trouble trouble; /* TROUBLE_NONE: the rest is an HTTP reply */
+    enum trouble trouble; /* ETCD_ERR_NONE if an HTTP response arrived */
     bool sent;            /* some of the request may have reached the server */
-    bool connected;       /* over a new connection, which this request made */
-    const char *error;    /* libcurl's words, "" if there are none */
+    bool connected;       /* this request opened a new connection */
+    const char *error;    /* libcurl's error message, or "" */
     unsigned status;
     const char *body;
     size_t len;
-    uint64_t took_us; /* since web_ask() */
+    uint64_t took_us; /* time since etcd_http_send() */
 };
 
-typedef void web_done(void *arg, const struct web_reply *reply);
+typedef void web_done(void *arg, const struct web_reply *response);
 
 struct web;
 
-/* `loop` must live until it has run once more after web_free(). `files` and its strings must live as long.
- * Returns NULL without memory. */
-struct web *web_new(uv_loop_t *loop, const struct web_files *files);
+/* Creates a client. `loop` must run once more after etcd_http_free(); it, `files` and the
+ * paths in `files` must stay valid until then. Returns NULL if out of memory. */
+struct web *web_new(uv_loop_t *loop, const struct web_files *tls);
 
-/* `done` is called once, from the loop, and never from here. It may ask again, but not call web_free().
- * Errors: ERR_MEMORY: `done` will not be called. */
-enum err web_ask(struct web *web, const struct web_question *question, web_done *done,
+/* Sends a request. `done` is called exactly once, from the loop and never from within
+ * this call. It may send further requests, but must not call etcd_http_free().
+ * Errors: ERR_MEMORY  `done` will not be called */
+enum err web_ask(struct web *http, const struct web_question *request, web_done *done,
                  void *arg);
 
-/* Break off all requests, without a call of `done`. */
-void web_free(struct web *web);
+/* Frees the client, and cancels all requests without calling their `done`. */
+void web_free(struct web *http);
 
 #endif

@@ -9,18 +9,19 @@
 
 enum { HTTP_OK = 200, HTTP_NOT_FOUND = 404 };
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-/* What an answer's parts are read into, and whether all of it was understood. */
-struct reading {
+/* Decoding state: where the next result, pair and bytes go, and whether any part of the
+ * response was malformed. */
+struct decoder {
     struct kv_result *results;
     struct kv_pair *pairs;
     uint8_t *bytes;
-    size_t room; /* for bytes */
-    bool bad;
+    size_t bytes_left; /* free bytes at `bytes` */
+    bool malformed;
 };
 
-static uint64_t read_number(struct reading *r, const json_t *object, const char *name)
+static uint64_t read_number(struct decoder *d, const json_t *object, const char *name)
 {
     const json_t *member = json_object_get(object, name);
     const char *text = json_string_value(member);
@@ -29,61 +30,61 @@ static uint64_t read_number(struct reading *r, const json_t *object, const char 
     if (member == NULL)
         return 0;
     if (text == NULL || *text == '\0' || text[strspn(text, "0123456789")] != '\0') {
-        r->bad = true;
+        d->malformed = true;
         return 0;
     }
     errno = 0;
     number = strtoull(text, NULL, 10);
-    r->bad |= errno != 0;
+    d->malformed |= errno != 0;
     return number;
 }
 
-static bool read_bool_member(struct reading *r, const json_t *object, const char *name)
+static bool read_bool_member(struct decoder *d, const json_t *object, const char *name)
 {
     const json_t *member = json_object_get(object, name);
 
-    r->bad |= member != NULL && !json_is_boolean(member);
+    d->malformed |= member != NULL && !json_is_boolean(member);
     return json_is_true(member);
 }
 
-static struct kv_bytes read_bytes_member(struct reading *r, const json_t *object,
+static struct kv_bytes read_bytes_member(struct decoder *d, const json_t *object,
                                          const char *name)
 {
     const json_t *member = json_object_get(object, name);
-    struct kv_bytes bytes = {r->bytes, 0};
+    struct kv_bytes bytes = {d->bytes, 0};
 
     if (member == NULL)
         return bytes;
     if (!json_is_string(member) ||
-        sodium_base642bin(r->bytes, r->room, json_string_value(member),
+        sodium_base642bin(d->bytes, d->bytes_left, json_string_value(member),
                           json_string_length(member), NULL, &bytes.len, NULL,
                           sodium_base64_VARIANT_ORIGINAL) != 0) {
-        r->bad = true;
-        return (struct kv_bytes){r->bytes, 0};
+        d->malformed = true;
+        return (struct kv_bytes){d->bytes, 0};
     }
-    r->bytes += bytes.len;
-    r->room -= bytes.len;
+    d->bytes += bytes.len;
+    d->bytes_left -= bytes.len;
     return bytes;
 }
 
-static void read_pair(struct reading *r, const json_t *object)
+static void read_pair(struct decoder *d, const json_t *object)
 {
-    struct kv_pair *pair = r->pairs++;
+    struct kv_pair *pair = d->pairs++;
 
-    r->bad |= !json_is_object(object);
-    pair->key = read_bytes_member(r, object, "key");
-    pair->value = read_bytes_member(r, object, "value");
-    pair->created = read_number(r, object, "create_revision");
-    pair->changed = read_number(r, object, "mod_revision");
-    pair->version = read_number(r, object, "version");
+    d->malformed |= !json_is_object(object);
+    pair->key = read_bytes_member(d, object, "key");
+    pair->value = read_bytes_member(d, object, "value");
+    pair->created = read_number(d, object, "create_revision");
+    pair->changed = read_number(d, object, "mod_revision");
+    pair->version = read_number(d, object, "version");
 }
 
-static const json_t *found_in(const json_t *response)
+static const json_t *range_pairs(const json_t *response)
 {
     return json_object_get(json_object_get(response, "response_range"), "kvs");
 }
 
-static void read_result(struct reading *r, const json_t *response, enum kv_kind kind)
+static void read_result(struct decoder *d, const json_t *response, enum kv_kind kind)
 {
     static const char *const names[] = {
         [KV_PUT] = "response_put",
@@ -92,62 +93,63 @@ static void read_result(struct reading *r, const json_t *response, enum kv_kind 
         [KV_DELETE_ALL] = "response_delete_range",
     };
     const json_t *object = json_object_get(response, names[kind]);
-    struct kv_result *result = r->results++;
+    struct kv_result *result = d->results++;
 
-    *result = (struct kv_result){.pairs = r->pairs};
+    *result = (struct kv_result){.pairs = d->pairs};
     if (!json_is_object(object)) {
-        r->bad = true;
+        d->malformed = true;
     } else if (kind == KV_GET || kind == KV_GET_ALL) {
-        const json_t *found = found_in(response);
+        const json_t *pairs = range_pairs(response);
 
-        r->bad |= found != NULL && !json_is_array(found);
-        result->count = json_array_size(found);
-        result->more = read_bool_member(r, object, "more");
+        d->malformed |= pairs != NULL && !json_is_array(pairs);
+        result->count = json_array_size(pairs);
+        result->more = read_bool_member(d, object, "more");
         for (size_t i = 0; i < result->count; i++)
-            read_pair(r, json_array_get(found, i));
+            read_pair(d, json_array_get(pairs, i));
     }
 }
 
-/* One block of memory: results, pairs, and their bytes, which are fewer than the body's. */
-static bool make_room(struct reading *r, const json_t *responses, size_t body_len,
-                      void **memory)
+/* Allocates one buffer for the results, the pairs and their decoded keys and values,
+ * which cannot be longer than the body. */
+static bool allocate_results(struct decoder *d, const json_t *responses, size_t body_len,
+                             void **memory)
 {
     size_t results = json_array_size(responses), pairs = 0;
 
     for (size_t i = 0; i < results; i++)
-        pairs += json_array_size(found_in(json_array_get(responses, i)));
-    *memory = malloc(results * sizeof *r->results + pairs * sizeof *r->pairs + body_len);
+        pairs += json_array_size(range_pairs(json_array_get(responses, i)));
+    *memory = malloc(results * sizeof *d->results + pairs * sizeof *d->pairs + body_len);
     if (*memory == NULL)
         return false;
-    r->results = *memory;
-    r->pairs = (struct kv_pair *)(r->results + results);
-    r->bytes = (uint8_t *)(r->pairs + pairs);
-    r->room = body_len;
+    d->results = *memory;
+    d->pairs = (struct kv_pair *)(d->results + results);
+    d->bytes = (uint8_t *)(d->pairs + pairs);
+    d->bytes_left = body_len;
     return true;
 }
 
-static bool read_txn(struct reading *r, const struct etcd_shape *shape,
+static bool read_txn(struct decoder *d, const struct etcd_shape *shape,
                      const json_t *object, size_t body_len,
-                     struct etcd_text_answer *answer)
+                     struct etcd_text_answer *response)
 {
     const json_t *responses = json_object_get(object, "responses");
-    bool held = read_bool_member(r, object, "succeeded");
-    const uint8_t *kinds = held ? shape->then : shape->otherwise;
-    size_t count = held ? shape->then_count : shape->otherwise_count;
+    bool succeeded = read_bool_member(d, object, "succeeded");
+    const uint8_t *kinds = succeeded ? shape->then : shape->otherwise;
+    size_t count = succeeded ? shape->then_count : shape->otherwise_count;
 
     if (json_array_size(responses) != count ||
-        !make_room(r, responses, body_len, &answer->memory))
+        !allocate_results(d, responses, body_len, &response->memory))
         return false;
-    answer->answer.held = held;
-    answer->answer.results = r->results;
-    answer->answer.result_count = count;
+    response->answer.held = succeeded;
+    response->answer.results = d->results;
+    response->answer.result_count = count;
     for (size_t i = 0; i < count; i++)
-        read_result(r, json_array_get(responses, i), kinds[i]);
+        read_result(d, json_array_get(responses, i), kinds[i]);
     return true;
 }
 
-static bool read_members(struct reading *r, const json_t *object,
-                         struct etcd_text_answer *answer)
+static bool read_members(struct decoder *d, const json_t *object,
+                         struct etcd_text_answer *response)
 {
     const json_t *list = json_object_get(object, "members");
     size_t count = json_array_size(list);
@@ -155,48 +157,49 @@ static bool read_members(struct reading *r, const json_t *object,
 
     if (ids == NULL)
         return false;
-    answer->memory = ids;
+    response->memory = ids;
     for (size_t i = 0; i < count; i++) {
-        ids[i] = read_number(r, json_array_get(list, i), "ID");
-        r->bad |= ids[i] == 0;
+        ids[i] = read_number(d, json_array_get(list, i), "ID");
+        d->malformed |= ids[i] == 0;
     }
-    answer->answer.members = ids;
-    answer->answer.member_count = count;
+    response->answer.members = ids;
+    response->answer.member_count = count;
     return true;
 }
 
-static bool read_answer(const struct etcd_shape *shape, const json_t *object,
-                        size_t body_len, struct etcd_text_answer *answer)
+static bool read_response(const struct etcd_shape *shape, const json_t *object,
+                          size_t body_len, struct etcd_text_answer *response)
 {
     const json_t *header = json_object_get(object, "header");
-    struct reading r = {.bad = false};
-    struct kv_answer *kv = &answer->answer;
+    struct decoder d = {.malformed = false};
+    struct kv_answer *kv = &response->answer;
 
-    kv->cluster = read_number(&r, header, "cluster_id");
-    kv->revision = read_number(&r, header, "revision");
-    kv->term = read_number(&r, header, "raft_term");
+    kv->cluster = read_number(&d, header, "cluster_id");
+    kv->revision = read_number(&d, header, "revision");
+    kv->term = read_number(&d, header, "raft_term");
     if (shape->kind == KV_MEMBERS)
-        return read_members(&r, object, answer) && !r.bad;
+        return read_members(&d, object, response) && !d.malformed;
     if (shape->kind == KV_GRANT) {
-        kv->lease = read_number(&r, object, "ID");
-        r.bad |= kv->lease == 0;
-    } else if (!read_txn(&r, shape, object, body_len, answer)) {
+        kv->lease = read_number(&d, object, "ID");
+        d.malformed |= kv->lease == 0;
+    } else if (!read_txn(&d, shape, object, body_len, response)) {
         return false;
     }
-    return !r.bad && kv->revision > 0;
+    return !d.malformed && kv->revision > 0;
 }
 
 /* ---- errors ---- */
 
-/* What is known of gRPC's codes and etcd's words. The first row that fits counts. etcd says "no space" after it has applied a
- * request as well as before. */
+/* Maps gRPC status codes and etcd's error messages to outcomes. The first matching row
+ * wins. "database space exceeded" is KV_UNKNOWN because etcd can return it both before
+ * and after applying a request. */
 static const struct {
     json_int_t code;
-    const char *words;
+    const char *substring;
     enum kv_outcome outcome;
-    enum trouble trouble;
-    bool token; /* a new one may help */
-} known[] = {
+    enum trouble error;
+    bool token; /* logging in again may help */
+} known_errors[] = {
     {2, "deadline exceeded", KV_UNKNOWN, TROUBLE_LEADER, false},
     {3, "too many operations in txn request", KV_TOO_MANY, TROUBLE_NONE, false},
     {3, "request is too large", KV_TOO_MANY, TROUBLE_NONE, false},
@@ -208,8 +211,8 @@ static const struct {
     {5, "lease not found", KV_LEASE_GONE, TROUBLE_NONE, false},
     {7, "", KV_REFUSED, TROUBLE_PERMISSION, false},
     {8, "database space exceeded", KV_UNKNOWN, TROUBLE_FULL, false},
-    {9, "not supported for learner", KV_REFUSED, TROUBLE_LEARNER,
-     false}, /* from 3.6 on */
+    /* the code that etcd 3.6 and later use */
+    {9, "not supported for learner", KV_REFUSED, TROUBLE_LEARNER, false},
     {11, "has been compacted", KV_COMPACTED, TROUBLE_NONE, false},
     {11, "", KV_REFUSED, TROUBLE_OTHER, false},
     {14, "not supported for learner", KV_REFUSED, TROUBLE_LEARNER, false},
@@ -217,7 +220,7 @@ static const struct {
     {16, "", KV_REFUSED, TROUBLE_OTHER, true},
 };
 
-static void read_error(const json_t *object, struct etcd_text_answer *answer)
+static void read_error(const json_t *object, struct etcd_text_answer *response)
 {
     const json_t *code = json_object_get(object, "code");
     const char *message = json_string_value(json_object_get(object, "message"));
@@ -225,87 +228,90 @@ static void read_error(const json_t *object, struct etcd_text_answer *answer)
     if (!json_is_integer(code))
         return;
     message = message == NULL ? "" : message;
-    snprintf(answer->error, sizeof answer->error, "%s", message);
-    answer->trouble = TROUBLE_OTHER;
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++)
-        if (known[i].code == json_integer_value(code) &&
-            strstr(message, known[i].words) != NULL) {
-            answer->answer.outcome = known[i].outcome;
-            answer->trouble = known[i].trouble;
-            answer->token_refused = known[i].token;
+    snprintf(response->error, sizeof response->error, "%s", message);
+    response->trouble = TROUBLE_OTHER;
+    for (size_t i = 0; i < sizeof known_errors / sizeof known_errors[0]; i++)
+        if (known_errors[i].code == json_integer_value(code) &&
+            strstr(message, known_errors[i].substring) != NULL) {
+            response->answer.outcome = known_errors[i].outcome;
+            response->trouble = known_errors[i].error;
+            response->token_refused = known_errors[i].token;
             return;
         }
 }
 
-/* Not JSON: something before the gateway has answered. Where that is etcd itself, the request went no further. */
+/* Decodes an error response that is not JSON, and so comes from something in front of the
+ * gateway. If that is recognizably etcd's own HTTP server, the request was not applied:
+ * KV_REFUSED. */
 static void read_plain_error(unsigned status, const char *body, size_t len,
-                             struct etcd_text_answer *answer)
+                             struct etcd_text_answer *response)
 {
     int shown = (int)(len < ETCD_ERROR_MAX ? len : ETCD_ERROR_MAX);
 
-    snprintf(answer->error, sizeof answer->error, "HTTP status %u: %.*s", status, shown,
-             len == 0 ? "" : body);
-    answer->error[strcspn(answer->error, "\r\n")] = '\0';
+    snprintf(response->error, sizeof response->error, "HTTP status %u: %.*s", status,
+             shown, len == 0 ? "" : body);
+    response->error[strcspn(response->error, "\r\n")] = '\0';
     if (status == HTTP_NOT_FOUND)
-        answer->trouble = TROUBLE_GATEWAY;
-    else if (strstr(answer->error, "CommonName of client") != NULL)
-        answer->trouble = TROUBLE_COMMON_NAME;
-    else if (strstr(answer->error, "HTTP request to an HTTPS server") != NULL)
-        answer->trouble = TROUBLE_NOT_TLS;
+        response->trouble = TROUBLE_GATEWAY;
+    else if (strstr(response->error, "CommonName of client") != NULL)
+        response->trouble = TROUBLE_COMMON_NAME;
+    else if (strstr(response->error, "HTTP request to an HTTPS server") != NULL)
+        response->trouble = TROUBLE_NOT_TLS;
     else
         return;
-    answer->answer.outcome = KV_REFUSED;
+    response->answer.outcome = KV_REFUSED;
 }
 
-/* Begin with what is true if nothing is understood. */
-static json_t *parse(const char *body, size_t len, struct etcd_text_answer *answer)
+/* Parses the body as JSON, or returns NULL. Initializes *response to the result for an
+ * unintelligible body: KV_UNKNOWN. */
+static json_t *parse(const char *body, size_t len, struct etcd_text_answer *response)
 {
-    *answer = (struct etcd_text_answer){
+    *response = (struct etcd_text_answer){
         .answer = {.outcome = KV_UNKNOWN, .by_store = true}, .trouble = TROUBLE_BROKEN};
     return len == 0 ? NULL : json_loadb(body, len, 0, NULL);
 }
 
 void etcd_text_read(const struct etcd_shape *shape, unsigned status, const char *body,
-                    size_t len, struct etcd_text_answer *answer)
+                    size_t len, struct etcd_text_answer *response)
 {
-    json_t *json = parse(body, len, answer);
+    json_t *json = parse(body, len, response);
 
     if (status != HTTP_OK && !json_is_object(json)) {
-        read_plain_error(status, body, len, answer);
+        read_plain_error(status, body, len, response);
     } else if (status != HTTP_OK) {
-        read_error(json, answer);
-    } else if (read_answer(shape, json, len, answer)) {
-        answer->answer.outcome = KV_ANSWERED;
-        answer->trouble = TROUBLE_NONE;
+        read_error(json, response);
+    } else if (read_response(shape, json, len, response)) {
+        response->answer.outcome = KV_ANSWERED;
+        response->trouble = TROUBLE_NONE;
     } else {
-        snprintf(answer->error, sizeof answer->error,
+        snprintf(response->error, sizeof response->error,
                  "an answer of %zu bytes is malformed", len);
     }
     json_decref(json);
 }
 
-void etcd_text_free(struct etcd_text_answer *answer)
+void etcd_text_free(struct etcd_text_answer *response)
 {
-    free(answer->memory);
-    answer->memory = NULL;
+    free(response->memory);
+    response->memory = NULL;
 }
 
-/* ---- users ---- */
+/* ---- login, version and member status ---- */
 
 char *etcd_text_token(unsigned status, const char *body, size_t len,
-                      struct etcd_text_answer *answer)
+                      struct etcd_text_answer *response)
 {
-    json_t *json = parse(body, len, answer);
+    json_t *json = parse(body, len, response);
     const char *token = json_string_value(json_object_get(json, "token"));
     char *copy = NULL;
 
     if (status == HTTP_OK && token != NULL)
         copy = strdup(token);
     else if (status != HTTP_OK && json_is_object(json))
-        read_error(json, answer);
+        read_error(json, response);
     else if (status != HTTP_OK)
-        read_plain_error(status, body, len, answer);
-    if (strstr(answer->error, "authentication is not enabled") != NULL)
+        read_plain_error(status, body, len, response);
+    if (strstr(response->error, "authentication is not enabled") != NULL)
         copy = strdup("");
     json_decref(json);
     return copy;
@@ -315,28 +321,28 @@ bool etcd_text_version(const char *body, size_t len, char version[ETCD_VERSION_M
 {
     json_t *json = len == 0 ? NULL : json_loadb(body, len, 0, NULL);
     const char *text = json_string_value(json_object_get(json, "etcdserver"));
-    bool good = text != NULL && *text != '\0' && strlen(text) < ETCD_VERSION_MAX;
+    bool valid = text != NULL && *text != '\0' && strlen(text) < ETCD_VERSION_MAX;
 
-    if (good)
+    if (valid)
         memcpy(version, text, strlen(text) + 1);
     json_decref(json);
-    return good;
+    return valid;
 }
 
 bool etcd_text_status(unsigned status, const char *body, size_t len,
-                      struct etcd_text_status *said)
+                      struct etcd_text_status *member)
 {
     json_t *json = len == 0 ? NULL : json_loadb(body, len, 0, NULL);
     const json_t *header = json_object_get(json, "header");
-    struct reading r = {.bad = false};
+    struct decoder d = {.malformed = false};
 
-    *said = (struct etcd_text_status){
-        .cluster = read_number(&r, header, "cluster_id"),
-        .revision = read_number(&r, header, "revision"),
-        .index = read_number(&r, json, "raftAppliedIndex"),
-        .serves = read_number(&r, json, "leader") != 0 &&
-                  !read_bool_member(&r, json, "isLearner"),
+    *member = (struct etcd_text_status){
+        .cluster = read_number(&d, header, "cluster_id"),
+        .revision = read_number(&d, header, "revision"),
+        .index = read_number(&d, json, "raftAppliedIndex"),
+        .serves = read_number(&d, json, "leader") != 0 &&
+                  !read_bool_member(&d, json, "isLearner"),
     };
     json_decref(json);
-    return status == HTTP_OK && !r.bad && said->revision > 0 && said->index > 0;
+    return status == HTTP_OK && !d.malformed && member->revision > 0 && member->index > 0;
 }

@@ -1,3 +1,4 @@
+/* replica/etcd/json_request.c: Encodes requests for etcd's JSON gateway (see json.h). */
 #include <assert.h>
 #include <inttypes.h>
 #include <jansson.h>
@@ -33,7 +34,8 @@ bool etcd_text_fits(const struct kv_request *request)
     return bytes <= KV_BYTES_MAX;
 }
 
-/* Where a function below returns a json_t, NULL means that there is no memory; json_pack() passes it on. */
+/* The functions below that return a json_t return NULL if out of memory, and json_pack()
+ * propagates that NULL. */
 
 static json_t *number_json(uint64_t number)
 {
@@ -54,8 +56,8 @@ static json_t *bytes_json(struct kv_bytes bytes)
     return json;
 }
 
-/* The lowest key above `key`: a zero byte longer. etcd also takes this, made of an empty key, for the lowest and for the highest
- * of all. */
+/* Encodes the smallest key greater than `key`: `key` with a zero byte appended. For an
+ * empty key this is "\0", which etcd treats as unbounded at either end of a range. */
 static json_t *next_key_json(struct kv_bytes key)
 {
     char *next = calloc(1, key.len + 1);
@@ -70,8 +72,9 @@ static json_t *next_key_json(struct kv_bytes key)
     return json;
 }
 
-/* Where the keys that begin with `prefix` end: its last byte that can grow has grown. */
-static json_t *end_json(struct kv_bytes prefix)
+/* Encodes the exclusive end of the range of keys that start with `prefix`: the prefix
+ * without trailing 0xff bytes, with its last byte incremented. */
+static json_t *range_end_json(struct kv_bytes prefix)
 {
     const uint8_t *bytes = prefix.bytes;
     size_t len = prefix.len;
@@ -92,7 +95,7 @@ static json_t *end_json(struct kv_bytes prefix)
     return json;
 }
 
-static bool is_below(struct kv_bytes a, struct kv_bytes b)
+static bool key_less(struct kv_bytes a, struct kv_bytes b)
 {
     size_t len = a.len < b.len ? a.len : b.len;
     int order = len == 0 ? 0 : memcmp(a.bytes, b.bytes, len);
@@ -100,10 +103,11 @@ static bool is_below(struct kv_bytes a, struct kv_bytes b)
     return order < 0 || (order == 0 && a.len < b.len);
 }
 
-/* Where the keys that begin with `prefix` and are above `after` begin. */
-static json_t *begin_json(struct kv_bytes prefix, struct kv_bytes after)
+/* Encodes the start of the range of keys that have `prefix` and are greater than
+ * `after`. */
+static json_t *range_start_json(struct kv_bytes prefix, struct kv_bytes after)
 {
-    if (after.len > 0 && !is_below(after, prefix))
+    if (after.len > 0 && !key_less(after, prefix))
         return next_key_json(after);
     return prefix.len > 0 ? bytes_json(prefix) : next_key_json(prefix);
 }
@@ -119,13 +123,13 @@ static json_t *op_json(const struct kv_op *op)
                          "revision", number_json(op->revision));
     case KV_GET_ALL:
         return json_pack("{s:{s:o,s:o,s:o,s:o}}", "request_range", "key",
-                         begin_json(op->key, op->after), "range_end", end_json(op->key),
-                         "revision", number_json(op->revision), "limit",
-                         number_json(op->limit));
+                         range_start_json(op->key, op->after), "range_end",
+                         range_end_json(op->key), "revision", number_json(op->revision),
+                         "limit", number_json(op->limit));
     case KV_DELETE_ALL:
         return json_pack("{s:{s:o,s:o}}", "request_delete_range", "key",
-                         begin_json(op->key, (struct kv_bytes){"", 0}), "range_end",
-                         end_json(op->key));
+                         range_start_json(op->key, (struct kv_bytes){"", 0}), "range_end",
+                         range_end_json(op->key));
     }
     return NULL;
 }
@@ -164,8 +168,8 @@ static json_t *ops_json(const struct kv_op *ops, size_t count)
     return list;
 }
 
-static uint8_t note_kinds(const struct kv_op *ops, size_t count, uint8_t *kinds,
-                          bool *writes)
+static uint8_t record_kinds(const struct kv_op *ops, size_t count, uint8_t *kinds,
+                            bool *writes)
 {
     for (size_t i = 0; i < count; i++) {
         kinds[i] = (uint8_t)ops[i].kind;
@@ -174,7 +178,7 @@ static uint8_t note_kinds(const struct kv_op *ops, size_t count, uint8_t *kinds,
     return (uint8_t)count;
 }
 
-static char *dump(json_t *json)
+static char *dump_and_free(json_t *json)
 {
     char *text = json == NULL ? NULL : json_dumps(json, JSON_COMPACT);
 
@@ -190,17 +194,18 @@ char *etcd_text_request(const struct kv_request *request, struct etcd_shape *sha
     *shape = (struct etcd_shape){.kind = (uint8_t)request->kind,
                                  .writes = request->kind == KV_GRANT};
     if (request->kind == KV_GRANT)
-        return dump(json_pack("{s:o}", "TTL", number_json(request->ttl_s)));
+        return dump_and_free(json_pack("{s:o}", "TTL", number_json(request->ttl_s)));
     if (request->kind == KV_MEMBERS)
-        /* etcd 3.4 does not know this word, and ignores it. */
-        return dump(json_pack("{s:b}", "linearizable", true));
+        /* etcd 3.4 does not know the "linearizable" field and ignores it. */
+        return dump_and_free(json_pack("{s:b}", "linearizable", true));
     shape->then_count =
-        note_kinds(txn->then, txn->then_count, shape->then, &shape->writes);
-    shape->otherwise_count = note_kinds(txn->otherwise, txn->otherwise_count,
-                                        shape->otherwise, &shape->writes);
-    return dump(json_pack("{s:o,s:o,s:o}", "compare", compares_json(txn), "success",
-                          ops_json(txn->then, txn->then_count), "failure",
-                          ops_json(txn->otherwise, txn->otherwise_count)));
+        record_kinds(txn->then, txn->then_count, shape->then, &shape->writes);
+    shape->otherwise_count = record_kinds(txn->otherwise, txn->otherwise_count,
+                                          shape->otherwise, &shape->writes);
+    return dump_and_free(json_pack("{s:o,s:o,s:o}", "compare", compares_json(txn),
+                                   "success", ops_json(txn->then, txn->then_count),
+                                   "failure",
+                                   ops_json(txn->otherwise, txn->otherwise_count)));
 }
 
 const char *etcd_text_path(const struct etcd_shape *shape)
@@ -216,5 +221,5 @@ const char *etcd_text_path(const struct etcd_shape *shape)
 
 char *etcd_text_login(const char *user, const char *password)
 {
-    return dump(json_pack("{s:s,s:s}", "name", user, "password", password));
+    return dump_and_free(json_pack("{s:s,s:s}", "name", user, "password", password));
 }

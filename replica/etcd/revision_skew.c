@@ -9,40 +9,43 @@
 #include "replica/etcd/json.h"
 
 enum {
-    LIMIT_MS = 1000,  /* for each question */
-    RECENT_MS = 3000, /* sights are compared for so long */
-    /* A member says first its revision, and then how far it has applied the log. It may write in between. So it is asked three
-     * times: the second answer has the entry, and the others have the bounds of the revision. */
-    QUESTIONS = 3,
+    TIMEOUT_MS = 1000,        /* timeout of each status request */
+    SAMPLE_MAX_AGE_MS = 3000, /* samples older than this are not compared */
+    /* Status requests per probe. A member reads its revision first and its applied index
+     * second, and may apply a write in between. So the second response supplies the
+     * index, and the first and third bound the revision at that index. */
+    PROBE_STEPS = 3,
 };
 
 struct member {
-    struct members *all;
+    struct members *skew;
     const char *endpoint;
-    unsigned question; /* under way: 1 to QUESTIONS; 0: none */
-    struct sight next; /* what has been said so far */
-    struct sight sight;
-    uint64_t seen_ms; /* when the sight was complete; 0: there is none */
-    bool silent;      /* it did not answer when it was looked at last */
+    /* Number of the status request in flight, 1 to PROBE_STEPS; 0 if no probe is
+     * running. */
+    unsigned step;
+    struct sight partial; /* the sample that the running probe is collecting */
+    struct sight sample;
+    uint64_t sampled_ms; /* when `sample` was completed; 0 if there is no valid one */
+    bool unresponsive;   /* its last status request got no response */
     bool is_lower;
 };
 
 struct members {
     struct members_config config;
-    struct member *list;
-    char text[TROUBLE_TEXT_MAX];
+    struct member *members;
+    char warning[TROUBLE_TEXT_MAX];
 };
 
-/* ---- two sights ---- */
+/* ---- comparing two samples ---- */
 
 bool sight_is_lower(const struct sight *a, const struct sight *b)
 {
     if (a->cluster != b->cluster)
         return false;
-    /* Nobody's revision falls on the way to a later entry. */
+    /* A member's revision never decreases as it applies more log entries. */
     if (a->index >= b->index)
         return a->high < b->low;
-    /* Nor does it grow faster than the log. */
+    /* The revision grows by at most one per log entry. */
     return a->high + (b->index - a->index) < b->low;
 }
 
@@ -52,187 +55,189 @@ bool sight_is_same(const struct sight *a, const struct sight *b)
            b->low == b->high && a->low == b->low;
 }
 
-/* ---- all of them ---- */
+/* ---- comparing all members ---- */
 
 static bool is_recent(const struct member *member)
 {
-    return member->seen_ms != 0 && clock_mono_ms() - member->seen_ms <= RECENT_MS;
+    return member->sampled_ms != 0 &&
+           clock_mono_ms() - member->sampled_ms <= SAMPLE_MAX_AGE_MS;
 }
 
-/* Under load two sights may show neither, and then what was known stays. */
-static void compare(struct member *member, const struct member *other)
+/* Updates member->is_lower by comparing the member with `other`. Under write load the
+ * samples may be inconclusive, which leaves the flag unchanged. */
+static void compare_members(struct member *member, const struct member *other)
 {
     if (!is_recent(member) || !is_recent(other))
         return;
-    if (sight_is_lower(&member->sight, &other->sight))
+    if (sight_is_lower(&member->sample, &other->sample))
         member->is_lower = true;
-    else if (!other->is_lower && sight_is_same(&member->sight, &other->sight))
+    else if (!other->is_lower && sight_is_same(&member->sample, &other->sample))
         member->is_lower = false;
 }
 
-static void write_text(struct members *m)
+static void format_warning(struct members *skew)
 {
     char names[TROUBLE_TEXT_MAX / 2] = "";
     size_t len = 0, count = 0;
 
-    for (size_t i = 0; i < m->config.count; i++) {
-        if (!m->list[i].is_lower || len >= sizeof names)
+    for (size_t i = 0; i < skew->config.count; i++) {
+        if (!skew->members[i].is_lower || len >= sizeof names)
             continue;
         len += (size_t)snprintf(names + len, sizeof names - len, "%s%s",
-                                count++ > 0 ? " and " : "", m->list[i].endpoint);
+                                count++ > 0 ? " and " : "", skew->members[i].endpoint);
     }
-    m->text[0] = '\0';
+    skew->warning[0] = '\0';
     if (count > 0)
         snprintf(
-            m->text, sizeof m->text,
+            skew->warning, sizeof skew->warning,
             "%s %s lower revisions than etcd's other members, as after a crash while "
             "etcd compacted its history: replace %s as "
             "/usr/share/doc/tally/RECOVERY.md says",
             names, count > 1 ? "have" : "has", count > 1 ? "them" : "that member");
 }
 
-static void judge(struct members *m)
+static void detect_skew(struct members *skew)
 {
-    char before[TROUBLE_TEXT_MAX];
+    char previous[TROUBLE_TEXT_MAX];
 
-    for (size_t i = 0; i < m->config.count; i++)
-        for (size_t j = 0; j < m->config.count; j++)
-            compare(&m->list[i], &m->list[j]);
-    memcpy(before, m->text, sizeof before);
-    write_text(m);
-    if (strcmp(before, m->text) == 0)
+    for (size_t i = 0; i < skew->config.count; i++)
+        for (size_t j = 0; j < skew->config.count; j++)
+            compare_members(&skew->members[i], &skew->members[j]);
+    memcpy(previous, skew->warning, sizeof previous);
+    format_warning(skew);
+    if (strcmp(previous, skew->warning) == 0)
         return;
-    if (m->text[0] != '\0')
-        log_warn("etcd: %s", m->text);
+    if (skew->warning[0] != '\0')
+        log_warn("etcd: %s", skew->warning);
     else
         log_info("etcd: all members have the same revisions again");
 }
 
-/* ---- a look at one ---- */
+/* ---- probing ---- */
 
-static void end_look(struct member *member, bool seen)
+static void finish_probe(struct member *member, bool succeeded)
 {
-    member->question = 0;
-    member->seen_ms = seen ? clock_mono_ms() : 0;
-    member->sight = member->next;
-    judge(member->all);
-    member->all->config.seen(member->all->config.arg);
+    member->step = 0;
+    member->sampled_ms = succeeded ? clock_mono_ms() : 0;
+    member->sample = member->partial;
+    detect_skew(member->skew);
+    member->skew->config.seen(member->skew->config.arg);
 }
 
-static void on_status(void *arg, const struct web_reply *reply);
+static void on_status(void *arg, const struct web_reply *response);
 
-static bool ask(struct member *member)
+static bool request_status(struct member *member)
 {
-    const struct members_config *config = &member->all->config;
-    const struct web_question question = {.endpoint = member->endpoint,
-                                          .path = "/v3/maintenance/status",
-                                          .body = strdup("{}"),
-                                          .token = *config->token,
-                                          .limit_ms = LIMIT_MS};
+    const struct members_config *config = &member->skew->config;
+    const struct web_question request = {.endpoint = member->endpoint,
+                                         .path = "/v3/maintenance/status",
+                                         .body = strdup("{}"),
+                                         .token = *config->token,
+                                         .limit_ms = TIMEOUT_MS};
 
-    return question.body != NULL &&
-           web_ask(config->web, &question, on_status, member) == ERR_OK;
+    return request.body != NULL &&
+           web_ask(config->web, &request, on_status, member) == ERR_OK;
 }
 
-static void on_status(void *arg, const struct web_reply *reply)
+static void on_status(void *arg, const struct web_reply *response)
 {
     struct member *member = arg;
     struct etcd_text_status status;
 
-    member->silent = reply->trouble != TROUBLE_NONE;
-    if (member->silent ||
-        !etcd_text_status(reply->status, reply->body, reply->len, &status) ||
+    member->unresponsive = response->trouble != TROUBLE_NONE;
+    if (member->unresponsive ||
+        !etcd_text_status(response->status, response->body, response->len, &status) ||
         !status.serves) {
-        end_look(member, false);
+        finish_probe(member, false);
         return;
     }
-    if (member->question == 1)
-        member->next.low = status.revision;
-    if (member->question == 2)
-        member->next.index = status.index;
-    member->next.cluster = status.cluster;
-    member->next.high = status.revision;
-    if (member->question == QUESTIONS) {
-        end_look(member, true);
+    if (member->step == 1)
+        member->partial.low = status.revision;
+    if (member->step == 2)
+        member->partial.index = status.index;
+    member->partial.cluster = status.cluster;
+    member->partial.high = status.revision;
+    if (member->step == PROBE_STEPS) {
+        finish_probe(member, true);
         return;
     }
-    member->question++;
-    if (!ask(member))
-        end_look(member, false);
+    member->step++;
+    if (!request_status(member))
+        finish_probe(member, false);
 }
 
-void members_look(struct members *m)
+void members_look(struct members *skew)
 {
-    if (m->config.count < 2)
+    if (skew->config.count < 2)
         return;
-    for (size_t i = 0; i < m->config.count; i++) {
-        struct member *member = &m->list[i];
+    for (size_t i = 0; i < skew->config.count; i++) {
+        struct member *member = &skew->members[i];
 
-        if (member->question == 0 && ask(member))
-            member->question = 1;
+        if (member->step == 0 && request_status(member))
+            member->step = 1;
     }
 }
 
-/* ---- what is known ---- */
+/* ---- queries ---- */
 
-bool members_are_awaited(const struct members *m)
+bool members_are_awaited(const struct members *skew)
 {
-    for (size_t i = 0; i < m->config.count; i++)
-        if (m->list[i].question != 0 && !m->list[i].silent)
+    for (size_t i = 0; i < skew->config.count; i++)
+        if (skew->members[i].step != 0 && !skew->members[i].unresponsive)
             return true;
     return false;
 }
 
-bool members_is_lower(const struct members *m, size_t endpoint)
+bool members_is_lower(const struct members *skew, size_t endpoint)
 {
-    return m->list[endpoint].is_lower;
+    return skew->members[endpoint].is_lower;
 }
 
-size_t members_next(const struct members *m, size_t endpoint)
+size_t members_next(const struct members *skew, size_t endpoint)
 {
-    for (size_t i = 1; i < m->config.count; i++) {
-        size_t next = (endpoint + i) % m->config.count;
+    for (size_t i = 1; i < skew->config.count; i++) {
+        size_t next = (endpoint + i) % skew->config.count;
 
-        if (!m->list[next].is_lower)
+        if (!skew->members[next].is_lower)
             return next;
     }
     return endpoint;
 }
 
-size_t members_better(const struct members *m, size_t endpoint)
+size_t members_better(const struct members *skew, size_t endpoint)
 {
-    if (!m->list[endpoint].is_lower)
+    if (!skew->members[endpoint].is_lower)
         return endpoint;
-    for (size_t i = 0; i < m->config.count; i++)
-        if (!m->list[i].is_lower && is_recent(&m->list[i]))
+    for (size_t i = 0; i < skew->config.count; i++)
+        if (!skew->members[i].is_lower && is_recent(&skew->members[i]))
             return i;
     return endpoint;
 }
 
-const char *members_text(const struct members *m)
+const char *members_text(const struct members *skew)
 {
-    return m->text;
+    return skew->warning;
 }
 
 struct members *members_new(const struct members_config *config)
 {
-    struct members *m = calloc(1, sizeof *m);
-    struct member *list = calloc(config->count, sizeof *list);
+    struct members *skew = calloc(1, sizeof *skew);
+    struct member *members = calloc(config->count, sizeof *members);
 
-    if (m == NULL || list == NULL) {
-        free(m);
-        free(list);
+    if (skew == NULL || members == NULL) {
+        free(skew);
+        free(members);
         return NULL;
     }
-    m->config = *config;
-    m->list = list;
+    skew->config = *config;
+    skew->members = members;
     for (size_t i = 0; i < config->count; i++)
-        list[i] = (struct member){.all = m, .endpoint = config->endpoints[i]};
-    return m;
+        members[i] = (struct member){.skew = skew, .endpoint = config->endpoints[i]};
+    return skew;
 }
 
-void members_free(struct members *m)
+void members_free(struct members *skew)
 {
-    free(m->list);
-    free(m);
+    free(skew->members);
+    free(skew);
 }

@@ -1,12 +1,16 @@
-/* replica/etcd/revision_skew.h: finds members of etcd that number their revisions differently from the others.
+/* replica/etcd/revision_skew.h: Detects etcd members whose revision numbers differ from
+ * those of the other members.
  *
- * All members apply one log of changes, and count revisions as they go. A member that died while it compacted its history may come
- * back with a lower revision, and from then on gives each change a lower one than the others do (etcd-io/etcd#17780, mended in
- * etcd 3.4.32 and 3.5.14). Keys, values and versions stay the same. But nobody can compare that member's revisions with those of
- * the others. So a node does not ask it while it can ask another one.
+ * All members apply the same Raft log and count revisions as they go. A member that
+ * crashes during compaction can restart with a lower revision, and from then on gives
+ * every change a lower revision than the others do (etcd-io/etcd#17780, fixed in etcd
+ * 3.4.32 and 3.5.14). Keys, values and versions stay the same, but that member's
+ * revisions cannot be compared with the others'. A node therefore avoids it while another
+ * member is available.
  *
- * Each member says how far it has applied the log, and its revision. Where a member does not say so, as to a user who may not
- * ask, nothing is found. */
+ * A probe reads each member's applied index and revision. Skew goes undetected in a
+ * member that does not report them, for example because the etcd user lacks
+ * permission. */
 #ifndef REPLICA_ETCD_REVISION_SKEW_H
 #define REPLICA_ETCD_REVISION_SKEW_H
 #include <stdbool.h>
@@ -15,57 +19,67 @@
 
 #include "replica/etcd/http.h"
 
-/* What a member has said. */
+/* The result of probing one member. */
 struct sight {
     uint64_t cluster;
-    uint64_t index; /* it had applied the log up to this entry */
-    /* Its revision at that entry is none below `low`, and none above `high`. */
+    uint64_t index; /* index of the last Raft log entry that it had applied */
+    /* Inclusive bounds on the member's revision at `index`. */
     uint64_t low, high;
 };
 
-/* Returns true if a's member surely has lower revisions than b's. Each entry of the log raises the revision by one at most. */
+/* Returns true if the samples prove that a's member has lower revisions than b's. Relies
+ * on each log entry raising the revision by at most one. */
 bool sight_is_lower(const struct sight *a, const struct sight *b);
 
-/* Returns true if both members surely have the same revisions. Without writes between the sights, one of both functions is true,
- * unless the first member is the higher one. */
+/* Returns true if the samples prove that both members have the same revisions. If nothing
+ * was written between the samples, either this or etcd_skew_sample_is_lower() is true,
+ * unless a's member is the higher one. */
 bool sight_is_same(const struct sight *a, const struct sight *b);
 
 struct members_config {
     struct web *web;
-    const char *const *endpoints; /* they are known by their place in this list */
+    /* URLs; the functions below identify an endpoint by its index here */
+    const char *const *endpoints;
     size_t count;
-    char *const *token; /* the user's latest one; NULL there: none */
-    /* A member was looked at, or did not answer. It may call all functions here but members_free(). */
+    char *const *token; /* points to the current auth token, which may be NULL */
+    /* Called when the probe of one member has succeeded or failed. It may call any
+     * function in this header except etcd_skew_free(). */
     void (*seen)(void *arg);
     void *arg;
 };
 
 struct members;
 
-/* All that the config points to has to live longer. NULL without memory. */
+/* Creates a detector. Everything that `config` points to must outlive it. Returns NULL if
+ * out of memory. */
 struct members *members_new(const struct members_config *config);
 
-/* After web_free(), since that breaks off what is under way. */
-void members_free(struct members *m);
+/* Call only after etcd_http_free(), which cancels the probes in flight. */
+void members_free(struct members *skew);
 
-/* Look at all members now. With one endpoint there is nothing to compare. */
-void members_look(struct members *m);
+/* Starts a probe of every member that is not being probed already. Does nothing if there
+ * is only one endpoint. */
+void members_look(struct members *skew);
 
-/* True while a look is under way at a member that answered the last time, or was never looked at. */
-bool members_are_awaited(const struct members *m);
+/* Returns true while a probe is in flight. Ignores members that did not respond to their
+ * last probe. */
+bool members_are_awaited(const struct members *skew);
 
-/* True if this member has lower revisions than another one. */
-bool members_is_lower(const struct members *m, size_t endpoint);
+/* Returns true if this endpoint's member is known to have lower revisions than another
+ * member. */
+bool members_is_lower(const struct members *skew, size_t endpoint);
 
-/* Returns the endpoint to ask after this one has failed: the next one whose member is not known to have lower revisions. It is the
- * same one if there is no other. */
-size_t members_next(const struct members *m, size_t endpoint);
+/* Returns the endpoint to fail over to from `endpoint`: the next one whose member is not
+ * known to have lower revisions. Returns `endpoint` itself if there is none. */
+size_t members_next(const struct members *skew, size_t endpoint);
 
-/* Returns this endpoint. If its member has lower revisions, and one that has not was just seen at work, it returns that one. */
-size_t members_better(const struct members *m, size_t endpoint);
+/* If the member at `endpoint` has lower revisions, returns an endpoint whose member does
+ * not and was recently probed successfully. Otherwise, or if there is none, returns
+ * `endpoint`. */
+size_t members_better(const struct members *skew, size_t endpoint);
 
-/* Returns a sentence that names the members with lower revisions, and the cure; "" if there are none. It is good until the loop runs
- * again. */
-const char *members_text(const struct members *m);
+/* Returns a message that names the members with lower revisions and the remedy, or "" if
+ * there are none. It is valid until the loop runs again. */
+const char *members_text(const struct members *skew);
 
 #endif
