@@ -4,7 +4,8 @@
 
 #include "replica/membership/roster.h"
 
-/* All three ports take only nodes of the cluster, so they may be open to all. Sources: nft(8), ufw(8), firewall-cmd(1). */
+/* All three ports authenticate their clients as cluster nodes, so it is safe to open them
+ * to any address. Sources: nft(8), ufw(8), firewall-cmd(1). */
 void firewall_advice(const char *machine, const char *address,
                      char text[FIREWALL_TEXT_SIZE])
 {

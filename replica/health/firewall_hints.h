@@ -1,10 +1,13 @@
-/* replica/health/firewall_hints.h: what to type so that a node's ports are open. Pure. */
+/* replica/health/firewall_hints.h: Formats the firewall commands that open a node's
+ * ports. No I/O. */
 #ifndef REPLICA_HEALTH_FIREWALL_HINTS_H
 #define REPLICA_HEALTH_FIREWALL_HINTS_H
 
 enum { FIREWALL_TEXT_SIZE = 640 };
 
-/* A sentence, and then a command on each line. machine: where to type them. address: that node's, "host:port". */
+/* Writes an explanation followed by one command per line, for nftables, ufw and
+ * firewalld. `machine` names the host to run them on; `address` is that node's
+ * "host:port". */
 void firewall_advice(const char *machine, const char *address,
                      char text[FIREWALL_TEXT_SIZE]);
 

@@ -3,10 +3,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-/* After this a refused caller is no longer news. */
+/* A call refused longer ago than this no longer affects readiness. */
 enum { REFUSED_RECENT_MS = 5 * 60 * 1000 };
 
-/* ---- the facts ---- */
+/* ---- reading the status ---- */
 
 static uint64_t number(const json_t *json, const char *name)
 {
@@ -18,8 +18,10 @@ static bool is_true(const json_t *json, const char *name)
     return json_is_true(json_object_get(json, name));
 }
 
-/* Asterisk takes a refused connection for the script's end: its caller hears nothing, and its log says SUCCESS. Once any call was
- * taken, those who are refused may be strangers. */
+/* Records a recently refused address if no call was ever accepted. This misconfiguration
+ * is easy to miss: Asterisk treats a refused connection as the end of the script, so the
+ * caller hears nothing and Asterisk logs SUCCESS. Once any call has been accepted,
+ * refusals may just be unrelated hosts. */
 static void read_refused(const json_t *calls, struct readiness_facts *facts)
 {
     const char *from = json_string_value(json_object_get(calls, "refused_from"));
@@ -51,11 +53,11 @@ void readiness_read(const json_t *status, struct readiness_facts *facts)
     read_refused(calls, facts);
 }
 
-/* ---- the answer ---- */
+/* ---- evaluation ---- */
 
 static enum readiness_reason reason_of(const struct readiness_facts *f)
 {
-    const bool holds[READINESS_REASON_COUNT] = {
+    const bool applies[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = f->stopping,
         [READINESS_AWAY] = f->away,
         [READINESS_HANGS] = f->hangs,
@@ -69,15 +71,15 @@ static enum readiness_reason reason_of(const struct readiness_facts *f)
 
     for (enum readiness_reason reason = READINESS_YES + 1;
          reason < READINESS_REASON_COUNT; reason++)
-        if (holds[reason])
+        if (applies[reason])
             return reason;
     return READINESS_YES;
 }
 
-/* Texts that do not depend on figures. */
+/* Description and remedy for the reasons whose text contains no variable parts. */
 static const struct {
-    const char *what, *todo;
-} fixed[READINESS_REASON_COUNT] = {
+    const char *what, *remedy;
+} fixed_texts[READINESS_REASON_COUNT] = {
     [READINESS_YES] = {"", ""},
     [READINESS_STOPPING] =
         {"the node stops: it takes no more calls; calls in progress go on to "
@@ -168,9 +170,9 @@ void readiness_judge(const struct readiness_facts *facts, struct readiness *read
         break;
     default:
         snprintf(readiness->what, sizeof readiness->what, "%s",
-                 fixed[readiness->reason].what);
+                 fixed_texts[readiness->reason].what);
         snprintf(readiness->todo, sizeof readiness->todo, "%s",
-                 fixed[readiness->reason].todo);
+                 fixed_texts[readiness->reason].remedy);
         break;
     }
 }

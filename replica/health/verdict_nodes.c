@@ -12,132 +12,140 @@ enum {
     TEXT_SIZE = 2 * NAMES_SIZE + 400
 };
 
-struct judge {
+struct checker {
     const json_t *status, *nodes, *list;
-    verdict_found *found;
+    verdict_found *report;
     void *arg;
-    bool final;     /* callers get FINAL numbers here */
-    bool explained; /* a cause was told why they do not */
+    bool final;    /* this node gives FINAL numbers, or Tally does not run its etcd */
+    bool reported; /* a problem has already been reported */
 };
 
-static bool is(const json_t *json, const char *member, const char *text)
+static bool member_equals(const json_t *json, const char *member, const char *text)
 {
     return strcmp(json_get_text(json, member, ""), text) == 0;
 }
 
-static void append(char *to, size_t size, const char *between, const char *word)
+static void append(char *buf, size_t size, const char *separator, const char *item)
 {
-    const size_t len = strlen(to);
+    const size_t len = strlen(buf);
 
-    snprintf(to + len, size - len, "%s%s", len > 0 ? between : "", word);
+    snprintf(buf + len, size - len, "%s%s", len > 0 ? separator : "", item);
 }
 
-/* The first cause is why numbers are not FINAL, if they are not. */
-static void tell(struct judge *j, const char *what, const char *todo)
+/* Reports a problem. If numbers are not FINAL, the first problem is presented as the
+ * cause, with severity "not ok"; all others are warnings. */
+static void report_problem(struct checker *c, const char *what, const char *remedy)
 {
     char text[TEXT_SIZE + 32];
-    const bool costs = !j->final && !j->explained;
+    const bool is_cause = !c->final && !c->reported;
 
-    snprintf(text, sizeof text, "%s%s", costs ? "numbers are not FINAL: " : "", what);
-    j->found(j->arg, costs ? VERDICT_NOT_OK : VERDICT_ATTENTION, text, todo);
-    j->explained = true;
+    snprintf(text, sizeof text, "%s%s", is_cause ? "numbers are not FINAL: " : "", what);
+    c->report(c->arg, is_cause ? VERDICT_NOT_OK : VERDICT_ATTENTION, text, remedy);
+    c->reported = true;
 }
 
-/* Without them etcd has no majority, or the numbers cannot begin. */
-static void see_away(struct judge *j)
+/* If numbers are not FINAL, reports the nodes that are unreachable: without them etcd may
+ * have lost quorum, or FINAL numbering cannot start. */
+static void check_unreachable(struct checker *c)
 {
-    char names[NAMES_SIZE] = "", what[TEXT_SIZE], todo[TEXT_SIZE];
+    char names[NAMES_SIZE] = "", what[TEXT_SIZE], remedy[TEXT_SIZE];
     const json_t *node;
     size_t i;
 
-    json_array_foreach(j->list, i, node)
+    json_array_foreach(c->list, i, node)
     {
         if (!json_get_true(node, "self") && !json_get_true(node, "connected") &&
-            is(node, "etcd", ""))
+            member_equals(node, "etcd", ""))
             append(names, sizeof names, " ", json_get_text(node, "name", "?"));
     }
-    if (j->final || names[0] == '\0')
+    if (c->final || names[0] == '\0')
         return;
     snprintf(what, sizeof what, "nothing is heard of %s", names);
     snprintf(
-        todo, sizeof todo,
+        remedy, sizeof remedy,
         "start what is down, and numbers are FINAL again by themselves. Only if it is off "
         "for good, and not just cut off from here, run:\n  tallyctl cluster remove %s",
         names);
-    tell(j, what, todo);
+    report_problem(c, what, remedy);
 }
 
-static void see_closed(struct judge *j, const json_t *node)
+static void check_firewall(struct checker *c, const json_t *node)
 {
     const char *name = json_get_text(node, "name", "?"),
                *address = json_get_text(node, "address", "");
-    char ways[NAMES_SIZE] = "", way[ROSTER_NAME_SIZE + 32], what[TEXT_SIZE],
-         todo[FIREWALL_TEXT_SIZE];
+    char ports[NAMES_SIZE] = "", port[ROSTER_NAME_SIZE + 32], what[TEXT_SIZE],
+         remedy[FIREWALL_TEXT_SIZE];
     const json_t *closed;
     size_t i;
 
-    json_array_foreach(json_object_get(j->nodes, "closed"), i, closed)
+    json_array_foreach(json_object_get(c->nodes, "closed"), i, closed)
     {
-        snprintf(way, sizeof way, "port %" JSON_INTEGER_FORMAT " for %.32s",
+        snprintf(port, sizeof port, "port %" JSON_INTEGER_FORMAT " for %.32s",
                  json_get_number(closed, "port"), json_get_text(closed, "from", "?"));
-        if (is(closed, "to", name))
-            append(ways, sizeof ways, ", ", way);
+        if (member_equals(closed, "to", name))
+            append(ports, sizeof ports, ", ", port);
     }
-    if (ways[0] == '\0' || !roster_address_valid(address))
+    if (ports[0] == '\0' || !roster_address_valid(address))
         return;
-    snprintf(what, sizeof what, "%s runs, but a firewall closes its %s", name, ways);
-    firewall_advice(name, address, todo);
-    tell(j, what, todo);
+    snprintf(what, sizeof what, "%s runs, but a firewall closes its %s", name, ports);
+    firewall_advice(name, address, remedy);
+    report_problem(c, what, remedy);
 }
 
-/* What needs a person. */
-static void see_hindered(struct judge *j, const json_t *node)
+/* Reports etcd problems on a node that only the operator can fix. */
+static void check_etcd_failure(struct checker *c, const json_t *node)
 {
     const char *name = json_get_text(node, "name", "?");
-    char what[TEXT_SIZE], todo[TEXT_SIZE];
+    char what[TEXT_SIZE], remedy[TEXT_SIZE];
 
-    if (is(node, "etcd", "missing")) {
+    if (member_equals(node, "etcd", "missing")) {
         snprintf(what, sizeof what, "etcd is not installed on %s", name);
-        snprintf(todo, sizeof todo, "Tally starts it by itself. Run on %s:\n  %s", name,
-                 VERDICT_INSTALL_ETCD);
-    } else if ((is(node, "etcd", "blocked") || is(node, "etcd", "fails")) &&
+        snprintf(remedy, sizeof remedy, "Tally starts it by itself. Run on %s:\n  %s",
+                 name, VERDICT_INSTALL_ETCD);
+    } else if ((member_equals(node, "etcd", "blocked") ||
+                member_equals(node, "etcd", "fails")) &&
                json_get_true(node, "self")) {
         snprintf(what, sizeof what, "etcd does not start on this node: %s",
-                 json_get_text(j->nodes, "says", ""));
+                 json_get_text(c->nodes, "says", ""));
         snprintf(
-            todo, sizeof todo,
+            remedy, sizeof remedy,
             "mend that, and Tally starts it by itself. etcd/log in the state directory has "
             "all that it said");
-    } else if (is(node, "etcd", "blocked") || is(node, "etcd", "fails")) {
+    } else if (member_equals(node, "etcd", "blocked") ||
+               member_equals(node, "etcd", "fails")) {
         snprintf(what, sizeof what, "etcd does not start on %s", name);
-        snprintf(todo, sizeof todo, "tallyctl status there says why");
-    } else if (is(node, "etcd", "other")) {
+        snprintf(remedy, sizeof remedy, "tallyctl status there says why");
+    } else if (member_equals(node, "etcd", "other")) {
         snprintf(what, sizeof what, "%s does not use the etcd that Tally runs", name);
         snprintf(
-            todo, sizeof todo,
+            remedy, sizeof remedy,
             "take endpoint out of [etcd] in tally.conf there, and run: systemctl reload "
             "tally. Or name one etcd on all nodes");
     } else {
         return;
     }
-    tell(j, what, todo);
+    report_problem(c, what, remedy);
 }
 
-/* A node that has just connected reports in a moment. One that was not invited may still be set up by hand. */
-static void see_unheard(struct judge *j, const json_t *node)
+/* Reports a connected node that sends no membership reports. An invited node is skipped,
+ * since it has just connected and will report shortly. A node that was not invited may
+ * still be configured by hand in tally.conf. */
+static void check_not_adopted(struct checker *c, const json_t *node)
 {
     char what[TEXT_SIZE];
 
-    if (!json_get_true(node, "connected") || !is(node, "etcd", ""))
+    if (!json_get_true(node, "connected") || !member_equals(node, "etcd", ""))
         return;
     snprintf(what, sizeof what, "%s has not changed over to tallyctl cluster",
              json_get_text(node, "name", "?"));
     if (json_is_null(json_object_get(node, "invited_by")))
-        tell(j, what, "upgrade Tally there, and run there:\n  tallyctl cluster adopt");
+        report_problem(c, what,
+                       "upgrade Tally there, and run there:\n  tallyctl cluster adopt");
 }
 
-/* Nobody is to restart the next node meanwhile. */
-static void see_on_its_way(struct judge *j, const json_t *node)
+/* Reports an etcd member that is not ready yet, so that the operator does not restart the
+ * next node in the meantime. */
+static void check_etcd_ready(struct checker *c, const json_t *node)
 {
     const char *state =
         json_get_text(node, "etcd", json_get_true(node, "connected") ? "unknown" : "");
@@ -147,59 +155,62 @@ static void see_on_its_way(struct judge *j, const json_t *node)
         return;
     snprintf(what, sizeof what, "the member of etcd on %s is not ready (%s)",
              json_get_text(node, "name", "?"), state);
-    tell(j, what, "wait: Tally sees to it. tallyctl cluster tells how far it is");
+    report_problem(c, what,
+                   "wait: Tally sees to it. tallyctl cluster tells how far it is");
 }
 
-static void each_node(struct judge *j, void (*see)(struct judge *j, const json_t *node))
+static void for_each_node(struct checker *c,
+                          void (*check)(struct checker *c, const json_t *node))
 {
-    for (size_t i = 0; i < json_array_size(j->list); i++)
-        see(j, json_array_get(j->list, i));
+    for (size_t i = 0; i < json_array_size(c->list); i++)
+        check(c, json_array_get(c->list, i));
 }
 
-static void see_etcd(struct judge *j)
+static void check_etcd(struct checker *c)
 {
-    const char *says = json_get_text(json_object_get(j->status, "etcd"), "says", "");
+    const char *message = json_get_text(json_object_get(c->status, "etcd"), "says", "");
 
-    each_node(j, see_hindered);
-    if (!j->explained)
-        each_node(j, see_on_its_way);
-    if (!j->final && !j->explained)
-        tell(
-            j, says[0] != '\0' ? says : "the nodes have yet to agree on their numbers",
+    for_each_node(c, check_etcd_failure);
+    if (!c->reported)
+        for_each_node(c, check_etcd_ready);
+    if (!c->final && !c->reported)
+        report_problem(
+            c,
+            message[0] != '\0' ? message : "the nodes have yet to agree on their numbers",
             "wait: Tally sees to it. If that takes more than a minute, look at: journalctl -u "
             "tally");
 }
 
-void verdict_nodes(const json_t *status, verdict_found *found, void *arg)
+void verdict_nodes(const json_t *status, verdict_found *report, void *arg)
 {
     const json_t *nodes = json_object_get(status, "nodes");
     const bool runs_etcd = json_get_true(nodes, "runs_etcd");
-    struct judge j = {.status = status,
-                      .nodes = nodes,
-                      .list = json_object_get(nodes, "list"),
-                      .found = found,
-                      .arg = arg,
-                      .final = !runs_etcd ||
-                               json_get_true(json_object_get(status, "etcd"), "numbers")};
+    struct checker c = {
+        .status = status,
+        .nodes = nodes,
+        .list = json_object_get(nodes, "list"),
+        .report = report,
+        .arg = arg,
+        .final = !runs_etcd || json_get_true(json_object_get(status, "etcd"), "numbers")};
     char what[TEXT_SIZE];
 
     if (!json_is_object(nodes) || json_get_true(nodes, "removed"))
         return;
-    see_away(&j);
-    each_node(&j, see_unheard);
-    each_node(&j, see_closed);
+    check_unreachable(&c);
+    for_each_node(&c, check_not_adopted);
+    for_each_node(&c, check_firewall);
     if (runs_etcd)
-        see_etcd(&j);
+        check_etcd(&c);
     if (json_get_true(nodes, "to_add"))
-        found(
+        report(
             arg, VERDICT_ATTENTION,
             "what this node counted before it joined is not added yet",
             "type its line tallyctl cluster join --add again, or one of a new invitation");
-    if (is(nodes, "unlisted", ""))
+    if (member_equals(nodes, "unlisted", ""))
         return;
     snprintf(what, sizeof what,
              "[peer %s] in tally.conf has no effect: this node keeps a list of nodes",
              json_get_text(nodes, "unlisted", ""));
-    found(arg, VERDICT_ATTENTION, what,
-          "take that section out, and add the node with: tallyctl cluster invite");
+    report(arg, VERDICT_ATTENTION, what,
+           "take that section out, and add the node with: tallyctl cluster invite");
 }

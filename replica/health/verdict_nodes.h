@@ -1,15 +1,18 @@
-/* replica/health/verdict_nodes.h: what is wrong with a cluster that tallyctl cluster has made, and with its etcd. Pure. */
+/* replica/health/verdict_nodes.h: Health checks for a cluster managed by tallyctl
+ * cluster, and for the etcd that Tally runs in it. No I/O. */
 #ifndef REPLICA_HEALTH_VERDICT_NODES_H
 #define REPLICA_HEALTH_VERDICT_NODES_H
 #include "replica/health/verdict.h"
 
-/* What makes a machine ready for a member. Debian's own service would run a second etcd, which nobody needs. */
+/* Shell command that installs etcd for Tally to run. Debian's own service is masked
+ * because it would start a second, unneeded etcd. */
 #define VERDICT_INSTALL_ETCD "systemctl mask etcd && apt-get install -y etcd-server"
 
-typedef void verdict_found(void *arg, enum verdict_word word, const char *what,
-                           const char *todo);
+typedef void verdict_found(void *arg, enum verdict_word severity, const char *what,
+                           const char *remedy);
 
-/* Give each problem to `found`. A node without a list of nodes has none. */
-void verdict_nodes(const json_t *status, verdict_found *found, void *arg);
+/* Calls `report` for each problem found in a node's status. Finds none if the node has no
+ * roster. */
+void verdict_nodes(const json_t *status, verdict_found *report, void *arg);
 
 #endif
