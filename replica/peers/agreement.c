@@ -5,12 +5,14 @@
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"
 
-/* A HAVE waits so long for what this node lacks. It may never come: then a later HAVE takes its place. */
-enum { LACKS_MS = 1000 };
+/* How long a pending HAVE waits for the blocks that this node lacks. They may never
+ * arrive, so after this time a newer HAVE replaces it. */
+enum { PENDING_TIMEOUT_MS = 1000 };
 
 static const struct own_position everything = {UINT64_MAX, UINT64_MAX};
 
-/* How far the peer holds this node's own history. */
+/* Returns the position up to which the peer holds this node's own blocks, or zero if it
+ * lacks part of an earlier stream of this node. */
 static struct own_position held_by(const struct streams *streams, struct peer *peer)
 {
     const struct stream *last = streams_last_own(streams);
@@ -29,8 +31,9 @@ static struct own_position held_by(const struct streams *streams, struct peer *p
     return (struct own_position){last->own, copies_of(peer, last)};
 }
 
-/* What the peer's last HAVE comes to. */
-static void take_last(const struct core *core, struct peer *peer, uint64_t now_ms)
+/* Makes the peer's latest HAVE the pending one: records how much of this node's history
+ * the peer holds, and which of the peer's blocks this node lacks. */
+static void adopt_latest_have(const struct core *core, struct peer *peer, uint64_t now_ms)
 {
     struct agreement *a = &peer->agreement;
 
@@ -41,23 +44,26 @@ static void take_last(const struct core *core, struct peer *peer, uint64_t now_m
     a->count = 0;
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
-        const struct position *said = &progress->said.position;
+        const struct position *reported = &progress->said.position;
 
-        if (core_held(core, &said->stream) >= said->number ||
-            core_is_frozen(core, &said->stream) || MUTANT(agree_early))
+        if (core_held(core, &reported->stream) >= reported->number ||
+            core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
             continue;
         if (a->count == AGREEMENT_LACKS) {
-            a->held = a->agreed; /* This node still has much to catch up with. */
+            /* This node is too far behind to track it all, so agreement does not
+             * advance. */
+            a->held = a->agreed;
             a->count = 0;
             a->whole = false;
             return;
         }
-        a->lacks[a->count++] = *said;
+        a->lacks[a->count++] = *reported;
     }
 }
 
-/* Forget what is here by now. */
-static void forget_held(const struct core *core, struct agreement *a)
+/* Removes from `missing` the blocks that have arrived. Once none are left, agreement
+ * advances to the pending HAVE's position. */
+static void remove_received(const struct core *core, struct agreement *a)
 {
     size_t count = 0;
 
@@ -75,21 +81,24 @@ void agreement_heard(struct peer *peer, const struct core *core)
     const struct own_position held = held_by(core_streams(core), peer);
 
     peer->agreement.newer = true;
-    if (own_position_before(held, peer->agreement.held)) /* It has lost its disk. */
+    /* The peer holds less than before: it has lost its disk. */
+    if (own_position_before(held, peer->agreement.held))
         peer->agreement.held = held;
     if (own_position_before(held, peer->agreement.agreed))
         peer->agreement.agreed = held;
 }
 
-/* A later HAVE may name ever more that is not here yet, so an earlier one is seen through first. */
-static void look(const struct core *core, struct peer *peer, uint64_t now_ms)
+/* Advances agreement with one peer. The pending HAVE is finished before a newer one is
+ * adopted: under load every new HAVE names blocks that have not arrived yet, so always
+ * taking the newest would never reach agreement. */
+static void advance(const struct core *core, struct peer *peer, uint64_t now_ms)
 {
     struct agreement *a = &peer->agreement;
 
-    forget_held(core, a);
-    if (a->newer && (a->count == 0 || now_ms - a->heard_ms >= LACKS_MS)) {
-        take_last(core, peer, now_ms);
-        forget_held(core, a);
+    remove_received(core, a);
+    if (a->newer && (a->count == 0 || now_ms - a->heard_ms >= PENDING_TIMEOUT_MS)) {
+        adopt_latest_have(core, peer, now_ms);
+        remove_received(core, a);
     }
 }
 
@@ -101,26 +110,28 @@ static struct own_position earlier(struct own_position a, struct own_position b)
 uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    struct own_position here = everything, all = everything;
+    struct own_position reachable = everything, all = everything;
     uint32_t silent = 0;
-    bool alike = true, met = true;
+    bool in_sync = true, caught_up = true;
 
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 
-        look(core, peer, now_ms);
+        advance(core, peer, now_ms);
         if (peer->here || peer->agreement.here_ms == 0)
             peer->agreement.here_ms = now_ms;
-        /* It is here for PEERS_SILENT_MS after its last word. */
+        /* peer->here stays true for PEERS_SILENT_MS after the peer's last message, so
+         * that much of the lease TTL has already passed. */
         if (now_ms - peer->agreement.here_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
             silent |= UINT32_C(1) << i;
-        met = met && peer->agreement.met;
+        caught_up = caught_up && peer->agreement.met;
         all = earlier(all, peer->agreement.agreed);
-        alike = alike && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
-        /* After a start it takes a moment until a peer is heard. */
+        in_sync = in_sync && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
+        /* Just after startup, treat every peer as reachable: it takes a moment to
+         * connect. */
         if (peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS)
-            here = earlier(here, peer->agreement.agreed);
+            reachable = earlier(reachable, peer->agreement.agreed);
     }
-    core_set_presence(core, silent, met);
-    return core_agreed(core, here, all, alike) ? now_ms : UINT64_MAX;
+    core_set_presence(core, silent, caught_up);
+    return core_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;
 }

@@ -1,5 +1,7 @@
-/* replica/peers/agreement.h: what all nodes agree on (core.h). A member agrees to what this node has written once it holds that, and
- * this node holds all that the member held at that moment. Both follow from one HAVE. */
+/* replica/peers/agreement.h: Tracks how far each peer agrees on this node's own blocks
+ * (see core_agreed()). A peer agrees on a block once it holds that block, and this node
+ * holds everything that the peer held at that moment. One HAVE message, the peer's
+ * version vector, establishes both. */
 #ifndef REPLICA_PEERS_AGREEMENT_H
 #define REPLICA_PEERS_AGREEMENT_H
 #include <stdbool.h>
@@ -15,24 +17,28 @@ struct peers;
 
 enum { AGREEMENT_LACKS = 8 };
 
-/* With one peer. Zero-initialised is none. */
+/* The state of agreement with one peer. Zero-initialized, nothing is agreed. */
 struct agreement {
-    struct own_position agreed; /* up to this place of this node's own history */
-    /* As an earlier HAVE said: the peer held this node's blocks up to there, and of other streams these blocks, which this node
-     * lacked. */
+    struct own_position agreed; /* the peer agrees on this node's blocks up to here */
+    /* The pending HAVE, which is not necessarily the latest. According to it, the peer
+     * holds this node's blocks up to `held`, and also the `count` stream positions in
+     * `missing`, which this node has yet to receive. */
     struct own_position held;
     struct position lacks[AGREEMENT_LACKS];
     size_t count;
-    uint64_t heard_ms; /* when that was looked at */
-    uint64_t here_ms;  /* when the peer was last here, or first looked for */
-    bool whole;        /* `lacks` had all that was lacking */
-    bool met;          /* in this run, all was here at some time that the peer held */
-    bool newer;        /* there is a later HAVE that was not */
+    uint64_t heard_ms; /* when the pending HAVE was adopted */
+    uint64_t here_ms;  /* when the peer was last reachable, or first checked */
+    bool whole;        /* `missing` did not overflow */
+    /* At some time since startup, this node held everything that the peer held. */
+    bool met;
+    bool newer; /* a HAVE newer than the pending one has arrived */
 };
 
-/* A HAVE was taken (holdings.c). */
+/* Call after a HAVE from the peer has been processed (holdings.c). */
 void agreement_heard(struct peer *peer, const struct core *core);
-/* In each turn: tell the core. Returns when somebody can be answered: now, or never. */
+/* Reports to the core how far the peers agree, and which of them are silent. Call in
+ * every event loop iteration. Returns now_ms if a waiting response can now be sent, and
+ * otherwise UINT64_MAX. */
 uint64_t agreement_turn(const struct peers *p, uint64_t now_ms);
 
 #endif

@@ -5,25 +5,28 @@
 #include "replica/peers/catchup.h"
 #include "replica/peers/peer.h"
 
-/* A peer that was away may hold what only its checkpoint has, and is about to offer it. When this node goes over to that, it takes
- * its own blocks from its log, which the others may just have got. So they stay for a moment. */
-static bool may_offer(const struct peers *p, const struct peer *peer, uint64_t now_ms)
+/* Returns true if the peer has just reconnected and may be about to offer a snapshot,
+ * because it may hold data that only its checkpoint has. After installing a snapshot,
+ * this node replays its own blocks from its log. So the log must be kept for a moment,
+ * even if the other peers have just received those blocks. */
+static bool may_offer_snapshot(const struct peers *p, const struct peer *peer,
+                               uint64_t now_ms)
 {
     return peer->here && now_ms - peer->met_ms < PEERS_SILENT_MS &&
            (!peer->heard_have || peer_is_ahead(p, peer) > 0);
 }
 
-/* True if this node may soon need all of its log itself. */
-static bool needs_all(const struct peers *p, uint64_t now_ms)
+/* Returns true if this node may soon need its whole log for a snapshot install. */
+static bool needs_whole_log(const struct peers *p, uint64_t now_ms)
 {
     for (size_t i = 0; i < p->count; i++)
-        if (may_offer(p, p->peer[i], now_ms))
+        if (may_offer_snapshot(p, p->peer[i], now_ms))
             return true;
     return catchup_under_way(p, now_ms);
 }
 
-/* LSN from which on the peer needs the log. */
-static uint64_t needed(const struct peer *peer)
+/* Returns the first LSN that the peer still needs, or UINT64_MAX if it needs none. */
+static uint64_t first_needed_lsn(const struct peer *peer)
 {
     uint64_t lsn = sooner(peer->own.low, peer->relay.low);
 
@@ -32,19 +35,21 @@ static uint64_t needed(const struct peer *peer)
     return peer->sending.open ? sooner(lsn, peer->sending.low) : lsn;
 }
 
-/* NULL: there is no peer. */
+/* Returns the peer that needs the oldest part of the log, or NULL if there are no
+ * peers. */
 static struct peer *furthest_behind(const struct peers *p)
 {
     struct peer *last = NULL;
 
     for (size_t i = 0; i < p->count; i++)
-        if (last == NULL || needed(p->peer[i]) < needed(last))
+        if (last == NULL || first_needed_lsn(p->peer[i]) < first_needed_lsn(last))
             last = p->peer[i];
     return last;
 }
 
-/* A peer that is away needs nothing more until it is back: without what goes now, the rest is of no use to it. */
-static void lose_share(struct peer *peer, uint64_t lsn)
+/* Stops retaining the log before `lsn` for this peer. For a disconnected peer, nothing is
+ * retained until it returns: the later log is useless to it without the dropped part. */
+static void drop_backlog(struct peer *peer, uint64_t lsn)
 {
     log_warn(
         "peer %s: the disk has no room, so the log that was kept for this peer goes. It "
@@ -63,21 +68,22 @@ void backlog_turn(struct peers *p, uint64_t now_ms)
     struct peer *last = furthest_behind(p);
     uint64_t lsn = node_wants_back(p->config.node);
 
-    if (needs_all(p, now_ms)) {
+    if (needs_whole_log(p, now_ms)) {
         node_keep(p->config.node, 0);
         return;
     }
-    if (last != NULL && needed(last) < lsn && !MUTANT(keep_shares)) {
-        lose_share(last, lsn);
+    if (last != NULL && first_needed_lsn(last) < lsn && !MUTANT(keep_shares)) {
+        drop_backlog(last, lsn);
         last = furthest_behind(p);
     }
-    node_keep(p->config.node, last != NULL ? needed(last) : UINT64_MAX);
+    node_keep(p->config.node, last != NULL ? first_needed_lsn(last) : UINT64_MAX);
 }
 
 uint64_t backlog_bytes(const struct peers *p, const struct peer *peer)
 {
     const struct wal *wal = node_wal(p->config.node);
-    uint64_t first = wal_first(wal), from = needed(peer), end = wal_mark(wal).lsn;
+    uint64_t first = wal_first(wal), from = first_needed_lsn(peer),
+             end = wal_mark(wal).lsn;
 
     from = from > first ? from : first;
     return from < end ? end - from : 0;

@@ -1,5 +1,6 @@
-/* replica/peers/backlog.h: the part of the log that stays for peers alone. If the disk has no room for more, counting goes first: the
- * peer that is furthest behind loses its share, and is given a checkpoint instead. */
+/* replica/peers/backlog.h: Retention of the part of the log that only peers still need.
+ * When the disk fills up, new counts take priority: the backlog of the peer that is
+ * furthest behind is dropped, and that peer is sent a checkpoint instead. */
 #ifndef REPLICA_PEERS_BACKLOG_H
 #define REPLICA_PEERS_BACKLOG_H
 #include <stdint.h>
@@ -7,9 +8,10 @@
 struct peer;
 struct peers;
 
-/* At the end of each turn: tell the node from where on peers need its log. */
+/* Tells the node from which LSN it must retain the log for peers. Call at the end of
+ * every event loop iteration. */
 void backlog_turn(struct peers *p, uint64_t now_ms);
-/* Bytes of the log from the first one that this peer needs. */
+/* Returns how many bytes of the log are retained for this peer. */
 uint64_t backlog_bytes(const struct peers *p, const struct peer *peer);
 
 #endif

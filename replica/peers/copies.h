@@ -1,4 +1,5 @@
-/* replica/peers/copies.h: which of this node's own blocks are held by how many nodes (`copies = N`), from what the peers say. */
+/* replica/peers/copies.h: Implements `copies = N`: works out from the peers' HAVE
+ * messages how many nodes hold each of this node's own blocks. */
 #ifndef REPLICA_PEERS_COPIES_H
 #define REPLICA_PEERS_COPIES_H
 #include <stdbool.h>
@@ -8,13 +9,18 @@ struct peer;
 struct peers;
 struct stream;
 
-/* Up to which block the peer holds the stream as it is here. 0 where it contradicts, or has more of it: then nobody can say. */
+/* Returns the number of the last block up to which the peer's copy of the stream matches
+ * this node's. Returns 0 if that is unknown, because the peer's copy conflicts with the
+ * local one or is longer. */
 uint64_t copies_of(struct peer *peer, const struct stream *stream);
-/* Tell the core, of all streams: which peers are here has changed. */
+/* Reports to the core how many nodes are reachable, and how far each of this node's
+ * streams is replicated. Call when the set of reachable peers changes. */
 void copies_tell(struct peers *p);
-/* Of this stream, if it is this node's own: what a peer holds of it has changed. */
+/* Reports to the core how far `stream` is replicated, if it is one of this node's own.
+ * Call when a peer's position in it changes. */
 void copies_tell_of(struct peers *p, const struct stream *stream);
-/* In each turn: say when copies are not to be had, and when they are again. Returns when to look again. */
+/* Logs when `copies` can no longer be met, and when it can again. Call in every event
+ * loop iteration. Returns the time of the next check, or UINT64_MAX. */
 uint64_t copies_log(struct peers *p, uint64_t now_ms);
 
 #endif

@@ -11,55 +11,65 @@
 #include "replica/peers/copies.h"
 #include "replica/peers/peer.h"
 
-/* Each start of a node that counts leaves a stream for ever, so there may be many thousands. A HAVE leaves out most of them:
- * those that have ended where the one after them says. Nor is each message a reason to look at them all:
- *   1. What the last HAVE said of a stream is kept (progress->said). What was concluded follows from the first block of the
- *      stream after it, which never changes. So it stands for as long as each HAVE says something of every stream that the
- *      last one named. Where one does not, the peer has lost something, and all is concluded anew.
- *   2. A progress is closed where the peer holds just what is held here, nothing is under way, and all before it was
- *      concluded. It is opened when the stream changes here or the peer says something else. Only open ones are looked at. */
+/* Every start of a node that counts adds a stream permanently, so there may be many
+ * thousands. A HAVE (the version vector that peers exchange) therefore omits each stream
+ * whose end is recorded in its successor's first block, and the receiver infers those
+ * ends. Two rules avoid visiting every stream for each message:
+ *   1. The peer's last reported or inferred position in each stream is kept
+ *      (progress->said). An inferred position comes from the successor's first block,
+ *      which never changes. So it stays valid as long as each HAVE accounts for every
+ *      stream that the previous one listed. If one does not, the peer has lost data, and
+ *      all positions are inferred again.
+ *   2. A stream's progress entry is closed once the peer holds exactly what this node
+ *      holds, nothing is in flight, and all earlier streams are inferred. It is reopened
+ *      when the stream changes locally or the peer reports another position. Only open
+ *      entries are visited. */
 
-/* What a HAVE comes to. */
-struct compared {
+/* The result of comparing a peer's HAVE with the local streams. */
+struct comparison {
     uint64_t now_ms;
-    bool less;   /* the peer holds less of something than before */
-    bool more;   /* or more */
-    bool other;  /* or something else than is held here */
-    bool untold; /* it does not know that a stream forks */
+    bool regressed;       /* the peer holds less of some stream than before */
+    bool advanced;        /* the peer holds more of some stream than before */
+    bool differs;         /* the peer's copy of some stream differs from ours */
+    bool unaware_of_fork; /* the peer does not know that some stream has forked */
 };
 
-/* The peer's last block is another than ours of that number: the stream forks. Ours is the proof that it lacks. */
-static void contradict(const struct peer *peer, struct progress *progress,
-                       struct compared *compared)
+/* The peer's last block differs from our block with that number, so the stream has
+ * forked. Rewinds the peer's position by one so that our block is sent to it as proof, at
+ * most once per PEERS_PROOF_MS. */
+static void schedule_fork_proof(const struct peer *peer, struct progress *progress,
+                                struct comparison *result)
 {
     if (peer_takes_no_more(peer, progress) ||
-        (progress->proof_ms != 0 &&
-         compared->now_ms - progress->proof_ms < PEERS_PROOF_MS))
+        (progress->proof_ms != 0 && result->now_ms - progress->proof_ms < PEERS_PROOF_MS))
         return;
-    progress->proof_ms = compared->now_ms;
+    progress->proof_ms = result->now_ms;
     progress->have--;
-    compared->less = true;
+    result->regressed = true;
 }
 
-/* A peer says that a stream forks, or that there is more of it than is held here, or (other) that it ends otherwise. If it is
- * this run's, somebody else writes it, too. Few are begun on such a word alone; but all that is said of one that is given up
- * counts. */
-static void heard_lost(struct peers *p, const struct id *stream, bool other,
-                       uint64_t now_ms)
+/* Tells the core that a peer has frozen a stream, holds more of it than this node, or
+ * (`conflicts`) holds a different last block. If it is this run's stream, another process
+ * is writing it too, and this node must start a new one. A peer's claim can cause that at
+ * most once per PEERS_RENEW_MS, but reports are not rate-limited while the stream is
+ * already marked lost. */
+static void report_lost_stream(struct peers *p, const struct id *stream, bool conflicts,
+                               uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
 
     if (!core_stream_lost(core) && p->renewed_ms != 0 &&
         now_ms - p->renewed_ms < PEERS_RENEW_MS)
         return;
-    core_heard_lost(core, stream, other);
+    core_heard_lost(core, stream, conflicts);
     if (core_stream_lost(core))
         p->renewed_ms = now_ms;
 }
 
-/* What follows from what the peer says of one stream. */
+/* Compares the peer's reported position in one stream with ours, and updates `progress`
+ * and `result`. */
 static void compare_stream(struct peers *p, struct peer *peer, struct progress *progress,
-                           struct compared *compared)
+                           struct comparison *result)
 {
     struct core *core = node_core(p->config.node);
     const struct id *stream = &progress->said.position.stream;
@@ -68,37 +78,41 @@ static void compare_stream(struct peers *p, struct peer *peer, struct progress *
     bool contradicts = core_heard(core, &progress->said);
     bool frozen = core_is_frozen(core, stream);
 
-    compared->less = compared->less || number < progress->have;
-    compared->more = compared->more || number > progress->have;
+    result->regressed = result->regressed || number < progress->have;
+    result->advanced = result->advanced || number > progress->have;
     if (number > progress->have)
         progress->gone = false;
     if (progress->passed != 0 && number + 1 >= progress->passed) {
         progress->passed = 0;
-        compared->less = true; /* What was passed over can be sent now. */
+        result->regressed =
+            true; /* The blocks that a feed had to skip can be sent now. */
     }
-    compared->untold =
-        compared->untold || (frozen && number > 0 && !peer_takes_no_more(peer, progress));
-    compared->other = compared->other || number != held || contradicts;
+    result->unaware_of_fork =
+        result->unaware_of_fork ||
+        (frozen && number > 0 && !peer_takes_no_more(peer, progress));
+    result->differs = result->differs || number != held || contradicts;
     if (number > progress->have && progress->losses > 0) {
         progress->losses = 0;
-        peer->own.retry_ms = peer->relay.retry_ms = 0; /* It goes on. */
+        /* The peer accepts blocks again: end the backoff. */
+        peer->own.retry_ms = peer->relay.retry_ms = 0;
     }
     if (number > progress->have || !MUTANT(grow_only))
         progress->have = number;
     if (number > held || contradicts)
-        heard_lost(p, stream, contradicts, compared->now_ms);
+        report_lost_stream(p, stream, contradicts, result->now_ms);
     if (contradicts)
-        contradict(peer, progress, compared);
+        schedule_fork_proof(peer, progress, result);
     else
         progress->proof_ms = 0;
     if (progress->sent < progress->have)
         progress->sent = progress->have;
 }
 
-/* Among the ids of streams that fork stand two that are no stream's: one says up to which format the sender reads blocks, the
- * other which epoch it is in, so that a node that has just lost its disk begins no other one. A node of an earlier version
- * takes them for streams that it does not know. */
-static struct id reads_id(uint8_t format)
+/* A HAVE's list of frozen streams also carries two pseudo-ids. One gives the newest block
+ * format that the sender can read. The other gives the sender's epoch, so that a node
+ * that has just lost its disk does not start a different epoch. Older versions treat both
+ * as unknown streams. */
+static struct id format_id(uint8_t format)
 {
     struct id id = {"tally reads"};
 
@@ -106,34 +120,34 @@ static struct id reads_id(uint8_t format)
     return id;
 }
 
-static bool tells_format(struct peer *peer, const struct id *id)
+static bool parse_format_id(struct peer *peer, const struct id *id)
 {
-    struct id blank = reads_id(id->byte[ID_BYTES - 1]);
+    struct id expected = format_id(id->byte[ID_BYTES - 1]);
 
-    if (!id_equal(&blank, id))
+    if (!id_equal(&expected, id))
         return false;
     peer->reads = id->byte[ID_BYTES - 1];
     return true;
 }
 
-enum { EPOCH_WORD = ID_BYTES - sizeof(uint64_t) };
-static const char epoch_word[EPOCH_WORD + 1] = "tally at";
+enum { EPOCH_PREFIX_LEN = ID_BYTES - sizeof(uint64_t) };
+static const char epoch_prefix[EPOCH_PREFIX_LEN + 1] = "tally at";
 
 static struct id epoch_id(uint64_t epoch)
 {
     struct id id;
     struct writer w = writer_of(id.byte, sizeof id.byte);
 
-    write_bytes(&w, epoch_word, EPOCH_WORD);
+    write_bytes(&w, epoch_prefix, EPOCH_PREFIX_LEN);
     write_u64(&w, epoch);
     return id;
 }
 
-static bool tells_epoch(struct core *core, struct peer *peer, const struct id *id)
+static bool parse_epoch_id(struct core *core, struct peer *peer, const struct id *id)
 {
-    struct reader r = reader_of(id->byte + EPOCH_WORD, sizeof(uint64_t));
+    struct reader r = reader_of(id->byte + EPOCH_PREFIX_LEN, sizeof(uint64_t));
 
-    if (memcmp(id->byte, epoch_word, EPOCH_WORD) != 0)
+    if (memcmp(id->byte, epoch_prefix, EPOCH_PREFIX_LEN) != 0)
         return false;
     peer->epoch = read_u64(&r);
     core_heard_epoch(core, peer->epoch);
@@ -150,8 +164,9 @@ static bool next_item(struct reader *r, struct stream_end *end)
     return true;
 }
 
-/* Take down what the HAVE names. *anew: it says that the peer has nothing of a stream of which it had something. */
-static enum err take_named(struct peer *peer, struct reader items, bool *anew)
+/* Records the stream positions that the HAVE lists. Sets *reset if the peer now holds
+ * nothing of a stream that it had blocks of. */
+static enum err record_listed(struct peer *peer, struct reader items, bool *reset)
 {
     struct progress *progress;
     struct stream_end end;
@@ -160,7 +175,8 @@ static enum err take_named(struct peer *peer, struct reader items, bool *anew)
         progress = peer_progress(peer, &end.position.stream);
         if (progress == NULL)
             return ERR_MEMORY;
-        *anew = *anew || (end.position.number == 0 && progress->said.position.number > 0);
+        *reset =
+            *reset || (end.position.number == 0 && progress->said.position.number > 0);
         progress->said = end;
         progress->concluded = false;
         progress->round = peer->round;
@@ -168,14 +184,15 @@ static enum err take_named(struct peer *peer, struct reader items, bool *anew)
     return ERR_OK;
 }
 
-static bool is_said(const struct peer *peer, const struct progress *progress)
+static bool is_accounted_for(const struct peer *peer, const struct progress *progress)
 {
     return progress->concluded || progress->round == peer->round;
 }
 
-/* The streams before this one that the HAVE leaves out: each ends where the one after it says. */
-static enum err conclude_before(const struct core *core, struct peer *peer,
-                                const struct id *stream)
+/* Infers the peer's position in the predecessors of `stream` that the HAVE omits: each
+ * ends where its successor's first block says. */
+static enum err infer_predecessors(const struct core *core, struct peer *peer,
+                                   const struct id *stream)
 {
     const struct stream_end *before = core_before(core, stream);
 
@@ -183,8 +200,9 @@ static enum err conclude_before(const struct core *core, struct peer *peer,
         const struct progress *known = peer_find_progress(peer, &before->position.stream);
         struct progress *progress;
 
-        if (known != NULL && is_said(peer, known))
-            break; /* And so is what is before it. */
+        /* All earlier streams are then accounted for as well. */
+        if (known != NULL && is_accounted_for(peer, known))
+            break;
         progress = peer_progress(peer, &before->position.stream);
         if (progress == NULL)
             return ERR_MEMORY;
@@ -195,29 +213,32 @@ static enum err conclude_before(const struct core *core, struct peer *peer,
     return ERR_OK;
 }
 
-/* Also from streams that were not yet held here when the peer named them. */
-static enum err conclude(const struct core *core, struct peer *peer)
+/* Infers the positions of the streams that the HAVE omits. Starts from every open stream
+ * that the peer has blocks of, including those that this node did not yet hold when the
+ * peer listed them. */
+static enum err infer_omitted(const struct core *core, struct peer *peer)
 {
     enum err err = ERR_OK;
 
     for (const struct progress *progress = peer->open; progress != NULL && err == ERR_OK;
          progress = progress->open_after)
-        if (is_said(peer, progress) && progress->said.position.number > 0)
-            err = conclude_before(core, peer, &progress->said.position.stream);
+        if (is_accounted_for(peer, progress) && progress->said.position.number > 0)
+            err = infer_predecessors(core, peer, &progress->said.position.stream);
     return err;
 }
 
-/* True if the HAVE says nothing of a stream that the last one named. */
+/* Returns true if the HAVE neither lists nor implies a stream that the previous HAVE
+ * listed. */
 static bool is_any_missing(const struct peer *peer)
 {
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after)
-        if (!is_said(peer, progress) && progress->said.position.number > 0)
+        if (!is_accounted_for(peer, progress) && progress->said.position.number > 0)
             return true;
     return false;
 }
 
-static void forget_said(struct peer *peer)
+static void clear_positions(struct peer *peer)
 {
     peer_open_all(peer);
     for (struct progress *progress = peer->open; progress != NULL;
@@ -227,45 +248,49 @@ static void forget_said(struct peer *peer)
     }
 }
 
-/* First all that is named, for it goes before what is concluded. */
-static enum err take_items(struct peers *p, struct peer *peer, struct reader items)
+/* Updates the peer's stream positions from a HAVE. Listed positions are recorded first,
+ * because they take precedence over inferred ones. Starts from scratch on the first HAVE,
+ * or if the peer has lost data. */
+static enum err update_positions(struct peers *p, struct peer *peer, struct reader items)
 {
     const struct core *core = node_core(p->config.node);
-    bool anew = !peer->heard_have;
-    enum err err = take_named(peer, items, &anew);
+    bool reset = !peer->heard_have;
+    enum err err = record_listed(peer, items, &reset);
 
-    if (err == ERR_OK && !anew)
-        err = conclude(core, peer);
-    if (err != ERR_OK || (!anew && !is_any_missing(peer)))
+    if (err == ERR_OK && !reset)
+        err = infer_omitted(core, peer);
+    if (err != ERR_OK || (!reset && !is_any_missing(peer)))
         return err;
-    forget_said(peer);
-    err = take_named(peer, items, &anew);
-    return err == ERR_OK ? conclude(core, peer) : err;
+    clear_positions(peer);
+    err = record_listed(peer, items, &reset);
+    return err == ERR_OK ? infer_omitted(core, peer) : err;
 }
 
-/* The streams that the peer has frozen; if this run's is one of them, it counts on in another. */
-static enum err have_frozen(struct peers *p, struct peer *peer, struct reader ids,
-                            uint64_t now_ms)
+/* Processes the HAVE's list of frozen streams. If this run's stream is among them, this
+ * node continues in a new stream. */
+static enum err record_frozen(struct peers *p, struct peer *peer, struct reader ids,
+                              uint64_t now_ms)
 {
     struct progress *progress;
     struct id stream;
 
     while (ids.left > 0) {
         read_copy(&ids, stream.byte, sizeof stream.byte);
-        if (tells_format(peer, &stream) ||
-            tells_epoch(node_core(p->config.node), peer, &stream))
+        if (parse_format_id(peer, &stream) ||
+            parse_epoch_id(node_core(p->config.node), peer, &stream))
             continue;
         progress = peer_progress(peer, &stream);
         if (progress == NULL)
             return ERR_MEMORY;
         progress->frozen_round = peer->round;
-        heard_lost(p, &stream, false, now_ms);
+        report_lost_stream(p, &stream, false, now_ms);
     }
     return ERR_OK;
 }
 
-/* Both hold the same blocks: then they have the same state, or one of them is wrong. */
-static void compare(struct peers *p, struct peer *peer, const uint8_t *theirs)
+/* Compares state digests. Call only if both nodes hold the same blocks: their states must
+ * then be equal, or one of them is wrong. */
+static void compare_digests(struct peers *p, struct peer *peer, const uint8_t *theirs)
 {
     struct hash ours;
     bool differs;
@@ -281,10 +306,11 @@ static void compare(struct peers *p, struct peer *peer, const uint8_t *theirs)
     peer->figures.differs = differs;
 }
 
-/* The stream's next block for the peer: is it in the log? Only a feed that reads up to where the log ended when
- * it was found lacking can tell. */
-static bool is_gone(const struct peers *p, const struct peer *peer,
-                    const struct stream *stream, struct progress *progress)
+/* Returns true if the next block of the stream that the peer needs is no longer in the
+ * log. That is known only once the peer's feed has read, without finding the block, up to
+ * where the log ended when the gap was noticed. */
+static bool is_next_block_gone(const struct peers *p, const struct peer *peer,
+                               const struct stream *stream, struct progress *progress)
 {
     const struct core *core = node_core(p->config.node);
     const struct feed *feed = core_bears_own_key(core, &stream->end.position.stream)
@@ -308,7 +334,7 @@ static bool is_gone(const struct peers *p, const struct peer *peer,
     return progress->gone;
 }
 
-static void look_for_gone(struct peers *p, struct peer *peer)
+static void detect_too_far_behind(struct peers *p, struct peer *peer)
 {
     const struct streams *streams = core_streams(node_core(p->config.node));
     bool too_far = false;
@@ -318,7 +344,8 @@ static void look_for_gone(struct peers *p, struct peer *peer)
         const struct stream *stream =
             streams_find(streams, &progress->said.position.stream);
 
-        too_far = (stream != NULL && is_gone(p, peer, stream, progress)) || too_far;
+        too_far =
+            (stream != NULL && is_next_block_gone(p, peer, stream, progress)) || too_far;
     }
     if (too_far && !peer->figures.too_far)
         log_info("peer %s lacks blocks that the log no longer has: offering a checkpoint",
@@ -326,37 +353,39 @@ static void look_for_gone(struct peers *p, struct peer *peer)
     peer->figures.too_far = too_far;
 }
 
-/* What the HAVE does not name any more. */
-static void forget_unnamed(const struct peers *p, struct peer *peer,
-                           struct progress *progress, struct compared *compared)
+/* Handles a stream that the peer's HAVE no longer lists or implies. */
+static void forget_unlisted(const struct peers *p, struct peer *peer,
+                            struct progress *progress, struct comparison *result)
 {
     if (MUTANT(grow_only))
         return;
     if (progress->have > 0) {
-        progress->have = 0; /* It was wiped: it must be believed. */
-        compared->less = true;
+        /* The peer's copy was wiped, so its position must go back to 0. */
+        progress->have = 0;
+        result->regressed = true;
     }
     if (core_held(node_core(p->config.node), &progress->said.position.stream) == 0)
         peer_remove_progress(peer, progress);
 }
 
-static void compare_streams(struct peers *p, struct peer *peer, struct compared *compared)
+static void compare_streams(struct peers *p, struct peer *peer, struct comparison *result)
 {
     struct progress *progress, *next;
 
     for (progress = peer->open; progress != NULL; progress = next) {
         next = progress->open_after;
-        if (is_said(peer, progress))
-            compare_stream(p, peer, progress, compared);
+        if (is_accounted_for(peer, progress))
+            compare_stream(p, peer, progress, result);
         else
-            forget_unnamed(p, peer, progress, compared);
+            forget_unlisted(p, peer, progress, result);
     }
 }
 
-/* True if the stream before this one is concluded, too. One that the HAVE names is concluded from here later, when that no
- * longer names it. */
-static bool concludes_before(const struct core *core, struct peer *peer,
-                             const struct id *stream)
+/* Returns true if `stream` has no predecessor, or the peer's position in the predecessor
+ * is inferred too. While the HAVE still lists the predecessor, this stream must stay
+ * open, so that the position can be inferred from it once the HAVE stops doing so. */
+static bool is_predecessor_inferred(const struct core *core, struct peer *peer,
+                                    const struct id *stream)
 {
     const struct stream_end *before = core_before(core, stream);
     const struct progress *progress =
@@ -365,7 +394,8 @@ static bool concludes_before(const struct core *core, struct peer *peer,
     return before == NULL || (progress != NULL && progress->concluded);
 }
 
-/* True if there is nothing to do for the stream until it changes here or the peer says something else of it. */
+/* Returns true if the stream needs no work until it changes locally or the peer reports
+ * another position. */
 static bool is_settled(const struct core *core, struct peer *peer,
                        const struct progress *progress)
 {
@@ -376,7 +406,7 @@ static bool is_settled(const struct core *core, struct peer *peer,
            progress->losses == 0 && progress->proof_ms == 0 &&
            progress->missing_lsn == 0 && !progress->gone &&
            !peer_takes_no_more(peer, progress) && !core_is_frozen(core, id) &&
-           concludes_before(core, peer, id);
+           is_predecessor_inferred(core, peer, id);
 }
 
 static void close_settled(const struct core *core, struct peer *peer)
@@ -390,15 +420,16 @@ static void close_settled(const struct core *core, struct peer *peer)
     }
 }
 
-/* It may have been restarted because of them. */
-static void forget_losses(struct peer *peer)
+/* Resets the counts of unacknowledged sends at the start of a session: the peer may have
+ * been restarted because of those losses. */
+static void reset_losses(struct peer *peer)
 {
     for (struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after)
         progress->losses = 0;
 }
 
-static void tell_copies(struct peers *p, const struct peer *peer)
+static void update_copies(struct peers *p, const struct peer *peer)
 {
     const struct streams *streams = core_streams(node_core(p->config.node));
 
@@ -417,51 +448,53 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
 {
     struct reader r = reader_of(message->payload, message->len);
     const uint8_t *digest = read_bytes(&r, HASH_BYTES);
-    bool joins = read_bool(&r);
+    bool joining = read_bool(&r);
     uint32_t count = read_u32(&r);
     size_t items = (size_t)count * CORE_HAVE_ITEM;
-    struct compared compared = {.now_ms = now_ms};
-    bool first, cut;
+    struct comparison result = {.now_ms = now_ms};
+    bool first, interrupted;
     enum err err;
 
     if (r.bad || r.left < items || (r.left - items) % ID_BYTES != 0)
         return ERR_MALFORMED;
-    /* HAVE comes every PEERS_REST_MS at least: what was sent while none came is lost, too. */
-    cut = now_ms - peer->vector_ms >= PEERS_REST_MS + 2 * PEERS_IDLE_MS;
+    /* A peer sends a HAVE at least every PEERS_REST_MS. After a longer gap, assume that
+     * what we sent in the meantime was lost too. */
+    interrupted = now_ms - peer->vector_ms >= PEERS_REST_MS + 2 * PEERS_IDLE_MS;
     peer->round++;
     peer->vector_ms = now_ms;
-    peer->joins = joins;
-    err = have_frozen(p, peer, reader_of(r.at + items, r.left - items), now_ms);
+    peer->joins = joining;
+    err = record_frozen(p, peer, reader_of(r.at + items, r.left - items), now_ms);
     if (err == ERR_OK && !peer_open_changed(p, peer))
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        err = take_items(p, peer, reader_of(r.at, items));
+        err = update_positions(p, peer, reader_of(r.at, items));
     if (err != ERR_OK)
         return err;
-    compare_streams(p, peer, &compared);
-    if (compared.more || peer_lacks(p, peer) == 0)
+    compare_streams(p, peer, &result);
+    if (result.advanced || peer_lacks(p, peer) == 0)
         peer->took_ms = now_ms;
-    peer->alike = !compared.other && peer_lacks(p, peer) == 0;
+    peer->alike = !result.differs && peer_lacks(p, peer) == 0;
     if (peer->alike)
-        compare(p, peer, digest);
-    if (compared.less || !peer->heard_have || cut)
-        feeds_rewind(peer, compared.less);
-    peer->untold = compared.untold;
+        compare_digests(p, peer, digest);
+    if (result.regressed || !peer->heard_have || interrupted)
+        feeds_rewind(peer, result.regressed);
+    peer->untold = result.unaware_of_fork;
     first = !peer->heard_have;
     peer->heard_have = true;
     if (first)
-        forget_losses(peer);
-    tell_copies(p, peer);
+        reset_losses(peer);
+    update_copies(p, peer);
     agreement_heard(peer, node_core(p->config.node));
     feeds_acknowledge(peer, now_ms);
-    look_for_gone(p, peer);
+    detect_too_far_behind(p, peer);
     close_settled(node_core(p->config.node), peer);
     return ERR_OK;
 }
 
-/* Name the streams that have ended, if the peer has nothing of the one after them: it cannot conclude where they end. held:
- * those of which it has something, for it concludes all before them from that. Otherwise those of which it has nothing, as
- * many as fit: it only sees from them how much it lacks. */
+/* Adds to a HAVE the ended streams whose end the peer cannot infer, because it holds
+ * nothing of their successors. If `held` is true, adds those that the peer has blocks of,
+ * from which it infers all earlier streams. Otherwise adds as many as fit of those that
+ * it has no blocks of, which only show it how far behind it is. */
 static void put_ended(const struct core *core, struct peer *peer, bool held,
                       struct writer *w)
 {
@@ -496,21 +529,23 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
 {
     const size_t head = HASH_BYTES + 1 + sizeof(uint32_t);
     uint8_t *at = p->payload + head;
-    size_t room = sizeof p->payload - head, frozen;
+    size_t space = sizeof p->payload - head, frozen;
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
-    const struct id words[] = {reads_id(core_reads(core)), epoch_id(core_epoch(core))};
+    const struct id pseudo_ids[] = {format_id(core_reads(core)),
+                                    epoch_id(core_epoch(core))};
     struct hash digest;
     bool more;
-    uint64_t unsaid;
+    uint64_t suppressed;
 
-    room -= sizeof words;
-    frozen = core_frozen(core, at, room, &more); /* So much room do they need. */
-    items = writer_of(at, room - frozen);
+    space -= sizeof pseudo_ids;
+    /* This first call only measures the space that the frozen ids need. */
+    frozen = core_frozen(core, at, space, &more);
+    items = writer_of(at, space - frozen);
     put_items(p, p->peer[i], &items);
     core_frozen(core, at + items.len, frozen, &more);
-    memcpy(at + items.len + frozen, words, sizeof words);
-    if ((items.full || more) && log_limit_pass(&p->too_many, now_ms, &unsaid))
+    memcpy(at + items.len + frozen, pseudo_ids, sizeof pseudo_ids);
+    if ((items.full || more) && log_limit_pass(&p->too_many, now_ms, &suppressed))
         log_alarm(
             "peers cannot be told of all streams: a node has begun thousands of which none goes on from the "
             "other; is it started from the same copy of its disk each time?");
@@ -518,7 +553,7 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     write_bytes(&w, digest.byte, HASH_BYTES);
     write_u8(&w, !core_is_open(core));
     write_u32(&w, (uint32_t)(items.len / CORE_HAVE_ITEM));
-    peer_send(p, i, LINK_HAVE, head + items.len + frozen + sizeof words);
+    peer_send(p, i, LINK_HAVE, head + items.len + frozen + sizeof pseudo_ids);
     p->peer[i]->have_ms = now_ms;
     p->peer[i]->said_epoch = core_must_seal(core) ? 0 : core_epoch(core);
     p->peer[i]->said_lsn = wal_mark(node_wal(p->config.node)).lsn;

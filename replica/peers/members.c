@@ -7,9 +7,9 @@
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
 
-/* True if the peer's last HAVE names the stream in which it entered the epoch. Then that HAVE also tells of all that the peer wrote
- * before. */
-static bool names_entry(const struct core *core, struct peer *peer, uint64_t epoch)
+/* Returns true if the peer's last HAVE lists the stream in which the peer entered
+ * `epoch`. Such a HAVE also covers everything that the peer wrote before that epoch. */
+static bool lists_epoch_start(const struct core *core, struct peer *peer, uint64_t epoch)
 {
     for (const struct stream *s = core_streams(core)->open; s != NULL;
          s = s->open_after) {
@@ -25,8 +25,10 @@ static bool names_entry(const struct core *core, struct peer *peer, uint64_t epo
     return false;
 }
 
-/* Once is enough for an epoch: what the peer gets later comes from others, who have to tell, too. */
-static bool has_told_all(const struct peers *p, struct peer *peer)
+/* Returns true if this node holds everything that the peer held when it entered the
+ * current epoch. The result is cached for the epoch: any blocks that the peer receives
+ * later come from other members, which are checked in the same way. */
+static bool is_caught_up_with(const struct peers *p, struct peer *peer)
 {
     const struct core *core = node_core(p->config.node);
     const uint64_t epoch = core_epoch(core);
@@ -34,7 +36,7 @@ static bool has_told_all(const struct peers *p, struct peer *peer)
     if (epoch == 0 || peer->told_epoch == epoch)
         return epoch > 0;
     if (!peer->heard_have || peer->epoch != epoch || peer_is_ahead(p, peer) > 0 ||
-        !names_entry(core, peer, epoch))
+        !lists_epoch_start(core, peer, epoch))
         return false;
     peer->told_epoch = epoch;
     return true;
@@ -43,9 +45,10 @@ static bool has_told_all(const struct peers *p, struct peer *peer)
 static enum core_member state_of(const struct peers *p, struct peer *peer,
                                  uint64_t now_ms)
 {
-    if (has_told_all(p, peer))
+    if (is_caught_up_with(p, peer))
         return MEMBER_TOLD;
-    /* After a start it takes a moment until a peer is heard. */
+    /* Just after startup, do not count a peer as unreachable: it takes a moment to
+     * connect. */
     return peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS ? MEMBER_AHEAD
                                                                 : MEMBER_AWAY;
 }
@@ -57,7 +60,7 @@ void members_tell(const struct peers *p, uint64_t now_ms)
     uint8_t least = UINT8_MAX;
     bool older = false;
 
-    /* Blocks of a newer format are written once all can read them. */
+    /* A newer block format may be written only once every peer can read it. */
     for (size_t i = 0; i < p->count; i++) {
         const struct peer *peer = p->peer[i];
 
@@ -75,7 +78,8 @@ void members_tell(const struct peers *p, uint64_t now_ms)
         struct peer *peer = p->peer[i];
 
         core_set_member(core, i, state_of(p, peer, now_ms));
-        /* It waits for that, and callers for the epoch. */
+        /* Announce a new epoch at once: the peer is waiting for it, and callers are
+         * waiting for the epoch to open. */
         if (peer->said_epoch != core_epoch(core) && !core_must_seal(core))
             peer->wants_have_now = true;
     }

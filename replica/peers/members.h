@@ -1,12 +1,15 @@
-/* replica/peers/members.h: what the core has to know of the other nodes: which blocks all can read, and whether it holds what each of
- * them held when the present epoch began. */
+/* replica/peers/members.h: Reports to the core what it needs to know about the other
+ * nodes: which block format all of them can read, and whether this node holds everything
+ * that each of them held when the current epoch began. */
 #ifndef REPLICA_PEERS_MEMBERS_H
 #define REPLICA_PEERS_MEMBERS_H
 #include <stdint.h>
 
 struct peers;
 
-/* Tell it, at each turn of the peers. A peer that waits to hear which epoch this node is in gets its HAVE at once. */
+/* Updates the core's view of the members. Call in every event loop iteration. Also
+ * schedules an immediate HAVE for each peer that has not been sent this node's current
+ * epoch. */
 void members_tell(const struct peers *p, uint64_t now_ms);
 
 #endif

@@ -120,7 +120,8 @@ bool peer_holds_any(const struct peer *peer)
     return false;
 }
 
-/* Of what is closed it lacks nothing, nor is it ahead. */
+/* Only open progress entries need to be summed: in a closed stream the peer is neither
+ * behind nor ahead. */
 uint64_t peer_lacks(const struct peers *p, struct peer *peer)
 {
     const struct core *core = node_core(p->config.node);
