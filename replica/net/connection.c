@@ -48,20 +48,21 @@ void connection_close(struct connection *connection)
 
 void connection_limit(struct connection *connection)
 {
-    const unsigned limit_ms = CONNECTION_UNHEARD_MS;
+    const unsigned timeout_ms = CONNECTION_UNHEARD_MS;
     int fd;
 
     uv_tcp_nodelay(&connection->tcp, 1);
     uv_tcp_keepalive(&connection->tcp, 1, KEEPALIVE_S);
     if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0 &&
-        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit_ms, sizeof limit_ms) != 0)
+        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms) !=
+            0)
         err_errno("set the time limit of", "a connection to a peer");
 }
 
 /* ---- sending ---- */
 
-struct waiting {
-    uv_write_t write; /* first */
+struct queued_write {
+    uv_write_t write; /* must be first: on_written() frees the struct through it */
     uint8_t bytes[];
 };
 
@@ -74,44 +75,48 @@ static void on_written(uv_write_t *write, int status)
     free(write);
 }
 
-/* What the socket does not take at once waits: `gone` bytes of both buffers have gone. */
-static void send_rest(struct connection *connection, const uv_buf_t buf[2], size_t gone)
+/* Queues a copy of the bytes that the socket did not accept. The first `written` bytes of
+ * the two buffers have already been sent. */
+static void queue_remainder(struct connection *connection, const uv_buf_t buf[2],
+                            size_t written)
 {
     size_t len = buf[0].len + buf[1].len,
-           head = gone < buf[0].len ? buf[0].len - gone : 0;
-    struct waiting *w = malloc(sizeof *w + len - gone);
+           head = written < buf[0].len ? buf[0].len - written : 0;
+    struct queued_write *w = malloc(sizeof *w + len - written);
     uv_buf_t rest;
 
-    /* Half a message may have gone: nothing can follow. */
+    /* Part of the message may have been sent, so dropping the rest would corrupt the
+     * framing. */
     if (w == NULL) {
         connection->broken = true;
         return;
     }
     memcpy(w->bytes, buf[0].base + buf[0].len - head, head);
-    memcpy(w->bytes + head, buf[1].base + (gone + head - buf[0].len), len - gone - head);
-    rest = uv_buf_init((char *)w->bytes, (unsigned)(len - gone));
+    memcpy(w->bytes + head, buf[1].base + (written + head - buf[0].len),
+           len - written - head);
+    rest = uv_buf_init((char *)w->bytes, (unsigned)(len - written));
     if (uv_write(&w->write, (uv_stream_t *)&connection->tcp, &rest, 1, on_written) != 0) {
         connection->broken = true;
         free(w);
     }
 }
 
-static void send_both(struct connection *connection, const uint8_t *head, size_t head_len,
-                      const uint8_t *bytes, size_t len)
+static void send_frame(struct connection *connection, const uint8_t *head,
+                       size_t head_len, const uint8_t *bytes, size_t len)
 {
     uv_stream_t *stream = (uv_stream_t *)&connection->tcp;
-    size_t waits = uv_stream_get_write_queue_size(stream);
+    size_t queued = uv_stream_get_write_queue_size(stream);
     uv_buf_t buf[2] = {uv_buf_init((char *)head, (unsigned)head_len),
                        uv_buf_init((char *)bytes, (unsigned)len)};
-    int gone;
+    int written;
 
-    if (connection->broken || waits + len > CONNECTION_WAITS_MAX)
+    if (connection->broken || queued + len > CONNECTION_WAITS_MAX)
         return;
-    gone = waits > 0 ? 0 : uv_try_write(stream, buf, len > 0 ? 2 : 1);
-    if (gone < 0 && gone != UV_EAGAIN)
+    written = queued > 0 ? 0 : uv_try_write(stream, buf, len > 0 ? 2 : 1);
+    if (written < 0 && written != UV_EAGAIN)
         connection->broken = true;
-    else if (gone < 0 || (size_t)gone < head_len + len)
-        send_rest(connection, buf, gone < 0 ? 0 : (size_t)gone);
+    else if (written < 0 || (size_t)written < head_len + len)
+        queue_remainder(connection, buf, written < 0 ? 0 : (size_t)written);
 }
 
 void connection_greet(struct connection *connection)
@@ -119,15 +124,15 @@ void connection_greet(struct connection *connection)
     static const uint8_t greeting[CONNECTION_GREETING] = {
         0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
 
-    send_both(connection, greeting, sizeof greeting, greeting, 0);
+    send_frame(connection, greeting, sizeof greeting, greeting, 0);
 }
 
 bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING])
 {
-    static const uint8_t wanted[CONNECTION_GREETING] = {
+    static const uint8_t expected[CONNECTION_GREETING] = {
         0, 'S', 'P', 0, 0, CONNECTION_PULL, 0, 0};
 
-    return memcmp(bytes, wanted, sizeof wanted) == 0;
+    return memcmp(bytes, expected, sizeof expected) == 0;
 }
 
 void connection_send(struct connection *connection, const uint8_t *bytes, size_t len)
@@ -136,5 +141,5 @@ void connection_send(struct connection *connection, const uint8_t *bytes, size_t
 
     for (size_t i = 0; i < CONNECTION_HEAD; i++)
         head[i] = (uint8_t)((uint64_t)len >> 8 * (CONNECTION_HEAD - 1 - i));
-    send_both(connection, head, sizeof head, bytes, len);
+    send_frame(connection, head, sizeof head, bytes, len);
 }

@@ -1,7 +1,10 @@
-/* replica/net/connection.h: a TCP connection to a peer, in the loop, on which messages go out whole, in nng's protocol ("SP"):
- *   greeting  each end's first: 00 'S' 'P' 00, u16 protocol, u16 0. PUSH goes to PULL.
- *   message   u64 length, and so many bytes
- * Integers are big-endian. nng's PUSH drops what it receives and its PULL sends nothing; here, messages go both ways.
+/* replica/net/connection.h: A TCP connection to a peer, run by the libuv loop, that sends
+ * whole messages in nng's wire protocol ("SP"):
+ *   greeting  sent first by each end: 00 'S' 'P' 00, u16 protocol, u16 0. PUSH connects
+ *             to PULL.
+ *   message   u64 length, then that many bytes
+ * Integers are big-endian. nng's PUSH discards what it receives and its PULL never sends,
+ * but Tally sends messages in both directions.
  * Source: nng 1.5.2, src/sp/transport/tcp/tcp.c. */
 #ifndef REPLICA_NET_CONNECTION_H
 #define REPLICA_NET_CONNECTION_H
@@ -11,38 +14,45 @@
 #include <uv.h>
 
 enum {
-    CONNECTION_GREETING = 8, /* bytes */
-    CONNECTION_HEAD = 8,     /* bytes before a message */
+    CONNECTION_GREETING = 8, /* size of a greeting, in bytes */
+    CONNECTION_HEAD = 8,     /* size of a message's length prefix, in bytes */
     CONNECTION_PUSH = 0x50,
     CONNECTION_PULL = 0x51,
-    /* Bytes that wait for the connection, at most: room for the windows of peers/peers.c, PACE_MAX each for own blocks, for others'
-     * and for a checkpoint, and some messages beside them. */
+    /* Maximum bytes queued for sending. Covers the three flow control windows of
+     * peers/peers.c (own blocks, relayed blocks and a checkpoint; PACE_MAX each), plus
+     * some other messages. */
     CONNECTION_WAITS_MAX = 14 * 1024 * 1024,
-    /* If the other end acknowledges or takes nothing for so long, the connection is dead. The kernel would try for 15 minutes,
-     * and less and less often: when the link is back, it takes up to two more until it notices. */
+    /* TCP_USER_TIMEOUT: the connection is dead if the other end acknowledges or reads
+     * nothing for this long. By default the kernel retransmits for 15 minutes with
+     * exponential backoff, and can take two minutes to notice that the link is back. */
     CONNECTION_UNHEARD_MS = 5000,
 };
 
 struct connection {
-    uv_tcp_t tcp; /* first */
+    uv_tcp_t tcp; /* must be first */
     uv_connect_t connecting;
-    void *
-        owner; /* NULL once connection_close() was called: callbacks have nothing to do then */
-    bool broken; /* nothing goes out from now on, and its reader hears of that, too */
+    /* NULL after connection_close(); pending callbacks must then do nothing. */
+    void *owner;
+    /* A write has failed, and nothing more is sent. The reading side also treats the
+     * connection as ended. */
+    bool broken;
 };
 
-/* A connection to be made to an address of this family. AF_UNSPEC: it gets a socket later, by uv_tcp_open(). NULL without
- * memory or a socket. */
+/* Creates an unconnected socket of this address family. With AF_UNSPEC there is no socket
+ * yet: attach one with uv_tcp_open(). Returns NULL if memory or a socket cannot be
+ * allocated. */
 struct connection *connection_new(uv_loop_t *loop, int family, void *owner);
-/* It ends, and is freed by the loop. NULL is fine. */
+/* Closes the connection; the loop frees it later. Accepts NULL. */
 void connection_close(struct connection *connection);
 
-/* Set the limits of time, once there is a socket. */
+/* Sets TCP_NODELAY, keepalive and the user timeout. The socket must already exist. */
 void connection_limit(struct connection *connection);
 void connection_greet(struct connection *connection);
-/* Is this the greeting of the other end of a PUSH? */
+/* Returns true if `bytes` is the greeting of a PULL socket, the counterpart of our
+ * PUSH. */
 bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING]);
-/* Send a message, or drop it if too much waits. It is copied if it has to wait. */
+/* Sends a message, or silently drops it if the send queue is full. Whatever cannot be
+ * sent at once is copied. */
 void connection_send(struct connection *connection, const uint8_t *bytes, size_t len);
 
 #endif

@@ -12,385 +12,401 @@
 #include "replica/link/link.h"
 #include "replica/net/connection.h"
 
-/* One message always fits. Memory that is not used is only reserved. */
+/* Size of the receive buffer, which always fits one message. Untouched pages use no
+ * physical memory. */
 enum { IN_SIZE = CONNECTION_HEAD + LINK_MESSAGE_MAX };
 
 enum dialer_state {
-    DIALER_WAITS, /* for the next try */
-    DIALER_LOOKS, /* the name up */
-    DIALER_TRIES, /* an address: until the other end has greeted */
+    DIALER_WAITING,    /* waiting for the next attempt */
+    DIALER_RESOLVING,  /* resolving the host name */
+    DIALER_CONNECTING, /* connecting to one address, until its greeting arrives */
     DIALER_UP,
 };
 
-/* A name that is being looked up, in a thread of libuv's. It outlives the wire. */
+/* A DNS lookup in libuv's thread pool. It may outlive the dialer. */
 struct lookup {
-    uv_getaddrinfo_t request; /* first */
-    struct dialer *dialer;    /* NULL: nobody waits for the answer */
+    uv_getaddrinfo_t request; /* must be first */
+    struct dialer *dialer;    /* NULL if the dialer has been freed */
 };
 
 struct dialer {
     struct dialer_config config;
     char host[CONF_ADDRESS_MAX + 1], port[8];
     enum dialer_state state;
-    uint64_t due_ms;   /* of the next try, or when this one is over */
-    uint64_t since_ms; /* when the state began */
-    unsigned failures; /* since the last good connection */
+    uint64_t due_ms;   /* time of the next attempt, or deadline of the current one */
+    uint64_t since_ms; /* when the current state was entered */
+    unsigned failures; /* failed attempts since the last stable connection */
     bool is_new;
     struct lookup *lookup;
-    struct addrinfo *found, *next; /* the name's addresses, and the one to try next */
-    struct connection *line;       /* NULL: none */
-    /* in[start..end) has come and was not taken yet. */
+    struct addrinfo *addresses,
+        *next;                     /* the resolved addresses, and the next one to try */
+    struct connection *connection; /* NULL unless connecting or connected */
+    /* in[start..end) has been received but not yet consumed. */
     size_t start, end;
-    bool stopped; /* reading, because `in` is full */
+    bool paused; /* reading is paused because `in` is full */
     uint8_t in[IN_SIZE];
 };
 
-/* ---- the end of a try ---- */
+/* ---- failure and backoff ---- */
 
-static void enter(struct dialer *w, enum dialer_state state, uint64_t now_ms,
-                  uint64_t for_ms)
+static void set_state(struct dialer *dialer, enum dialer_state state, uint64_t now_ms,
+                      uint64_t duration_ms)
 {
-    w->state = state;
-    w->since_ms = now_ms;
-    w->due_ms = for_ms == UINT64_MAX ? UINT64_MAX : now_ms + for_ms;
+    dialer->state = state;
+    dialer->since_ms = now_ms;
+    dialer->due_ms = duration_ms == UINT64_MAX ? UINT64_MAX : now_ms + duration_ms;
 }
 
-static void forget_addresses(struct dialer *w)
+static void free_addresses(struct dialer *dialer)
 {
-    if (w->found != NULL)
-        uv_freeaddrinfo(w->found);
-    w->found = w->next = NULL;
+    if (dialer->addresses != NULL)
+        uv_freeaddrinfo(dialer->addresses);
+    dialer->addresses = dialer->next = NULL;
 }
 
-static void hang_up(struct dialer *w)
+static void disconnect(struct dialer *dialer)
 {
-    connection_close(w->line);
-    w->line = NULL;
-    w->start = w->end = 0;
+    connection_close(dialer->connection);
+    dialer->connection = NULL;
+    dialer->start = dialer->end = 0;
 }
 
-/* After the first failure 100 ms, then 200, and so on. */
-static uint64_t pause_ms(const struct dialer *w)
+/* Returns the delay before the next attempt: 100 ms after the first failure, doubling up
+ * to the maximum. */
+static uint64_t backoff_ms(const struct dialer *dialer)
 {
     uint64_t ms = DIALER_AGAIN_MIN_MS;
 
-    for (unsigned i = 1; i < w->failures && ms < DIALER_AGAIN_MAX_MS; i++)
+    for (unsigned i = 1; i < dialer->failures && ms < DIALER_AGAIN_MAX_MS; i++)
         ms *= 2;
     return ms < DIALER_AGAIN_MAX_MS ? ms : DIALER_AGAIN_MAX_MS;
 }
 
-/* The connection, or the try, is over. A name's other addresses come first. */
-static void fail(struct dialer *w, uint64_t now_ms)
+/* Ends the connection or attempt and schedules the next. If the host has untried
+ * addresses, the next one is tried without backoff. */
+static void fail(struct dialer *dialer, uint64_t now_ms)
 {
-    uint64_t up_ms = w->state == DIALER_UP ? now_ms - w->since_ms : 0;
-    bool was_good = up_ms >= DIALER_GOOD_MS;
+    uint64_t up_ms = dialer->state == DIALER_UP ? now_ms - dialer->since_ms : 0;
+    bool was_stable = up_ms >= DIALER_GOOD_MS;
 
-    hang_up(w);
-    if (w->next == NULL || up_ms >= DIALER_PEER_MS)
-        forget_addresses(w);
-    w->failures = was_good ? 1 : w->failures + 1;
-    enter(w, DIALER_WAITS, now_ms, w->next != NULL ? 0 : pause_ms(w));
+    disconnect(dialer);
+    if (dialer->next == NULL || up_ms >= DIALER_PEER_MS)
+        free_addresses(dialer);
+    dialer->failures = was_stable ? 1 : dialer->failures + 1;
+    set_state(dialer, DIALER_WAITING, now_ms,
+              dialer->next != NULL ? 0 : backoff_ms(dialer));
 }
 
-static void fail_in_loop(struct dialer *w)
+static void fail_and_notify(struct dialer *dialer)
 {
-    fail(w, clock_mono_ms());
-    w->config.changed(w->config.arg);
+    fail(dialer, clock_mono_ms());
+    dialer->config.changed(dialer->config.arg);
 }
 
-/* ---- what comes ---- */
+/* ---- receiving ---- */
 
-/* The length of the message at in[start]; false: its head is not there yet. */
-static bool next_length(const struct dialer *w, uint64_t *len)
+/* Reads the length prefix of the message at in[start]. Returns false if the prefix has
+ * not fully arrived. */
+static bool peek_length(const struct dialer *dialer, uint64_t *len)
 {
-    if (w->end - w->start < CONNECTION_HEAD)
+    if (dialer->end - dialer->start < CONNECTION_HEAD)
         return false;
     *len = 0;
     for (size_t i = 0; i < CONNECTION_HEAD; i++)
-        *len = *len << 8 | w->in[w->start + i];
+        *len = *len << 8 | dialer->in[dialer->start + i];
     return true;
 }
 
-static bool is_malformed(const struct dialer *w)
+static bool is_malformed(const struct dialer *dialer)
 {
     uint64_t len;
 
-    return next_length(w, &len) && len > LINK_MESSAGE_MAX;
+    return peek_length(dialer, &len) && len > LINK_MESSAGE_MAX;
 }
 
-bool dialer_has_message(const struct dialer *w)
+bool dialer_has_message(const struct dialer *dialer)
 {
     uint64_t len;
 
-    return w->state == DIALER_UP && next_length(w, &len) &&
-           w->end - w->start - CONNECTION_HEAD >= len;
+    return dialer->state == DIALER_UP && peek_length(dialer, &len) &&
+           dialer->end - dialer->start - CONNECTION_HEAD >= len;
 }
 
-static void on_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 {
-    const struct connection *line = handle->data;
-    struct dialer *w = line->owner;
+    const struct connection *connection = handle->data;
+    struct dialer *dialer = connection->owner;
 
     (void)suggested;
     *buf = uv_buf_init(NULL, 0);
-    if (w == NULL)
+    if (dialer == NULL)
         return;
-    if (w->start > 0) {
-        memmove(w->in, w->in + w->start, w->end - w->start);
-        w->end -= w->start;
-        w->start = 0;
+    if (dialer->start > 0) {
+        memmove(dialer->in, dialer->in + dialer->start, dialer->end - dialer->start);
+        dialer->end -= dialer->start;
+        dialer->start = 0;
     }
-    *buf = uv_buf_init((char *)w->in + w->end, (unsigned)(sizeof w->in - w->end));
+    *buf = uv_buf_init((char *)dialer->in + dialer->end,
+                       (unsigned)(sizeof dialer->in - dialer->end));
 }
 
-static void greeted(struct dialer *w)
+static void read_greeting(struct dialer *dialer)
 {
-    if (w->end - w->start < CONNECTION_GREETING)
+    if (dialer->end - dialer->start < CONNECTION_GREETING)
         return;
-    if (!connection_is_greeting(w->in + w->start)) {
-        fail_in_loop(w);
+    if (!connection_is_greeting(dialer->in + dialer->start)) {
+        fail_and_notify(dialer);
         return;
     }
-    w->start += CONNECTION_GREETING;
-    w->is_new = true;
-    enter(w, DIALER_UP, clock_mono_ms(), UINT64_MAX);
-    w->config.changed(w->config.arg);
+    dialer->start += CONNECTION_GREETING;
+    dialer->is_new = true;
+    set_state(dialer, DIALER_UP, clock_mono_ms(), UINT64_MAX);
+    dialer->config.changed(dialer->config.arg);
 }
 
 static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
-    const struct connection *line = stream->data;
-    struct dialer *w = line->owner;
+    const struct connection *connection = stream->data;
+    struct dialer *dialer = connection->owner;
 
     (void)buf;
-    if (w == NULL || len == 0)
+    if (dialer == NULL || len == 0)
         return;
-    if (len == UV_ENOBUFS) { /* A whole message waits to be taken. */
+    /* The buffer is full, so it holds a whole message: pause until that is consumed. */
+    if (len == UV_ENOBUFS) {
         uv_read_stop(stream);
-        w->stopped = true;
+        dialer->paused = true;
         return;
     }
     if (len < 0) {
-        fail_in_loop(w);
+        fail_and_notify(dialer);
         return;
     }
-    w->end += (size_t)len;
-    if (w->state == DIALER_TRIES)
-        greeted(w);
-    else if (is_malformed(w))
-        fail_in_loop(w);
-    else if (dialer_has_message(w))
-        w->config.changed(w->config.arg);
+    dialer->end += (size_t)len;
+    if (dialer->state == DIALER_CONNECTING)
+        read_greeting(dialer);
+    else if (is_malformed(dialer))
+        fail_and_notify(dialer);
+    else if (dialer_has_message(dialer))
+        dialer->config.changed(dialer->config.arg);
 }
 
-static void read_on(struct dialer *w)
+static void start_reading(struct dialer *dialer)
 {
-    w->stopped = false;
-    if (uv_read_start((uv_stream_t *)&w->line->tcp, on_room, on_read) != 0)
-        w->line->broken = true;
+    dialer->paused = false;
+    if (uv_read_start((uv_stream_t *)&dialer->connection->tcp, on_alloc, on_read) != 0)
+        dialer->connection->broken = true;
 }
 
-bool dialer_take(struct dialer *w, uint8_t **bytes, size_t *len)
+bool dialer_take(struct dialer *dialer, uint8_t **bytes, size_t *len)
 {
     uint64_t size = 0;
 
-    if (w->stopped && w->line != NULL)
-        read_on(w);
-    if (!dialer_has_message(w))
+    if (dialer->paused && dialer->connection != NULL)
+        start_reading(dialer);
+    if (!dialer_has_message(dialer))
         return false;
-    next_length(w, &size);
-    *bytes = w->in + w->start + CONNECTION_HEAD;
+    peek_length(dialer, &size);
+    *bytes = dialer->in + dialer->start + CONNECTION_HEAD;
     *len = (size_t)size;
-    w->start += CONNECTION_HEAD + *len;
+    dialer->start += CONNECTION_HEAD + *len;
     return true;
 }
 
-void dialer_refuse(struct dialer *w, uint64_t now_ms)
+void dialer_refuse(struct dialer *dialer, uint64_t now_ms)
 {
-    if (w->state == DIALER_UP)
-        fail(w, now_ms);
+    if (dialer->state == DIALER_UP)
+        fail(dialer, now_ms);
 }
 
-/* ---- trying ---- */
+/* ---- connecting ---- */
 
 static void on_connected(uv_connect_t *request, int status)
 {
-    struct connection *line = request->data;
-    struct dialer *w = line->owner;
+    struct connection *connection = request->data;
+    struct dialer *dialer = connection->owner;
 
-    if (w == NULL)
+    if (dialer == NULL)
         return;
     if (status != 0) {
-        fail_in_loop(w);
+        fail_and_notify(dialer);
         return;
     }
-    connection_limit(line);
-    connection_greet(line);
-    read_on(w);
+    connection_limit(connection);
+    connection_greet(connection);
+    start_reading(dialer);
 }
 
-static void try_next(struct dialer *w, uint64_t now_ms)
+static void connect_next_address(struct dialer *dialer, uint64_t now_ms)
 {
-    const struct sockaddr *address = w->next->ai_addr;
+    const struct sockaddr *address = dialer->next->ai_addr;
 
-    w->next = w->next->ai_next;
-    w->line = connection_new(w->config.loop, address->sa_family, w);
-    enter(w, DIALER_TRIES, now_ms, DIALER_TRY_MS);
-    if (w->line == NULL ||
-        uv_tcp_connect(&w->line->connecting, &w->line->tcp, address, on_connected) != 0)
-        fail(w, now_ms);
+    dialer->next = dialer->next->ai_next;
+    dialer->connection = connection_new(dialer->config.loop, address->sa_family, dialer);
+    set_state(dialer, DIALER_CONNECTING, now_ms, DIALER_TRY_MS);
+    if (dialer->connection == NULL ||
+        uv_tcp_connect(&dialer->connection->connecting, &dialer->connection->tcp, address,
+                       on_connected) != 0)
+        fail(dialer, now_ms);
 }
 
 static const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                       .ai_flags = AI_NUMERICSERV};
 
-static void on_found(uv_getaddrinfo_t *request, int status, struct addrinfo *found)
+static void on_resolved(uv_getaddrinfo_t *request, int status, struct addrinfo *addresses)
 {
     struct lookup *lookup = (struct lookup *)request;
-    struct dialer *w = lookup->dialer;
+    struct dialer *dialer = lookup->dialer;
 
     free(lookup);
-    if (w == NULL) {
-        uv_freeaddrinfo(found);
+    if (dialer == NULL) {
+        uv_freeaddrinfo(addresses);
         return;
     }
-    w->lookup = NULL;
-    w->found = w->next = found;
+    dialer->lookup = NULL;
+    dialer->addresses = dialer->next = addresses;
     if (status != 0) {
-        fail_in_loop(w);
+        fail_and_notify(dialer);
         return;
     }
-    try_next(w, clock_mono_ms());
-    w->config.changed(w->config.arg);
+    connect_next_address(dialer, clock_mono_ms());
+    dialer->config.changed(dialer->config.arg);
 }
 
-static void look_up(struct dialer *w, uint64_t now_ms)
+static void resolve_host(struct dialer *dialer, uint64_t now_ms)
 {
-    w->lookup = calloc(1, sizeof *w->lookup);
-    enter(w, DIALER_LOOKS, now_ms, UINT64_MAX);
-    if (w->lookup != NULL)
-        w->lookup->dialer = w;
-    if (w->lookup != NULL && uv_getaddrinfo(w->config.loop, &w->lookup->request, on_found,
-                                            w->host, w->port, &hints) == 0)
+    dialer->lookup = calloc(1, sizeof *dialer->lookup);
+    set_state(dialer, DIALER_RESOLVING, now_ms, UINT64_MAX);
+    if (dialer->lookup != NULL)
+        dialer->lookup->dialer = dialer;
+    if (dialer->lookup != NULL &&
+        uv_getaddrinfo(dialer->config.loop, &dialer->lookup->request, on_resolved,
+                       dialer->host, dialer->port, &hints) == 0)
         return;
-    free(w->lookup);
-    w->lookup = NULL;
-    fail(w, now_ms);
+    free(dialer->lookup);
+    dialer->lookup = NULL;
+    fail(dialer, now_ms);
 }
 
-/* An address that is no name waits for no name server. */
-static bool is_address(struct dialer *w)
+/* Parses the host as a numeric IP address, so that it never waits for DNS. Returns false
+ * if the host is a name. */
+static bool parse_numeric_host(struct dialer *dialer)
 {
     struct addrinfo numeric = hints;
 
     numeric.ai_flags |= AI_NUMERICHOST;
-    if (getaddrinfo(w->host, w->port, &numeric, &w->found) != 0)
-        w->found = NULL;
-    w->next = w->found;
-    return w->found != NULL;
+    if (getaddrinfo(dialer->host, dialer->port, &numeric, &dialer->addresses) != 0)
+        dialer->addresses = NULL;
+    dialer->next = dialer->addresses;
+    return dialer->addresses != NULL;
 }
 
-static void try_again(struct dialer *w, uint64_t now_ms)
+static void start_attempt(struct dialer *dialer, uint64_t now_ms)
 {
-    if (w->next == NULL)
-        forget_addresses(w);
-    if (w->next != NULL || is_address(w))
-        try_next(w, now_ms);
+    if (dialer->next == NULL)
+        free_addresses(dialer);
+    if (dialer->next != NULL || parse_numeric_host(dialer))
+        connect_next_address(dialer, now_ms);
     else
-        look_up(w, now_ms);
+        resolve_host(dialer, now_ms);
 }
 
-void dialer_turn(struct dialer *w, uint64_t now_ms, uint64_t *due_ms)
+void dialer_turn(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms)
 {
-    if (w->line != NULL && w->line->broken)
-        fail(w, now_ms);
-    if (w->state == DIALER_TRIES && now_ms >= w->due_ms)
-        fail(w, now_ms);
-    if (w->state == DIALER_WAITS && now_ms >= w->due_ms)
-        try_again(w, now_ms);
-    *due_ms = w->due_ms;
+    if (dialer->connection != NULL && dialer->connection->broken)
+        fail(dialer, now_ms);
+    if (dialer->state == DIALER_CONNECTING && now_ms >= dialer->due_ms)
+        fail(dialer, now_ms);
+    if (dialer->state == DIALER_WAITING && now_ms >= dialer->due_ms)
+        start_attempt(dialer, now_ms);
+    *due_ms = dialer->due_ms;
 }
 
-void dialer_hurry(struct dialer *w)
+void dialer_hurry(struct dialer *dialer)
 {
-    if (w->state == DIALER_WAITS && w->due_ms > w->since_ms + DIALER_AGAIN_HEARD_MS)
-        w->due_ms = w->since_ms + DIALER_AGAIN_HEARD_MS;
+    if (dialer->state == DIALER_WAITING &&
+        dialer->due_ms > dialer->since_ms + DIALER_AGAIN_HEARD_MS)
+        dialer->due_ms = dialer->since_ms + DIALER_AGAIN_HEARD_MS;
 }
 
-void dialer_begin(struct dialer *w)
+void dialer_begin(struct dialer *dialer)
 {
     uint64_t now_ms = clock_mono_ms();
 
-    /* Its SYN was lost, and the next one may be two seconds away. */
-    if (w->state == DIALER_TRIES && now_ms - w->since_ms >= DIALER_SYN_MS) {
-        hang_up(w);
-        forget_addresses(w);
-        enter(w, DIALER_WAITS, now_ms, 0);
+    /* The attempt's SYN was lost, and the kernel may not retransmit for two seconds, so
+     * start over. */
+    if (dialer->state == DIALER_CONNECTING &&
+        now_ms - dialer->since_ms >= DIALER_SYN_MS) {
+        disconnect(dialer);
+        free_addresses(dialer);
+        set_state(dialer, DIALER_WAITING, now_ms, 0);
     }
-    if (w->state == DIALER_WAITS) {
-        w->due_ms = now_ms;
-        w->failures = 0;
+    if (dialer->state == DIALER_WAITING) {
+        dialer->due_ms = now_ms;
+        dialer->failures = 0;
     }
 }
 
-bool dialer_has_failed(const struct dialer *w)
+bool dialer_has_failed(const struct dialer *dialer)
 {
-    return w->state == DIALER_WAITS && w->failures > 0 && w->next == NULL;
+    return dialer->state == DIALER_WAITING && dialer->failures > 0 &&
+           dialer->next == NULL;
 }
 
-/* ---- the rest ---- */
+/* ---- lifecycle and sending ---- */
 
-/* "[::1]:4574": the host has no brackets. */
-static void split(struct dialer *w, const char *address)
+/* Splits "host:port" or "[::1]:4574" into host and port, dropping the brackets. */
+static void split_address(struct dialer *dialer, const char *address)
 {
     const char *colon = strrchr(address, ':');
     size_t len = colon != NULL ? (size_t)(colon - address) : strlen(address);
     bool bracketed = len >= 2 && address[0] == '[';
 
-    snprintf(w->host, sizeof w->host, "%.*s", (int)(bracketed ? len - 2 : len),
+    snprintf(dialer->host, sizeof dialer->host, "%.*s", (int)(bracketed ? len - 2 : len),
              address + bracketed);
-    snprintf(w->port, sizeof w->port, "%s", colon != NULL ? colon + 1 : "");
+    snprintf(dialer->port, sizeof dialer->port, "%s", colon != NULL ? colon + 1 : "");
 }
 
 struct dialer *dialer_new(const struct dialer_config *config)
 {
-    struct dialer *w = malloc(sizeof *w);
+    struct dialer *dialer = malloc(sizeof *dialer);
 
-    if (w == NULL)
+    if (dialer == NULL)
         return NULL;
-    memset(w, 0, offsetof(struct dialer, in));
-    w->config = *config;
-    w->config.address = NULL; /* The caller's. */
-    split(w, config->address);
-    return w;
+    memset(dialer, 0, offsetof(struct dialer, in));
+    dialer->config = *config;
+    /* The string belongs to the caller: do not keep the pointer. */
+    dialer->config.address = NULL;
+    split_address(dialer, config->address);
+    return dialer;
 }
 
-void dialer_free(struct dialer *w)
+void dialer_free(struct dialer *dialer)
 {
-    if (w == NULL)
+    if (dialer == NULL)
         return;
-    if (w->lookup != NULL)
-        w->lookup->dialer = NULL;
-    hang_up(w);
-    forget_addresses(w);
-    free(w);
+    if (dialer->lookup != NULL)
+        dialer->lookup->dialer = NULL;
+    disconnect(dialer);
+    free_addresses(dialer);
+    free(dialer);
 }
 
-bool dialer_is_up(const struct dialer *w)
+bool dialer_is_up(const struct dialer *dialer)
 {
-    return w->state == DIALER_UP && !w->line->broken;
+    return dialer->state == DIALER_UP && !dialer->connection->broken;
 }
 
-bool dialer_is_new(struct dialer *w)
+bool dialer_is_new(struct dialer *dialer)
 {
-    bool is_new = w->is_new && dialer_is_up(w);
+    bool is_new = dialer->is_new && dialer_is_up(dialer);
 
-    w->is_new = false;
+    dialer->is_new = false;
     return is_new;
 }
 
-void dialer_send(struct dialer *w, const uint8_t *bytes, size_t len)
+void dialer_send(struct dialer *dialer, const uint8_t *bytes, size_t len)
 {
-    if (dialer_is_up(w))
-        connection_send(w->line, bytes, len);
+    if (dialer_is_up(dialer))
+        connection_send(dialer->connection, bytes, len);
 }

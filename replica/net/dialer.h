@@ -1,8 +1,10 @@
-/* replica/net/dialer.h: this node's own connection to one peer: made from here, made again when it ends, and used in both
- * directions. So a peer whose port cannot be reached from outside, behind NAT or a firewall, takes part: it makes this
- * connection, and hears the others over it (network.h).
+/* replica/net/dialer.h: This node's outbound connection to one peer. It reconnects
+ * automatically, and carries messages in both directions. That lets a node behind NAT or
+ * a firewall take part although its port is unreachable: it dials the others and receives
+ * over the same connections (network.h).
  *
- * If a try fails, the next one comes later and later, up to DIALER_AGAIN_MAX_MS. All addresses of a name are tried in turn. */
+ * Failed attempts are retried with exponential backoff, up to DIALER_BACKOFF_MAX_MS. All
+ * addresses of a host name are tried in order. */
 #ifndef REPLICA_NET_DIALER_H
 #define REPLICA_NET_DIALER_H
 #include <stdbool.h>
@@ -11,58 +13,68 @@
 #include <uv.h>
 
 enum {
-    /* From the end of a try, or of a connection, to the next try. */
+    /* Bounds of the delay between a failed attempt or closed connection and the next
+     * attempt. */
     DIALER_AGAIN_MIN_MS = 100,
     DIALER_AGAIN_MAX_MS = 2000,
-    /* The same at most, once the peer is heard: it runs, so its port may open at any moment. */
+    /* Maximum backoff after a message from the peer: it is running, so its port may open
+     * at any moment. */
     DIALER_AGAIN_HEARD_MS = 500,
-    /* For one address, until the other end has greeted. The kernel sends its SYN after 0 and 1 s, and then after 2 or 3 s. */
+    /* Timeout for connecting to one address and receiving its greeting. The kernel sends
+     * SYNs after 0 and 1 s, and then after 2 or 3 s. */
     DIALER_TRY_MS = 4000,
     DIALER_SYN_MS = 1000,
-    /* A connection that ended sooner counts as a try that failed. */
+    /* A connection that lasts less than this counts as a failed attempt. */
     DIALER_GOOD_MS = 5000,
-    /* One that ended sooner may have led to another node, which answers at one of the name's addresses and hangs up after
-     * NETWORK_PROVE_MS: the next address is tried. */
+    /* If a connection lasts less than this, the host's next address is tried. This
+     * address may belong to another node, which accepts the connection and closes it
+     * after NETWORK_PROVE_MS. */
     DIALER_PEER_MS = 20000,
 };
 
 struct dialer_config {
     uv_loop_t *loop;
     const char *address; /* "host:port" or "[ipv6]:port"; copied */
-    /* Called in the loop, and never from within a function below: a message may have come, the state may have changed,
-     * dialer_turn() is due. */
+    /* Called from the loop, never from within a dialer function, when a message may have
+     * arrived or the state may have changed. The owner should then call dialer_turn(). */
     void (*changed)(void *arg);
     void *arg;
 };
 
 struct dialer;
 
-/* Nothing is tried before dialer_turn(). NULL without memory. */
+/* Creates a dialer, which does not connect until dialer_turn() is called. Returns NULL if
+ * out of memory. */
 struct dialer *dialer_new(const struct dialer_config *config);
-/* The loop must run once more, or the process end. */
+/* Frees the dialer. Afterwards the loop must run once more, unless the process exits. */
 void dialer_free(struct dialer *dialer);
 
-/* Do what is due. *due_ms: when to call again, if nothing changes; UINT64_MAX: not at all. */
+/* Handles timeouts, and starts a connection attempt if one is due. Sets *due_ms to the
+ * time of the next call if nothing changes before then, or to UINT64_MAX if none is
+ * needed. */
 void dialer_turn(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms);
-/* True while there is a connection to a node. */
+/* Returns true while the connection is established and the greeting has been received. */
 bool dialer_is_up(const struct dialer *dialer);
-/* True if it has come up since the last call. */
+/* Returns true if the connection was established since the last call. */
 bool dialer_is_new(struct dialer *dialer);
-/* The peer was heard in another way: try again soon. */
+/* Caps the current backoff at DIALER_BACKOFF_ALIVE_MS. Call when a message from the peer
+ * arrives over another connection. */
 void dialer_hurry(struct dialer *dialer);
-/* It may have just started, or its network is back: try at once. */
+/* Resets the backoff so that the next attempt starts at once. Call when the peer may have
+ * just started or regained its network. */
 void dialer_begin(struct dialer *dialer);
-/* True if all addresses were tried in vain, and nothing is being tried now. */
+/* Returns true if all addresses have failed and no attempt is in progress. */
 bool dialer_has_failed(const struct dialer *dialer);
 
-/* The message may be lost: if there is no connection, if too much waits already, or if the connection ends. */
+/* Sends a message, best effort. It is lost if there is no connection, if the send queue
+ * is full, or if the connection ends. */
 void dialer_send(struct dialer *dialer, const uint8_t *bytes, size_t len);
-/* Take the next message that came. The caller may write to it, until it takes another or the loop goes on. False: there is
- * none. */
+/* Consumes the next received message, or returns false if there is none. The caller may
+ * read and modify the bytes until the next call, or until the loop runs again. */
 bool dialer_take(struct dialer *dialer, uint8_t **bytes, size_t *len);
-/* True if dialer_take() has one. */
+/* Returns true if a complete message is waiting for dialer_receive(). */
 bool dialer_has_message(const struct dialer *dialer);
-/* The other end is no node of this cluster: end the connection. */
+/* Closes the connection because the other end is not a node of this cluster. */
 void dialer_refuse(struct dialer *dialer, uint64_t now_ms);
 
 #endif

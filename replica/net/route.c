@@ -27,7 +27,7 @@ struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
     return NULL;
 }
 
-static void leave_back(struct route *route)
+static void close_reverse(struct route *route)
 {
     connection_close(route->back);
     route->back = NULL;
@@ -38,24 +38,26 @@ void route_free(struct route *route)
 {
     if (route == NULL)
         return;
-    leave_back(route);
+    close_reverse(route);
     dialer_free(route->wire);
     free(route);
 }
 
-/* ---- the way back ---- */
+/* ---- reverse path ---- */
 
-/* nng keeps the pipe's descriptor, and reads from it. This is a copy of it, to write to: nng writes nothing to a pipe of PULL. */
-static void take_back(struct route *route, nng_pipe pipe)
+/* Starts sending over the peer's inbound connection. nng keeps reading from the pipe's
+ * descriptor, and we write to a duplicate. That is safe because nng never writes to a
+ * PULL pipe. */
+static void open_reverse(struct route *route, nng_pipe pipe)
 {
     int fd = sockets_copy(pipe);
 
-    leave_back(route);
+    close_reverse(route);
     if (fd < 0)
         return;
     route->back = connection_new(route->loop, AF_UNSPEC, route);
     if (route->back == NULL || uv_tcp_open(&route->back->tcp, fd) != 0) {
-        leave_back(route);
+        close_reverse(route);
         close(fd);
         return;
     }
@@ -64,7 +66,7 @@ static void take_back(struct route *route, nng_pipe pipe)
     route->is_new = true;
 }
 
-static void tell_cause(struct route *route)
+static void warn_reverse_once(struct route *route)
 {
     if (route->warned)
         return;
@@ -92,18 +94,18 @@ void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms)
         return;
     if (route->back == NULL || route->back->broken ||
         route->back_pipe != nng_pipe_id(pipe))
-        take_back(route, pipe);
+        open_reverse(route, pipe);
     if (route->back != NULL)
-        tell_cause(route);
+        warn_reverse_once(route);
 }
 
-/* ---- both ways ---- */
+/* ---- path selection ---- */
 
 void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms)
 {
     dialer_turn(route->wire, now_ms, due_ms);
     if (route->back != NULL && (dialer_is_up(route->wire) || route->back->broken))
-        leave_back(route);
+        close_reverse(route);
     if (dialer_is_up(route->wire)) {
         route->unmet_ms = 0;
         route->warned = false;

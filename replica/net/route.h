@@ -1,9 +1,11 @@
-/* replica/net/route.h: how messages get to one peer: over the connection that this node makes (dialer.h), and, while there is none,
- * over the one that the peer has made to here. The second way is for a peer that cannot be reached, because it is behind NAT or
- * a firewall.
+/* replica/net/route.h: Chooses how messages reach one peer: over this node's outbound
+ * connection (dialer.h) or, while that is down, over the peer's inbound connection. This
+ * reverse path serves peers that cannot be dialed because they are behind NAT or a
+ * firewall.
  *
- * Earlier versions end a connection over which they are answered. A node of such a version is answered nevertheless, if it cannot
- * be reached for ROUTE_BACK_MS: it would hear nothing otherwise either. */
+ * Older versions close their outbound connection if data arrives on it. The reverse path
+ * is used for them anyway once dialing has failed for ROUTE_REVERSE_DELAY_MS, since they
+ * would receive nothing otherwise. */
 #ifndef REPLICA_NET_ROUTE_H
 #define REPLICA_NET_ROUTE_H
 #include <nng/nng.h>
@@ -20,38 +22,46 @@ enum { ROUTE_BACK_MS = 1000 };
 struct route {
     struct conf_peer peer;
     struct dialer *wire;
-    /* What follows belongs to route.c: the way back. */
+    /* The remaining members are private to route.c, and describe the reverse path. */
     uv_loop_t *loop;
-    struct connection *back; /* NULL: it is not used */
-    int back_pipe;           /* the pipe that `back` belongs to, as nng numbers them */
-    uint64_t
-        unmet_ms; /* since when the peer is heard and cannot be reached; 0: it is not so */
-    uint64_t heard_ms;   /* when it was heard so last */
-    bool is_new, warned; /* `back` is; that it is needed was logged */
+    /* the peer's inbound connection; NULL if not used for sending */
+    struct connection *back;
+    int back_pipe; /* nng's id of the pipe that `reverse` writes to */
+    /* Time since which the peer has been sending but could not be dialed; 0 if that is
+     * not the case. */
+    uint64_t unmet_ms;
+    uint64_t heard_ms; /* time of the peer's last message while it could not be dialed */
+    /* is_new: `reverse` was opened since the last route_is_new(). warned: the use of the
+     * reverse path has been logged. */
+    bool is_new, warned;
 };
 
-/* changed, arg: as in dialer_config. NULL without memory. */
+/* Creates a route. `changed` and `arg` are as in struct dialer_config. Returns NULL if
+ * out of memory. */
 struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
                         void (*changed)(void *arg), void *arg);
-/* NULL is fine. */
+/* Accepts NULL. */
 void route_free(struct route *route);
 
-/* As dialer_turn(). */
+/* Runs the dialer, and closes the reverse path if it is broken or no longer needed. Sets
+ * *due_ms as dialer_turn() does. */
 void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms);
-/* A peer has just made a connection to here, perhaps this one. */
+/* Redials at once if not connected. Call when any peer has just connected to this node,
+ * since it may be this route's peer. */
 void route_begin(struct route *route);
-/* The peer itself was heard over this pipe, which somebody has made to here. */
+/* Call when an authenticated message from this peer arrives on the inbound `pipe`. Opens
+ * the reverse path if the peer cannot be dialed. */
 void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms);
 
-/* True if there is no connection, and nobody listens at the peer's address. */
+/* Returns true if there is no connection, and dialing the peer has failed. */
 bool route_is_away(const struct route *route);
-/* True if messages can be sent. */
+/* Returns true if messages can be sent over either path. */
 bool route_is_open(const struct route *route);
-/* True if they go over the connection that the peer has made. */
+/* Returns true if messages are being sent over the peer's inbound connection. */
 bool route_is_back(const struct route *route);
-/* True if a connection has come since the last call. */
+/* Returns true if a connection was established since the last call. */
 bool route_is_new(struct route *route);
-/* The message may be lost. */
+/* Sends a message, best effort: it may be dropped. */
 void route_send(struct route *route, const uint8_t *bytes, size_t len);
 
 #endif
