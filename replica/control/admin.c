@@ -1,15 +1,16 @@
-/* replica/control/admin.c: "close", "checkpoint" and "epoch": what the node is to do besides counting. */
+/* replica/control/admin.c: The administrative requests: "close" a vote, write a
+ * "checkpoint", and start a new "epoch". */
 #include <string.h>
 
 #include "common/text/name.h"
 #include "replica/control/request.h"
 #include "replica/core/final.h"
 
-static json_t *do_close(const struct control_view *view, const json_t *request)
+static json_t *do_close(const struct control_view *view, const json_t *json)
 {
-    const char *name = json_string_value(json_object_get(request, "name"));
-    struct core_closing wanted = {.forget =
-                                      json_is_true(json_object_get(request, "forget"))};
+    const char *name = json_string_value(json_object_get(json, "name"));
+    struct core_closing closing = {.forget =
+                                       json_is_true(json_object_get(json, "forget"))};
     enum status status;
     bool changed;
 
@@ -17,31 +18,31 @@ static json_t *do_close(const struct control_view *view, const json_t *request)
         return control_error("expected a vote's name: 1 to 64 letters, digits and ._-");
     if (view->about.close.run == NULL)
         return control_error("the node is not running: its files are left as they are");
-    wanted.name = name;
-    wanted.name_len = (uint8_t)strlen(name);
-    if (view->about.close.run(view->about.close.arg, &wanted, &status, &changed) !=
+    closing.name = name;
+    closing.name_len = (uint8_t)strlen(name);
+    if (view->about.close.run(view->about.close.arg, &closing, &status, &changed) !=
         ERR_OK)
         status = STATUS_UNKNOWN;
     if (!status_has_number(status))
         return control_refused(view, status);
-    return json_pack("{s:s, s:b, s:b}", "name", name, "forgotten", wanted.forget,
+    return json_pack("{s:s, s:b, s:b}", "name", name, "forgotten", closing.forget,
                      "changed", changed);
 }
 
-static json_t *do_checkpoint(const struct control_view *view, const json_t *request)
+static json_t *do_checkpoint(const struct control_view *view, const json_t *json)
 {
-    (void)request;
+    (void)json;
     if (view->node == NULL)
         return control_error("the node is not running: its files are left as they are");
     node_want_checkpoint(view->node);
     return json_pack("{s:o}", "last", control_json_u64(view->figures.checkpoint));
 }
 
-static json_t *do_epoch(const struct control_view *view, const json_t *request)
+static json_t *do_epoch(const struct control_view *view, const json_t *json)
 {
     struct etcd_health health;
 
-    (void)request;
+    (void)json;
     if (view->node == NULL)
         return control_error("the node is not running: its files are left as they are");
     if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))

@@ -1,4 +1,5 @@
-/* replica/control/cluster.c: "invite", "apply", "enter", "remove" and "adopt": what tallyctl cluster asks of its node. */
+/* replica/control/cluster.c: The requests that tallyctl cluster sends to its node:
+ * "invite", "apply", "enter", "remove" and "adopt". */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,18 +10,18 @@
 #include "replica/control/request.h"
 #include "replica/dir/key.h"
 
-static const char by_hand[] =
+static const char manual_cluster_message[] =
     "this node's cluster is set up by hand, in [peer] of tally.conf: change it there. To use "
     "tallyctl cluster from now on, run on each node: tallyctl cluster adopt";
-static const char is_out[] =
+static const char removed_message[] =
     "this node was removed from its cluster: run that on another node";
 
-static json_t *say(json_t *sentence)
+static json_t *error_response(json_t *message)
 {
-    return json_pack("{s:o}", "error", sentence);
+    return json_pack("{s:o}", "error", message);
 }
 
-static json_t *say_unsaved(enum err err)
+static json_t *save_error_response(enum err err)
 {
     return control_error(
         err == ERR_FULL
@@ -28,15 +29,16 @@ static json_t *say_unsaved(enum err err)
             : "the node cannot write to its state directory: its log says why");
 }
 
-static const char *text_of(const json_t *request, const char *member)
+static const char *string_member(const json_t *json, const char *member)
 {
-    const char *text = json_string_value(json_object_get(request, member));
+    const char *text = json_string_value(json_object_get(json, member));
 
     return text != NULL ? text : "";
 }
 
-/* Returns why no request of these can be answered, or NULL. */
-static json_t *refuse_any(const struct cluster *c)
+/* Returns an error response if the node cannot handle cluster requests now, and otherwise
+ * NULL. */
+static json_t *check_available(const struct cluster *c)
 {
     if (c == NULL)
         return control_error(
@@ -47,15 +49,18 @@ static json_t *refuse_any(const struct cluster *c)
     return NULL;
 }
 
-/* The same for changes of the list. A node that is still set up by hand would not hear of them. */
-static json_t *refuse_change(const struct cluster *c, uint64_t now_ms)
+/* Returns an error response if the roster must not be changed now, and otherwise NULL.
+ * One reason is a connected peer that is still configured by hand, and so would not learn
+ * of the change. */
+static json_t *check_can_change_roster(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
 
     if (c == NULL || c->enters)
-        return refuse_any(c);
+        return check_available(c);
     if (cluster_is_by_hand(c) || membership_is_out(&c->council))
-        return control_error(cluster_is_by_hand(c) ? by_hand : is_out);
+        return control_error(cluster_is_by_hand(c) ? manual_cluster_message
+                                                   : removed_message);
     roster = &c->council.roster;
     for (size_t i = 0; c->network != NULL && i < network_count(c->network); i++) {
         struct network_peer peer;
@@ -65,7 +70,7 @@ static json_t *refuse_change(const struct cluster *c, uint64_t now_ms)
             roster_is_live(roster, &peer.key) &&
             roster_find(roster, &peer.key)->order == 1 &&
             membership_heard(&c->council, &peer.key, now_ms) == NULL)
-            return say(
+            return error_response(
                 json_sprintf("%s has not changed over: upgrade Tally there, and run "
                              "there: tallyctl cluster adopt",
                              peer.figures.name));
@@ -73,51 +78,52 @@ static json_t *refuse_change(const struct cluster *c, uint64_t now_ms)
     return NULL;
 }
 
-/* ---- at a node of the cluster ---- */
+/* ---- requests to a cluster member ---- */
 
-static json_t *do_invite(const struct control_view *view, const json_t *request)
+static json_t *do_invite(const struct control_view *view, const json_t *json)
 {
-    const json_t *list = json_object_get(request, "keys");
-    const char *address = text_of(request, "address");
+    const json_t *list = json_object_get(json, "keys");
+    const char *address = string_member(json, "address");
     const size_t count = json_array_size(list);
     const uint64_t now_s = clock_wall_ms() / 1000;
     struct public_key keys[ROSTER_LIVE_MAX];
-    json_t *refusal = refuse_change(view->about.cluster, clock_mono_ms());
-    bool good = count > 0 && count <= ROSTER_LIVE_MAX && roster_address_valid(address);
+    json_t *refusal = check_can_change_roster(view->about.cluster, clock_mono_ms());
+    bool valid = count > 0 && count <= ROSTER_LIVE_MAX && roster_address_valid(address);
     enum err err;
 
     if (refusal != NULL)
         return refusal;
-    for (size_t i = 0; i < count && good; i++)
-        good = json_is_string(json_array_get(list, i)) &&
-               row_key(json_string_value(json_array_get(list, i)), &keys[i]);
-    if (!good)
+    for (size_t i = 0; i < count && valid; i++)
+        valid = json_is_string(json_array_get(list, i)) &&
+                row_key(json_string_value(json_array_get(list, i)), &keys[i]);
+    if (!valid)
         return control_error(
             "expected 1 to 16 keys, and this node's address with its port");
     err = membership_invite(&view->about.cluster->council, keys, count, address, now_s);
     if (err == ERR_RANGE)
-        return say(
+        return error_response(
             json_sprintf("no room: a cluster has at most %d nodes, %d with the removed "
                          "ones, and a node makes at most %d invitations an hour",
                          ROSTER_LIVE_MAX, ROSTER_MAX, INVITATIONS_MAX));
     if (err != ERR_OK)
-        return say_unsaved(err);
+        return save_error_response(err);
     return json_pack("{s:o}", "ends_ms",
                      control_json_u64((now_s + INVITATION_GOOD_S) * 1000));
 }
 
-/* A live node, or one that is awaited. *was: a removed node had this name. */
-static bool find_named(const struct membership *c, const char *name,
-                       struct public_key *key, bool *was)
+/* Finds the key of the node called `name`: a live member, or an invited node that has yet
+ * to connect. Sets *was_removed if a removed node had that name. */
+static bool find_node_key(const struct membership *c, const char *name,
+                          struct public_key *key, bool *was_removed)
 {
-    char known[ROSTER_NAME_SIZE];
+    char node_name[ROSTER_NAME_SIZE];
 
     for (size_t i = 0; i < c->roster.count; i++) {
-        roster_name(&c->roster, &c->roster.node[i], known);
+        roster_name(&c->roster, &c->roster.node[i], node_name);
         *key = c->roster.node[i].key;
-        if (strcmp(known, name) == 0 && !c->roster.node[i].removed)
+        if (strcmp(node_name, name) == 0 && !c->roster.node[i].removed)
             return true;
-        *was = *was || strcmp(known, name) == 0;
+        *was_removed = *was_removed || strcmp(node_name, name) == 0;
     }
     for (size_t i = 0; i < c->invitations.count; i++) {
         const struct invitation *invitation = &c->invitations.all[i];
@@ -130,12 +136,12 @@ static bool find_named(const struct membership *c, const char *name,
     return false;
 }
 
-static json_t *do_remove(const struct control_view *view, const json_t *request)
+static json_t *do_remove(const struct control_view *view, const json_t *json)
 {
-    const json_t *names = json_object_get(request, "names");
+    const json_t *names = json_object_get(json, "names");
     struct public_key keys[ROSTER_LIVE_MAX];
     struct cluster *c = view->about.cluster;
-    json_t *refusal = refuse_change(c, clock_mono_ms());
+    json_t *refusal = check_can_change_roster(c, clock_mono_ms());
     size_t count = 0;
     enum err err;
 
@@ -145,31 +151,34 @@ static json_t *do_remove(const struct control_view *view, const json_t *request)
         return control_error("expected the names of 1 to 16 nodes");
     for (size_t i = 0; i < json_array_size(names); i++) {
         const char *name = json_string_value(json_array_get(names, i));
-        bool was = false;
+        bool was_removed = false;
 
-        if (name != NULL && find_named(&c->council, name, &keys[count], &was)) {
+        if (name != NULL &&
+            find_node_key(&c->council, name, &keys[count], &was_removed)) {
             if (roster_same_key(&keys[count++], &c->key.public))
-                return say(
+                return error_response(
                     json_sprintf("%s is this node: run that on one that stays", name));
-        } else if (!was) {
-            return say(
+        } else if (!was_removed) {
+            return error_response(
                 json_sprintf("the cluster has no node %s: tallyctl cluster lists them",
                              name != NULL ? name : "without a name"));
         }
     }
     err = membership_remove(&c->council, keys, count, clock_mono_ms());
-    return err == ERR_OK ? json_object() : say_unsaved(err);
+    return err == ERR_OK ? json_object() : save_error_response(err);
 }
 
-/* Each node makes the same list of the same tally.conf. */
-static json_t *do_adopt(const struct control_view *view, const json_t *request)
+/* Builds the roster from the [peer] sections of tally.conf. Nodes with the same sections
+ * build the same roster. */
+static json_t *do_adopt(const struct control_view *view, const json_t *json)
 {
     struct cluster *c = view->about.cluster;
     struct roster roster = {.count = 0};
-    /* If tally.conf leaves this node out, the others' entries for it win over this one. */
+    /* Used only if tally.conf omits this node. Order 2 lets the other nodes' entries for
+     * it, which have order 1, win the merge. */
     struct roster_node self = {
         .key = view->about.key, .inviter = view->about.key, .order = 2};
-    json_t *refusal = refuse_any(c);
+    json_t *refusal = check_available(c);
     enum err err;
 
     if (refusal != NULL || cluster_has_list(c))
@@ -188,24 +197,24 @@ static json_t *do_adopt(const struct control_view *view, const json_t *request)
         snprintf(node.address, sizeof node.address, "%s",
                  p->gone ? "none:4574" : p->address);
         if (!roster_address_valid(node.address))
-            return say(
+            return error_response(
                 json_sprintf("[peer %s]: its address is too long, or its port is above "
                              "65532 and leaves no room for etcd's",
                              p->name));
         roster_put(&roster, &node);
     }
     memcpy(self.name, c->council.config.name, sizeof self.name);
-    snprintf(self.address, sizeof self.address, "%s", text_of(request, "address"));
+    snprintf(self.address, sizeof self.address, "%s", string_member(json, "address"));
     if (roster_find(&roster, &self.key) == NULL && roster_address_valid(self.address))
         roster_put(&roster, &self);
     if (!roster_is_live(&roster, &self.key))
         return control_error(
             "tally.conf has no [peer] with this node's key and address: add it");
     err = membership_merge(&c->council, &roster, clock_mono_ms());
-    return err == ERR_OK ? json_object() : say_unsaved(err);
+    return err == ERR_OK ? json_object() : save_error_response(err);
 }
 
-/* ---- at a node that joins ---- */
+/* ---- requests to a joining node ---- */
 
 static json_t *json_hex(const uint8_t *bytes, size_t len)
 {
@@ -214,7 +223,7 @@ static json_t *json_hex(const uint8_t *bytes, size_t len)
     return json_string(sodium_bin2hex(hex, sizeof hex, bytes, len));
 }
 
-static json_t *do_apply(const struct control_view *view, const json_t *request)
+static json_t *do_apply(const struct control_view *view, const json_t *json)
 {
     const struct cluster *c = view->about.cluster;
     uint8_t bytes[APPLICATION_MAX];
@@ -222,7 +231,7 @@ static json_t *do_apply(const struct control_view *view, const json_t *request)
     struct application application = {.port = ROSTER_PORT};
     struct public_key invitation;
     struct key_pair key;
-    json_t *refusal = refuse_any(c);
+    json_t *refusal = check_available(c);
     enum err err = ERR_OK;
 
     if (refusal != NULL)
@@ -231,25 +240,25 @@ static json_t *do_apply(const struct control_view *view, const json_t *request)
         return control_error(
             "this node's tally.conf names other nodes. Take its sections [peer] "
             "out, and run: systemctl reload tally");
-    if (!row_key(text_of(request, "invitation"), &invitation) ||
-        !roster_address_valid(text_of(request, "reached")))
+    if (!row_key(string_member(json, "invitation"), &invitation) ||
+        !roster_address_valid(string_member(json, "reached")))
         return control_error(
             "expected an invitation's key, and where its node was reached");
     key = c->key;
-    if (json_is_true(json_object_get(request, "new_key")))
+    if (json_is_true(json_object_get(json, "new_key")))
         err = key_read_named(ENTRY_NEXT_KEY, true, &key);
     application.key = key.public;
-    if (!json_is_true(json_object_get(request, "empty")))
+    if (!json_is_true(json_object_get(json, "empty")))
         application.cluster = view->figures.core.cluster;
     if (c->written.listen[0] != '\0')
         application.port = (uint16_t)roster_port(c->written.listen, PORT_PEERS);
     memcpy(application.name, c->council.config.name, sizeof application.name);
     snprintf(application.reached, sizeof application.reached, "%s",
-             text_of(request, "reached"));
+             string_member(json, "reached"));
     application_write(&application, &crypto_real, &key, &invitation, &w);
     sodium_memzero(&key, sizeof key);
     if (err != ERR_OK)
-        return say_unsaved(err);
+        return save_error_response(err);
     return json_pack("{s:o, s:o}", "application", json_hex(bytes, w.len), "key",
                      json_hex(application.key.byte, sizeof application.key.byte));
 }
@@ -264,29 +273,30 @@ static bool share_other_node(const struct roster *a, const struct roster *b,
     return false;
 }
 
-static json_t *do_enter(const struct control_view *view, const json_t *request)
+static json_t *do_enter(const struct control_view *view, const json_t *json)
 {
-    static const char *const ways[ENTRY_WAYS] = {
+    static const char *const modes[ENTRY_WAYS] = {
         [ENTRY_KEEP] = "keep", [ENTRY_DROP] = "drop", [ENTRY_ADD] = "add"};
-    const char *nodes = text_of(request, "nodes");
+    const char *nodes = string_member(json, "nodes");
     struct cluster *c = view->about.cluster;
-    enum entry_way way = ENTRY_KEEP;
-    json_t *refusal = refuse_any(c);
+    enum entry_way mode = ENTRY_KEEP;
+    json_t *refusal = check_available(c);
     struct public_key self;
     struct roster roster;
     enum err err;
 
     if (refusal != NULL)
         return refusal;
-    while (way < ENTRY_WAYS && strcmp(ways[way], text_of(request, "log")) != 0)
-        way++;
-    if (way == ENTRY_WAYS || !row_key(text_of(request, "key"), &self) ||
+    while (mode < ENTRY_WAYS && strcmp(modes[mode], string_member(json, "log")) != 0)
+        mode++;
+    if (mode == ENTRY_WAYS || !row_key(string_member(json, "key"), &self) ||
         roster_read(nodes, strlen(nodes), &roster, NULL) != ERR_OK ||
         !roster_is_live(&roster, &self) || !cluster_has_good_keys(&roster))
         return control_error(
             "expected a list of nodes, this node's key in it, and what becomes "
             "of its log: keep, drop or add");
-    /* It has entered already: the request may be made twice. */
+    /* The node has already joined. The request may be a retry, so just merge the
+     * roster. */
     if (roster_same_key(&self, &c->key.public) &&
         roster_is_live(&c->council.roster, &self)) {
         if (!share_other_node(&roster, &c->council.roster, &self))
@@ -294,10 +304,10 @@ static json_t *do_enter(const struct control_view *view, const json_t *request)
                 "this node has become part of another cluster meanwhile: see tallyctl cluster");
         err = membership_merge(&c->council, &roster, clock_mono_ms());
     } else {
-        err = entry_note(&roster, &self, way);
+        err = entry_note(&roster, &self, mode);
         c->enters = err == ERR_OK;
     }
-    return err == ERR_OK ? json_object() : say_unsaved(err);
+    return err == ERR_OK ? json_object() : save_error_response(err);
 }
 
 const struct control_request control_invite_request = {

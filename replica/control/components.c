@@ -7,9 +7,10 @@
 #include "replica/control/options.h"
 #include "replica/control/request.h"
 
-/* ---- texts ---- */
+/* ---- responses ---- */
 
-/* Null for an empty one, since that is no value. What a caller's name brought may be Latin-1 rather than UTF-8. */
+/* Converts a stored value to a JSON string, or to null if it is empty, which means unset.
+ * Text that is not valid UTF-8, as a caller ID name may be, is decoded as Latin-1. */
 static json_t *json_text(const struct msg_text *text)
 {
     char utf8[2 * TEXT_MAX_BYTES];
@@ -28,7 +29,7 @@ static json_t *json_text(const struct msg_text *text)
     return json_stringn(utf8, len);
 }
 
-static json_t *json_why(const struct verb_row *verb, enum status status)
+static json_t *json_error_message(const struct verb_row *verb, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
@@ -45,103 +46,104 @@ static json_t *json_why(const struct verb_row *verb, enum status status)
     }
 }
 
-static void set_result(json_t *reply, const struct verb_row *verb,
+static void set_result(json_t *json_response, const struct verb_row *verb,
                        const struct msg_response *response)
 {
     if (verb->counts)
-        json_object_set_new(reply, "number", json_integer(response->number));
+        json_object_set_new(json_response, "number", json_integer(response->number));
     else
-        json_object_set_new(reply, "value", json_text(&response->text));
+        json_object_set_new(json_response, "value", json_text(&response->text));
 }
 
 char *control_component_reply(uint8_t verb, const struct msg_response *response)
 {
     const struct verb_row *row = component_verb(verb);
-    const bool good = status_has_number(response->status);
+    const bool succeeded = status_has_number(response->status);
     json_t *json = json_pack("{s:s}", "status", status_name(response->status));
     char *text;
 
-    if (good || response->status == STATUS_DENIED)
+    if (succeeded || response->status == STATUS_DENIED)
         set_result(json, row, response);
-    if (!good)
-        json_object_set_new(json, "error", json_why(row, response->status));
+    if (!succeeded)
+        json_object_set_new(json, "error", json_error_message(row, response->status));
     text = json != NULL ? json_dumps(json, JSON_COMPACT) : NULL;
     json_decref(json);
     return text;
 }
 
-/* ---- who may ---- */
+/* ---- authorization ---- */
 
-static bool may(const struct control_view *view, enum conf_notes wanted)
+static bool is_allowed(const struct control_view *view, enum conf_notes needed)
 {
-    return !view->about.for_group || view->about.notes >= wanted;
+    return !view->about.for_group || view->about.notes >= needed;
 }
 
-static json_t *forbid(enum conf_notes wanted)
+static json_t *forbidden_response(enum conf_notes needed)
 {
     return json_pack("{s:s, s:o}", "status", status_name(STATUS_ERROR), "error",
                      json_sprintf("this is not for programs of the group, unless "
                                   "tally.conf has notes = %s in [programs]",
-                                  wanted == CONF_NOTES_WRITE ? "write" : "read"));
+                                  needed == CONF_NOTES_WRITE ? "write" : "read"));
 }
 
-/* ---- one key ---- */
+/* ---- reading and writing one key ---- */
 
-static const char *wanted_by(const json_t *request)
+static const char *request_name(const json_t *json)
 {
-    return json_string_value(json_object_get(request, "do"));
+    return json_string_value(json_object_get(json, "do"));
 }
 
-static json_t *wrong(const char *why)
+static json_t *invalid_response(const char *message)
 {
-    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", why);
+    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", message);
 }
 
-static json_t *do_look(const struct control_view *view, const json_t *request)
+static json_t *do_read(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(wanted_by(request));
-    struct control_given given;
+    const struct verb_row *verb = component_verb_named(request_name(json));
+    struct control_given options;
     struct msg_response response;
-    struct msg_request ask;
+    struct msg_request request;
     char error[VERB_ERROR_SIZE];
-    json_t *reply;
+    json_t *json_response;
 
-    if (!may(view, CONF_NOTES_READ))
-        return forbid(CONF_NOTES_READ);
-    if (!control_given_read(request, verb, &given, error) ||
-        !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
-        return wrong(error);
+    if (!is_allowed(view, CONF_NOTES_READ))
+        return forbidden_response(CONF_NOTES_READ);
+    if (!control_given_read(json, verb, &options, error) ||
+        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+        return invalid_response(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_read(view->core, &ask, &response);
-    reply = json_pack("{s:s%}", "name", ask.name, (size_t)ask.name_len);
-    set_result(reply, verb, &response);
-    return reply;
+    core_read(view->core, &request, &response);
+    json_response = json_pack("{s:s%}", "name", request.name, (size_t)request.name_len);
+    set_result(json_response, verb, &response);
+    return json_response;
 }
 
-static json_t *do_write(const struct control_view *view, const json_t *request)
+static json_t *do_write(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(wanted_by(request));
+    const struct verb_row *verb = component_verb_named(request_name(json));
     const struct control_ask *node = &view->about.ask;
-    struct control_given given;
-    struct msg_request ask;
+    struct control_given options;
+    struct msg_request request;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
-    if (!may(view, CONF_NOTES_WRITE))
-        return forbid(CONF_NOTES_WRITE);
-    if (!control_given_read(request, verb, &given, error) ||
-        !control_given_wait(request, &wait_ms, error) ||
-        !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
-        return wrong(error);
+    if (!is_allowed(view, CONF_NOTES_WRITE))
+        return forbidden_response(CONF_NOTES_WRITE);
+    if (!control_given_read(json, verb, &options, error) ||
+        !control_given_wait(json, &wait_ms, error) ||
+        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+        return invalid_response(error);
     if (node->run == NULL)
         return control_error("the node is not running: its files are left as they are");
-    node->run(node->arg, &ask, wait_ms);
+    node->run(node->arg, &request, wait_ms);
     return NULL;
 }
 
-/* ---- all keys ---- */
+/* ---- listing keys ---- */
 
-/* NULL: no component with a list has this name. */
+/* Returns the component with this name, or NULL if there is none or it cannot list its
+ * keys. */
 static const struct component *find_listing(const char *name)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
@@ -155,10 +157,12 @@ struct key {
     uint8_t len;
 };
 
-/* The place where the last page ended, in hexadecimal digits: a key may have bytes that no JSON text has. False: it is none. */
-static bool read_after(const json_t *request, struct key *key)
+/* Parses the pagination cursor "after": the last key of the previous page. It is in
+ * hexadecimal because a key may contain bytes that a JSON string cannot. Returns false if
+ * it is malformed. */
+static bool read_after(const json_t *json, struct key *key)
 {
-    const json_t *after = json_object_get(request, "after");
+    const json_t *after = json_object_get(json, "after");
     size_t len = 0;
 
     if (after != NULL &&
@@ -171,7 +175,7 @@ static bool read_after(const json_t *request, struct key *key)
     return true;
 }
 
-/* Where the name ends. */
+/* Returns the length of the name at the start of the item's key. */
 static size_t name_len(const struct listed *item)
 {
     const char *end = memchr(item->key, '\0', item->key_len);
@@ -207,20 +211,22 @@ static json_t *json_listed(const struct listed *item)
     return json;
 }
 
-/* Only keys of this name: they stand one after another. *key: what is before them. False: it is no name. */
-static bool read_name(const json_t *request, const char **name, struct key *key)
+/* Parses the optional "name" filter. Keys with one name are contiguous, so an empty
+ * cursor *key is moved to just before them. Returns false if the name is invalid. */
+static bool read_name(const json_t *json, const char **name, struct key *key)
 {
-    const json_t *given = json_object_get(request, "name");
-    const size_t len = json_string_length(given);
+    const json_t *value = json_object_get(json, "name");
+    const size_t len = json_string_length(value);
 
-    *name = json_string_value(given);
-    if (given == NULL)
+    *name = json_string_value(value);
+    if (value == NULL)
         return true;
     if (*name == NULL || !name_valid(*name, len))
         return false;
     if (key->len > 0)
         return true;
-    /* No key has a byte 0xff, so all that begin with a lower byte are before this one. */
+    /* No key contains 0xff, so decrementing the name's last byte and padding with 0xff
+     * gives a cursor after all smaller keys and before the name. */
     memset(key->bytes, 0xff, sizeof key->bytes);
     memcpy(key->bytes, *name, len);
     key->bytes[len - 1]--;
@@ -228,54 +234,56 @@ static bool read_name(const json_t *request, const char **name, struct key *key)
     return true;
 }
 
-static bool is_named(const struct listed *item, const char *name)
+static bool matches_name(const struct listed *item, const char *name)
 {
     const size_t len = name_len(item);
 
     return name == NULL || (strlen(name) == len && memcmp(name, item->key, len) == 0);
 }
 
-static json_t *do_list(const struct control_view *view, const json_t *request)
+static json_t *do_list(const struct control_view *view, const json_t *json)
 {
-    enum { LOOKED_AT = 16 * CONTROL_PAGE_MAX }; /* most: callers wait meanwhile */
-    const struct component *component = find_listing(wanted_by(request));
-    json_t *list, *reply;
+    /* Keys scanned per request, at most: calls are blocked during the scan. */
+    enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
+    const struct component *component = find_listing(request_name(json));
+    json_t *list, *json_response;
     struct listed item;
-    size_t looked_at = 0;
+    size_t scanned = 0;
     bool more = false;
-    struct key at;
+    struct key cursor;
     const char *name;
-    char last[2 * sizeof at.bytes + 1];
+    char last[2 * sizeof cursor.bytes + 1];
 
-    if (!may(view, CONF_NOTES_READ))
-        return forbid(CONF_NOTES_READ);
-    if (!read_after(request, &at))
+    if (!is_allowed(view, CONF_NOTES_READ))
+        return forbidden_response(CONF_NOTES_READ);
+    if (!read_after(json, &cursor))
         return control_error("expected the \"last\" of the page before as \"after\"");
-    if (!read_name(request, &name, &at))
+    if (!read_name(json, &name, &cursor))
         return control_error("expected a name as \"name\"");
     core_set_wall(view->core, clock_wall_ms());
     list = json_array();
-    while (component->next(view->core, at.bytes, at.len, &item) &&
-           is_named(&item, name)) {
-        more = json_array_size(list) == CONTROL_LISTED_MAX || looked_at++ == LOOKED_AT;
+    while (component->next(view->core, cursor.bytes, cursor.len, &item) &&
+           matches_name(&item, name)) {
+        more = json_array_size(list) == CONTROL_LISTED_MAX || scanned++ == SCAN_MAX;
         if (more)
             break;
-        memcpy(at.bytes, item.key, item.key_len);
-        at.len = item.key_len;
+        memcpy(cursor.bytes, item.key, item.key_len);
+        cursor.len = item.key_len;
         if (!item.hidden && json_array_append_new(list, json_listed(&item)) != 0) {
             json_decref(list);
             return NULL;
         }
     }
-    reply = json_pack("{s:o, s:b}", component->name, list, "more", more);
-    if (reply != NULL && more) {
-        sodium_bin2hex(last, sizeof last, (const unsigned char *)at.bytes, at.len);
-        json_object_set_new(reply, "last", json_string(last));
+    json_response = json_pack("{s:o, s:b}", component->name, list, "more", more);
+    if (json_response != NULL && more) {
+        sodium_bin2hex(last, sizeof last, (const unsigned char *)cursor.bytes,
+                       cursor.len);
+        json_object_set_new(json_response, "last", json_string(last));
     }
-    return reply;
+    return json_response;
 }
 
-/* ---- which request ---- */
+/* ---- dispatch ---- */
 
 bool control_component_request(const char *name, struct control_request *request)
 {
@@ -289,13 +297,14 @@ bool control_component_request(const char *name, struct control_request *request
         *request =
             (struct control_request){.answer = do_list, .members = {"after", "name"}};
     else if (!verb->writes)
-        *request = (struct control_request){.answer = do_look};
+        *request = (struct control_request){.answer = do_read};
     else
         *request = (struct control_request){
             .answer = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
     request->name = name;
     request->verb = verb;
-    /* Notes are the only ones that [programs] has a setting for. */
+    /* API clients may use only notes, the one component that [programs] has a setting
+     * for. */
     request->for_group = component == &notes_component ? request->answer : NULL;
     return true;
 }

@@ -102,7 +102,7 @@ static json_t *unknown_member(const struct control_request *row, const json_t *o
 }
 
 static json_t *answer_row(const struct control_view *view,
-                          const struct control_request *row, const json_t *request)
+                          const struct control_request *row, const json_t *json)
 {
     control_answer_fn *answer = view->about.for_group ? row->for_group : row->answer;
     json_t *error;
@@ -112,17 +112,17 @@ static json_t *answer_row(const struct control_view *view,
                          json_sprintf("%s is not for programs of the group: expected "
                                       "count, get, counters or status",
                                       row->name));
-    error = unknown_member(row, request);
+    error = unknown_member(row, json);
     if (error == NULL)
-        return answer(view, request);
+        return answer(view, json);
     if (row->verb != NULL && row->verb->writes)
         json_object_set_new(error, "status", json_string(status_name(STATUS_ERROR)));
     return error;
 }
 
-json_t *control_do(const struct control_view *view, const json_t *request)
+json_t *control_do(const struct control_view *view, const json_t *json)
 {
-    const char *name = json_string_value(json_object_get(request, "do"));
+    const char *name = json_string_value(json_object_get(json, "do"));
     struct control_request brought;
 
     if (name == NULL)
@@ -133,9 +133,9 @@ json_t *control_do(const struct control_view *view, const json_t *request)
                 : "expected an object with \"do\" and what is to be done");
     for (size_t i = 0; i < REQUEST_COUNT; i++)
         if (strcmp(name, requests[i]->name) == 0)
-            return answer_row(view, requests[i], request);
+            return answer_row(view, requests[i], json);
     if (control_component_request(name, &brought))
-        return answer_row(view, &brought, request);
+        return answer_row(view, &brought, json);
     return control_error(
         view->about.for_group
             ? "there is no such request: expected count, get, counters or status"
@@ -146,15 +146,15 @@ static json_t *answer(struct node *node, const struct control_about *about,
                       const char *text, size_t len)
 {
     struct control_view view = {.about = *about, .core = node_core(node), .node = node};
-    json_t *request, *reply;
+    json_t *json, *reply;
     json_error_t error;
 
-    request = json_loadb(text, len, JSON_REJECT_DUPLICATES, &error);
-    if (request == NULL)
+    json = json_loadb(text, len, JSON_REJECT_DUPLICATES, &error);
+    if (json == NULL)
         return json_pack("{s:o}", "error", json_sprintf("not JSON: %s", error.text));
     node_figures(node, &view.figures);
-    reply = control_do(&view, request);
-    json_decref(request);
+    reply = control_do(&view, json);
+    json_decref(json);
     return reply;
 }
 

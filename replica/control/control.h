@@ -198,6 +198,6 @@ struct control_view {
 struct json_t;
 
 /* Both are jansson's; the caller owns what comes back. NULL as with control_answer(). */
-struct json_t *control_do(const struct control_view *view, const struct json_t *request);
+struct json_t *control_do(const struct control_view *view, const struct json_t *json);
 
 #endif

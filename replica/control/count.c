@@ -7,33 +7,33 @@
 #include "replica/control/options.h"
 #include "replica/control/request.h"
 
-/* ---- what is asked ---- */
+/* ---- parsing ---- */
 
-static bool refuse(char error[VERB_ERROR_SIZE], const char *why)
+static bool set_error(char error[VERB_ERROR_SIZE], const char *message)
 {
-    snprintf(error, VERB_ERROR_SIZE, "%s", why);
+    snprintf(error, VERB_ERROR_SIZE, "%s", message);
     return false;
 }
 
-bool control_count_read(const json_t *request, struct control_given *given,
-                        struct msg_request *req, unsigned *wait_ms,
+bool control_count_read(const json_t *json, struct control_given *options,
+                        struct msg_request *request, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE])
 {
-    if (!control_given_read(request, &verb_rows[VERB_COUNT], given, error) ||
-        !control_given_wait(request, wait_ms, error) ||
-        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &given->given, req, error))
+    if (!control_given_read(json, &verb_rows[VERB_COUNT], options, error) ||
+        !control_given_wait(json, wait_ms, error) ||
+        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &options->given, request, error))
         return false;
-    return given->given.option[OPTION_ID].at != NULL ||
-           refuse(
+    return options->given.option[OPTION_ID].at != NULL ||
+           set_error(
                error,
                "\"id\" is missing: without one, a request that is repeated would count "
                "twice. Expected a text that no other count of this counter has, such as "
                "an order's number or what uuidgen prints; repeats have the same");
 }
 
-/* ---- what is answered ---- */
+/* ---- response ---- */
 
-static const char *why(const struct msg_response *response)
+static const char *failure_message(const struct msg_response *response)
 {
     if (response->closed)
         return "nothing was counted: the vote is closed";
@@ -66,30 +66,31 @@ size_t control_count_reply(const struct msg_response *response,
                      response->repeat ? ",\"repeat\":true" : "");
     else
         len = snprintf(text, CONTROL_COUNT_REPLY_SIZE,
-                       "{\"status\":\"%s\",\"error\":\"%s\"}", status, why(response));
+                       "{\"status\":\"%s\",\"error\":\"%s\"}", status,
+                       failure_message(response));
     return (size_t)len;
 }
 
-/* ---- the request ---- */
+/* ---- handler ---- */
 
-static json_t *wrong_count(const char *why)
+static json_t *invalid_response(const char *message)
 {
-    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", why);
+    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", message);
 }
 
-static json_t *do_count(const struct control_view *view, const json_t *request)
+static json_t *do_count(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
-    struct control_given given;
-    struct msg_request req;
+    struct control_given options;
+    struct msg_request request;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
-    if (!control_count_read(request, &given, &req, &wait_ms, error))
-        return wrong_count(error);
+    if (!control_count_read(json, &options, &request, &wait_ms, error))
+        return invalid_response(error);
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");
-    node->run(node->arg, &req, wait_ms);
+    node->run(node->arg, &request, wait_ms);
     return NULL;
 }
 

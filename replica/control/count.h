@@ -1,26 +1,30 @@
-/* replica/control/count.h: the request "count" of control.h: what it says, and its answers as text. Pure. */
+/* replica/control/count.h: Parses the "count" request (control.h) and formats its
+ * response. No I/O. */
 #ifndef REPLICA_CONTROL_COUNT_H
 #define REPLICA_CONTROL_COUNT_H
 #include "replica/control/options.h"
 
-/* How long a program waits for its number, in milliseconds. nng's clients repeat a request after 60 s: it is answered
- * before. The least is far above a sync of the disk, and refuses a number that is meant as seconds. */
+/* Limits on "wait", the time an API client waits for its number, in milliseconds. The
+ * maximum is below the 60 s after which nng clients resend a request. The minimum is well
+ * above a disk sync, and rejects values that were meant as seconds. */
 enum {
     CONTROL_WAIT_MIN_MS = 100,
     CONTROL_WAIT_MAX_MS = 50000,
-    CONTROL_WAIT_MS = 10000, /* if the request does not say */
+    CONTROL_WAIT_MS = 10000, /* default if the request has no "wait" */
 };
 
-enum { CONTROL_COUNT_REPLY_SIZE = 256 }; /* bytes, with the NUL */
+enum { CONTROL_COUNT_REPLY_SIZE = 256 }; /* bytes, including the NUL */
 
 struct json_t;
 
-/* Fill in *req, but for req->heard, and *wait_ms. False: error says what is wrong and what is expected. */
-bool control_count_read(const struct json_t *request, struct control_given *given,
-                        struct msg_request *req, unsigned *wait_ms,
+/* Parses a "count" request into *request, except for request->heard, and *wait_ms.
+ * Returns false if it is invalid; `error` then says what is wrong and what was
+ * expected. */
+bool control_count_read(const struct json_t *json, struct control_given *options,
+                        struct msg_request *request, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE]);
 
-/* Returns the text's length. */
+/* Formats the JSON response to a count, and returns its length. */
 size_t control_count_reply(const struct msg_response *response,
                            char text[CONTROL_COUNT_REPLY_SIZE]);
 

@@ -1,4 +1,5 @@
-/* replica/control/counters.c: "get", "counters" and "retire": totals, and which counters lists show. */
+/* replica/control/counters.c: The "get", "counters" and "retire" requests: read totals,
+ * list counters, and hide a counter from listings. */
 #include <string.h>
 
 #include "common/base/clock.h"
@@ -7,11 +8,12 @@
 #include "replica/control/options.h"
 #include "replica/control/request.h"
 
-/* The first item that is not below name; past: nor equal to it. */
+/* Returns the first counter whose name is >= `name`, or > `name` if `exclusive` is
+ * true. */
 static const struct item *first_from(const struct control_view *view, const char *name,
-                                     bool past)
+                                     bool exclusive)
 {
-    return core_counter_from(view->core, name, strlen(name), past);
+    return core_counter_from(view->core, name, strlen(name), exclusive);
 }
 
 static const struct item *next(const struct item *item)
@@ -33,19 +35,20 @@ static json_t *no_such_counter(const struct control_view *view, const char *name
 {
     const struct item *item = first_from(view, "", false);
     struct nearest near = nearest_to(name);
-    char known[NAME_MAX_BYTES + 1], best[NAME_MAX_BYTES + 1];
+    char candidate[NAME_MAX_BYTES + 1], best[NAME_MAX_BYTES + 1];
 
-    /* Looking at all of a million names would keep callers waiting. */
+    /* Look for a similar name only among the first counters: scanning a million names
+     * would block calls. */
     for (size_t i = 0; item != NULL && i < CONTROL_PAGE_MAX; i++, item = next(item)) {
         const char *before = near.best;
 
         if (!item->applied)
             continue;
-        memcpy(known, item->key, item->key_len);
-        known[item->key_len] = '\0';
-        nearest_try(&near, known);
+        memcpy(candidate, item->key, item->key_len);
+        candidate[item->key_len] = '\0';
+        nearest_try(&near, candidate);
         if (near.best != before)
-            near.best = memcpy(best, known, sizeof best);
+            near.best = memcpy(best, candidate, sizeof best);
     }
     if (near.best == NULL)
         return json_pack(
@@ -57,7 +60,8 @@ static json_t *no_such_counter(const struct control_view *view, const char *name
                                   name, near.best));
 }
 
-/* NULL: nothing was ever counted under that name. */
+/* Returns the counter called `name`, or NULL if nothing was ever counted under that
+ * name. */
 static const struct item *find_item(const struct control_view *view, const char *name)
 {
     const struct item *item = first_from(view, name, false);
@@ -68,65 +72,68 @@ static const struct item *find_item(const struct control_view *view, const char 
     return item->applied ? item : NULL;
 }
 
-/* A quota that nobody has counted has the total 0, so a wrong name is no mistake that could be told. */
-static json_t *get_quota(const struct control_view *view, const json_t *request)
+/* Reads a quota's total. A quota that was never counted has the total 0, so with "of" a
+ * misspelled name cannot be detected. */
+static json_t *get_quota(const struct control_view *view, const json_t *json)
 {
     const struct verb_row *verb = &verb_rows[VERB_GET];
-    struct control_given given;
+    struct control_given options;
     struct msg_response response;
-    struct msg_request ask;
+    struct msg_request request;
     char error[VERB_ERROR_SIZE];
 
-    if (!control_given_read(request, verb, &given, error) ||
-        !verb_read(verb, IN_REQUEST, &given.given, &ask, error))
+    if (!control_given_read(json, verb, &options, error) ||
+        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
-    core_read(view->core, &ask, &response);
-    if (response.total == 0 && ask.of.len == 0)
-        return no_such_counter(view, given.given.name.at);
-    return json_pack("{s:s, s:I}", "name", given.given.name.at, "total",
+    core_read(view->core, &request, &response);
+    if (response.total == 0 && request.of.len == 0)
+        return no_such_counter(view, options.given.name.at);
+    return json_pack("{s:s, s:I}", "name", options.given.name.at, "total",
                      (json_int_t)response.total);
 }
 
-static json_t *do_get(const struct control_view *view, const json_t *request)
+static json_t *do_get(const struct control_view *view, const json_t *json)
 {
-    const char *name = json_string_value(json_object_get(request, "name"));
+    const char *name = json_string_value(json_object_get(json, "name"));
     const struct item *item;
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error(
             "expected a counter's name: 1 to 64 letters, digits and ._-");
-    item = json_object_get(request, "of") == NULL ? find_item(view, name) : NULL;
-    return item != NULL ? json_counter(item) : get_quota(view, request);
+    item = json_object_get(json, "of") == NULL ? find_item(view, name) : NULL;
+    return item != NULL ? json_counter(item) : get_quota(view, json);
 }
 
-/* Whether a member of the request is a text that fits a name; "" where it is not there. */
-static bool text_of(const json_t *request, const char *member, const char **text)
+/* Reads an optional string member into *text, which is "" if the member is absent.
+ * Returns false if it is not a string, or is longer than NAME_MAX_BYTES. */
+static bool read_name_member(const json_t *json, const char *member, const char **text)
 {
-    const json_t *value = json_object_get(request, member);
+    const json_t *value = json_object_get(json, member);
 
     *text = value == NULL ? "" : json_string_value(value);
     return *text != NULL && strlen(*text) <= NAME_MAX_BYTES;
 }
 
-struct page {
+struct page_query {
     const char *prefix;
     size_t limit;
-    bool all; /* those that are retired, too */
+    bool all; /* include retired counters */
 };
 
-static json_t *page(const struct item *item, const struct page *p)
+static json_t *list_page(const struct item *item, const struct page_query *p)
 {
-    enum { LOOKED_AT = 16 * CONTROL_PAGE_MAX }; /* most: callers wait meanwhile */
-    json_t *list = json_array(), *reply;
-    size_t len = strlen(p->prefix), looked_at = 0;
+    /* Counters scanned per request, at most: calls are blocked during the scan. */
+    enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
+    json_t *list = json_array(), *response;
+    size_t len = strlen(p->prefix), scanned = 0;
     const struct item *last = NULL;
     bool more = false;
 
     for (; item != NULL; item = next(item)) {
         if (item->key_len < len || memcmp(item->key, p->prefix, len) != 0)
             break;
-        more = json_array_size(list) == p->limit || looked_at++ == LOOKED_AT;
+        more = json_array_size(list) == p->limit || scanned++ == SCAN_MAX;
         if (more)
             break;
         last = item;
@@ -137,10 +144,10 @@ static json_t *page(const struct item *item, const struct page *p)
             return NULL;
         }
     }
-    reply = json_pack("{s:o, s:b}", "counters", list, "more", more);
-    if (reply != NULL && more)
-        json_object_set_new(reply, "last", json_stringn(last->key, last->key_len));
-    return reply;
+    response = json_pack("{s:o, s:b}", "counters", list, "more", more);
+    if (response != NULL && more)
+        json_object_set_new(response, "last", json_stringn(last->key, last->key_len));
+    return response;
 }
 
 static json_t *counters_named(const struct control_view *view, const json_t *names)
@@ -162,58 +169,60 @@ static json_t *counters_named(const struct control_view *view, const json_t *nam
     return json_pack("{s:o, s:b}", "counters", list, "more", 0);
 }
 
-static json_t *do_counters(const struct control_view *view, const json_t *request)
+static json_t *do_counters(const struct control_view *view, const json_t *json)
 {
-    const json_t *names = json_object_get(request, "names");
-    const json_t *wanted = json_object_get(request, "limit");
-    json_int_t limit = wanted == NULL ? CONTROL_PAGE_MAX : json_integer_value(wanted);
-    struct page p = {.all = json_is_true(json_object_get(request, "all"))};
+    const json_t *names = json_object_get(json, "names");
+    const json_t *limit_json = json_object_get(json, "limit");
+    json_int_t limit =
+        limit_json == NULL ? CONTROL_PAGE_MAX : json_integer_value(limit_json);
+    struct page_query p = {.all = json_is_true(json_object_get(json, "all"))};
     const char *after;
-    bool past;
+    bool exclusive;
 
     if (names != NULL)
         return counters_named(view, names);
     if (limit < 1 || limit > CONTROL_PAGE_MAX)
         return control_error("expected a limit from 1 to 1000");
-    if (!text_of(request, "prefix", &p.prefix) || !text_of(request, "after", &after))
+    if (!read_name_member(json, "prefix", &p.prefix) ||
+        !read_name_member(json, "after", &after))
         return control_error("expected texts of at most 64 bytes as prefix and after");
     p.limit = (size_t)limit;
-    past = strcmp(after, p.prefix) >= 0 && *after != '\0';
-    return page(first_from(view, past ? after : p.prefix, past), &p);
+    exclusive = strcmp(after, p.prefix) >= 0 && *after != '\0';
+    return list_page(first_from(view, exclusive ? after : p.prefix, exclusive), &p);
 }
 
-static json_t *do_retire(const struct control_view *view, const json_t *request)
+static json_t *do_retire(const struct control_view *view, const json_t *json)
 {
-    const char *name = json_string_value(json_object_get(request, "name"));
+    const char *name = json_string_value(json_object_get(json, "name"));
     const char *reason;
     const struct item *item;
-    struct core_retirement wanted = {.show =
-                                         json_is_true(json_object_get(request, "undo"))};
-    bool before;
+    struct core_retirement retirement = {.show =
+                                             json_is_true(json_object_get(json, "undo"))};
+    bool was_hidden;
     enum status status;
 
     if (name == NULL || !name_valid(name, strlen(name)))
         return control_error(
             "expected a counter's name: 1 to 64 letters, digits and ._-");
-    if (!text_of(request, "reason", &reason) || !tag_valid(reason, strlen(reason)))
+    if (!read_name_member(json, "reason", &reason) || !tag_valid(reason, strlen(reason)))
         return control_error("expected a reason of at most 64 bytes");
     if (view->about.retire.run == NULL)
         return control_error("the node is not running: its files are left as they are");
     item = find_item(view, name);
     if (item == NULL)
         return no_such_counter(view, name);
-    before = item_hidden(item);
-    wanted.name = name;
-    wanted.name_len = (uint8_t)strlen(name);
-    wanted.reason = reason;
-    wanted.reason_len = (uint8_t)strlen(reason);
-    if (view->about.retire.run(view->about.retire.arg, &wanted, &status) != ERR_OK)
+    was_hidden = item_hidden(item);
+    retirement.name = name;
+    retirement.name_len = (uint8_t)strlen(name);
+    retirement.reason = reason;
+    retirement.reason_len = (uint8_t)strlen(reason);
+    if (view->about.retire.run(view->about.retire.arg, &retirement, &status) != ERR_OK)
         status = STATUS_UNKNOWN;
     if (!status_has_number(status))
         return control_refused(view, status);
     return json_pack("{s:s, s:I, s:b, s:b}", "name", name, "total",
                      (json_int_t)item->total, "retired", item_hidden(item), "changed",
-                     item_hidden(item) != before);
+                     item_hidden(item) != was_hidden);
 }
 
 const struct control_request control_get_request = {

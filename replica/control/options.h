@@ -1,4 +1,5 @@
-/* replica/control/options.h: a question (common/request/verb.h) as a request of control.h has it. Pure. */
+/* replica/control/options.h: Extracts a verb's arguments and options
+ * (common/request/verb.h) from a JSON control request (control.h). No I/O. */
 #ifndef REPLICA_CONTROL_OPTIONS_H
 #define REPLICA_CONTROL_OPTIONS_H
 #include "common/request/verb.h"
@@ -6,16 +7,20 @@
 struct json_t;
 
 struct control_given {
-    struct verb_given given;       /* its texts are the request's, and digits */
-    char digits[VERB_OPTIONS][24]; /* of options that are numbers */
+    /* its strings point into the JSON request or into `digits` */
+    struct verb_given given;
+    char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
 };
 
-/* Take the question's words out of the request. False if one is of the wrong type: error says what was expected. */
-bool control_given_read(const struct json_t *request, const struct verb_row *verb,
-                        struct control_given *given, char error[VERB_ERROR_SIZE]);
+/* Extracts the verb's arguments and options from the JSON request. Returns false if an
+ * option has the wrong type; `error` then says what was expected. */
+bool control_given_read(const struct json_t *json, const struct verb_row *verb,
+                        struct control_given *options, char error[VERB_ERROR_SIZE]);
 
-/* How long the program waits for its answer: "wait", or what is usual. The same. */
-bool control_given_wait(const struct json_t *request, unsigned *wait_ms,
+/* Reads "wait", the time the client waits for its response; the default is
+ * CONTROL_WAIT_MS. Returns false, with a message in `error`, if it is not an integer in
+ * the allowed range. */
+bool control_given_wait(const struct json_t *json, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE]);
 
 #endif

@@ -1,8 +1,8 @@
-/* replica/control/peers.c: "peers": the other nodes, as this one sees them. */
+/* replica/control/peers.c: The "peers" request: this node's view of the other nodes. */
 #include "replica/control/request.h"
 
-/* for_etcd: this node gets FINAL numbers from an etcd, or is to. */
-static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool for_etcd)
+/* `uses_etcd` is true if this node is configured to get FINAL numbers from etcd. */
+static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool uses_etcd)
 {
     const struct peer_figures *f = &peer->figures;
 
@@ -19,21 +19,21 @@ static json_t *json_peer(const struct network_peer *peer, uint64_t now_ms, bool 
         f->refused == 0 ? json_null() : control_json_u64(now_ms - f->refused_ms),
         "forged", control_json_u64(f->forged), "stale", control_json_u64(f->stale),
         "newer", control_json_u64(f->newer), "reads_epochs",
-        for_etcd && f->known ? json_boolean(!f->old) : json_null(), "direct",
+        uses_etcd && f->known ? json_boolean(!f->old) : json_null(), "direct",
         peer->direct, "stalled_ms",
         control_json_u64(f->known && f->lacks > 0 ? now_ms - f->took_ms : 0), "log_bytes",
         control_json_u64(f->log_bytes));
 }
 
-static json_t *do_peers(const struct control_view *view, const json_t *request)
+static json_t *do_peers(const struct control_view *view, const json_t *json)
 {
     const struct network *network = view->about.network;
     const struct final_numbers *finals = view->about.finals;
     struct etcd_health health;
-    bool for_etcd = finals != NULL && final_numbers_health(finals, &health);
+    bool uses_etcd = finals != NULL && final_numbers_health(finals, &health);
     json_t *list = json_array();
 
-    (void)request;
+    (void)json;
     if (view->node == NULL) {
         json_decref(list);
         return control_error("the node is not running: only its process knows its peers");
@@ -42,8 +42,8 @@ static json_t *do_peers(const struct control_view *view, const json_t *request)
         struct network_peer peer;
 
         network_peer(network, i, &peer);
-        if (json_array_append_new(list, json_peer(&peer, view->about.now_ms, for_etcd)) !=
-            0) {
+        if (json_array_append_new(list,
+                                  json_peer(&peer, view->about.now_ms, uses_etcd)) != 0) {
             json_decref(list);
             return NULL;
         }

@@ -1,5 +1,7 @@
-/* replica/control/request.h: a kind of request to the state process (replica/control/control.h). Each is in a file of its own, which ends
- * with its row; replica/control/control.c lists them. Those of components are made by components.h. */
+/* replica/control/request.h: Describes one type of control request to the state process
+ * (replica/control/control.h). Each type's descriptor is at the end of the file that
+ * implements it, and replica/control/control.c lists them all. components.h generates the
+ * descriptors for components. */
 #ifndef REPLICA_CONTROL_REQUEST_H
 #define REPLICA_CONTROL_REQUEST_H
 #include <jansson.h>
@@ -7,22 +9,27 @@
 #include "common/request/verb.h"
 #include "replica/control/control.h"
 
-/* Returns the reply, NULL without memory. */
-typedef json_t *control_answer_fn(const struct control_view *view, const json_t *request);
+/* Handles a request. Returns the response, or NULL if out of memory or if the response is
+ * sent later, once a write has completed. */
+typedef json_t *control_answer_fn(const struct control_view *view, const json_t *json);
 
 enum { CONTROL_MEMBERS_MAX = 5 };
 
 struct control_request {
-    const char *name;                      /* in "do" */
-    control_answer_fn *answer, *for_group; /* NULL: the group of [programs] may not */
-    const struct verb_row *verb;           /* whose options it takes; NULL: of none */
-    const char
-        *members[CONTROL_MEMBERS_MAX + 1]; /* what it takes beside "do" and these */
+    const char *name; /* the value of the request's "do" member */
+    /* Handlers for the control socket and for the API clients' socket ([programs]).
+     * `group_handler` is NULL if API clients may not make this request. */
+    control_answer_fn *answer, *for_group;
+    /* the verb whose options the request accepts, or NULL */
+    const struct verb_row *verb;
+    /* JSON members accepted in addition to "do" and the verb's options. */
+    const char *members[CONTROL_MEMBERS_MAX + 1];
 };
 
-/* {"error": text} */
+/* Returns the response {"error": text}. */
 json_t *control_error(const char *text);
-/* The same for a change that the node did not take. */
+/* Returns the error response for a change that the node refused, or whose outcome is
+ * unknown. */
 json_t *control_refused(const struct control_view *view, enum status status);
 json_t *control_json_u64(uint64_t v);
 

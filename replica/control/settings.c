@@ -4,10 +4,11 @@
 #include <stddef.h>
 #include <sys/mman.h>
 
-/* The writer fills the copy that nobody is told of, and then tells of it. Reloads are so far apart that a reader is
- * through with the other copy before it is written again. */
+/* Double buffer: the writer fills the inactive copy, then publishes it by incrementing
+ * `generation`. No lock is needed, because reloads are so far apart that a reader
+ * finishes with a copy before it is overwritten. */
 struct shared {
-    _Atomic unsigned told; /* how often */
+    _Atomic unsigned generation; /* number of times the settings have been published */
     struct control_settings copy[2];
 };
 
@@ -26,17 +27,17 @@ enum err control_settings_map(void)
 
 void control_settings_tell(const struct control_settings *settings)
 {
-    unsigned next = atomic_load(&shared->told) + 1;
+    unsigned next = atomic_load(&shared->generation) + 1;
 
     shared->copy[next % 2] = *settings;
-    atomic_store(&shared->told, next);
+    atomic_store(&shared->generation, next);
 }
 
 bool control_settings_look(struct control_settings *settings)
 {
-    unsigned told = shared != NULL ? atomic_load(&shared->told) : 0;
+    unsigned generation = shared != NULL ? atomic_load(&shared->generation) : 0;
 
-    if (told > 0)
-        *settings = shared->copy[told % 2];
-    return told > 0;
+    if (generation > 0)
+        *settings = shared->copy[generation % 2];
+    return generation > 0;
 }

@@ -1,5 +1,6 @@
-/* replica/control/settings.h: what the master knows of tally.conf, for those who ask the state process for its status.
- * It is in memory that the master maps before it forks. One writer, the master; any of its children may look. */
+/* replica/control/settings.h: Settings from tally.conf that the master shares with its
+ * children, for example for the "status" response. They live in shared memory that the
+ * master maps before it forks. Only the master writes; any child may read. */
 #ifndef REPLICA_CONTROL_SETTINGS_H
 #define REPLICA_CONTROL_SETTINGS_H
 #include <stdbool.h>
@@ -8,19 +9,23 @@
 #include "common/base/err.h"
 
 struct control_settings {
-    uint64_t counters; /* how many there may be; a new name beyond that is refused */
-    unsigned country;  /* as phone_read() takes it */
-    /* Settings that have changed in tally.conf and take effect only when tallyd starts again: "state, archive". "": none. */
+    uint64_t counters; /* maximum number of counters; new names beyond it are refused */
+    /* the node's country calling code, for phone_read(); 0 if unknown */
+    unsigned country;
+    /* Settings that have changed in tally.conf but need a restart of tallyd, such as
+     * "state, archive"; "" if there are none. */
     char waiting[128];
-    bool
-        refused; /* tally.conf was refused at the last reload: the one before is in force */
+    /* The last reload rejected tally.conf, so the previous settings remain in effect. */
+    bool refused;
 };
 
-/* Errors: ERR_MEMORY. */
+/* Maps the shared memory. The master calls this before it forks.
+ * Errors: ERR_MEMORY */
 enum err control_settings_map(void);
-/* The master's. */
+/* Publishes new settings. Only the master may call this. */
 void control_settings_tell(const struct control_settings *settings);
-/* Returns false if nothing was told: this is no process of tallyd. */
+/* Copies the current settings. Returns false if none were published, which means that
+ * this process is not part of tallyd. */
 bool control_settings_look(struct control_settings *settings);
 
 #endif

@@ -1,4 +1,5 @@
-/* replica/control/status.c: "status": what the node is, and how it fares. */
+/* replica/control/status.c: The "status" request: the node's identity, health and
+ * statistics. */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -35,7 +36,7 @@ static json_t *json_end(const struct stream_end *end)
                      "number", control_json_u64(end->position.number), "hash", hash);
 }
 
-/* None before a stream that is held names one. */
+/* Returns the cluster id, or JSON null until the node holds a stream that names one. */
 static json_t *json_cluster(const struct core_figures *f)
 {
     return id_is_zero(&f->cluster) ? json_null() : json_id(&f->cluster);
@@ -75,7 +76,7 @@ static int status_node(json_t *status, const struct control_about *about)
 
 static json_t *status_peers(const struct network *network)
 {
-    struct network_figures figures = {.listening = true};
+    struct network_figures statistics = {.listening = true};
     size_t count = network != NULL ? network_count(network) : 0;
     json_int_t connected = 0, rivals = 0;
 
@@ -87,12 +88,12 @@ static json_t *status_peers(const struct network *network)
         rivals += peer.figures.rivals;
     }
     if (network != NULL)
-        network_figures(network, &figures);
+        network_figures(network, &statistics);
     return json_pack("{s:I, s:I, s:I, s:b, s:b, s:o, s:o}", "count", (json_int_t)count,
-                     "connected", connected, "rivals", rivals, "copied", figures.copied,
-                     "listening", figures.listening, "strangers",
-                     control_json_u64(figures.strangers), "cut_off",
-                     control_json_u64(figures.cut_off));
+                     "connected", connected, "rivals", rivals, "copied",
+                     statistics.copied, "listening", statistics.listening, "strangers",
+                     control_json_u64(statistics.strangers), "cut_off",
+                     control_json_u64(statistics.cut_off));
 }
 
 static json_t *json_digest(struct core *core)
@@ -122,43 +123,46 @@ static json_t *json_doubt(enum giver giver)
     return row->doubts ? json_string(row->name) : json_null();
 }
 
-/* NULL where no etcd is used. */
+/* Returns etcd's health and statistics, or JSON null if the node uses no etcd. */
 static json_t *status_etcd(const struct control_view *view)
 {
     const struct core_figures *f = &view->figures.core;
     struct etcd_health health;
-    bool troubled, numbers;
+    bool has_error, gives_numbers;
 
     if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
         return json_null();
-    troubled = health.trouble != TROUBLE_NONE;
-    /* A member without a majority answers some questions, and then seems to have no trouble. */
-    numbers = f->giver == GIVER_ETCD && !troubled && !f->etcd_fails;
+    has_error = health.trouble != TROUBLE_NONE;
+    /* Check etcd_fails as well: a member that has lost quorum still responds to some
+     * requests, and so can look healthy. */
+    gives_numbers = f->giver == GIVER_ETCD && !has_error && !f->etcd_fails;
     return json_pack(
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
-        troubled, "reached", health.reached, "endpoint", health.endpoint, "version",
+        has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
         health.version, "answer_us", control_json_u64(health.answer_us), "answers",
         control_json_times(final_numbers_answers(view->about.finals)), "failed",
         control_json_u64(final_numbers_failed(view->about.finals)), "says", health.text,
-        "numbers", numbers, "epoch", control_json_u64(f->epoch), "doubt",
+        "numbers", gives_numbers, "epoch", control_json_u64(f->epoch), "doubt",
         json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }
 
-/* Null if old files of the log are deleted. A path that is not UTF-8 is null, too. */
+/* Returns the state of the log archive, or JSON null if old log files are deleted
+ * instead. "folder" is null if the path is not valid UTF-8. */
 static json_t *status_archive(void)
 {
-    const char *folder;
+    const char *directory;
     json_t *path;
-    int trouble;
+    int error;
 
-    if (!archived_disk_look(&folder, &trouble))
+    if (!archived_disk_look(&directory, &error))
         return json_null();
-    path = json_string(folder);
+    path = json_string(directory);
     return json_pack("{s:o, s:o}", "folder", path != NULL ? path : json_null(), "trouble",
-                     trouble != 0 ? json_string(strerror(trouble)) : json_null());
+                     error != 0 ? json_string(strerror(error)) : json_null());
 }
 
-/* What only a process knows. */
+/* Adds the members that only a running state process can report. They are omitted when
+ * the status is read from files. */
 static int status_cluster(json_t *status, const struct control_view *view)
 {
     const char *listen = view->about.peer_listen;
@@ -258,11 +262,11 @@ static json_t *json_limits(const struct core *core)
     return list;
 }
 
-static json_t *do_status(const struct control_view *view, const json_t *request)
+static json_t *do_status(const struct control_view *view, const json_t *json)
 {
     const struct node_figures *f = &view->figures;
     json_t *status = status_process(view);
-    json_t *figures = json_pack(
+    json_t *statistics = json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:b}",
         "cluster", json_cluster(&f->core), "position", json_end(&f->core.end), "counters",
         control_json_u64(f->core.items), "streams", control_json_u64(f->core.streams),
@@ -276,9 +280,10 @@ static json_t *do_status(const struct control_view *view, const json_t *request)
         f->stays[0] != '\0' ? f->stays : NULL, "full", f->full, "busy",
         view->node != NULL && node_busy(view->node));
 
-    (void)request;
-    if (status == NULL || figures == NULL || status_node(status, &view->about) != 0 ||
-        json_object_update(status, figures) != 0 || status_cluster(status, view) != 0 ||
+    (void)json;
+    if (status == NULL || statistics == NULL || status_node(status, &view->about) != 0 ||
+        json_object_update(status, statistics) != 0 ||
+        status_cluster(status, view) != 0 ||
         control_calls_set(status, &view->about.calls, view->about.now_ms) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         status_settings(status) != 0 ||
@@ -286,14 +291,15 @@ static json_t *do_status(const struct control_view *view, const json_t *request)
         json_decref(status);
         status = NULL;
     }
-    json_decref(figures);
+    json_decref(statistics);
     return status;
 }
 
-/* For the group of [programs]: who else keeps a copy, and how the disk fares, is not theirs to know. */
-static json_t *do_short_status(const struct control_view *view, const json_t *request)
+/* The reduced status for API clients ([programs]), which are not entitled to details of
+ * the peers and the disk. */
+static json_t *do_short_status(const struct control_view *view, const json_t *json)
 {
-    (void)request;
+    (void)json;
     return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
                      view->about.node_name, "numbers",
                      status_name(core_etcd_status_response(view->core)), "joining",

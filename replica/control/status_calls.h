@@ -1,4 +1,5 @@
-/* replica/control/status_calls.h: what the node's other processes did since it was started, for an answer to "status". */
+/* replica/control/status_calls.h: The "calls" member of the "status" response: statistics
+ * from the node's other processes since the node started. */
 #ifndef REPLICA_CONTROL_STATUS_CALLS_H
 #define REPLICA_CONTROL_STATUS_CALLS_H
 #include <jansson.h>
@@ -10,11 +11,12 @@
 
 enum { CONTROL_OLD_WORKERS_MAX = 256 };
 
-/* A worker that an earlier master forked. It takes no calls, and ends with the last one that it has. */
+/* A worker forked by a previous master. It accepts no new calls, and exits when its last
+ * call ends. */
 struct control_old_worker {
     uint32_t pid, calls;
-    uint64_t
-        oldest_ms; /* when it took the oldest of these, as clock_mono_ms(); 0 without calls */
+    /* Start of its oldest call, from clock_mono_ms(); 0 if it has no calls. */
+    uint64_t oldest_ms;
     char version[32];
 };
 
@@ -24,21 +26,22 @@ struct control_old_workers {
 };
 
 struct control_calls {
-    uint64_t open; /* now, those of old workers included */
+    uint64_t open; /* calls in progress, including those of old workers */
     struct control_old_workers old;
-    bool stopping; /* new calls are refused */
-    /* Workers: how many there are to be, and of those that listen, how many take calls, have all that they may have, and lack
-     * descriptors or memory for one more. */
+    bool stopping; /* the node is shutting down and refuses new calls */
+    /* Numbers of workers: configured; and, among those that are listening, accepting
+     * calls, at their call limit, and out of file descriptors or memory. */
     uint64_t workers, taking, busy, lacking;
-    uint64_t taken, refused; /* connections */
-    /* When the allow list in force refused one last, as clock_mono_ms(), and from where. 0: it has refused none */
+    uint64_t taken, refused; /* FastAGI connections accepted and refused */
+    /* When the current allow list last refused a connection, from clock_mono_ms(); 0 if
+     * it has refused none. */
     uint64_t refused_ms;
-    struct in6_addr refused_from; /* IPv4 as ::ffff:a.b.c.d */
-    uint64_t failed;              /* ended by an error or a time limit */
-    uint64_t resends; /* questions asked again after the connection had ended */
+    struct in6_addr refused_from; /* source of that connection; IPv4 as ::ffff:a.b.c.d */
+    uint64_t failed;              /* calls ended by an error or a timeout */
+    uint64_t resends; /* requests resent after reconnecting to the state process */
     uint64_t workers_started, states_started;
-    uint64_t counts;      /* asked of the state process */
-    struct times answers; /* of them */
+    uint64_t counts;      /* count requests sent to the state process */
+    struct times answers; /* latency histogram of the count requests */
 };
 struct control_calls_source {
     void (*read)(const void *arg, struct control_calls *calls);
@@ -46,7 +49,8 @@ struct control_calls_source {
 };
 
 json_t *control_json_times(const struct times *times);
-/* Set "calls" in *status, unless the source has no read(). now_ms: as clock_mono_ms(). 0, or -1 without memory. */
+/* Adds the "calls" member to `status`, unless source->read is NULL. `now_ms` is from
+ * clock_mono_ms(). Returns 0, or -1 if out of memory. */
 int control_calls_set(json_t *status, const struct control_calls_source *source,
                       uint64_t now_ms);
 

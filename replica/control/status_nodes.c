@@ -6,7 +6,7 @@
 #include "replica/dir/key.h"
 #include "replica/membership/etcd_bootstrap.h"
 
-enum { CLOSED_MAX = 24 }; /* ports that are told */
+enum { CLOSED_MAX = 24 }; /* most firewalled ports listed in one response */
 
 static json_t *json_name(const struct roster *roster, const struct roster_node *node)
 {
@@ -52,8 +52,8 @@ static json_t *json_node(const struct cluster *c, const struct roster_node *node
             : NULL);
 }
 
-static void add_closed(const struct cluster *c, const struct roster_node *from,
-                       const struct roster_node *to, uint64_t now_ms, json_t *list)
+static void add_closed_ports(const struct cluster *c, const struct roster_node *from,
+                             const struct roster_node *to, uint64_t now_ms, json_t *list)
 {
     static const enum roster_port ports[] = {PORT_PEERS, PORT_ETCD_CLIENTS,
                                              PORT_ETCD_MEMBERS};
@@ -68,7 +68,9 @@ static void add_closed(const struct cluster *c, const struct roster_node *from,
                                 (int)roster_port(to->address, ports[i])));
 }
 
-/* Somebody may go on adding nodes in tally.conf. */
+/* Returns the name of the first [peer] in tally.conf that is not in the roster, or JSON
+ * null. An operator may keep adding peers there, although that has no effect once there
+ * is a roster. */
 static json_t *json_unlisted(const struct cluster *c)
 {
     for (size_t i = 0; i < c->written.count; i++) {
@@ -99,7 +101,7 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
         json_array_append_new(list, json_node(c, to, now_ms));
         for (size_t i = 0; i < roster->count; i++)
             if (!roster->node[i].removed)
-                add_closed(c, &roster->node[i], to, now_ms, closed);
+                add_closed_ports(c, &roster->node[i], to, now_ms, closed);
     }
     return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b}", "list", list, "closed",
                      closed, "removed", membership_is_out(&c->council), "runs_etcd",
