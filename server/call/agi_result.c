@@ -17,9 +17,10 @@ static bool keys_allowed(const struct script_step *step, const struct agi_text *
     return keys->len > 0;
 }
 
-/* A caller who may try again is no failure yet. The keys themselves may be a PIN, which is not for the log. */
-static void blame_keys(struct call *call, const struct script_step *step,
-                       const struct agi_text *keys)
+/* Records why the keys were rejected, unless the caller has tries left. The message never
+ * includes the keys: they may be a PIN. */
+static void record_key_error(struct call *call, const struct script_step *step,
+                             const struct agi_text *keys)
 {
     if (!why_is_wanted(call) || call->tries < step->more_tries)
         return;
@@ -31,31 +32,32 @@ static void blame_keys(struct call *call, const struct script_step *step,
         why_set(call, "the caller pressed too many keys");
 }
 
-/* Put the keys into the step's variable, which is empty where they are not allowed. */
-static bool take_keys(struct call *call, const struct script_step *step,
-                      const struct agi_text *keys)
+/* Stores the keys in the step's variable. If they are not allowed, empties the variable
+ * and returns false. */
+static bool store_keys(struct call *call, const struct script_step *step,
+                       const struct agi_text *keys)
 {
     static const struct agi_text none = {0};
-    bool good =
+    bool valid =
         keys->len <= call->script->slot[step->into].max && keys_allowed(step, keys);
 
-    text_set_variable(call, step->into, good ? keys : &none);
-    if (!good)
-        blame_keys(call, step, keys);
-    return good;
+    text_set_variable(call, step->into, valid ? keys : &none);
+    if (!valid)
+        record_key_error(call, step, keys);
+    return valid;
 }
 
-static bool take_key(struct call *call, const struct script_step *step, int64_t code)
+static bool store_key(struct call *call, const struct script_step *step, int64_t code)
 {
     char key = (char)code;
     bool pressed = code > 0 && code <= CHAR_MAX;
 
-    return take_keys(call, step, &(struct agi_text){&key, pressed});
+    return store_keys(call, step, &(struct agi_text){&key, pressed});
 }
 
-/* STREAM FILE's -1 is a missing file when it comes at position 0: that call goes on, and
- * if the caller has gone after all, the next command is told so. Later in the file it is
- * a hangup. */
+/* A result of -1 from STREAM FILE is a hangup if playback had begun. At position 0 it
+ * means a missing file, and the call continues; if the caller did hang up, the next
+ * command finds out. */
 static enum outcome stream_outcome(const struct agi_response *r)
 {
     if (r->result >= 0)
@@ -67,23 +69,25 @@ enum outcome answer_judge(struct call *call, const struct script_step *step,
                           const struct agi_response *r)
 {
     static const struct agi_text none = {0};
-    bool asks = step->verb == SCRIPT_GET_DATA || step->verb == SCRIPT_WAIT_FOR_DIGIT;
+    bool reads_keys =
+        step->verb == SCRIPT_GET_DATA || step->verb == SCRIPT_WAIT_FOR_DIGIT;
 
+    /* 511 means a dead channel. With AGISIGHUP=no it is the only sign of a hangup. */
     if (r->code == 511)
-        return STEP_HANGUP; /* The channel is dead: the only sign where AGISIGHUP is "no". */
+        return STEP_HANGUP;
     if (r->code != 200 ||
         (r->has_result && r->result < 0 && step->verb != SCRIPT_STREAM_FILE)) {
-        if (asks)
+        if (reads_keys)
             text_set_variable(call, step->into, &none);
         return STEP_FAILED;
     }
     if (step->verb == SCRIPT_STREAM_FILE)
         return stream_outcome(r);
     if (step->verb == SCRIPT_GET_DATA)
-        return take_keys(call, step, &r->digits) ? STEP_OK : STEP_FAILED;
+        return store_keys(call, step, &r->digits) ? STEP_OK : STEP_FAILED;
     if (step->verb == SCRIPT_WAIT_FOR_DIGIT)
-        return take_key(call, step, r->has_result ? r->result : 0) ? STEP_OK
-                                                                   : STEP_FAILED;
+        return store_key(call, step, r->has_result ? r->result : 0) ? STEP_OK
+                                                                    : STEP_FAILED;
     return STEP_OK;
 }
 
@@ -96,30 +100,31 @@ void answer_settle_doubt(struct call *call, const struct agi_response *r)
 void answer_explain(struct call *call, const struct script_step *step,
                     const struct agi_response *r, int64_t unix_s)
 {
-    bool refused = r->code != 200, no_sound = step->verb == SCRIPT_STREAM_FILE;
+    bool rejected = r->code != 200, is_playback = step->verb == SCRIPT_STREAM_FILE;
     struct agi_text line;
 
-    if (call->refused) /* The reason for that stands. */
+    if (call->refused) /* Keep the reason why the call was refused. */
         return;
-    if (!refused && (r->result >= 0 || (!no_sound && !why_is_wanted(call))))
+    if (!rejected && (r->result >= 0 || (!is_playback && !why_is_wanted(call))))
         return;
     command_free(call);
     if (command_build(call, step, unix_s, &line) != ERR_OK)
         return;
-    line.len--; /* the newline */
-    if (refused)
+    line.len--; /* drop the newline */
+    if (rejected)
         why_set(call, "Asterisk answers %u to: %.*s", r->code, CITED(&line));
-    else if (!no_sound)
+    else if (!is_playback)
         why_set(call, "Asterisk answers %d to: %.*s", (int)r->result, CITED(&line));
     else
         why_set(call, "Asterisk has no such sound: %.*s", CITED(&line));
-    call->unlogged = refused;
-    call->doubtful = !refused;
+    call->unlogged = rejected;
+    call->doubtful = !rejected;
 }
 
-/* True if Asterisk could not say so large a number after all: it is old, or the script has changed the language. Then all
- * numbers above AGI_SAY_EVERYWHERE are said digit by digit from here on, this one first. */
-static bool is_to_say_again(struct call *call, const struct script_step *step,
+/* Returns true if SAY NUMBER failed on a number above AGI_SAY_EVERYWHERE, because
+ * Asterisk is old or the script has changed the language. This number and all later ones
+ * that large are then spoken digit by digit. */
+static bool retry_as_digits(struct call *call, const struct script_step *step,
                             const struct agi_response *r)
 {
     if (step->verb != SCRIPT_SAY_NUMBER || !call->saying_billions || r->code != 200)
@@ -128,9 +133,10 @@ static bool is_to_say_again(struct call *call, const struct script_step *step,
     return true;
 }
 
-/* True if the caller pressed a wrong key, or none, and is asked again. */
-static bool is_to_ask_again(struct call *call, const struct script_step *step,
-                            const struct agi_response *r)
+/* Returns true, and uses up a retry, if the caller pressed a wrong key or none and has
+ * retries left. */
+static bool retry_prompt(struct call *call, const struct script_step *step,
+                         const struct agi_response *r)
 {
     if (r->code != 200 || (r->has_result && r->result < 0) ||
         call->tries >= step->more_tries)
@@ -143,5 +149,5 @@ static bool is_to_ask_again(struct call *call, const struct script_step *step,
 bool answer_tries_again(struct call *call, const struct script_step *step,
                         const struct agi_response *r)
 {
-    return is_to_say_again(call, step, r) || is_to_ask_again(call, step, r);
+    return retry_as_digits(call, step, r) || retry_prompt(call, step, r);
 }

@@ -1,22 +1,28 @@
-/* server/call/agi_result.h: what Asterisk's answer to a step's command means. */
+/* server/call/agi_result.h: Interprets Asterisk's response to the AGI command of a script
+ * step. */
 #ifndef SERVER_CALL_AGI_RESULT_H
 #define SERVER_CALL_AGI_RESULT_H
 #include "server/call/state.h"
 
 enum outcome { STEP_OK, STEP_FAILED, STEP_HANGUP };
 
-/* Judge the answer, and keep the keys that came with it. */
+/* Classifies the response. For a step that reads DTMF keys, also stores the keys in the
+ * step's variable. */
 enum outcome answer_judge(struct call *call, const struct script_step *step,
                           const struct agi_response *r);
 
-/* True if a step that failed runs once more: in another way, or because the caller may press another key. */
+/* Returns true if a failed step should run again, and prepares the retry: a number is
+ * then spoken digit by digit, or the caller is prompted again. */
 bool answer_tries_again(struct call *call, const struct script_step *step,
                         const struct agi_response *r);
 
-/* Asterisk answers -1 if a step failed, and also if the caller has gone. The next answer tells which it was. */
+/* Asterisk returns -1 both when a command failed and when the caller hung up; only the
+ * next response tells which. If `r` shows that the caller is still there, marks the
+ * earlier error for logging. */
 void answer_settle_doubt(struct call *call, const struct agi_response *r);
 
-/* Note that Asterisk knows no such command, did not play the sound, or could not do what makes the on-error steps run. */
+/* Records an error message if Asterisk rejected the command, could not play the sound
+ * file, or returned a failure that triggers the on-error steps. */
 void answer_explain(struct call *call, const struct script_step *step,
                     const struct agi_response *r, int64_t unix_s);
 

@@ -51,59 +51,60 @@ static void close_call(struct call *call, enum call_end end, struct call_todo *t
     *todo = (struct call_todo){.what = CALL_CLOSE, .end = end};
 }
 
-/* Without memory, nothing more can be done for the call. */
-static void close_without_memory(struct call *call, struct call_todo *todo)
+static void close_out_of_memory(struct call *call, struct call_todo *todo)
 {
     close_call(call, CALL_END_ERROR, todo);
     todo->script = "";
     todo->why = "closed: there is no memory left for this call";
 }
 
-/* ---- steps ---- */
+/* ---- starting a step ---- */
 
-enum begun {
-    BEGUN, /* todo says what to do; an event ends it */
-    DONE,  /* there was nothing to wait for */
-    FAILED,
+enum begin_result {
+    BEGIN_PENDING, /* *todo is set, and a later event completes the step */
+    BEGIN_DONE,    /* the step completed without waiting */
+    BEGIN_FAILED,
 };
 
-/* The step makes no sense, and `why` says so. Its author has to hear of it. */
-static enum begun mistaken(struct call *call)
+/* Fails a step whose arguments are invalid. The caller has set call->error, which goes to
+ * Asterisk's console and the log so that the script's author sees it. */
+static enum begin_result fail_invalid_step(struct call *call)
 {
     call->status = STATUS_ERROR;
     call->untold = call->unlogged = true;
-    return FAILED;
+    return BEGIN_FAILED;
 }
 
-/* Ask the state process what is in call->out.ask. */
-static enum begun begin_question(struct call *call, struct call_todo *todo)
+/* Has the worker send call->out.request to the state process. */
+static enum begin_result begin_request(struct call *call, struct call_todo *todo)
 {
     call->state = ASKING;
     *todo = (struct call_todo){.what = CALL_REQUEST,
                                .ms = call->limits->answer_ms,
                                .request = &call->out.request};
-    return BEGUN;
+    return BEGIN_PENDING;
 }
 
-static enum begun begin_count(struct call *call, const struct script_step *step,
-                              int64_t unix_s, struct call_todo *todo)
+static enum begin_result begin_count(struct call *call, const struct script_step *step,
+                                     int64_t unix_s, struct call_todo *todo)
 {
     return question_count(call, step, unix_s, &call->out.request)
-               ? begin_question(call, todo)
-               : mistaken(call);
+               ? begin_request(call, todo)
+               : fail_invalid_step(call);
 }
 
-static enum begun begin_get(struct call *call, const struct script_step *step,
-                            int64_t unix_s, struct call_todo *todo)
+static enum begin_result begin_get(struct call *call, const struct script_step *step,
+                                   int64_t unix_s, struct call_todo *todo)
 {
     return question_get(call, step, unix_s, &call->out.request)
-               ? begin_question(call, todo)
-               : mistaken(call);
+               ? begin_request(call, todo)
+               : fail_invalid_step(call);
 }
 
-/* Tell the console or the dialplan something. */
-static void begin_telling(struct call *call, const struct agi_text *line,
-                          struct call_todo *todo)
+/* Has the worker send an internal command: one that Tally generates itself, such as an
+ * error for the console or a SET VARIABLE for the dialplan. */
+static void begin_internal_command(struct call *call, const struct agi_text *line,
+                                   struct call_todo *todo)
 {
     call->telling = true;
     call->state = ANSWERING;
@@ -113,60 +114,62 @@ static void begin_telling(struct call *call, const struct agi_text *line,
                                .len = line->len};
 }
 
-/* A step about notes or places. Also for one that is under way: it begins again after each answer and each response. */
-static enum begun begin_said(struct call *call, const struct script_step *step,
-                             int64_t unix_s, struct call_todo *todo)
+/* Starts or resumes a note or limit step. Such a step takes several round trips, so this
+ * runs again after each response from the state process or from Asterisk. */
+static enum begin_result begin_note_or_limit(struct call *call,
+                                             const struct script_step *step,
+                                             int64_t unix_s, struct call_todo *todo)
 {
     struct agi_text line;
 
     if (!step_args_begin(call, step, unix_s))
-        return mistaken(call);
+        return fail_invalid_step(call);
     switch (step->verb == SCRIPT_NOTES ? notes_next(call, &line)
                                        : limit_step_next(call, &line)) {
     case NEXT_ASK:
-        return begin_question(call, todo);
+        return begin_request(call, todo);
     case NEXT_TELL:
-        begin_telling(call, &line, todo);
+        begin_internal_command(call, &line, todo);
         call->listens = step->verb == SCRIPT_LIMITS;
-        return BEGUN;
+        return BEGIN_PENDING;
     case NEXT_DONE:
-        return DONE;
+        return BEGIN_DONE;
     case NEXT_FAILED:
         break;
     }
-    return FAILED;
+    return BEGIN_FAILED;
 }
 
-static enum begun begin_dialplan(struct call *call, struct call_todo *todo)
+static enum begin_result begin_dialplan(struct call *call, struct call_todo *todo)
 {
     struct agi_text line;
     const enum dialplan_next next = dialplan_next(call, &line);
 
     if (next == DIALPLAN_DONE)
-        return DONE;
+        return BEGIN_DONE;
     if (next == DIALPLAN_OVER) {
         close_call(call, CALL_END_HANGUP, todo);
-        return BEGUN;
+        return BEGIN_PENDING;
     }
-    begin_telling(call, &line, todo);
+    begin_internal_command(call, &line, todo);
     call->listens = true;
     if (next == DIALPLAN_RUN)
         todo->ms = UINT_MAX;
-    return BEGUN;
+    return BEGIN_PENDING;
 }
 
-static enum begun begin_wait(struct call *call, const struct script_step *step,
-                             struct call_todo *todo)
+static enum begin_result begin_wait(struct call *call, const struct script_step *step,
+                                    struct call_todo *todo)
 {
     if (step->ms == 0)
-        return DONE;
+        return BEGIN_DONE;
     call->state = WAITING;
     *todo = (struct call_todo){.what = CALL_WAIT, .ms = step->ms};
-    return BEGUN;
+    return BEGIN_PENDING;
 }
 
-static enum begun begin_command(struct call *call, const struct script_step *step,
-                                int64_t unix_s, struct call_todo *todo)
+static enum begin_result begin_command(struct call *call, const struct script_step *step,
+                                       int64_t unix_s, struct call_todo *todo)
 {
     unsigned ms = call->limits->command_ms;
     struct agi_text line;
@@ -179,17 +182,17 @@ static enum begun begin_command(struct call *call, const struct script_step *ste
     }
     if (err != ERR_OK) {
         command_free(call);
-        return FAILED;
+        return BEGIN_FAILED;
     }
     ms = step->ms > UINT_MAX - ms ? UINT_MAX : ms + step->ms;
     call->state = ANSWERING;
     *todo = (struct call_todo){
         .what = CALL_SEND, .ms = ms, .bytes = line.at, .len = line.len};
-    return BEGUN;
+    return BEGIN_PENDING;
 }
 
-static enum begun begin_step(struct call *call, const struct script_step *step,
-                             int64_t unix_s, struct call_todo *todo)
+static enum begin_result begin_step(struct call *call, const struct script_step *step,
+                                    int64_t unix_s, struct call_todo *todo)
 {
     switch (step->verb) {
     case SCRIPT_WAIT:
@@ -200,7 +203,7 @@ static enum begun begin_step(struct call *call, const struct script_step *step,
         return begin_get(call, step, unix_s, todo);
     case SCRIPT_NOTES:
     case SCRIPT_LIMITS:
-        return begin_said(call, step, unix_s, todo);
+        return begin_note_or_limit(call, step, unix_s, todo);
     case SCRIPT_DIALPLAN:
         return begin_dialplan(call, todo);
     default:
@@ -208,15 +211,16 @@ static enum begun begin_step(struct call *call, const struct script_step *step,
     }
 }
 
-/* ---- the script's course ---- */
+/* ---- running the script ---- */
 
-static const struct script_steps *steps_of(const struct call *call)
+static const struct script_steps *current_steps(const struct call *call)
 {
     return call->on_error ? &call->script->on_error : &call->script->steps;
 }
 
-/* On-error steps run once; where there are none, and among them, the next step runs. The log gets the reason, if it is certain
- * or the caller turns out to be there. */
+/* Switches to the on-error steps. If the script has none, or they are already running,
+ * continues with the next step instead. `certain` is false if the failure may really be a
+ * hangup; the error is then logged only if the caller is still there. */
 static void step_failed(struct call *call, bool certain)
 {
     if (call->on_error || call->script->on_error.count == 0) {
@@ -229,33 +233,34 @@ static void step_failed(struct call *call, bool certain)
     call->doubtful |= !certain;
 }
 
-/* Tell Asterisk's console why a step makes no sense. False without memory: then the log has to do. */
-static bool begin_telling_why(struct call *call, struct call_todo *todo)
+/* Sends call->error to Asterisk's console. Returns false if the command cannot be built
+ * (out of memory); the error then appears only in the log. */
+static bool begin_console_error(struct call *call, struct call_todo *todo)
 {
     struct agi_text line;
 
     call->untold = false;
     if (command_tell_why(call, &line) != ERR_OK)
         return false;
-    begin_telling(call, &line, todo);
+    begin_internal_command(call, &line, todo);
     return true;
 }
 
-/* Run steps until one has to wait for something, or the script ends. */
+/* Runs steps until one has to wait for an event, or the script ends. */
 static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
     for (;;) {
-        if (call->untold && begin_telling_why(call, todo))
+        if (call->untold && begin_console_error(call, todo))
             return;
-        if (call->step >= steps_of(call)->count)
+        if (call->step >= current_steps(call)->count)
             break;
-        switch (begin_step(call, &steps_of(call)->step[call->step], unix_s, todo)) {
-        case BEGUN:
+        switch (begin_step(call, &current_steps(call)->step[call->step], unix_s, todo)) {
+        case BEGIN_PENDING:
             return;
-        case DONE:
+        case BEGIN_DONE:
             call->step++;
             break;
-        case FAILED:
+        case BEGIN_FAILED:
             step_failed(call, true);
             break;
         }
@@ -264,14 +269,15 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
     close_call(call, call->failed ? CALL_END_ERROR : CALL_END_DONE, todo);
 }
 
-/* Go on with the script. If the environment turns out to have ended early, nothing more of the script runs. What the script
- * counted before the true end arrived stays counted; the two come together, unless TCP cuts just there. */
+/* Continues the script. If an injected newline turns out to have ended the AGI
+ * environment early, runs the script "refused" instead. Counts already made stand, but
+ * there can be any only if TCP split the environment exactly at the false end. */
 static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
     if (call->forged && !call->refused) {
         why_set(call, "its AGI environment ended early: a newline in one of its values");
         if (start_refused(call) != ERR_OK) {
-            close_without_memory(call, todo);
+            close_out_of_memory(call, todo);
             return;
         }
     }
@@ -279,13 +285,13 @@ static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
     why_report(call, todo);
 }
 
-/* ---- responses ---- */
+/* ---- AGI responses ---- */
 
-/* The response to a command that is no step of the script. */
-static void told(struct call *call, const struct agi_response *r, int64_t unix_s,
-                 struct call_todo *todo)
+/* Handles Asterisk's response to a command sent by begin_internal_command(). */
+static void on_internal_response(struct call *call, const struct agi_response *r,
+                                 int64_t unix_s, struct call_todo *todo)
 {
-    const bool listens = call->listens;
+    const bool wants_response = call->listens;
 
     call->telling = call->listens = false;
     command_free(call);
@@ -293,32 +299,33 @@ static void told(struct call *call, const struct agi_response *r, int64_t unix_s
         close_call(call, CALL_END_HANGUP, todo);
         return;
     }
-    if (listens && steps_of(call)->step[call->step].verb == SCRIPT_LIMITS)
+    if (wants_response && current_steps(call)->step[call->step].verb == SCRIPT_LIMITS)
         limit_step_heard(call, r);
-    else if (listens)
+    else if (wants_response)
         dialplan_heard(call, r);
     advance(call, unix_s, todo);
 }
 
-/* Dial() answers -1 when the called party hangs up after a talk. In a dialplan that ends the call, and it is no error. */
+/* Ends the call after Dial() has returned -1, as it does when the called party hangs up
+ * after a conversation. A dialplan would end the call too, so this is no error. */
 static void hang_up(struct call *call, struct call_todo *todo)
 {
     static const char line[] = "HANGUP\n";
 
     command_free(call);
     call->hangs_up = true;
-    begin_telling(call, &(struct agi_text){line, sizeof line - 1}, todo);
+    begin_internal_command(call, &(struct agi_text){line, sizeof line - 1}, todo);
 }
 
-static void answered(struct call *call, const struct agi_response *r, int64_t unix_s,
-                     struct call_todo *todo)
+static void on_step_response(struct call *call, const struct agi_response *r,
+                             int64_t unix_s, struct call_todo *todo)
 {
-    const struct script_step *step = &steps_of(call)->step[call->step];
+    const struct script_step *step = &current_steps(call)->step[call->step];
     enum outcome outcome = answer_judge(call, step, r);
-    bool again = outcome == STEP_FAILED && answer_tries_again(call, step, r);
+    bool retry = outcome == STEP_FAILED && answer_tries_again(call, step, r);
 
     answer_settle_doubt(call, r);
-    if (outcome != STEP_HANGUP && !again)
+    if (outcome != STEP_HANGUP && !retry)
         answer_explain(call, step, r, unix_s);
     command_free(call);
     if (outcome == STEP_HANGUP || step->verb == SCRIPT_HANGUP) {
@@ -329,20 +336,21 @@ static void answered(struct call *call, const struct agi_response *r, int64_t un
         why_report(call, todo);
         return;
     }
-    if (!again)
+    if (!retry)
         call->tries = 0;
     if (outcome != STEP_FAILED)
         call->step++;
-    else if (!again)
+    else if (!retry)
         step_failed(call, r->code != 200);
     advance(call, unix_s, todo);
 }
 
-/* ---- bytes ---- */
+/* ---- input from Asterisk ---- */
 
-/* Parse the environment, and start the script where it is complete. *used is 0 until
- * then. */
-static enum err greet(struct call *call, const char *bytes, size_t len, size_t *used)
+/* Parses the AGI environment and, once it is complete, selects the script. Until then,
+ * *used is 0. */
+static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
+                               size_t *used)
 {
     struct agi_env env;
     enum err err = agi_env_parse(bytes, len, &call->scanned, &env, used);
@@ -356,16 +364,17 @@ static enum err greet(struct call *call, const char *bytes, size_t len, size_t *
     return start_script(call, &env) == ERR_OK ? ERR_OK : ERR_MEMORY;
 }
 
-/* All that came and was not used yet. */
-static enum err take_bytes(struct call *call, const char *bytes, size_t len,
-                           int64_t unix_s, size_t *used, struct call_todo *todo)
+/* Processes all input that has not been consumed yet. Sets *used to the number of bytes
+ * consumed. */
+static enum err process_input(struct call *call, const char *bytes, size_t len,
+                              int64_t unix_s, size_t *used, struct call_todo *todo)
 {
     struct lines lines = {0};
     bool starting = call->state == GREETING;
 
     *used = 0;
     if (starting) {
-        enum err err = greet(call, bytes, len, used);
+        enum err err = parse_greeting(call, bytes, len, used);
         if (err != ERR_OK)
             return err;
     }
@@ -377,12 +386,12 @@ static enum err take_bytes(struct call *call, const char *bytes, size_t len,
     else if (starting)
         advance(call, unix_s, todo);
     else if (lines.answered && call->telling)
-        told(call, &lines.response, unix_s, todo);
+        on_internal_response(call, &lines.response, unix_s, todo);
     else if (lines.answered && lines.response.result == -1 &&
-             steps_of(call)->step[call->step].dials)
+             current_steps(call)->step[call->step].dials)
         hang_up(call, todo);
     else if (lines.answered)
-        answered(call, &lines.response, unix_s, todo);
+        on_step_response(call, &lines.response, unix_s, todo);
     return ERR_OK;
 }
 
@@ -398,28 +407,29 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
         return;
     if (call->pending_len > 0) {
         if (!input_append(call, bytes, len)) {
-            close_without_memory(call, todo);
+            close_out_of_memory(call, todo);
             return;
         }
         bytes = call->pending;
         len = call->pending_len;
     }
-    err = take_bytes(call, bytes, len, unix_s, &used, todo);
+    err = process_input(call, bytes, len, unix_s, &used, todo);
     if (err == ERR_OK || err == ERR_AGAIN)
         err = input_keep_rest(call, bytes + used, len - used) ? ERR_OK : ERR_MEMORY;
     if (err == ERR_MEMORY)
-        close_without_memory(call, todo);
+        close_out_of_memory(call, todo);
     else if (err != ERR_OK)
         close_call(call, err == ERR_TOO_LONG ? CALL_END_TOO_LONG : CALL_END_NOT_AGI,
                    todo);
 }
 
-/* ---- the other events ---- */
+/* ---- state process responses, timeouts and end of file ---- */
 
-static void blame_status(struct call *call, enum status status)
+static void record_status_error(struct call *call, enum status status)
 {
     switch (status) {
-    case STATUS_ERROR: /* The rest was checked before it was asked for. */
+    /* Every other cause of ERROR was ruled out before the request was sent. */
+    case STATUS_ERROR:
         why_set(call, "the same id= was counted before, with another by=");
         call->untold = call->unlogged = true;
         break;
@@ -440,7 +450,8 @@ static void blame_status(struct call *call, enum status status)
     }
 }
 
-/* True if the caller was to get a FINAL number or none. */
+/* Returns true if the count must get a FINAL number or fail (late=fail), rather than fall
+ * back to a PROVISIONAL one. */
 static bool wants_final(const struct call *call)
 {
     const struct msg_request *request = &call->out.request;
@@ -450,9 +461,10 @@ static bool wants_final(const struct call *call)
             (call->limits->late_fails && !request->late_provisional));
 }
 
-/* Why the state process gave no number, if more is known than the status says. Else NULL. */
-static const char *count_fault(const struct call *call,
-                               const struct msg_response *response)
+/* Returns why the state process gave no number for a count, or NULL if nothing is known
+ * beyond the status. */
+static const char *count_error_detail(const struct call *call,
+                                      const struct msg_response *response)
 {
     if (response->closed)
         return "the vote is closed";
@@ -473,18 +485,20 @@ static const char *count_fault(const struct call *call,
     return NULL;
 }
 
-/* The state process's answer, or that there is none. fault: NULL if the status tells the reason. */
-static void numbered(struct call *call, enum status status, int64_t number, int64_t total,
-                     const char *fault, int64_t unix_s, struct call_todo *todo)
+/* Completes a count or get step with the state process's result, or with a timeout.
+ * `detail` is the error message, or NULL to derive one from the status. */
+static void finish_count_step(struct call *call, enum status status, int64_t number,
+                              int64_t total, const char *detail, int64_t unix_s,
+                              struct call_todo *todo)
 {
     call->status = status;
     call->has_number = status_has_number(status) || call->at_max;
     call->number = number;
     call->total = total;
-    if (fault != NULL)
-        why_set(call, "%s", fault);
+    if (detail != NULL)
+        why_set(call, "%s", detail);
     else
-        blame_status(call, status);
+        record_status_error(call, status);
     if (status_has_number(status))
         call->step++;
     else
@@ -495,22 +509,23 @@ static void numbered(struct call *call, enum status status, int64_t number, int6
 void call_answered(struct call *call, const struct msg_response *response, int64_t unix_s,
                    struct call_todo *todo)
 {
-    const bool counted = call->out.request.verb == VERB_COUNT;
+    const bool is_count = call->out.request.verb == VERB_COUNT;
 
     *todo = (struct call_todo){.what = CALL_READ};
     if (call->state != ASKING)
         return;
-    if (script_step_says(&steps_of(call)->step[call->step])) {
+    if (script_step_says(&current_steps(call)->step[call->step])) {
         (call->said->verb->for_calls ? limit_step_answered : notes_answered)(call,
                                                                              response);
         advance(call, unix_s, todo);
         return;
     }
-    call->counted_before = counted && response->repeat;
-    call->at_max = counted && response->status == STATUS_DENIED && !response->closed &&
+    call->counted_before = is_count && response->repeat;
+    call->at_max = is_count && response->status == STATUS_DENIED && !response->closed &&
                    call->out.request.max > 0;
-    numbered(call, response->status, counted ? response->number : response->total,
-             response->total, counted ? count_fault(call, response) : NULL, unix_s, todo);
+    finish_count_step(call, response->status,
+                      is_count ? response->number : response->total, response->total,
+                      is_count ? count_error_detail(call, response) : NULL, unix_s, todo);
 }
 
 void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo *todo)
@@ -523,7 +538,8 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
         call->step++;
         advance(call, unix_s, todo);
     } else {
-        /* What nobody answered may have been written. */
+        /* A write that timed out may still have been committed, so its status is
+         * UNKNOWN. */
         const struct msg_response none = {.status = verb_writes(call->out.request.verb)
                                                         ? STATUS_UNKNOWN
                                                         : STATUS_UNAVAILABLE};
@@ -534,8 +550,8 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
 
 void call_eof(struct call *call, struct call_todo *todo)
 {
-    bool silent = call->state == GREETING && call->pending_len == 0;
+    bool sent_nothing = call->state == GREETING && call->pending_len == 0;
 
     assert(call->state != OVER);
-    close_call(call, silent ? CALL_END_EMPTY : CALL_END_GONE, todo);
+    close_call(call, sent_nothing ? CALL_END_EMPTY : CALL_END_GONE, todo);
 }

@@ -6,18 +6,18 @@
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
 
-static bool is_within(int64_t number, int64_t most)
+static bool is_within(int64_t number, int64_t max)
 {
-    return number >= -most && number <= most;
+    return number >= -max && number <= max;
 }
 
-static enum err not_sayable(struct call *call, const char *text, size_t len,
-                            const char *expected)
+static enum err fail_unsayable(struct call *call, const char *text, size_t len,
+                               const char *expected)
 {
-    const struct agi_text cited = {text, len};
+    const struct agi_text quoted = {text, len};
 
     if (why_is_wanted(call))
-        why_set(call, "'%.*s' cannot be said: expected %s", CITED(&cited), expected);
+        why_set(call, "'%.*s' cannot be said: expected %s", CITED(&quoted), expected);
     return ERR_MALFORMED;
 }
 
@@ -25,48 +25,49 @@ static enum err build_say(struct call *call, const struct script_step *step,
                           int64_t unix_s, struct agi_command *c)
 {
     char text[AGI_COMMAND_OLD_MAX];
-    bool gap = false;
+    bool has_empty = false;
     int64_t number;
     size_t len;
 
-    if (!text_expand(call, &step->text, unix_s, text, sizeof text, &len, &gap)) {
-        agi_puts(c, "SAY "); /* For the reason. */
+    if (!text_expand(call, &step->text, unix_s, text, sizeof text, &len, &has_empty)) {
+        agi_puts(c, "SAY "); /* Gives the error message something to quote. */
         return ERR_TOO_LONG;
     }
     if (step->verb == SCRIPT_SAY_NUMBER) {
         if (!agi_number(text, len, &number))
-            return not_sayable(call, text, len, "a whole number");
+            return fail_unsayable(call, text, len, "a whole number");
         call->saying_billions =
             !is_within(number, AGI_SAY_EVERYWHERE) && is_within(number, call->say_most);
         agi_say_number(c, number, step->gender, call->say_most);
         return agi_command_end(c);
     }
     if (!agi_digits_sayable(text, len))
-        return not_sayable(call, text, len, "digits, also * and # behind the first");
+        return fail_unsayable(call, text, len, "digits, also * and # behind the first");
     agi_puts(c, "SAY DIGITS ");
     agi_put(c, text, len);
     agi_puts(c, " \"\"");
     return agi_command_end(c);
 }
 
-/* How many bytes of the text fit into this room once they are escaped. */
-static size_t escaped_fit(const struct agi_text *text, size_t room)
+/* Returns how many bytes of the text fit into `capacity` bytes once escaped. */
+static size_t escaped_fit(const struct agi_text *text, size_t capacity)
 {
     size_t len = 0;
 
     for (; len < text->len; len++) {
         size_t size = text->at[len] == '"' || text->at[len] == '\\' ? 2 : 1;
-        if (size > room)
+        if (size > capacity)
             return text_cut(text->at, text->len, len);
-        room -= size;
+        capacity -= size;
     }
     return len;
 }
 
-/* Cut a text for the console, so that the rest of its command fits behind it. The first piece is the next one. */
-static void cut_verbose(const struct call *call, const struct agi_command *c,
-                        const struct script_piece *piece, size_t count,
-                        struct agi_text *text)
+/* Truncates a variable's value in a VERBOSE command so that the literal text of the
+ * `count` remaining pieces, starting at `piece`, still fits. */
+static void truncate_verbose(const struct call *call, const struct agi_command *c,
+                             const struct script_piece *piece, size_t count,
+                             struct agi_text *text)
 {
     size_t used = c->len;
 
@@ -90,10 +91,10 @@ static enum err build_command(struct call *call, const struct script_step *step,
             continue;
         }
         if (step->verb == SCRIPT_VERBOSE)
-            cut_verbose(call, c, piece + 1, step->command.count - i - 1, &t);
+            truncate_verbose(call, c, piece + 1, step->command.count - i - 1, &t);
         agi_put_escaped(c, t.at, t.len);
     }
-    return c->err; /* The newline is in the last piece. */
+    return c->err; /* The step's last piece already ends in the newline. */
 }
 
 void command_free(struct call *call)
@@ -102,16 +103,17 @@ void command_free(struct call *call)
     call->long_line = NULL;
 }
 
-/* Most commands hold no variable, and are sent from where the script has them; of the
- * others nearly all fit into the call itself. */
+/* Avoids allocation where it can: most commands contain no variable and are sent straight
+ * from the compiled script, and nearly all others fit in call->out.line. */
 enum err command_build(struct call *call, const struct script_step *step, int64_t unix_s,
-                       struct agi_text *out)
+                       struct agi_text *line)
 {
     struct agi_command c = agi_command_of(call->out.line, sizeof call->out.line);
     enum err err;
 
     if (step->command.count == 1) {
-        *out = (struct agi_text){step->command.piece[0].text, step->command.piece[0].len};
+        *line =
+            (struct agi_text){step->command.piece[0].text, step->command.piece[0].len};
         return ERR_OK;
     }
     err = build_command(call, step, unix_s, &c);
@@ -122,7 +124,7 @@ enum err command_build(struct call *call, const struct script_step *step, int64_
         c = agi_command_of(call->long_line, call->command_max);
         err = build_command(call, step, unix_s, &c);
     }
-    *out = (struct agi_text){c.buf, c.len};
+    *line = (struct agi_text){c.buf, c.len};
     return err;
 }
 
@@ -134,8 +136,9 @@ bool command_begin(struct call *call, struct agi_command *c)
     return call->long_line != NULL;
 }
 
-/* A call may wait for hours with its last command, so the command is copied into memory of its own size. realloc() would leave a gap
- * behind each one, just too small for the next. */
+/* A call may hold its last command for hours, so copy the command to an allocation of its
+ * exact size. Shrinking with realloc() would fragment the heap: each hole would be
+ * slightly too small for the next command's buffer. */
 bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
 {
     char *smaller;

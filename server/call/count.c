@@ -8,82 +8,86 @@
 #include "server/call/interpolate.h"
 #include "server/call/voter.h"
 
-/* A variable that is empty makes no name: "vote-" is not what "vote-${digit}" was meant
- * to count. */
+/* A name that contains an empty variable is rejected: "vote-${digit}" was not meant to
+ * count "vote-". */
 bool question_name(struct call *call, const char *what, const struct script_text *text,
                    int64_t unix_s, char name[NAME_MAX_BYTES], uint8_t *len)
 {
-    struct agi_text cited = {name, 0};
-    bool gap = false;
-    bool fits = text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &cited.len, &gap) &&
-                text_put_time(call, unix_s, name, NAME_MAX_BYTES, &cited.len);
+    struct agi_text quoted = {name, 0};
+    bool has_empty = false;
+    bool fits =
+        text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len, &has_empty) &&
+        text_put_time(call, unix_s, name, NAME_MAX_BYTES, &quoted.len);
 
-    if (fits && !gap && name_valid(name, cited.len)) {
-        *len = (uint8_t)cited.len;
+    if (fits && !has_empty && name_valid(name, quoted.len)) {
+        *len = (uint8_t)quoted.len;
         return true;
     }
-    if (gap && cited.len == 0)
+    if (has_empty && quoted.len == 0)
         why_set(call, "no %s is named", what);
     else if (!fits)
         why_set(call, "the %s's name '%.*s...' has more than %d bytes", what,
-                CITED(&cited), NAME_MAX_BYTES);
-    else if (gap)
+                CITED(&quoted), NAME_MAX_BYTES);
+    else if (has_empty)
         why_set(call, "the %s's name is '%.*s': a variable in it is empty", what,
-                CITED(&cited));
+                CITED(&quoted));
     else
         why_set(call, "'%.*s' is no %s's name: expected letters, digits and ._-",
-                CITED(&cited), what);
+                CITED(&quoted), what);
     return false;
 }
 
-/* Put an option together, and read it. What comes out empty was not given. */
+/* Expands an option and parses it into *request. An option that expands to nothing is
+ * treated as absent. */
 static bool expand_option(struct call *call, const struct script_step *step,
                           enum verb_option option, int64_t unix_s,
                           struct msg_request *request)
 {
-    char word[32]; /* Nothing longer makes sense. */
+    char value[32]; /* No valid value is longer. */
     size_t len;
     const char *expected;
-    bool gap = false, fits = text_expand(call, &step->option[option], unix_s, word,
-                                         sizeof word, &len, &gap);
+    bool has_empty = false, fits = text_expand(call, &step->option[option], unix_s, value,
+                                               sizeof value, &len, &has_empty);
 
     if (len == 0)
         return true;
-    expected = fits ? verb_read_option(option, word, len, request)
+    expected = fits ? verb_read_option(option, value, len, request)
                     : verb_options[option].expected;
     if (expected == NULL)
         return true;
-    why_refuse(call, option, word, len, expected);
+    why_refuse(call, option, value, len, expected);
     return false;
 }
 
-/* Whatever the caller is called, the call counts. */
+/* Expands tag=. This cannot fail: an unusual caller name must not prevent the count. */
 static void expand_tag(const struct call *call, const struct script_text *text,
                        int64_t unix_s, struct msg_request *request)
 {
-    char tag[TAG_MAX_BYTES + 1]; /* One more shows what has to be cut. */
-    bool gap = false;
+    /* The extra byte lets tag_write() detect that it has to truncate. */
+    char tag[TAG_MAX_BYTES + 1];
+    bool has_empty = false;
     size_t len;
 
-    text_expand(call, text, unix_s, tag, sizeof tag, &len, &gap);
+    text_expand(call, text, unix_s, tag, sizeof tag, &len, &has_empty);
     request->tag_len = tag_write(tag, len, request->tag);
 }
 
-/* Whose quota it is. A caller without a number must not share one with all others of his kind. */
+/* Expands of=, the key that selects whose quota is used. Anonymous callers are rejected,
+ * because they would all share one quota. */
 static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
                       struct msg_request *request)
 {
-    char word[OF_MAX_BYTES + 1]; /* One more shows that it is too long. */
-    struct voter_text given = {.at = word,
+    char value[OF_MAX_BYTES + 1]; /* The extra byte detects a key that is too long. */
+    struct voter_text given = {.at = value,
                                .country = call->limits->country,
                                .from = text_is_callers(call, of) ? VOTER_FROM_CALLER
                                                                  : VOTER_GIVEN};
     const char *expected = "there is no memory left for it";
-    bool gap = false;
+    bool has_empty = false;
 
     if (!text_is_given(call, of))
         return true;
-    text_expand(call, of, unix_s, word, sizeof word, &given.len, &gap);
+    text_expand(call, of, unix_s, value, sizeof value, &given.len, &has_empty);
     if (call->key == NULL)
         call->key = malloc(OF_MAX_BYTES);
     if (call->key != NULL)
@@ -92,12 +96,12 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     if (expected == NULL && request->of.len == 0)
         expected = "a caller without a number has no quota";
     if (expected != NULL)
-        why_refuse(call, OPTION_OF, word, given.len, expected);
+        why_refuse(call, OPTION_OF, value, given.len, expected);
     return expected == NULL;
 }
 
-static bool fits_quota(struct call *call, const struct script_step *step,
-                       const struct msg_request *request)
+static bool check_quota_options(struct call *call, const struct script_step *step,
+                                const struct msg_request *request)
 {
     for (enum verb_option o = 0;
          o < VERB_OPTIONS && (request->of.len > 0 || request->for_ms > 0); o++) {
@@ -112,7 +116,8 @@ static bool fits_quota(struct call *call, const struct script_step *step,
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
                     struct msg_request *request)
 {
-    const unsigned most = call->limits->answer_ms / 4 * 3; /* of what a count may take */
+    /* upper bound for wait=: three quarters of answer-time */
+    const unsigned max_wait_ms = call->limits->answer_ms / 4 * 3;
 
     *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
     if (!question_name(call, "counter", &step->text, unix_s, request->name,
@@ -124,10 +129,11 @@ bool question_count(struct call *call, const struct script_step *step, int64_t u
         !expand_option(call, step, OPTION_LATE, unix_s, request) ||
         !expand_option(call, step, OPTION_FOR, unix_s, request) ||
         !expand_of(call, &step->option[OPTION_OF], unix_s, request) ||
-        !fits_quota(call, step, request) || !call_name_voter(call, step, unix_s, request))
+        !check_quota_options(call, step, request) ||
+        !call_name_voter(call, step, unix_s, request))
         return false;
-    if (request->wait_ms > most)
-        request->wait_ms = most;
+    if (request->wait_ms > max_wait_ms)
+        request->wait_ms = max_wait_ms;
     expand_tag(call, &step->option[OPTION_TAG], unix_s, request);
     return true;
 }

@@ -1,16 +1,19 @@
-/* server/call/count.h: what a count or get step asks the state process. */
+/* server/call/count.h: Builds the request that a count or get step sends to the state
+ * process. */
 #ifndef SERVER_CALL_COUNT_H
 #define SERVER_CALL_COUNT_H
 #include "server/call/state.h"
 
-/* Fill in the request, except for an id that the script does not give. Returns false if the step makes no sense: then
- * ${error} says why. */
+/* These two fill in *request. If the script gives no id, it stays zero for the worker to
+ * generate. They return false, with ${error} set, if the step's arguments are invalid. */
 bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
                     struct msg_request *request);
 bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
                   struct msg_request *request);
 
-/* Put a counter's or a note's name together; `what` is "counter" or "note". False: as above. */
+/* Expands and validates the name of a counter, note or limit. `what` is the noun for
+ * error messages, such as "counter". Returns false, with ${error} set, if the name is
+ * invalid. */
 bool question_name(struct call *call, const char *what, const struct script_text *text,
                    int64_t unix_s, char name[NAME_MAX_BYTES], uint8_t *len);
 

@@ -8,30 +8,37 @@
 #include "server/call/command.h"
 #include "server/call/error.h"
 
-/* If Tally dies during GOSUB, Asterisk goes on from where AGI() stood, and would dial a second time. So the call is first *parked* at a
- * priority that no dialplan has. ${PRIORITY} is then 1 less, because Asterisk adds 1 before the next line. */
-enum { PARKED = 2000000000, ARGS_MAX = 100 };
+/* If Tally dies during GOSUB, Asterisk resumes the dialplan after AGI(), and would dial a
+ * second time. To prevent that, the call is first moved to SENTINEL_PRIORITY, which no
+ * dialplan has. ${PRIORITY} then reads 1 less, because Asterisk adds 1 before it runs the
+ * next line. */
+enum { SENTINEL_PRIORITY = 2000000000, ARGS_MAX = 100 };
 
-/* Each stage is one command. */
+/* The stages of the dialplan step. Each one up to HANG_UP sends one AGI command. */
 enum stage {
-    MARK,  /* write the id of the places into the channel variable */
-    WHERE, /* read context, extension and priority */
-    ARGS, /* read the arguments of the subroutine that the call is in: GOSUB would hide them */
-    PARK,
-    RUN, /* GOSUB */
-    /* The dialplan's Return() has ended GOSUB, but was meant for the dialplan's own subroutine. */
-    RESULT, /* read what it returns */
-    RETURN, /* do it once more; then comes WHERE */
-    WHOSE, /* that has ended a subroutine that Asterisk runs for somebody: read for whom */
-    LEAVE, /* for an application such as Dial(): make it end that subroutine */
-    /* The places cannot be kept, and the call goes on without them. */
-    UNPARK,
-    CONFESS,
-    EXPLAIN,
-    UNMARK,
+    SET_LEASE_ID,  /* store the call's lease id in the channel variable */
+    READ_LOCATION, /* read the context, extension and priority */
+    /* read the current subroutine's arguments, to pass them on: GOSUB would hide them */
+    READ_ARGS,
+    SET_SENTINEL,
+    RUN_GOSUB, /* run the rest of the dialplan */
+    /* The next four stages handle a Return() in the dialplan that ended our GOSUB, but
+     * was meant to leave the dialplan's own subroutine. */
+    READ_RETVAL,   /* read the return value */
+    REPEAT_RETURN, /* execute Return() again, then restart at READ_LOCATION */
+    /* the repeated Return() ended a subroutine that an application or another GOSUB was
+     * running: find out which of the two */
+    READ_OWNER,
+    EXIT_SUBROUTINE, /* make the application, such as Dial(), end its subroutine */
+    /* The next four stages run if the call cannot keep its limit slots. They report the
+     * error to the dialplan, which continues without the slots. */
+    RESTORE_PRIORITY,
+    SET_STATUS,
+    SET_ERROR,
+    CLEAR_LEASE_ID,
     HANG_UP,
     DONE,
-    ENDED,
+    CALL_ENDED,
 };
 
 static void put_number(struct agi_command *c, int64_t number)
@@ -44,46 +51,47 @@ static void put_number(struct agi_command *c, int64_t number)
 
 static void put_command(const struct call *call, struct agi_command *c)
 {
-    const struct limit_step *p = call->limit;
+    const struct limit_step *limit = call->limit;
 
-    switch ((enum stage)p->stage) {
-    case MARK:
-    case UNMARK:
+    switch ((enum stage)limit->stage) {
+    case SET_LEASE_ID:
+    case CLEAR_LEASE_ID:
         agi_puts(c, "SET VARIABLE ");
         limit_step_put_variable(call, c);
         agi_puts(c, " \"");
-        if (p->stage == MARK)
-            limit_step_put_mark(p, c);
+        if (limit->stage == SET_LEASE_ID)
+            limit_step_put_mark(limit, c);
         agi_puts(c, "\"");
         break;
-    case WHERE:
-    case WHOSE:
+    case READ_LOCATION:
+    case READ_OWNER:
         agi_puts(c, "GET FULL VARIABLE \"${PRIORITY}|${ARGC}|${CONTEXT}|${EXTEN}\"");
         break;
-    case ARGS:
-        for (int64_t i = 1; i <= p->args; i++) {
+    case READ_ARGS:
+        for (int64_t i = 1; i <= limit->args; i++) {
             agi_puts(c, i == 1 ? "GET FULL VARIABLE \"${ARG" : ",${ARG");
             put_number(c, i);
-            agi_puts(c, i == p->args ? "}\"" : "}");
+            agi_puts(c, i == limit->args ? "}\"" : "}");
         }
         break;
-    case PARK:
-    case LEAVE:
-    case UNPARK:
+    case SET_SENTINEL:
+    case EXIT_SUBROUTINE:
+    case RESTORE_PRIORITY:
         agi_puts(c, "SET PRIORITY ");
-        put_number(c, p->stage == UNPARK ? p->priority + 1 : PARKED);
+        put_number(c, limit->stage == RESTORE_PRIORITY ? limit->priority + 1
+                                                       : SENTINEL_PRIORITY);
         break;
-    case RUN:
-    case RETURN:
-        agi_put(c, p->command, p->command_len);
+    case RUN_GOSUB:
+    case REPEAT_RETURN:
+        agi_put(c, limit->command, limit->command_len);
         break;
-    case RESULT:
+    case READ_RETVAL:
         agi_puts(c, "GET FULL VARIABLE \"${STACK_PEEK(1,p,1)}|${GOSUB_RETVAL}\"");
         break;
-    case CONFESS:
+    case SET_STATUS:
         agi_puts(c, "SET VARIABLE TALLY_STATUS ERROR");
         break;
-    case EXPLAIN:
+    case SET_ERROR:
         agi_puts(c, "SET VARIABLE TALLY_ERROR \"");
         agi_put_escaped(c, why_text(call), strlen(why_text(call)));
         agi_puts(c, "\"");
@@ -92,187 +100,196 @@ static void put_command(const struct call *call, struct agi_command *c)
         agi_puts(c, "HANGUP");
         break;
     case DONE:
-    case ENDED:
+    case CALL_ENDED:
         break;
     }
 }
 
-static void forget_command(struct limit_step *p)
+static void saved_command_free(struct limit_step *limit)
 {
-    free(p->command);
-    p->command = NULL;
-    p->command_len = 0;
+    free(limit->command);
+    limit->command = NULL;
+    limit->command_len = 0;
 }
 
 enum dialplan_next dialplan_next(struct call *call, struct agi_text *line)
 {
-    struct limit_step *p = call->limit;
+    struct limit_step *limit = call->limit;
     struct agi_command c;
 
-    if (p == NULL || !p->any || p->joined || p->stage == DONE)
+    if (limit == NULL || !limit->any || limit->joined || limit->stage == DONE)
         return DIALPLAN_DONE;
-    if (p->stage == ENDED || !command_begin(call, &c))
+    if (limit->stage == CALL_ENDED || !command_begin(call, &c))
         return DIALPLAN_OVER;
     put_command(call, &c);
-    if (p->stage == RUN || p->stage == RETURN)
-        forget_command(p);
+    if (limit->stage == RUN_GOSUB || limit->stage == REPEAT_RETURN)
+        saved_command_free(limit);
     if (!command_finish(call, &c, line))
         return DIALPLAN_OVER;
-    return p->stage == RUN ? DIALPLAN_RUN : DIALPLAN_TELL;
+    return limit->stage == RUN_GOSUB ? DIALPLAN_RUN : DIALPLAN_TELL;
 }
 
-/* ---- responses ---- */
+/* ---- AGI responses ---- */
 
-static enum stage give_up(struct call *call, enum stage next, const char *why)
+static enum stage abandon_leases(struct call *call, enum stage next, const char *reason)
 {
-    why_set(call, "the call goes on without its places: %s", why);
+    why_set(call, "the call goes on without its places: %s", reason);
     call->unlogged = true;
     return next;
 }
 
-/* Begin a command for a later stage, or go on with it. Without memory it has no room. */
-static struct agi_command later_begin(const struct call *call)
+/* Returns a new buffer for the command that a later stage will send, holding what has
+ * been saved of it so far. If out of memory, the buffer's capacity is 0, which
+ * saved_command_end() reports. */
+static struct agi_command saved_command_begin(const struct call *call)
 {
-    const struct limit_step *p = call->limit;
-    char *room = malloc(call->command_max);
-    struct agi_command c =
-        agi_command_of(room, room != NULL ? call->command_max - 1U : 0);
+    const struct limit_step *limit = call->limit;
+    char *buf = malloc(call->command_max);
+    struct agi_command c = agi_command_of(buf, buf != NULL ? call->command_max - 1U : 0);
 
-    if (p->command != NULL)
-        agi_put(&c, p->command, p->command_len);
+    if (limit->command != NULL)
+        agi_put(&c, limit->command, limit->command_len);
     return c;
 }
 
-/* Keep it in as many bytes as it has. False without memory, or if Asterisk would not take it. */
-static bool later_end(struct limit_step *p, const struct agi_command *c)
+/* Saves the command in an allocation of its exact size, and frees c's buffer. Returns
+ * false if out of memory, or if the command is too long or malformed. */
+static bool saved_command_end(struct limit_step *limit, const struct agi_command *c)
 {
-    forget_command(p);
-    p->command = c->err == ERR_OK ? malloc(c->len) : NULL;
-    if (p->command != NULL) {
-        memcpy(p->command, c->buf, c->len);
-        p->command_len = c->len;
+    saved_command_free(limit);
+    limit->command = c->err == ERR_OK ? malloc(c->len) : NULL;
+    if (limit->command != NULL) {
+        memcpy(limit->command, c->buf, c->len);
+        limit->command_len = c->len;
     }
     free(c->buf);
-    return p->command != NULL;
+    return limit->command != NULL;
 }
 
-static enum stage heard_where(struct call *call, const struct agi_response *r)
+static enum stage on_location(struct call *call, const struct agi_response *r)
 {
     enum { PRIORITY, ARGC, CONTEXT, EXTEN, FIELDS };
-    struct limit_step *p = call->limit;
+    struct limit_step *limit = call->limit;
     struct agi_text field[FIELDS];
     struct agi_command c;
 
     agi_split(&r->value, field, FIELDS);
-    if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &p->priority) ||
-        p->priority < 0 || p->priority >= PARKED)
-        return give_up(call, CONFESS, "Asterisk does not say where it stands");
+    if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &limit->priority) ||
+        limit->priority < 0 || limit->priority >= SENTINEL_PRIORITY)
+        return abandon_leases(call, SET_STATUS, "Asterisk does not say where it stands");
     if (limit_step_misleads_gosub(&field[CONTEXT]) ||
         limit_step_misleads_gosub(&field[EXTEN]))
-        return give_up(call, CONFESS, "its extension has a comma or a bracket");
-    if (!agi_number(field[ARGC].at, field[ARGC].len, &p->args) || p->args < 0)
-        p->args = 0;
-    c = later_begin(call);
+        return abandon_leases(call, SET_STATUS, "its extension has a comma or a bracket");
+    if (!agi_number(field[ARGC].at, field[ARGC].len, &limit->args) || limit->args < 0)
+        limit->args = 0;
+    c = saved_command_begin(call);
     agi_puts(&c, "GOSUB ");
     agi_put_word(&c, field[CONTEXT].at, field[CONTEXT].len);
     agi_puts(&c, " ");
     agi_put_word(&c, field[EXTEN].at, field[EXTEN].len);
     agi_puts(&c, " ");
-    put_number(&c, p->priority + 1);
-    if (!later_end(p, &c) || p->args > ARGS_MAX)
-        return give_up(
-            call, CONFESS,
+    put_number(&c, limit->priority + 1);
+    if (!saved_command_end(limit, &c) || limit->args > ARGS_MAX)
+        return abandon_leases(
+            call, SET_STATUS,
             "its subroutine has more than 100 arguments, or its extension is too long");
-    return p->args > 0 ? ARGS : PARK;
+    return limit->args > 0 ? READ_ARGS : SET_SENTINEL;
 }
 
-/* Add a quoted word to the command for a later stage. */
-static bool add_word(struct call *call, const char *before, const struct agi_text *word)
+/* Appends `before` and a quoted word to the saved command. */
+static bool saved_command_add_word(struct call *call, const char *before,
+                                   const struct agi_text *word)
 {
-    struct agi_command c = later_begin(call);
+    struct agi_command c = saved_command_begin(call);
 
     agi_puts(&c, before);
     agi_puts(&c, " \"");
     agi_put_escaped(&c, word->at, word->len);
     agi_puts(&c, "\"");
-    return later_end(call->limit, &c);
+    return saved_command_end(call->limit, &c);
 }
 
-static enum stage heard_run(struct call *call, const struct agi_response *r)
+static enum stage on_gosub_end(struct call *call, const struct agi_response *r)
 {
     if (r->code != 200)
-        return give_up(call, UNPARK, "Asterisk does not know GOSUB: load app_stack.so");
-    if (r->result < 0) /* No line stands behind AGI(). */
-        return UNPARK;
-    /* "(abnormal exit)": the caller has gone, or the dialplan has ended. */
-    return r->value.len > 0 ? HANG_UP : RESULT;
+        return abandon_leases(call, RESTORE_PRIORITY,
+                              "Asterisk does not know GOSUB: load app_stack.so");
+    if (r->result < 0) /* The dialplan has no line after AGI(). */
+        return RESTORE_PRIORITY;
+    /* The response has a value, "(abnormal exit)", if the caller hung up or the dialplan
+     * ended. */
+    return r->value.len > 0 ? HANG_UP : READ_RETVAL;
 }
 
-static enum stage heard_result(struct call *call, const struct agi_response *r)
+static enum stage on_retval(struct call *call, const struct agi_response *r)
 {
     enum { FRAME, VALUE, FIELDS };
     struct agi_text field[FIELDS];
 
     agi_split(&r->value, field, FIELDS);
-    /* Asterisk hangs up at a Return() without Gosub(), too. */
+    /* A Return() without a Gosub() hangs up, as it would in Asterisk itself. */
     if (field[FRAME].len == 0)
         return HANG_UP;
-    if (add_word(call, "EXEC Return", &field[VALUE]))
-        return RETURN;
+    if (saved_command_add_word(call, "EXEC Return", &field[VALUE]))
+        return REPEAT_RETURN;
     why_set(call, "a subroutine returns more than a command of Asterisk's can carry");
     call->unlogged = true;
     return HANG_UP;
 }
 
-/* If it was the GOSUB of another node's connection, the dialplan's own subroutine is still to be left. That connection waits on. */
-static enum stage heard_whose(struct call *call, const struct agi_response *r)
+/* The sentinel priority shows that our Return() ended the GOSUB of a connection to
+ * another Tally node, which stays open. The dialplan's own subroutine has then still to
+ * be left, so return once more. */
+static enum stage on_owner(struct call *call, const struct agi_response *r)
 {
     struct agi_text field[2];
     int64_t priority;
 
     agi_split(&r->value, field, 2);
-    if (agi_number(field[0].at, field[0].len, &priority) && priority >= PARKED - 1)
-        return RESULT;
-    return give_up(call, LEAVE, "limit stands in a subroutine that an application runs");
+    if (agi_number(field[0].at, field[0].len, &priority) &&
+        priority >= SENTINEL_PRIORITY - 1)
+        return READ_RETVAL;
+    return abandon_leases(call, EXIT_SUBROUTINE,
+                          "limit stands in a subroutine that an application runs");
 }
 
 static enum stage next_stage(struct call *call, const struct agi_response *r)
 {
     switch ((enum stage)call->limit->stage) {
-    case MARK:
-        return WHERE;
-    case WHERE:
-        return heard_where(call, r);
-    case ARGS:
-        return add_word(call, "", &r->value)
-                   ? PARK
-                   : give_up(call, CONFESS,
-                             "the arguments of its subroutine are too long");
-    case PARK:
-        return RUN;
-    case RUN:
-        return heard_run(call, r);
-    case RESULT:
-        return heard_result(call, r);
-    case RETURN:
-        return r->result < 0 ? WHOSE : WHERE;
-    case WHOSE:
-        return heard_whose(call, r);
-    case LEAVE:
-    case UNPARK:
-        return CONFESS;
-    case CONFESS:
-        return EXPLAIN;
-    case EXPLAIN:
-        return UNMARK;
-    case UNMARK:
+    case SET_LEASE_ID:
+        return READ_LOCATION;
+    case READ_LOCATION:
+        return on_location(call, r);
+    case READ_ARGS:
+        return saved_command_add_word(call, "", &r->value)
+                   ? SET_SENTINEL
+                   : abandon_leases(call, SET_STATUS,
+                                    "the arguments of its subroutine are too long");
+    case SET_SENTINEL:
+        return RUN_GOSUB;
+    case RUN_GOSUB:
+        return on_gosub_end(call, r);
+    case READ_RETVAL:
+        return on_retval(call, r);
+    case REPEAT_RETURN:
+        return r->result < 0 ? READ_OWNER : READ_LOCATION;
+    case READ_OWNER:
+        return on_owner(call, r);
+    case EXIT_SUBROUTINE:
+    case RESTORE_PRIORITY:
+        return SET_STATUS;
+    case SET_STATUS:
+        return SET_ERROR;
+    case SET_ERROR:
+        return CLEAR_LEASE_ID;
+    case CLEAR_LEASE_ID:
     case DONE:
         return DONE;
     case HANG_UP:
-    case ENDED:
+    case CALL_ENDED:
         break;
     }
-    return ENDED;
+    return CALL_ENDED;
 }
 
 void dialplan_heard(struct call *call, const struct agi_response *r)

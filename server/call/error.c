@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* The text may hold what a stranger sent, and goes to a console and into a channel variable. So control bytes are replaced,
- * and so is `"`, which would end a text in the dialplan's $["${TALLY_ERROR}" = ""]. */
+/* The message may contain untrusted input, and goes to a console and into a channel
+ * variable. So control characters are replaced, and so is `"`, which would end the string
+ * in a dialplan expression such as $["${TALLY_ERROR}" = ""]. */
 void why_set(struct call *call, const char *format, ...)
 {
     va_list args;

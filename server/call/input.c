@@ -3,7 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { PENDING_MIN = 1024 }; /* bytes of the first buffer for what is not complete yet */
+/* initial size of the buffer for incomplete input, in bytes */
+enum { PENDING_MIN = 1024 };
 
 size_t input_take_lines(struct call *call, const char *bytes, size_t len,
                         struct lines *lines)

@@ -12,7 +12,7 @@
 #include "common/request/voter.h"
 #include "server/call/error.h"
 
-static char *slot_bytes(const struct call *call)
+static char *variable_values(const struct call *call)
 {
     return (char *)(call->slots + call->script->slots);
 }
@@ -21,20 +21,21 @@ enum err text_blame_argument(struct call *call, const char *name,
                              const struct agi_text *value, enum err err)
 {
     const struct sent sent = sent_find(name, value);
-    char why[SENT_WHY_SIZE];
+    char message[SENT_WHY_SIZE];
 
     if (err == ERR_EXISTS) {
         why_set(call, "an argument NAME=... is there twice");
         return ERR_MALFORMED;
     }
-    sent_explain(&sent, name, value, why);
-    why_set(call, "%s", why);
+    sent_explain(&sent, name, value, message);
+    why_set(call, "%s", message);
     return ERR_MALFORMED;
 }
 
-/* What a slot holds when the script starts. env is NULL for a script that comes later. ERR_MALFORMED: see interpolate.h. */
-static enum err slot_text(struct call *call, const struct script_slot *slot,
-                          const struct agi_env *env, struct agi_text *out)
+/* Looks up a variable's initial value, which is empty if env is NULL. Returns
+ * ERR_MALFORMED, with ${error} set, for an invalid NAME=VALUE argument. */
+static enum err initial_value(struct call *call, const struct script_slot *slot,
+                              const struct agi_env *env, struct agi_text *out)
 {
     enum err err = ERR_OK;
 
@@ -50,8 +51,9 @@ static enum err slot_text(struct call *call, const struct script_slot *slot,
     return err == ERR_OK ? ERR_OK : text_blame_argument(call, slot->name, out, err);
 }
 
-/* A value is empty because the caller has no number, or because the dialplan has a mistake. */
-static bool lacks_number(const struct agi_env *env)
+/* Returns true if the caller has no number or withholds it. An empty argument is then put
+ * down to the caller, rather than to an error in the dialplan. */
+static bool caller_is_anonymous(const struct agi_env *env)
 {
     const struct agi_text *number = &env->value[AGI_CALLERID];
     const struct voter_text text = {
@@ -61,19 +63,19 @@ static bool lacks_number(const struct agi_env *env)
     return voter_read(VOTER_ONCE, "", 0, &text, &names) == VOTER_NOBODY;
 }
 
-static bool is_callers(const struct script_slot *slot, const struct agi_env *env,
-                       const struct agi_text *text)
+static bool is_from_caller(const struct script_slot *slot, const struct agi_env *env,
+                           const struct agi_text *text)
 {
     if (slot->kind == SCRIPT_SLOT_ENV || slot->kind == SCRIPT_SLOT_INTO ||
         slot->kind == SCRIPT_SLOT_NOTE)
         return true;
     if (env == NULL || text->at == NULL)
         return false;
-    return text->len > 0 ? argument_is_callers(env, text) : lacks_number(env);
+    return text->len > 0 ? argument_is_callers(env, text) : caller_is_anonymous(env);
 }
 
-static bool is_number(const struct script_slot *slot, const struct agi_env *env,
-                      const struct agi_text *text)
+static bool is_caller_number(const struct script_slot *slot, const struct agi_env *env,
+                             const struct agi_text *text)
 {
     const struct agi_text *number = env != NULL ? &env->value[AGI_CALLERID] : NULL;
 
@@ -88,10 +90,10 @@ enum err text_keep_variables(struct call *call, const struct agi_env *env)
     struct agi_text text[SCRIPT_SLOTS_MAX];
     const struct script *script = call->script;
     size_t bytes = 0;
-    uint32_t at = 0;
+    uint32_t offset = 0;
 
     for (size_t i = 0; i < script->slots; i++) {
-        enum err err = slot_text(call, &script->slot[i], env, &text[i]);
+        enum err err = initial_value(call, &script->slot[i], env, &text[i]);
 
         if (err != ERR_OK)
             return err;
@@ -106,14 +108,14 @@ enum err text_keep_variables(struct call *call, const struct agi_env *env)
         return ERR_MEMORY;
     for (size_t i = 0; i < script->slots; i++) {
         call->slots[i] = (struct slot){
-            .at = at,
+            .at = offset,
             .len = (uint32_t)text[i].len,
             .given = script->slot[i].kind != SCRIPT_SLOT_OPTION || text[i].at != NULL,
-            .callers = is_callers(&script->slot[i], env, &text[i]),
-            .number = is_number(&script->slot[i], env, &text[i])};
+            .callers = is_from_caller(&script->slot[i], env, &text[i]),
+            .number = is_caller_number(&script->slot[i], env, &text[i])};
         if (text[i].at != NULL)
-            memcpy(slot_bytes(call) + at, text[i].at, text[i].len);
-        at += (uint32_t)text[i].len + script->slot[i].max;
+            memcpy(variable_values(call) + offset, text[i].at, text[i].len);
+        offset += (uint32_t)text[i].len + script->slot[i].max;
     }
     return ERR_OK;
 }
@@ -123,11 +125,11 @@ void text_set_variable(struct call *call, uint16_t slot, const struct agi_text *
     assert(value->len <= call->script->slot[slot].max);
     call->slots[slot].len = (uint32_t)value->len;
     if (value->len > 0)
-        memcpy(slot_bytes(call) + call->slots[slot].at, value->at, value->len);
+        memcpy(variable_values(call) + call->slots[slot].at, value->at, value->len);
 }
 
-static size_t local_time(const struct call_limits *limits, char code, int64_t unix_s,
-                         char scratch[SCRATCH_SIZE])
+static size_t format_time_code(const struct call_limits *limits, char code,
+                               int64_t unix_s, char scratch[SCRATCH_SIZE])
 {
     time_t seconds = (time_t)unix_s;
     struct tm local;
@@ -154,21 +156,22 @@ bool text_put_time(const struct call *call, int64_t unix_s, char *buf, size_t si
                    size_t *len)
 {
     char out[SCRATCH_SIZE];
-    size_t put = 0;
+    size_t out_len = 0;
 
     assert(size <= sizeof out);
     for (size_t i = 0; i < *len; i++) {
         char scratch[SCRATCH_SIZE] = {buf[i]};
-        bool time = buf[i] == '%' && i + 1 < *len && script_time_code(buf[i + 1]);
-        size_t bytes = time ? local_time(call->limits, buf[++i], unix_s, scratch) : 1;
+        bool is_time_code = buf[i] == '%' && i + 1 < *len && script_time_code(buf[i + 1]);
+        size_t bytes =
+            is_time_code ? format_time_code(call->limits, buf[++i], unix_s, scratch) : 1;
 
-        if (bytes > size - put)
+        if (bytes > size - out_len)
             return false;
-        memcpy(out + put, scratch, bytes);
-        put += bytes;
+        memcpy(out + out_len, scratch, bytes);
+        out_len += bytes;
     }
-    memcpy(buf, out, put);
-    *len = put;
+    memcpy(buf, out, out_len);
+    *len = out_len;
     return true;
 }
 
@@ -180,19 +183,20 @@ static size_t number_text(const struct call *call, int64_t number,
     return (size_t)snprintf(scratch, SCRATCH_SIZE, "%" PRId64, number);
 }
 
-/* The counter of this call; empty where what it is put together from makes no name. */
+/* Returns the name of the call's counter: from the URL, or else from the script's
+ * counter= line. It is empty if a variable in it is empty or it is too long. */
 static struct agi_text counter_text(const struct call *call, int64_t unix_s,
                                     char scratch[SCRATCH_SIZE])
 {
-    bool gap = false;
+    bool has_empty = false;
     size_t len;
 
     if (call->counter_len > 0) {
         len = call->counter_len;
         memcpy(scratch, call->counter, len);
     } else if (!text_expand(call, &call->script->counter, unix_s, scratch, SCRATCH_SIZE,
-                            &len, &gap) ||
-               gap) {
+                            &len, &has_empty) ||
+               has_empty) {
         len = 0;
     }
     if (!text_put_time(call, unix_s, scratch, SCRATCH_SIZE, &len))
@@ -209,10 +213,10 @@ struct agi_text text_of_piece(const struct call *call, const struct script_piece
     case SCRIPT_TEXT:
         return (struct agi_text){piece->text, piece->len};
     case SCRIPT_TIME:
-        return (struct agi_text){scratch,
-                                 local_time(call->limits, piece->code, unix_s, scratch)};
+        return (struct agi_text){
+            scratch, format_time_code(call->limits, piece->code, unix_s, scratch)};
     case SCRIPT_SLOT:
-        return (struct agi_text){slot_bytes(call) + call->slots[piece->slot].at,
+        return (struct agi_text){variable_values(call) + call->slots[piece->slot].at,
                                  call->slots[piece->slot].len};
     case SCRIPT_COUNTER:
         return counter_text(call, unix_s, scratch);
@@ -235,14 +239,14 @@ struct agi_text text_of_piece(const struct call *call, const struct script_piece
 }
 
 bool text_expand(const struct call *call, const struct script_text *text, int64_t unix_s,
-                 char *buf, size_t size, size_t *len, bool *gap)
+                 char *buf, size_t size, size_t *len, bool *has_empty)
 {
     *len = 0;
     for (size_t i = 0; i < text->count; i++) {
         char scratch[SCRATCH_SIZE];
         struct agi_text t = text_of_piece(call, &text->piece[i], unix_s, scratch);
         size_t fits = t.len < size - *len ? t.len : size - *len;
-        *gap |= t.len == 0;
+        *has_empty |= t.len == 0;
         if (fits > 0)
             memcpy(buf + *len, t.at, fits);
         *len += fits;

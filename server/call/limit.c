@@ -7,7 +7,7 @@
 #include "server/call/command.h"
 #include "server/call/error.h"
 
-static uint8_t keep(char *to, size_t size, const struct agi_text *text)
+static uint8_t copy_truncated(char *to, size_t size, const struct agi_text *text)
 {
     const size_t len = text->len > 0 ? text_cut(text->at, text->len, size) : 0;
 
@@ -24,17 +24,19 @@ bool limit_step_misleads_gosub(const struct agi_text *name)
 
 bool limit_step_begin(struct call *call, const struct agi_env *env)
 {
-    struct limit_step *p;
+    struct limit_step *limit;
 
     if (!call->script->has_limits)
         return true;
-    p = call->limit = calloc(1, sizeof *p);
-    if (p == NULL)
+    limit = call->limit = calloc(1, sizeof *limit);
+    if (limit == NULL)
         return false;
-    p->thread_len = keep(p->thread, sizeof p->thread, &env->value[AGI_THREADID]);
-    p->channel_len = keep(p->channel, sizeof p->channel, &env->value[AGI_CHANNEL]);
-    p->misleads = limit_step_misleads_gosub(&env->value[AGI_EXTENSION]) ||
-                  limit_step_misleads_gosub(&env->value[AGI_CONTEXT]);
+    limit->thread_len =
+        copy_truncated(limit->thread, sizeof limit->thread, &env->value[AGI_THREADID]);
+    limit->channel_len =
+        copy_truncated(limit->channel, sizeof limit->channel, &env->value[AGI_CHANNEL]);
+    limit->misleads = limit_step_misleads_gosub(&env->value[AGI_EXTENSION]) ||
+                      limit_step_misleads_gosub(&env->value[AGI_CONTEXT]);
     return true;
 }
 
@@ -45,7 +47,7 @@ void limit_step_free(struct limit_step *limit)
     free(limit);
 }
 
-/* ---- the channel variable ---- */
+/* ---- the channel variable for the lease id ---- */
 
 void limit_step_put_variable(const struct call *call, struct agi_command *c)
 {
@@ -53,7 +55,8 @@ void limit_step_put_variable(const struct call *call, struct agi_command *c)
     agi_puts(c, call->limits->node_mark);
 }
 
-/* ID/THREAD. A transfer can copy the variable to another channel, which does not run in this connection's thread. */
+/* The value is "ID/THREAD". A transfer can copy the variable to another channel; that
+ * channel runs in a different Asterisk thread, so it will not join these leases. */
 void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c)
 {
     for (size_t i = 0; i < ID_BYTES; i++) {
@@ -66,17 +69,17 @@ void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c)
     agi_put_escaped(c, limit->thread, limit->thread_len);
 }
 
-static bool read_mark(const struct limit_step *p, const struct agi_text *mark,
-                      struct id *id)
+static bool parse_lease_id(const struct limit_step *limit, const struct agi_text *value,
+                           struct id *id)
 {
     static const char digits[16] = "0123456789abcdef";
     enum { HEX = 2 * ID_BYTES };
 
-    if (mark->len != HEX + 1U + p->thread_len ||
-        memcmp(mark->at + HEX + 1, p->thread, p->thread_len) != 0)
+    if (value->len != HEX + 1U + limit->thread_len ||
+        memcmp(value->at + HEX + 1, limit->thread, limit->thread_len) != 0)
         return false;
     for (size_t i = 0; i < HEX; i++) {
-        const char *digit = memchr(digits, mark->at[i], sizeof digits);
+        const char *digit = memchr(digits, value->at[i], sizeof digits);
 
         if (digit == NULL)
             return false;
@@ -85,11 +88,19 @@ static bool read_mark(const struct limit_step *p, const struct agi_text *mark,
     return !id_is_zero(id);
 }
 
-/* ---- where the call stands ---- */
+/* ---- the call's position in the dialplan ---- */
 
-enum { MARK, MACRO, DIALLED, ON_ITS_OWN, FRAME, FRAMES = 4, FIELDS = FRAME + FRAMES };
+enum {
+    LEASE_ID,
+    MACRO,
+    DIALED_PEER,
+    DIAL_OR_TRANSFER,
+    FRAME,
+    FRAMES = 4,
+    FIELDS = FRAME + FRAMES
+};
 
-static bool ask_where(struct call *call, struct agi_text *line)
+static bool build_location_query(struct call *call, struct agi_text *line)
 {
     struct agi_command c;
 
@@ -104,107 +115,113 @@ static bool ask_where(struct call *call, struct agi_text *line)
     return command_finish(call, &c, line);
 }
 
-static bool is_text(const struct agi_text *text, const char *word)
+static bool text_equals(const struct agi_text *text, const char *word)
 {
     return text->len == strlen(word) && memcmp(text->at, word, text->len) == 0;
 }
 
-/* Asterisk does not say that Dial() runs a subroutine. But the channel is one that Dial() has made, it has neither dialled nor been
- * transferred, and its outermost subroutine returns to priority 1. The second half of a Local channel runs a dialplan of its own.
+/* Returns true if the call seems to be in a subroutine run by Dial(), which Asterisk does
+ * not report directly. The signs: Dial() created the channel, the channel has neither
+ * dialled nor been transferred, and its outermost subroutine returns to priority 1 (or is
+ * too deep to see). The ";2" half of a Local channel is excluded, because it runs its own
+ * dialplan.
  * Source: apps/app_dial.c, dial_exec_full(); apps/app_stack.c, gosub_run(). */
-static bool is_dials_subroutine(const struct limit_step *p,
-                                const struct agi_text field[FIELDS])
+static bool in_dial_subroutine(const struct limit_step *limit,
+                               const struct agi_text field[FIELDS])
 {
     const bool is_local_end =
-        p->channel_len > 2 && memcmp(p->channel + p->channel_len - 2, ";2", 2) == 0;
+        limit->channel_len > 2 &&
+        memcmp(limit->channel + limit->channel_len - 2, ";2", 2) == 0;
     size_t outermost = FIELDS - 1;
 
     while (outermost > FRAME && field[outermost].len == 0)
         outermost--;
-    return field[DIALLED].len > 0 && field[ON_ITS_OWN].len == 0 && !is_local_end &&
-           (is_text(&field[outermost], "1") || outermost == FIELDS - 1);
+    return field[DIALED_PEER].len > 0 && field[DIAL_OR_TRANSFER].len == 0 &&
+           !is_local_end &&
+           (text_equals(&field[outermost], "1") || outermost == FIELDS - 1);
 }
 
 void limit_step_heard(struct call *call, const struct agi_response *r)
 {
-    struct limit_step *p = call->limit;
+    struct limit_step *limit = call->limit;
     struct agi_text field[FIELDS];
     struct id id = {{0}};
 
-    p->asked = true;
+    limit->asked = true;
     agi_split(&r->value, field, FIELDS);
-    p->joined = read_mark(p, &field[MARK], &id);
-    if (p->joined)
-        p->id = id;
-    else if (field[MACRO].len > 0 && !is_text(&field[MACRO], "0"))
-        p->unfit =
+    limit->joined = parse_lease_id(limit, &field[LEASE_ID], &id);
+    if (limit->joined)
+        limit->id = id;
+    else if (field[MACRO].len > 0 && !text_equals(&field[MACRO], "0"))
+        limit->unfit =
             "limit cannot keep a place in a Macro(): put it before that, or use Gosub()";
-    else if (is_dials_subroutine(p, field))
-        p->unfit =
+    else if (in_dial_subroutine(limit, field))
+        limit->unfit =
             "limit cannot keep a place in a subroutine that Dial() runs (options b and U): put it before Dial()";
 }
 
-/* ---- the steps ---- */
+/* ---- the limit and free steps ---- */
 
-static enum step_next refuse(struct call *call, const char *name, const char *why)
+static enum step_next fail_step(struct call *call, const char *name, const char *reason)
 {
-    why_set(call, "%s%s%s", name, name[0] != '\0' ? ": " : "", why);
+    why_set(call, "%s%s%s", name, name[0] != '\0' ? ": " : "", reason);
     call->status = STATUS_ERROR;
     call->untold = call->unlogged = true;
     step_args_end(call);
     return NEXT_FAILED;
 }
 
-/* A caller chooses his extension. He hears DENIED, because most dialplans let an ERROR through. */
+/* Fails with DENIED rather than ERROR. Callers choose the extension, and most dialplans
+ * let a call through on ERROR, so they could otherwise bypass the limit. */
 static enum step_next deny_extension(struct call *call)
 {
-    const enum step_next next = refuse(
+    const enum step_next next = fail_step(
         call, "", "limit cannot keep a place if the extension has a comma or a bracket");
 
     call->status = STATUS_DENIED;
     return next;
 }
 
-static enum step_next ask_limit(struct call *call)
+static enum step_next finish_limit_request(struct call *call)
 {
-    const struct limit_step *p = call->limit;
+    const struct limit_step *limit = call->limit;
     const struct text *value = &call->said->value;
     struct msg_request *request = &call->out.request;
     const char *expected = verb_read_slots(value->at, value->len, &request->max);
     char given[NAME_MAX_BYTES + 32];
 
-    request->text = (struct msg_text){p->channel, p->channel_len};
+    request->text = (struct msg_text){limit->channel, limit->channel_len};
     if (expected != NULL) {
         snprintf(given, sizeof given, "%.*s=%.*s", request->name_len, request->name,
                  value->len, value->at);
-        return refuse(call, given, expected);
+        return fail_step(call, given, expected);
     }
-    if (request->max <= 0 || p->joined || !call->script->runs_dialplan)
+    if (request->max <= 0 || limit->joined || !call->script->runs_dialplan)
         return NEXT_ASK;
-    if (p->unfit != NULL)
-        return refuse(call, "", p->unfit);
-    return p->misleads ? deny_extension(call) : NEXT_ASK;
+    if (limit->unfit != NULL)
+        return fail_step(call, "", limit->unfit);
+    return limit->misleads ? deny_extension(call) : NEXT_ASK;
 }
 
 enum step_next limit_step_next(struct call *call, struct agi_text *line)
 {
-    const struct limit_step *p = call->limit;
-    const struct step_args *said = call->said;
+    const struct limit_step *limit = call->limit;
+    const struct step_args *args = call->said;
 
-    if (said->next == 0)
+    if (args->next == 0)
         call->has_number = false;
-    if (said->nobodys || said->next == said->count)
+    if (args->nobodys || args->next == args->count)
         return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
-    if (!p->asked)
-        return ask_where(call, line)
+    if (!limit->asked)
+        return build_location_query(call, line)
                    ? NEXT_TELL
-                   : refuse(call, "", "there is no memory left for this step");
-    step_args_ask(said, &call->out.request);
-    call->out.request.id = p->id;
-    return said->verb->number == VERB_LIMIT ? ask_limit(call) : NEXT_ASK;
+                   : fail_step(call, "", "there is no memory left for this step");
+    step_args_ask(args, &call->out.request);
+    call->out.request.id = limit->id;
+    return args->verb->number == VERB_LIMIT ? finish_limit_request(call) : NEXT_ASK;
 }
 
-static const char *blame(enum status status)
+static const char *status_message(enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
@@ -221,12 +238,12 @@ static const char *blame(enum status status)
 void limit_step_answered(struct call *call, const struct msg_response *response)
 {
     const struct msg_request *request = &call->out.request;
-    struct limit_step *p = call->limit;
+    struct limit_step *limit = call->limit;
 
     if (request->verb == VERB_LIMIT && request->max > 0 &&
         status_has_number(response->status)) {
-        p->id = response->id;
-        p->any = true;
+        limit->id = response->id;
+        limit->any = true;
     }
     call->has_number =
         status_has_number(response->status) || response->status == STATUS_DENIED;
@@ -234,5 +251,5 @@ void limit_step_answered(struct call *call, const struct msg_response *response)
     call->total = response->total;
     call->said->next++;
     if (step_args_answered(call, response->status))
-        why_set(call, "%s", blame(response->status));
+        why_set(call, "%s", status_message(response->status));
 }

@@ -1,50 +1,57 @@
-/* server/call/limit.h: the steps `limit` and `free`. No I/O.
+/* server/call/limit.h: The `limit` and `free` steps. No I/O.
  *
- * A call's places belong to one connection, and the worker frees them when that ends. The step `dialplan` (dialplan.h) keeps the
- * connection open, and writes the id of its places into a channel variable. A later AGI() of the same call finds it there, and *joins*:
- * it asks with that id, and ends. So a call has one open connection to a node, however often it passes a limit. */
+ * A call's leases on limit slots belong to one FastAGI connection, and the worker
+ * releases them when it closes. The `dialplan` step (dialplan.h) keeps that connection
+ * open, and stores its lease id in a channel variable. A later AGI() of the same call
+ * finds the id there and *joins*: it sends its requests under that id, then disconnects.
+ * So a call keeps only one connection open to a node, however many limits it passes. */
 #ifndef SERVER_CALL_LIMIT_H
 #define SERVER_CALL_LIMIT_H
 #include "server/call/step_args.h"
 
-enum {
-    LIMIT_STEP_THREAD_MAX = 24,
-    LIMIT_STEP_CHANNEL_MAX = 80
-}; /* bytes that are kept of these */
+/* agi_threadid and agi_channel are truncated to these lengths, in bytes. */
+enum { LIMIT_STEP_THREAD_MAX = 24, LIMIT_STEP_CHANNEL_MAX = 80 };
 
-/* What a call knows about its places. */
+/* A call's state for the limit, free and dialplan steps. */
 struct limit_step {
-    struct id id;      /* zero until a question is answered, or the call joins */
-    bool asked;        /* Asterisk was asked where the call stands */
-    bool joined;       /* another connection keeps the places */
-    bool any;          /* the call got a place here */
-    bool misleads;     /* its extension or context is no name for GOSUB */
-    const char *unfit; /* why the dialplan cannot go on from here; NULL: it can */
-    /* For dialplan.c. */
+    /* identifies the call's leases; zero until a slot is granted or the call joins */
+    struct id id;
+    bool asked;    /* Asterisk has been queried for the call's position in the dialplan */
+    bool joined;   /* an earlier connection of this call holds the leases */
+    bool any;      /* a slot was granted on this connection */
+    bool misleads; /* the extension or context cannot safely be passed to GOSUB */
+    /* why the dialplan step cannot run at this position; NULL if it can */
+    const char *unfit;
+    /* State of the dialplan step (dialplan.c). */
     uint8_t stage;
     int64_t priority, args;
-    char *command; /* for a later stage; NULL: none */
+    char *command; /* AGI command saved for a later stage, or NULL */
     size_t command_len;
 
     uint8_t thread_len, channel_len;
     char thread[LIMIT_STEP_THREAD_MAX], channel[LIMIT_STEP_CHANNEL_MAX];
 };
 
-/* Set call->places, if the script has steps about places. False without memory. */
+/* Allocates call->limit if the script has limit or free steps. Returns false if out of
+ * memory. */
 bool limit_step_begin(struct call *call, const struct agi_env *env);
 void limit_step_free(struct limit_step *limit);
 
-/* After step_args_begin(). With NEXT_TELL, give Asterisk's response to limit_step_heard(). */
+/* Returns the next action of a limit or free step; call step_args_begin() first. After
+ * STEP_NEXT_COMMAND, pass Asterisk's response to limit_step_on_agi_response(). */
 enum step_next limit_step_next(struct call *call, struct agi_text *line);
 void limit_step_heard(struct call *call, const struct agi_response *r);
-/* The answer's id is zero if none came. */
+/* Handles the state process's response. Its id is zero if the request timed out. */
 void limit_step_answered(struct call *call, const struct msg_response *response);
 
-/* Asterisk joins the words of GOSUB, and splits them again at commas and brackets, quoted or not. So a caller who dials "0123,7" would
- * choose priority 7. Source: apps/app_stack.c, handle_gosub(). */
+/* Returns true if a context or extension contains "," or "(". Asterisk joins GOSUB's
+ * arguments and splits them again at these characters, even inside quotes, so a caller
+ * who dialled "0123,7" could jump to priority 7. Source: apps/app_stack.c,
+ * handle_gosub(). */
 bool limit_step_misleads_gosub(const struct agi_text *name);
 
-/* Write the name of the channel variable, and what it is to hold. */
+/* These two append the name and the value of the channel variable that holds the lease
+ * id. */
 void limit_step_put_variable(const struct call *call, struct agi_command *c);
 void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c);
 

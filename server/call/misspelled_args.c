@@ -8,49 +8,51 @@
 
 enum { LETTERS_MAX = 16 };
 
-/* Words that resemble an option, but mean something else. */
-static const char *const own_words[] = {"ip",   "cid", "did",   "sid",  "pid",
-                                        "my",   "lat", "date",  "rate", "gate",
-                                        "note", "one", "voter", "quote"};
+/* Names that resemble an option but have a meaning of their own, so are never
+ * reported. */
+static const char *const unrelated_names[] = {"ip",   "cid", "did",   "sid",  "pid",
+                                              "my",   "lat", "date",  "rate", "gate",
+                                              "note", "one", "voter", "quote"};
 
-/* The letters of a name as small ones: "call-id" and "Call_ID" are one word. False if there are too many. */
-static bool read_letters(const struct agi_text *name, char letters[LETTERS_MAX + 1])
+/* Reduces a name to its letters, in lower case, so that "call-id" and "Call_ID" compare
+ * equal. Returns false if it has more than LETTERS_MAX. */
+static bool normalize_name(const struct agi_text *name, char letters[LETTERS_MAX + 1])
 {
     size_t len = 0;
 
     for (size_t i = 0; i < name->len; i++) {
-        char small = (char)(name->at[i] | 0x20);
+        char lower = (char)(name->at[i] | 0x20);
 
-        if (small < 'a' || small > 'z')
+        if (lower < 'a' || lower > 'z')
             continue;
         if (len == LETTERS_MAX)
             return false;
-        letters[len++] = small;
+        letters[len++] = lower;
     }
     letters[len] = '\0';
     return true;
 }
 
-/* The option that a name resembles, or NULL. */
-static const char *resembled(const struct agi_text *name)
+/* Returns the option that a name resembles, or NULL. */
+static const char *similar_option(const struct agi_text *name)
 {
     char letters[LETTERS_MAX + 1];
-    enum verb_option meant;
+    enum verb_option option;
     struct nearest near;
 
-    if (!read_letters(name, letters))
+    if (!normalize_name(name, letters))
         return NULL;
-    for (size_t i = 0; i < sizeof own_words / sizeof *own_words; i++)
-        if (strcmp(letters, own_words[i]) == 0)
+    for (size_t i = 0; i < sizeof unrelated_names / sizeof *unrelated_names; i++)
+        if (strcmp(letters, unrelated_names[i]) == 0)
             return NULL;
-    meant = verb_option_meant(letters);
-    if (meant != VERB_OPTIONS)
-        return verb_options[meant].name;
+    option = verb_option_meant(letters);
+    if (option != VERB_OPTIONS)
+        return verb_options[option].name;
     near = nearest_to(letters);
-    near.distance = 2; /* One letter may be wrong. */
+    near.distance = 2; /* Accept an edit distance of at most 1. */
+    /* Skip max= and later options: existing dialplans may pass "fax" or "fog". */
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
-            o < OPTION_MAX) /* Released dialplans may have "fax" or "fog". */
+        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) && o < OPTION_MAX)
             nearest_try(&near, verb_options[o].name);
     return near.best;
 }
@@ -69,15 +71,17 @@ static bool is_number(const struct agi_text *text)
     return text->len > 0 && i == text->len;
 }
 
-/* An argument without "=": "5", "by 5" or "by5". */
-static const char *resembled_without_name(const struct agi_text *argument)
+/* Returns the option that an argument without "=" resembles, as in "5", "by 5" or "by5",
+ * or NULL. */
+static const char *similar_option_bare(const struct agi_text *argument)
 {
     struct agi_text name = {argument->at, 0};
     enum verb_option option;
 
     if (is_number(argument))
         return "by";
-    /* "once" alone has no value, and everybody would count as often as he likes. */
+    /* A bare "once" or "id" identifies nobody, so callers could be counted any number of
+     * times. */
     if (argument_is_word(argument, "once") || argument_is_word(argument, "id"))
         return argument_is_word(argument, "id") ? "id" : "once";
     while (name.len < argument->len && argument->at[name.len] != ' ' &&
@@ -90,7 +94,7 @@ static const char *resembled_without_name(const struct agi_text *argument)
                : NULL;
 }
 
-/* ---- what a script reads ---- */
+/* ---- arguments that a script reads ---- */
 
 static bool reads_option(const struct script *script, const struct agi_text *name)
 {
@@ -101,7 +105,7 @@ static bool reads_option(const struct script *script, const struct agi_text *nam
     return false;
 }
 
-static bool reads_any(const struct script *script)
+static bool reads_any_option(const struct script *script)
 {
     for (size_t i = 0; i < script->slots; i++)
         if (script->slot[i].kind == SCRIPT_SLOT_OPTION)
@@ -118,45 +122,48 @@ static bool names_counter(const struct script *script, size_t slot)
     return false;
 }
 
-/* True if the script reads the argument by its place, as ${arg1}. */
-static bool reads_place(const struct script *script, size_t place, bool counter_in_url)
+/* Returns true if the script reads the argument by position, as ${arg1} does. */
+static bool reads_position(const struct script *script, size_t position,
+                           bool counter_in_url)
 {
     for (size_t i = 0; i < script->slots; i++)
-        if (script->slot[i].kind == SCRIPT_SLOT_ARG && script->slot[i].index == place)
+        if (script->slot[i].kind == SCRIPT_SLOT_ARG && script->slot[i].index == position)
             return !counter_in_url || !names_counter(script, i);
     return false;
 }
 
-static const char *meant_by(const struct agi_env *env, const struct script *script,
-                            const struct agi_text *argument)
+static const char *suggest_option(const struct agi_env *env, const struct script *script,
+                                  const struct agi_text *argument)
 {
     struct agi_text name, value;
-    const char *meant;
+    const char *suggestion;
 
     if (argument_split(argument, &name, &value))
-        return reads_option(script, &name) ? NULL : resembled(&name);
-    meant = resembled_without_name(argument);
-    /* With a by= of its own, a number is something else. */
-    if (meant == NULL || argument_value(env, meant, &value) != ERR_OK || value.len > 0)
+        return reads_option(script, &name) ? NULL : similar_option(&name);
+    suggestion = similar_option_bare(argument);
+    /* If the option is also given properly, this argument means something else: a bare
+     * number next to by=, for example. */
+    if (suggestion == NULL || argument_value(env, suggestion, &value) != ERR_OK ||
+        value.len > 0)
         return NULL;
-    return meant;
+    return suggestion;
 }
 
 bool misspelt_find(const struct agi_env *env, const struct script *script,
                    bool counter_in_url, struct misspelt *found)
 {
-    for (size_t i = 0; i < env->args && reads_any(script); i++) {
-        struct agi_text meant;
+    for (size_t i = 0; i < env->args && reads_any_option(script); i++) {
+        struct agi_text suggestion;
 
         found->argument = argument_trim(env->arg[i]);
-        if (reads_place(script, i, counter_in_url) ||
+        if (reads_position(script, i, counter_in_url) ||
             argument_is_callers(env, &found->argument))
             continue;
-        found->meant = meant_by(env, script, &found->argument);
+        found->meant = suggest_option(env, script, &found->argument);
         if (found->meant == NULL)
             continue;
-        meant = (struct agi_text){found->meant, strlen(found->meant)};
-        if (reads_option(script, &meant))
+        suggestion = (struct agi_text){found->meant, strlen(found->meant)};
+        if (reads_option(script, &suggestion))
             return true;
     }
     return false;

@@ -1,4 +1,5 @@
-/* server/call/misspelled_args.h: finds an argument of AGI() that is meant for a count, and that the script would ignore. No I/O. */
+/* server/call/misspelled_args.h: Detects AGI() arguments that look like misspelled count
+ * options, which the script would silently ignore. No I/O. */
 #ifndef SERVER_CALL_MISSPELLED_ARGS_H
 #define SERVER_CALL_MISSPELLED_ARGS_H
 #include <stdbool.h>
@@ -7,17 +8,21 @@
 #include "common/script/script.h"
 
 struct misspelt {
-    struct agi_text argument; /* what was written; it points into the environment */
-    const char *meant;        /* by, id, tag, wait or late; static */
+    /* the argument as written; points into the AGI environment */
+    struct agi_text argument;
+    /* name of the option that was probably meant, such as "by"; static */
+    const char *meant;
 };
 
-/* Look for an argument that the script does not read, and that resembles one which it does read: "amount=5" for by=5. Without
- * it the number would be wrong, and nobody would know. Other arguments, such as ${CALLERID(num)}, are left alone.
- * counter_in_url: then no argument names the counter. Returns false if there is none. */
+/* Finds an argument that the script does not read but that resembles one it does, such as
+ * "amount=5" for by=5. Ignoring it would silently give a wrong count. Unrelated
+ * arguments, such as ${CALLERID(num)}, are accepted. counter_in_url means that the URL
+ * names the counter, so no argument does. Returns false if nothing is found. */
 bool misspelt_find(const struct agi_env *env, const struct script *script,
                    bool counter_in_url, struct misspelt *found);
 
-/* True if there is an argument by=, but the script counts by 1 whatever it says. *value is what it says. */
+/* Returns true if AGI() has a by= other than 1, but a count step of the script always
+ * counts by 1. Sets *value to the argument's value. */
 bool misspelt_ignores_by(const struct agi_env *env, const struct script *script,
                          struct agi_text *value);
 

@@ -8,12 +8,12 @@
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
 
-/* For ${note.NAME}. */
-static void set_slot(struct call *call, const struct step_args *notes,
-                     const struct agi_text *value)
+/* Sets the script variable ${note.NAME} for the current note. */
+static void set_script_variable(struct call *call, const struct step_args *args,
+                                const struct agi_text *value)
 {
-    const char *name = notes->name[notes->next].at;
-    const size_t len = notes->name[notes->next].len;
+    const char *name = args->name[args->next].at;
+    const size_t len = args->name[args->next].len;
 
     for (uint16_t i = 0; i < call->script->slots; i++) {
         const struct script_slot *slot = &call->script->slot[i];
@@ -24,51 +24,53 @@ static void set_slot(struct call *call, const struct step_args *notes,
     }
 }
 
-/* The command that sets the variable of the next note, which is thereby done. */
-static bool tell(struct call *call, struct step_args *notes, struct agi_text *line)
+/* Builds the SET VARIABLE command for the current note, and sets ${note.NAME} to the same
+ * value. Returns false if the command cannot be built. */
+static bool build_set_variable(struct call *call, struct step_args *args,
+                               struct agi_text *line)
 {
     const struct text *text =
-        notes->verb->number == VERB_RECALL && notes->note->stored.len == 0
-            ? &notes->note->standard
-            : &notes->note->stored;
+        args->verb->number == VERB_RECALL && args->note->stored.len == 0
+            ? &args->note->standard
+            : &args->note->stored;
     const struct agi_text value = {text->at, text->len};
     struct agi_command c;
 
     if (!command_begin(call, &c))
         return false;
     agi_puts(&c, "SET VARIABLE ");
-    agi_put(&c, notes->name[notes->next].at, notes->name[notes->next].len);
+    agi_put(&c, args->name[args->next].at, args->name[args->next].len);
     agi_puts(&c, " \"");
     agi_put_escaped(&c, value.at, value.len);
     agi_puts(&c, "\"");
     if (!command_finish(call, &c, line))
         return false;
-    set_slot(call, notes, &value);
+    set_script_variable(call, args, &value);
     return true;
 }
 
 enum step_next notes_next(struct call *call, struct agi_text *line)
 {
-    struct step_args *notes = call->said;
+    struct step_args *args = call->said;
 
-    while (notes->next < notes->count) {
-        const bool silent = notes->silent;
+    while (args->next < args->count) {
+        const bool skip_variable = args->silent;
 
-        if (!notes->answered && !notes->nobodys) {
-            step_args_ask(notes, &call->out.request);
+        if (!args->answered && !args->nobodys) {
+            step_args_ask(args, &call->out.request);
             return NEXT_ASK;
         }
-        notes->answered = notes->silent = false;
-        if (!silent && tell(call, notes, line)) {
-            notes->next++;
+        args->answered = args->silent = false;
+        if (!skip_variable && build_set_variable(call, args, line)) {
+            args->next++;
             return NEXT_TELL;
         }
-        notes->next++;
+        args->next++;
     }
     return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
 }
 
-static void blame(struct call *call, enum status status)
+static void record_status_error(struct call *call, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
@@ -90,14 +92,14 @@ static void blame(struct call *call, enum status status)
 
 void notes_answered(struct call *call, const struct msg_response *response)
 {
-    struct step_args *notes = call->said;
+    struct step_args *args = call->said;
 
-    assert(notes != NULL && notes->next < notes->count);
-    notes->answered = true;
-    notes->silent = id_is_zero(&response->id) && notes->verb->number != VERB_RECALL;
-    notes->note->stored.len = response->text.len;
+    assert(args != NULL && args->next < args->count);
+    args->answered = true;
+    args->silent = id_is_zero(&response->id) && args->verb->number != VERB_RECALL;
+    args->note->stored.len = response->text.len;
     if (response->text.len > 0)
-        memcpy(notes->note->stored.at, response->text.bytes, response->text.len);
+        memcpy(args->note->stored.at, response->text.bytes, response->text.len);
     if (step_args_answered(call, response->status))
-        blame(call, response->status);
+        record_status_error(call, response->status);
 }

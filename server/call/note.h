@@ -1,13 +1,14 @@
-/* server/call/note.h: a step that reads or writes notes: recall, remember or forget. Each note is a question to the state process,
- * and then a command that sets the channel variable of its name. No I/O. */
+/* server/call/note.h: The note steps: recall, remember and forget. For each note, the
+ * step sends a request to the state process, then an AGI command that sets the channel
+ * variable of the same name. No I/O. */
 #ifndef SERVER_CALL_NOTE_H
 #define SERVER_CALL_NOTE_H
 #include "server/call/step_args.h"
 
-/* After step_args_begin(). */
+/* Returns the next action of a note step; call step_args_begin() first. */
 enum step_next notes_next(struct call *call, struct agi_text *line);
 
-/* The answer's id is zero if none came. */
+/* Handles the state process's response. Its id is zero if the request timed out. */
 void notes_answered(struct call *call, const struct msg_response *response);
 
 #endif

@@ -19,8 +19,9 @@ enum err start_refused(struct call *call)
     return text_keep_variables(call, NULL);
 }
 
-/* True if it is a counter's name once local time stands for %Y and so on. */
-static bool may_be_name(const struct agi_text *text)
+/* Returns true if the text will be a valid counter name once time codes such as %Y are
+ * expanded. */
+static bool is_valid_name_template(const struct agi_text *text)
 {
     char name[NAME_MAX_BYTES];
     size_t len = 0;
@@ -28,11 +29,11 @@ static bool may_be_name(const struct agi_text *text)
     if (text->len > sizeof name)
         return false;
     for (size_t i = 0; i < text->len; i++) {
-        bool time =
+        bool is_time_code =
             text->at[i] == '%' && i + 1 < text->len && script_time_code(text->at[i + 1]);
 
         name[len] = text->at[i];
-        if (time) {
+        if (is_time_code) {
             name[len] = '0';
             i++;
         }
@@ -41,8 +42,9 @@ static bool may_be_name(const struct agi_text *text)
     return name_valid(name, len);
 }
 
-/* Find the script, and the counter behind its name. False if there is none, or it has no such name. */
-static bool read_path(struct call *call, const struct agi_text *path)
+/* Parses the URL path, SCRIPT or SCRIPT/COUNTER. Returns false, with ${error} set, if the
+ * script does not exist or the counter name is invalid. */
+static bool parse_path(struct call *call, const struct agi_text *path)
 {
     const char *slash = path->len > 0 ? memchr(path->at, '/', path->len) : NULL;
     struct agi_text name = *path, counter = {0};
@@ -59,7 +61,7 @@ static bool read_path(struct call *call, const struct agi_text *path)
         why_set(call, "there is no script '%.*s'", CITED(&name));
         return false;
     }
-    if (counter.len > 0 && !may_be_name(&counter)) {
+    if (counter.len > 0 && !is_valid_name_template(&counter)) {
         why_set(call, "'%.*s' is no counter's name", CITED(&counter));
         return false;
     }
@@ -69,10 +71,11 @@ static bool read_path(struct call *call, const struct agi_text *path)
     return true;
 }
 
-/* Take what the script uses of the environment. Errors: ERR_MALFORMED, blamed; ERR_MEMORY. */
-static enum err take_variables(struct call *call, const struct agi_env *env)
+/* Loads and checks the environment values and arguments that the script uses.
+ * Errors: ERR_MALFORMED, with ${error} set; ERR_MEMORY */
+static enum err load_arguments(struct call *call, const struct agi_env *env)
 {
-    struct misspelt misspelt;
+    struct misspelt misspelled;
     struct agi_text by;
     enum err err = text_keep_variables(call, env);
 
@@ -82,9 +85,9 @@ static enum err take_variables(struct call *call, const struct agi_env *env)
         err = ERR_MEMORY;
     if (err != ERR_OK)
         return err;
-    if (misspelt_find(env, call->script, call->counter_len > 0, &misspelt)) {
+    if (misspelt_find(env, call->script, call->counter_len > 0, &misspelled)) {
         why_set(call, "'%.*s' is no argument: did you mean %s=?",
-                CITED(&misspelt.argument), misspelt.meant);
+                CITED(&misspelled.argument), misspelled.meant);
         return ERR_MALFORMED;
     }
     if (misspelt_ignores_by(env, call->script, &by)) {
@@ -104,7 +107,7 @@ enum err start_script(struct call *call, const struct agi_env *env)
     if (env->forged)
         why_set(call,
                 "its AGI environment is out of order: a newline in one of its values");
-    else if (read_path(call, &env->value[AGI_NETWORK_SCRIPT]))
-        err = take_variables(call, env);
+    else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
+        err = load_arguments(call, env);
     return err == ERR_MALFORMED ? start_refused(call) : err;
 }

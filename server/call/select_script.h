@@ -1,13 +1,16 @@
-/* server/call/select_script.h: which script a call runs, and on which counter. */
+/* server/call/select_script.h: Selects the script that a call runs, and the counter that
+ * it uses. */
 #ifndef SERVER_CALL_SELECT_SCRIPT_H
 #define SERVER_CALL_SELECT_SCRIPT_H
 #include "server/call/state.h"
 
-/* Choose the script that the environment asks for. It is the script "refused" if the call cannot be right; ${error} says why.
+/* Selects the script named in the AGI environment. If the URL, arguments or environment
+ * are invalid, selects the script "refused" and sets ${error}.
  * Errors: ERR_MEMORY */
 enum err start_script(struct call *call, const struct agi_env *env);
 
-/* Run the script "refused" from here on. It tells Asterisk's console why. Errors: ERR_MEMORY */
+/* Switches the call to the script "refused", which prints ${error} on Asterisk's console.
+ * Errors: ERR_MEMORY */
 enum err start_refused(struct call *call);
 
 #endif

@@ -1,4 +1,4 @@
-/* server/call/state.h: what a call remembers, for the files beside this one. */
+/* server/call/state.h: The definition of struct call, private to server/call/. */
 #ifndef SERVER_CALL_STATE_H
 #define SERVER_CALL_STATE_H
 #include <assert.h>
@@ -12,63 +12,76 @@
 #include "server/call/call.h"
 
 enum state {
-    GREETING,  /* the environment is not complete */
-    ANSWERING, /* a command is under way */
-    WAITING,   /* a wait step */
-    ASKING,    /* the state process */
+    GREETING,  /* reading the AGI environment */
+    ANSWERING, /* waiting for Asterisk's response to a command */
+    WAITING,   /* in a wait step */
+    ASKING,    /* waiting for the state process's response */
     OVER,
 };
 
-/* A variable's bytes, behind the slots. */
+/* One script variable of a call. Its value is at `offset` in the bytes that follow the
+ * array of these structs. */
 struct slot {
     uint32_t at, len;
-    bool given; /* it is no argument that AGI() lacks */
-    bool
-        callers; /* it is what Asterisk says of the caller, even nothing, or what he pressed */
-    bool number; /* it is the caller's number */
+    bool given; /* false for a NAME=VALUE argument that was not passed to AGI() */
+    /* the value, even if empty, comes from the caller: caller ID, pressed keys, a note */
+    bool callers;
+    bool number; /* the value is the caller's phone number */
 };
 
 struct call {
     const struct script_table *scripts;
     const struct call_limits *limits;
-    const struct script *script; /* NULL until the environment is complete */
-    struct slot *slots; /* the script's variables and their bytes; NULL: it has none */
-    char *pending;      /* what came and is not complete; NULL most of the time */
+    const struct script *script; /* NULL until the AGI environment is complete */
+    /* the script's variables, followed by their values; NULL if it has none */
+    struct slot *slots;
+    char *pending; /* incomplete input from Asterisk; usually NULL */
     size_t pending_len, pending_size;
-    size_t scanned;  /* agi_env_parse()'s */
-    char *long_line; /* a command that does not fit out.line, until it is answered */
-    char *why; /* what failed last, in WHY_MAX bytes; NULL: nothing has failed yet */
-    const char *blamed;       /* the script in which that was */
-    struct step_args *said;   /* step_args.h; NULL most of the time */
-    struct limit_step *limit; /* limit.h; NULL if the script has no step about them */
-    char *key; /* the `of` of a count or get, in OF_MAX_BYTES; NULL: there was none */
-    int64_t number, total; /* of the last count or get; if has_number */
-    int64_t say_most;      /* the largest number that Asterisk can say to this caller */
+    size_t scanned; /* offset at which agi_env_parse() resumes */
+    /* heap buffer for the outstanding command if it is not in out.line, or NULL */
+    char *long_line;
+    /* last error message, CALL_ERROR_SIZE bytes; NULL if nothing has failed yet */
+    char *why;
+    const char *blamed;       /* name of the script in which `error` occurred */
+    struct step_args *said;   /* arguments of a note or limit step; usually NULL */
+    struct limit_step *limit; /* NULL if the script has no limit or free step */
+    /* buffer of OF_MAX_BYTES for the of= key of a count or get; NULL until needed */
+    char *key;
+    /* result of the last count, get or limit; valid if has_number */
+    int64_t number, total;
+    /* largest number that Asterisk can speak in this caller's language */
+    int64_t say_most;
     struct agi_parser parser;
-    enum status status; /* of the last question; 0 before the first */
+    enum status status; /* status of the last request; 0 before the first */
     enum state state;
-    uint16_t step;        /* which one of steps or on_error */
-    uint16_t command_max; /* bytes of a command: agi_command_max() */
-    bool on_error;        /* the on-error steps run */
-    bool failed; /* a step failed and on-error steps ran, or the call was refused */
+    uint16_t step;        /* index into the script's steps, or into its on-error steps */
+    uint16_t command_max; /* longest command that this Asterisk accepts, in bytes */
+    bool on_error;        /* the on-error steps are running */
+    bool failed;          /* the on-error steps were started, or the call was refused */
     bool refused;
-    bool has_number; /* the last count or get has one */
-    bool at_max;     /* the last count was refused for its max: its number is the total */
-    bool counted_before; /* as the last count's answer says */
-    bool untold;         /* Asterisk's console is to get `why` before the next step */
-    bool telling; /* the command under way does that, or tells of a note: it is no step */
-    bool listens; /* and the step under way wants its response */
-    bool hangs_up; /* the command under way is the last one */
-    bool unlogged; /* the next todo has to report `why` */
-    bool doubtful; /* `why` holds only if the caller is still there */
-    bool cleared;  /* a count or get went well since: ${error} is empty */
-    bool forged;   /* an environment line came after the environment */
-    bool
-        saying_billions; /* the command under way is a SAY NUMBER above AGI_SAY_EVERYWHERE */
-    uint8_t tries;       /* of the step under way that asks for keys, beside the first */
-    uint8_t counter_len; /* 0: the URL names no counter */
+    bool has_number; /* `number` and `total` are valid */
+    /* the last count was denied by its max=, so `number` is the current total */
+    bool at_max;
+    /* the last count was a retry of one that had already been made */
+    bool counted_before;
+    bool untold; /* send `error` to Asterisk's console before the next step */
+    /* the outstanding command was generated by Tally, not written in the script */
+    bool telling;
+    /* the current limit or dialplan step needs the internal command's response */
+    bool listens;
+    bool hangs_up; /* the outstanding command is the final HANGUP */
+    bool unlogged; /* pass `error` to the worker for logging, in the next call_todo */
+    /* the failure in `error` may have been a hangup; log it only if it was not */
+    bool doubtful;
+    bool cleared; /* a step has succeeded since `error` was set, so ${error} is empty */
+    bool forged;  /* an environment line arrived after the end of the AGI environment */
+    /* the outstanding command is a SAY NUMBER above AGI_SAY_EVERYWHERE */
+    bool saying_billions;
+    uint8_t tries;       /* how many times the current step has prompted again for keys */
+    uint8_t counter_len; /* 0 if the URL names no counter */
     char counter[NAME_MAX_BYTES];
-    /* What todo points to; never more than one of them at a time. */
+    /* Storage for the request or command that call_todo points to. Only one is in use at
+     * a time. */
     union {
         struct msg_request request;
         char line[sizeof(struct msg_request)];

@@ -10,9 +10,9 @@
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
 
-/* ---- what a step says ---- */
+/* ---- values and options ---- */
 
-/* The call's, with nothing in it. NULL without memory. */
+/* Replaces call->step_args with an empty one and returns it, or NULL if out of memory. */
 static struct step_args *step_args_new(struct call *call, enum verb verb)
 {
     const size_t notes = verb != VERB_LIMIT && verb != VERB_FREE;
@@ -24,7 +24,8 @@ static struct step_args *step_args_new(struct call *call, enum verb verb)
     return call->said;
 }
 
-/* Whatever a caller is called, it can be a value. */
+/* Copies a value, replacing bytes that a note cannot hold with spaces, so that any caller
+ * name can be stored. Returns false if the value is too long. */
 static bool set_text(struct call *call, const char *what, const struct agi_text *text,
                      struct text *to)
 {
@@ -48,11 +49,12 @@ static const char *value_name(const struct step_args *step_args)
 }
 
 static bool set_key(struct call *call, struct step_args *step_args,
-                    const struct agi_text *text, bool callers)
+                    const struct agi_text *text, bool from_caller)
 {
     const struct voter_text given = {.at = text->at,
                                      .len = text->len,
-                                     .from = callers ? VOTER_FROM_CALLER : VOTER_GIVEN,
+                                     .from =
+                                         from_caller ? VOTER_FROM_CALLER : VOTER_GIVEN,
                                      .country = call->limits->country};
     const char *expected = note_read_key(&given, step_args->key.at, &step_args->key.len);
 
@@ -74,13 +76,15 @@ static bool set_period(struct call *call, struct step_args *step_args,
     return expected == NULL;
 }
 
-/* callers: the text is the caller's number, or something else that Asterisk says of him. */
+/* from_caller is true if the text is the caller's number, or other data that Asterisk
+ * reports about the caller. */
 static bool set_option(struct call *call, struct step_args *step_args,
-                       enum verb_option option, const struct agi_text *text, bool callers)
+                       enum verb_option option, const struct agi_text *text,
+                       bool from_caller)
 {
     switch (option) {
     case OPTION_OF:
-        return set_key(call, step_args, text, callers);
+        return set_key(call, step_args, text, from_caller);
     case OPTION_FOR:
         return set_period(call, step_args, text);
     case OPTION_IF:
@@ -93,9 +97,10 @@ static bool set_option(struct call *call, struct step_args *step_args,
     }
 }
 
-/* ---- the arguments of AGI() ---- */
+/* ---- arguments of AGI() ---- */
 
-/* The name may have %Y and the like, so it is checked when the step runs. */
+/* Checks only the name's length. It may contain time codes such as %Y, so finish_names()
+ * validates it when the step runs. */
 static bool add_name(struct call *call, struct step_args *step_args,
                      const struct agi_text *name)
 {
@@ -114,7 +119,7 @@ static bool add_name(struct call *call, struct step_args *step_args,
     return true;
 }
 
-static bool refuse_argument(struct call *call, const struct step_args *step_args,
+static bool reject_argument(struct call *call, const struct step_args *step_args,
                             const struct agi_text *argument)
 {
     char usage[VERB_USAGE_SIZE];
@@ -124,7 +129,7 @@ static bool refuse_argument(struct call *call, const struct step_args *step_args
     return false;
 }
 
-/* NAME=VALUE: an option, or what is to be remembered. */
+/* Parses a NAME=VALUE argument: either an option, or the note or limit with its value. */
 static bool read_pair(struct call *call, struct step_args *step_args,
                       const struct agi_env *env, const struct agi_text *argument,
                       const struct agi_text *name, struct agi_text *value)
@@ -132,15 +137,15 @@ static bool read_pair(struct call *call, struct step_args *step_args,
     const enum verb_option option = verb_option_named(name->at, name->len);
     const bool is_option =
         option != VERB_OPTIONS && verb_takes(step_args->verb, IN_CALL, option);
-    const char *named = is_option ? verb_options[option].name : "value";
+    const char *value_of = is_option ? verb_options[option].name : "value";
     const char *given = value->at;
     enum err err;
 
     if (!is_option && (!step_args->verb->has_value || step_args->count > 0))
-        return refuse_argument(call, step_args, argument);
-    err = argument_read_sent(env, named, value);
+        return reject_argument(call, step_args, argument);
+    err = argument_read_sent(env, value_of, value);
     if (err != ERR_OK) {
-        text_blame_argument(call, named, value, err);
+        text_blame_argument(call, value_of, value, err);
         return false;
     }
     if (is_option)
@@ -168,17 +173,17 @@ static bool read_argument(struct call *call, struct step_args *step_args,
     if (argument_split(&argument, &name, &value))
         return read_pair(call, step_args, env, &argument, &name, &value);
     if (step_args->verb->has_value)
-        return refuse_argument(call, step_args, &argument);
+        return reject_argument(call, step_args, &argument);
     return add_name(call, step_args, &argument);
 }
 
-static bool read_all(struct call *call, struct step_args *step_args,
-                     const struct agi_env *env)
+static bool read_arguments(struct call *call, struct step_args *step_args,
+                           const struct agi_env *env)
 {
     const struct agi_text in_url = {call->counter, call->counter_len};
 
     if (in_url.len > 0 && step_args->verb->has_value)
-        return refuse_argument(call, step_args, &in_url);
+        return reject_argument(call, step_args, &in_url);
     if (in_url.len > 0 && !add_name(call, step_args, &in_url))
         return false;
     for (size_t i = 0; i < env->args; i++)
@@ -193,8 +198,10 @@ static bool read_all(struct call *call, struct step_args *step_args,
     return false;
 }
 
-/* NULL: each step has its names itself. */
-static const struct script_step *find_reader(const struct script_steps *steps)
+/* Returns the first note or limit step that takes its names from the arguments of AGI(),
+ * or NULL if there is none. */
+static const struct script_step *
+find_step_using_arguments(const struct script_steps *steps)
 {
     for (size_t i = 0; i < steps->count; i++)
         if (script_step_says(&steps->step[i]) && steps->step[i].notes == 0)
@@ -204,26 +211,26 @@ static const struct script_step *find_reader(const struct script_steps *steps)
 
 enum err step_args_read_arguments(struct call *call, const struct agi_env *env)
 {
-    const struct script_step *step = find_reader(&call->script->steps);
+    const struct script_step *step = find_step_using_arguments(&call->script->steps);
 
     if (step == NULL)
-        step = find_reader(&call->script->on_error);
+        step = find_step_using_arguments(&call->script->on_error);
     if (step == NULL)
         return ERR_OK;
     if (step_args_new(call, step->asks) == NULL)
         return ERR_MEMORY;
-    return read_all(call, call->said, env) ? ERR_OK : ERR_MALFORMED;
+    return read_arguments(call, call->said, env) ? ERR_OK : ERR_MALFORMED;
 }
 
-/* ---- the words of a step ---- */
+/* ---- arguments in the script ---- */
 
 static bool expand(struct call *call, const char *what, const struct script_text *text,
                    int64_t unix_s, char buffer[TEXT_MAX_BYTES], struct agi_text *out)
 {
-    bool gap = false;
+    bool has_empty = false;
 
     out->at = buffer;
-    if (text_expand(call, text, unix_s, buffer, TEXT_MAX_BYTES, &out->len, &gap))
+    if (text_expand(call, text, unix_s, buffer, TEXT_MAX_BYTES, &out->len, &has_empty))
         return true;
     why_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
     return false;
@@ -254,9 +261,10 @@ static bool read_step(struct call *call, struct step_args *step_args,
     return true;
 }
 
-/* ---- the step ---- */
+/* ---- running the step ---- */
 
-/* Put in the time, which names of AGI() may have, too. */
+/* Expands time codes in the names, since those passed to AGI() may contain them too, and
+ * validates the results. */
 static bool finish_names(struct call *call, struct step_args *step_args, int64_t unix_s)
 {
     for (size_t i = 0; i < step_args->count; i++) {
@@ -283,7 +291,8 @@ static void step_args_free(struct call *call)
 
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s)
 {
-    /* The arguments of AGI() were read for a step with another verb. */
+    /* Discard the arguments of AGI() if they were parsed for a step with a different
+     * verb. */
     if (call->said != NULL && call->said->verb->number != step->asks)
         step_args_free(call);
     if (call->said != NULL && call->said->going)
@@ -309,7 +318,7 @@ bool step_args_begin(struct call *call, const struct script_step *step, int64_t 
     return true;
 }
 
-static struct msg_text text_of(const struct text *text)
+static struct msg_text to_msg_text(const struct text *text)
 {
     return (struct msg_text){text->at, text->len};
 }
@@ -319,11 +328,11 @@ void step_args_ask(const struct step_args *step_args, struct msg_request *reques
     *request = (struct msg_request){.verb = step_args->verb->number,
                                     .compares = step_args->compares,
                                     .for_ms = step_args->for_ms,
-                                    .of = text_of(&step_args->key),
-                                    .text = text_of(&step_args->value),
+                                    .of = to_msg_text(&step_args->key),
+                                    .text = to_msg_text(&step_args->value),
                                     .name_len = step_args->name[step_args->next].len};
     if (step_args->compares)
-        request->old = text_of(&step_args->note->old);
+        request->old = to_msg_text(&step_args->note->old);
     memcpy(request->name, step_args->name[step_args->next].at, request->name_len);
 }
 
@@ -339,13 +348,13 @@ bool step_args_answered(struct call *call, enum status status)
 bool step_args_end(struct call *call)
 {
     const struct verb_row *verb = call->said->verb;
-    const bool nobodys_write = call->said->nobodys && verb->writes;
+    const bool anonymous_write = call->said->nobodys && verb->writes;
 
     step_args_free(call);
-    if (nobodys_write) {
+    if (anonymous_write) {
         call->status = STATUS_ERROR;
         why_set(call, "of=: a caller without a number has no %ss", verb->noun);
-    } else if (call->status == 0) { /* Nobody was asked. */
+    } else if (call->status == 0) { /* No request was needed. */
         call->status = STATUS_FINAL;
     }
     if (status_has_number(call->status))

@@ -1,5 +1,6 @@
-/* server/call/step_args.h: what a step about notes or limits says: names, a value and options. They come from the step's line in the
- * script, or from the arguments of AGI(). No I/O. */
+/* server/call/step_args.h: The arguments of a note or limit step: names, a value and
+ * options. They come from the step's line in the script, or from the arguments of AGI().
+ * No I/O. */
 #ifndef SERVER_CALL_STEP_ARGS_H
 #define SERVER_CALL_STEP_ARGS_H
 #include "server/call/state.h"
@@ -13,46 +14,53 @@ struct note_texts {
     struct text old, standard, stored;
 };
 
-/* All that a step says, and how far it is. */
+/* The parsed arguments of a note or limit step, and its progress through the names. */
 struct step_args {
     const struct verb_row *verb;
     bool going;
-    bool nobodys; /* its key is a hidden number, which has neither notes nor places */
+    /* of= is a missing or withheld number, which cannot have notes or limit slots */
+    bool nobodys;
     bool compares;
     uint64_t for_ms;
     struct text key, value;
-    size_t count, next; /* names; the one that is asked next */
+    size_t count, next; /* number of names; index of the one being processed */
     struct {
         uint8_t len;
         char at[NAME_MAX_BYTES];
     } name[SCRIPT_NOTES_MAX];
 
-    /* ---- for note.c ---- */
-    bool answered; /* the next one has an answer, which is `stored` */
-    bool silent;   /* but nothing came, and its variable stays as it is */
-    /* One with a verb of notes, else none: thousands of calls may wait for their places at once. */
+    /* ---- used by note.c ---- */
+    /* the response for name[next] has arrived; its value is in note->stored */
+    bool answered;
+    /* the write of name[next] timed out, so leave its channel variable unchanged */
+    bool silent;
+    /* One element for a note step, none for a limit step. This saves memory, as thousands
+     * of calls may wait for a slot at once. */
     struct note_texts note[];
 };
 
-/* Read the arguments of AGI(), if a step of the script wants them. Such a call is refused if one of them makes no sense: "fro=24h" must
- * not become a note. Errors: ERR_MALFORMED, and ${error} says why; ERR_MEMORY */
+/* Parses the arguments of AGI(), if a step of the script takes its names from them. Any
+ * invalid argument is an error, so that a typo such as "fro=24h" does not become a note.
+ * Errors: ERR_MALFORMED, with ${error} set; ERR_MEMORY */
 enum err step_args_read_arguments(struct call *call, const struct agi_env *env);
 
-/* Begin the step, if it is not under way: then call->said has its words. False if it makes no sense: then ${error} says why. */
+/* Starts the step, with its arguments in call->step_args. Does nothing if it has already
+ * started. Returns false, with ${error} set, if the arguments are invalid. */
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s);
-/* The question about the next name. It points into *said. */
+/* Builds the request for name[next]. The request points into *step_args. */
 void step_args_ask(const struct step_args *step_args, struct msg_request *request);
-/* Keep the status of an answer. Of several names, the step tells of the one that went worst. Returns true if that is this one, and
- * it has failed. */
+/* Merges the status of one name's response into call->status, which keeps the worst: the
+ * first failure, else PROVISIONAL, else FINAL. Returns true if this status is the first
+ * failure. */
 bool step_args_answered(struct call *call, enum status status);
-/* End the step. Returns true if it went well. */
+/* Ends the step and frees call->step_args. Returns true if the step succeeded. */
 bool step_args_end(struct call *call);
 
-/* What such a step does next. */
+/* The next action of a note or limit step. */
 enum step_next {
-    NEXT_ASK,  /* ask the state process call->out.ask */
-    NEXT_TELL, /* send a line to Asterisk; command_free() frees it */
-    NEXT_DONE, /* the step is over, and call->status says how it went */
+    NEXT_ASK,  /* send call->out.request to the state process */
+    NEXT_TELL, /* send *line to Asterisk; call_command_free() frees it */
+    NEXT_DONE, /* the step succeeded, and call->status is set */
     NEXT_FAILED,
 };
 

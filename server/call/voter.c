@@ -7,9 +7,9 @@
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
 
-enum { KEY_MAX = 8191 }; /* bytes of the text in id= and once= */
+enum { KEY_MAX = 8191 }; /* longest expanded value of id= or once=, in bytes */
 
-/* ---- what a text is made of ---- */
+/* ---- classifying the pieces of a key ---- */
 
 static const struct script_slot *slot_of(const struct call *call,
                                          const struct script_piece *piece)
@@ -17,14 +17,13 @@ static const struct script_slot *slot_of(const struct call *call,
     return piece->from == SCRIPT_SLOT ? &call->script->slot[piece->slot] : NULL;
 }
 
-/* True if the piece is the caller's number. */
-static bool is_number(const struct call *call, const struct script_piece *piece)
+static bool is_caller_number(const struct call *call, const struct script_piece *piece)
 {
     return piece->from == SCRIPT_SLOT && call->slots[piece->slot].number;
 }
 
-/* True if the piece may differ from call to call. */
-static bool differs(const struct call *call, const struct script_piece *piece)
+/* Returns true if the piece can differ from one call to the next. */
+static bool varies_by_call(const struct call *call, const struct script_piece *piece)
 {
     const struct script_slot *slot = slot_of(call, piece);
 
@@ -34,8 +33,9 @@ static bool differs(const struct call *call, const struct script_piece *piece)
     return piece->from == SCRIPT_NUMBER || piece->from == SCRIPT_TOTAL;
 }
 
-/* True if ${uniqueid} is empty in it: other calls would have the same. */
-static bool is_not_unique(const struct call *call, const struct script_text *text)
+/* Returns true if the text contains an empty ${uniqueid}, so that other calls could
+ * produce the same text. */
+static bool has_empty_uniqueid(const struct call *call, const struct script_text *text)
 {
     for (size_t i = 0; i < text->count; i++) {
         const struct script_slot *slot = slot_of(call, &text->piece[i]);
@@ -47,8 +47,9 @@ static bool is_not_unique(const struct call *call, const struct script_text *tex
     return false;
 }
 
-/* True if the text names the call beside its caller, as ${callerid}-${uniqueid} does. */
-static bool names_call(const struct call *call, const struct script_text *text)
+/* Returns true if the text identifies the call and not just the caller, as
+ * ${callerid}-${uniqueid} does. */
+static bool identifies_call(const struct call *call, const struct script_text *text)
 {
     for (size_t i = 0; i < text->count; i++) {
         const struct script_slot *slot = slot_of(call, &text->piece[i]);
@@ -60,17 +61,19 @@ static bool names_call(const struct call *call, const struct script_text *text)
     return false;
 }
 
-/* ---- the ids ---- */
+/* ---- deriving ids ---- */
 
-/* What a text is for: the counter's name with id=, and the vote's with once=. */
-struct use {
+/* The option that a key comes from, and the name that scopes it: the counter's for id=,
+ * the vote's for once=. */
+struct key_scope {
     enum voter_use use;
     const char *option, *name;
     uint8_t name_len;
 };
 
-/* A key of several pieces, such as ${callerid}-${arg1}, with the caller's number in its one spelling. */
-static enum voter_kind read_pieces(const struct call *call, const struct use *use,
+/* Derives the ids for a key of several pieces, such as ${callerid}-${arg1}, with the
+ * caller's number in canonical form. */
+static enum voter_kind read_pieces(const struct call *call, const struct key_scope *scope,
                                    const struct script_text *text, int64_t unix_s,
                                    const struct agi_text *given,
                                    struct voter_names *names)
@@ -86,9 +89,9 @@ static enum voter_kind read_pieces(const struct call *call, const struct use *us
                                           .from = VOTER_FROM_CALLER,
                                           .country = call->limits->country};
 
-        if (is_number(call, &text->piece[i])) {
+        if (is_caller_number(call, &text->piece[i])) {
             if (voter_read(VOTER_ONCE, "", 0, &caller, names) == VOTER_NOBODY &&
-                (use->use == VOTER_ONCE || !names_call(call, text)))
+                (scope->use == VOTER_ONCE || !identifies_call(call, text)))
                 return VOTER_NOBODY;
             if (phone_read(value.at, value.len, caller.country, number) == PHONE_NUMBER)
                 value = (struct agi_text){number, strlen(number)};
@@ -99,13 +102,13 @@ static enum voter_kind read_pieces(const struct call *call, const struct use *us
             memcpy(key + len, value.at, value.len);
         len += value.len;
     }
-    *names = voter_names_of(use->use, use->name, use->name_len,
+    *names = voter_names_of(scope->use, scope->name, scope->name_len,
                             &(struct voter_text){.at = key, .len = len},
                             &(struct voter_text){.at = given->at, .len = given->len});
     return VOTER_KNOWN;
 }
 
-static enum voter_kind read_key(const struct call *call, const struct use *use,
+static enum voter_kind read_key(const struct call *call, const struct key_scope *scope,
                                 const struct script_text *text, int64_t unix_s,
                                 const struct agi_text *given, struct voter_names *names)
 {
@@ -114,68 +117,70 @@ static enum voter_kind read_key(const struct call *call, const struct use *use,
                              .len = given->len,
                              .from = VOTER_GIVEN,
                              .country = call->limits->country};
-    bool any = false;
+    bool varies = false;
 
     for (size_t i = 0; i < text->count; i++)
-        any = any || differs(call, &piece[i]);
-    if (!any)
+        varies = varies || varies_by_call(call, &piece[i]);
+    if (!varies)
         return VOTER_EVERYBODY;
     if (text->count > 1)
-        return read_pieces(call, use, text, unix_s, given, names);
+        return read_pieces(call, scope, text, unix_s, given, names);
     if (piece->from == SCRIPT_SLOT && call->slots[piece->slot].callers)
         key.from = VOTER_FROM_CALLER;
-    return voter_read(use->use, use->name, use->name_len, &key, names);
+    return voter_read(scope->use, scope->name, scope->name_len, &key, names);
 }
 
-/* Put the text together, and read it. False if it cannot be used. */
-static bool expand_key(struct call *call, const struct use *use,
+/* Expands the value of id= or once= and derives its ids. Returns false, with ${error}
+ * set, if the value is unusable. */
+static bool expand_key(struct call *call, const struct key_scope *scope,
                        const struct script_text *text, int64_t unix_s,
                        enum voter_kind *kind, struct voter_names *names)
 {
     char key[KEY_MAX];
-    struct agi_text cited = {key, 0};
-    bool gap = false;
+    struct agi_text quoted = {key, 0};
+    bool has_empty = false;
 
-    if (!text_expand(call, text, unix_s, key, sizeof key, &cited.len, &gap)) {
-        why_set(call, "%s= has more than %d bytes", use->option, KEY_MAX);
+    if (!text_expand(call, text, unix_s, key, sizeof key, &quoted.len, &has_empty)) {
+        why_set(call, "%s= has more than %d bytes", scope->option, KEY_MAX);
         return false;
     }
-    *kind = gap && use->use == VOTER_ONCE
+    *kind = has_empty && scope->use == VOTER_ONCE
                 ? VOTER_NOBODY
-                : read_key(call, use, text, unix_s, &cited, names);
+                : read_key(call, scope, text, unix_s, &quoted, names);
     if (*kind == VOTER_EVERYBODY) {
         why_set(call,
                 "%s=%.*s: this is the same for all callers; expected a variable, such as "
                 "%s=%s",
-                use->option, CITED(&cited), use->option,
-                use->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
+                scope->option, CITED(&quoted), scope->option,
+                scope->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
         return false;
     }
-    if (*kind == VOTER_NOBODY && cited.len == 0 && text->count == 1 &&
+    if (*kind == VOTER_NOBODY && quoted.len == 0 && text->count == 1 &&
         !call->slots[text->piece->slot].callers) {
         why_set(call, "%s= has no value: is its variable set in the dialplan?",
-                use->option);
+                scope->option);
         return false;
     }
-    if (*kind == VOTER_NOBODY && use->use == VOTER_ONCE) {
+    if (*kind == VOTER_NOBODY && scope->use == VOTER_ONCE) {
         why_set(call, "%s=%.*s: a caller without a number cannot be counted once",
-                use->option, CITED(&cited));
+                scope->option, CITED(&quoted));
         return false;
     }
     return true;
 }
 
-/* Callers without a number would all have the same id=agi_callerid, so they have none. */
+/* With id=agi_callerid, all anonymous callers would share one id, so their requests are
+ * treated as having no id=. */
 bool call_name_request(struct call *call, const struct script_text *id, int64_t unix_s,
                        struct msg_request *request)
 {
-    const struct use use = {VOTER_ID, "id", request->name, request->name_len};
+    const struct key_scope scope = {VOTER_ID, "id", request->name, request->name_len};
     struct voter_names names;
     enum voter_kind kind;
 
-    if (id->count == 0 || !text_is_given(call, id) || is_not_unique(call, id))
+    if (id->count == 0 || !text_is_given(call, id) || has_empty_uniqueid(call, id))
         return true;
-    if (!expand_key(call, &use, id, unix_s, &kind, &names))
+    if (!expand_key(call, &scope, id, unix_s, &kind, &names))
         return false;
     if (kind != VOTER_KNOWN)
         return true;
@@ -186,57 +191,60 @@ bool call_name_request(struct call *call, const struct script_text *id, int64_t 
 
 /* ---- votes ---- */
 
-/* A vote is named, but nobody who votes: then every call would count. */
-static bool lacks_voter(struct call *call, const struct script_text *vote, int64_t unix_s)
+/* For a count without once=: returns true, with ${error} set, if vote= is given. Such a
+ * vote would count every call. */
+static bool reject_vote_without_once(struct call *call, const struct script_text *vote,
+                                     int64_t unix_s)
 {
     char name[NAME_MAX_BYTES];
-    struct agi_text cited = {name, 0};
-    bool gap = false;
+    struct agi_text quoted = {name, 0};
+    bool has_empty = false;
 
     if (!text_is_given(call, vote))
         return false;
-    text_expand(call, vote, unix_s, name, sizeof name, &cited.len, &gap);
-    why_refuse(call, OPTION_VOTE, cited.at, cited.len, verb_lacks_once);
+    text_expand(call, vote, unix_s, name, sizeof name, &quoted.len, &has_empty);
+    why_refuse(call, OPTION_VOTE, quoted.at, quoted.len, verb_lacks_once);
     return true;
 }
 
-/* Which vote it is: one for each counter, unless the script names another. */
+/* Expands the vote's name, which defaults to the counter's name. */
 static bool expand_vote(struct call *call, const struct script_text *text, int64_t unix_s,
                         const struct msg_request *request, char name[NAME_MAX_BYTES],
                         uint8_t *len)
 {
-    struct agi_text cited = {name, 0};
-    bool gap = false;
+    struct agi_text quoted = {name, 0};
+    bool has_empty = false;
 
     if (!text_is_given(call, text)) {
         memcpy(name, request->name, request->name_len);
         *len = request->name_len;
         return true;
     }
-    if (text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &cited.len, &gap) && !gap &&
-        name_valid(name, cited.len)) {
-        *len = (uint8_t)cited.len;
+    if (text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len, &has_empty) &&
+        !has_empty && name_valid(name, quoted.len)) {
+        *len = (uint8_t)quoted.len;
         return true;
     }
-    why_refuse(call, OPTION_VOTE, cited.at, cited.len,
+    why_refuse(call, OPTION_VOTE, quoted.at, quoted.len,
                verb_options[OPTION_VOTE].expected);
     return false;
 }
 
-/* A caller without a number is nobody in particular: he must not vote as often as he likes, nor for all others of his kind. */
+/* Anonymous callers cannot vote. They cannot be told apart, so they would either vote
+ * without limit or all share one vote. */
 bool call_name_voter(struct call *call, const struct script_step *step, int64_t unix_s,
                      struct msg_request *request)
 {
     char vote[NAME_MAX_BYTES];
-    struct use use = {VOTER_ONCE, "once", vote, 0};
+    struct key_scope scope = {VOTER_ONCE, "once", vote, 0};
     struct voter_names names;
     enum voter_kind kind;
 
     if (!text_is_given(call, &step->option[OPTION_ONCE]))
-        return !lacks_voter(call, &step->option[OPTION_VOTE], unix_s);
+        return !reject_vote_without_once(call, &step->option[OPTION_VOTE], unix_s);
     if (!expand_vote(call, &step->option[OPTION_VOTE], unix_s, request, vote,
-                     &use.name_len) ||
-        !expand_key(call, &use, &step->option[OPTION_ONCE], unix_s, &kind, &names))
+                     &scope.name_len) ||
+        !expand_key(call, &scope, &step->option[OPTION_ONCE], unix_s, &kind, &names))
         return false;
     msg_set_request_ids(request, VOTER_ONCE, &names);
     request->votes = true;
