@@ -16,38 +16,39 @@ struct rates *rates_map(void)
     return rates;
 }
 
-/* Calls of a time in which nobody looked belong to no minute. */
-static void skip_to(struct rates *r, uint64_t minute)
+/* Marks the minutes between the last sample and `minute` as unknown. Calls during that
+ * gap cannot be attributed to any minute. */
+static void mark_unknown_until(struct rates *rates, uint64_t minute)
 {
-    uint64_t from = r->minute + 1;
+    uint64_t from = rates->minute + 1;
 
-    if (minute - r->minute > RATES_MINUTES)
+    if (minute - rates->minute > RATES_MINUTES)
         from = minute - RATES_MINUTES + 1;
     for (uint64_t m = from; m < minute; m++)
-        r->calls[m % RATES_MINUTES] = RATES_UNKNOWN;
+        rates->calls[m % RATES_MINUTES] = RATES_UNKNOWN;
 }
 
-void rates_note(struct rates *r, uint64_t now_ms, uint64_t taken)
+void rates_note(struct rates *rates, uint64_t now_ms, uint64_t total_calls)
 {
     uint64_t minute = now_ms / 60000 + RATES_MINUTES;
-    uint32_t *calls = &r->calls[minute % RATES_MINUTES];
-    uint64_t more = taken - r->taken;
+    uint32_t *calls = &rates->calls[minute % RATES_MINUTES];
+    uint64_t count = total_calls - rates->taken;
 
-    if (r->minute != minute)
+    if (rates->minute != minute)
         *calls = 0;
-    if (r->minute == 0 || minute - r->minute > 1) {
-        skip_to(r, minute);
-        more = 0;
+    if (rates->minute == 0 || minute - rates->minute > 1) {
+        mark_unknown_until(rates, minute);
+        count = 0;
     }
-    more += *calls;
-    *calls = more < RATES_UNKNOWN ? (uint32_t)more : RATES_UNKNOWN - 1;
-    r->minute = minute;
-    r->taken = taken;
+    count += *calls;
+    *calls = count < RATES_UNKNOWN ? (uint32_t)count : RATES_UNKNOWN - 1;
+    rates->minute = minute;
+    rates->taken = total_calls;
 }
 
-uint32_t rates_ago(const struct rates *r, unsigned ago)
+uint32_t rates_ago(const struct rates *rates, unsigned ago)
 {
-    if (r->minute == 0 || ago >= RATES_MINUTES)
+    if (rates->minute == 0 || ago >= RATES_MINUTES)
         return RATES_UNKNOWN;
-    return r->calls[(r->minute - ago) % RATES_MINUTES];
+    return rates->calls[(rates->minute - ago) % RATES_MINUTES];
 }

@@ -1,24 +1,29 @@
-/* server/web/call_rates.h: how many calls came in each minute of the last day. It is in memory that the master maps before it
- * forks, so a new process that serves the page goes on with it. One process uses it at a time. */
+/* server/web/call_rates.h: The number of calls accepted in each minute of the last 24
+ * hours. The master maps this memory before forking, so the history survives a restart of
+ * the web process. Only one process uses it at a time. */
 #ifndef SERVER_WEB_CALL_RATES_H
 #define SERVER_WEB_CALL_RATES_H
 #include <stdint.h>
 
 enum { RATES_MINUTES = 24 * 60 };
-/* Nobody looked in that minute. */
+/* The value of a minute in which no sample was taken. */
 #define RATES_UNKNOWN UINT32_MAX
 
 struct rates {
-    uint64_t minute;               /* the last one that was noted, from 1; 0: none was */
-    uint64_t taken;                /* calls until then */
-    uint32_t calls[RATES_MINUTES]; /* of minute m at m % RATES_MINUTES */
+    uint64_t minute; /* minute of the last sample; 0 if there has been none */
+    uint64_t taken;  /* total number of calls at the last sample */
+    /* ring buffer: minute m is at m % CALL_RATES_MINUTES */
+    uint32_t calls[RATES_MINUTES];
 };
 
-/* Call this before the node takes its first call: it counts calls from now on. NULL without memory. */
+/* Maps the history and takes a first sample of 0, so call it before the node accepts any
+ * call. Returns NULL if out of memory. */
 struct rates *rates_map(void);
-/* taken: calls since the node began. Call it several times a minute. now_ms: clock_mono_ms(). */
-void rates_note(struct rates *rates, uint64_t now_ms, uint64_t taken);
-/* Calls in the minute that was `ago` minutes before the last one noted; 0 is that one, which still goes on. */
+/* Records a sample; call it several times a minute. total_calls counts from the node's
+ * start, and now_ms is from clock_mono_ms(). */
+void rates_note(struct rates *rates, uint64_t now_ms, uint64_t total_calls);
+/* Returns the number of calls `ago` minutes before the last sample, or
+ * CALL_RATES_UNKNOWN. Minute 0 is still in progress. */
 uint32_t rates_ago(const struct rates *rates, unsigned ago);
 
 #endif

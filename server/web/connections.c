@@ -7,215 +7,213 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 
-/* Lives as long as a stream sends it, or it is the newest. */
+/* An event is kept for as long as it is the newest or a stream refers to it. */
 struct event {
-    unsigned users;
+    unsigned refs;
     size_t len;
     char text[];
 };
 
 struct web_connection {
-    struct web_connections *all;
+    struct web_connections *owner;
     struct web_connection *older, *newer;
     struct MHD_Connection *connection;
     int fd;
-    bool ends; /* the connection was shut down */
-    bool streams,
-        waits; /* for the next event; libmicrohttpd has suspended the connection */
-    struct event *event; /* that is being sent; NULL: none was yet */
+    bool closing; /* shutdown() has been called on the socket */
+    bool streaming;
+    bool suspended;      /* libmicrohttpd has suspended the stream until the next event */
+    struct event *event; /* the event being sent, or last sent; NULL before the first */
     size_t sent;
-    uint64_t since_ms; /* when it began */
+    uint64_t since_ms; /* when sending of `event` began */
 };
 
 struct web_connections {
     struct web_connection *oldest, *newest;
-    unsigned connections, connections_max; /* those that end are not counted */
+    /* number of connections, excluding those that are closing, and its limit */
+    unsigned connections, connections_max;
     unsigned streams, streams_max;
-    struct event *event; /* the newest; NULL: there was none yet */
+    struct event *event; /* the newest event; NULL before the first */
 };
 
 struct web_connections *web_connections_new(unsigned streams, unsigned connections)
 {
-    struct web_connections *web_connections = calloc(1, sizeof *web_connections);
+    struct web_connections *conns = calloc(1, sizeof *conns);
 
-    if (web_connections == NULL)
+    if (conns == NULL)
         return NULL;
-    web_connections->streams_max = streams;
-    web_connections->connections_max = connections;
-    return web_connections;
+    conns->streams_max = streams;
+    conns->connections_max = connections;
+    return conns;
 }
 
-static void event_leave(struct event *event)
+static void event_unref(struct event *event)
 {
-    if (event != NULL && --event->users == 0)
+    if (event != NULL && --event->refs == 0)
         free(event);
 }
 
 /* ---- connections ---- */
 
-/* The library hears of it, and closes. */
-static void cut(struct web_connection *web_connection)
+/* Shuts the socket down; libmicrohttpd then sees end of file and closes the
+ * connection. */
+static void shut_down(struct web_connection *conn)
 {
-    if (web_connection->ends)
+    if (conn->closing)
         return;
-    web_connection->ends = true;
-    web_connection->all->connections--;
-    shutdown(web_connection->fd, SHUT_RDWR);
+    conn->closing = true;
+    conn->owner->connections--;
+    shutdown(conn->fd, SHUT_RDWR);
 }
 
-static void end_oldest(struct web_connections *web_connections)
+static void evict_oldest(struct web_connections *conns)
 {
-    struct web_connection *web_connection = web_connections->oldest;
+    struct web_connection *conn = conns->oldest;
 
-    while (web_connection != NULL && (web_connection->streams || web_connection->ends))
-        web_connection = web_connection->newer;
-    if (web_connection != NULL)
-        cut(web_connection);
+    while (conn != NULL && (conn->streaming || conn->closing))
+        conn = conn->newer;
+    if (conn != NULL)
+        shut_down(conn);
 }
 
-static struct web_connection *guest_begin(struct web_connections *web_connections,
-                                          struct MHD_Connection *connection)
+static struct web_connection *add_connection(struct web_connections *conns,
+                                             struct MHD_Connection *connection)
 {
     const int bytes = WEB_CONNECTIONS_SEND_BYTES;
-    struct web_connection *web_connection = calloc(1, sizeof *web_connection);
+    struct web_connection *conn = calloc(1, sizeof *conn);
 
-    if (web_connection == NULL)
+    if (conn == NULL)
         return NULL;
-    if (++web_connections->connections > web_connections->connections_max)
-        end_oldest(web_connections);
-    *web_connection = (struct web_connection){
-        .all = web_connections,
-        .older = web_connections->newest,
+    if (++conns->connections > conns->connections_max)
+        evict_oldest(conns);
+    *conn = (struct web_connection){
+        .owner = conns,
+        .older = conns->newest,
         .connection = connection,
         .fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
                   ->connect_fd};
-    if (web_connections->newest != NULL)
-        web_connections->newest->newer = web_connection;
+    if (conns->newest != NULL)
+        conns->newest->newer = conn;
     else
-        web_connections->oldest = web_connection;
-    web_connections->newest = web_connection;
-    if (setsockopt(web_connection->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
+        conns->oldest = conn;
+    conns->newest = conn;
+    if (setsockopt(conn->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
         err_errno("bound", "what waits for a viewer");
-    return web_connection;
+    return conn;
 }
 
-static void guest_end(struct web_connection *web_connection)
+static void remove_connection(struct web_connection *conn)
 {
-    struct web_connections *web_connections = web_connection->all;
+    struct web_connections *conns = conn->owner;
 
-    if (web_connection->older != NULL)
-        web_connection->older->newer = web_connection->newer;
+    if (conn->older != NULL)
+        conn->older->newer = conn->newer;
     else
-        web_connections->oldest = web_connection->newer;
-    if (web_connection->newer != NULL)
-        web_connection->newer->older = web_connection->older;
+        conns->oldest = conn->newer;
+    if (conn->newer != NULL)
+        conn->newer->older = conn->older;
     else
-        web_connections->newest = web_connection->older;
-    web_connections->connections -= web_connection->ends ? 0 : 1;
-    web_connections->streams -= web_connection->streams ? 1 : 0;
-    event_leave(web_connection->event);
-    free(web_connection);
+        conns->newest = conn->older;
+    conns->connections -= conn->closing ? 0 : 1;
+    conns->streams -= conn->streaming ? 1 : 0;
+    event_unref(conn->event);
+    free(conn);
 }
 
-void web_connections_notify(void *web_connections, struct MHD_Connection *connection,
-                            void **web_connection,
+void web_connections_notify(void *arg, struct MHD_Connection *connection,
+                            void **socket_context,
                             enum MHD_ConnectionNotificationCode what)
 {
     if (what == MHD_CONNECTION_NOTIFY_STARTED)
-        *web_connection = guest_begin(web_connections, connection);
-    else if (*web_connection != NULL) /* Its descriptor is still open. */
-        guest_end(*web_connection);
+        *socket_context = add_connection(arg, connection);
+    /* The connection is closing; its descriptor is still open at this point. */
+    else if (*socket_context != NULL)
+        remove_connection(*socket_context);
 }
 
-bool web_connections_are_many(const struct web_connections *web_connections)
+bool web_connections_are_many(const struct web_connections *conns)
 {
-    return web_connections->connections > web_connections->connections_max / 10 * 9;
+    return conns->connections > conns->connections_max / 10 * 9;
 }
 
-/* ---- streams ---- */
+/* ---- event streams ---- */
 
-static bool take_newest(struct web_connection *web_connection)
+static bool start_newest_event(struct web_connection *conn)
 {
-    struct event *newest = web_connection->all->event;
+    struct event *newest = conn->owner->event;
 
-    if (newest == NULL || newest == web_connection->event)
+    if (newest == NULL || newest == conn->event)
         return false;
-    event_leave(web_connection->event);
-    newest->users++;
-    web_connection->event = newest;
-    web_connection->sent = 0;
-    web_connection->since_ms = clock_mono_ms();
+    event_unref(conn->event);
+    newest->refs++;
+    conn->event = newest;
+    conn->sent = 0;
+    conn->since_ms = clock_mono_ms();
     return true;
 }
 
-/* The library has room for max bytes more. */
-static ssize_t on_room(void *arg, uint64_t position, char *to, size_t max)
+/* libmicrohttpd's content reader: copies up to `max` bytes of the current event, or
+ * suspends the connection if there is nothing to send. */
+static ssize_t read_stream(void *arg, uint64_t position, char *to, size_t max)
 {
-    struct web_connection *web_connection = arg;
-    size_t left = web_connection->event != NULL
-                      ? web_connection->event->len - web_connection->sent
-                      : 0;
+    struct web_connection *conn = arg;
+    size_t left = conn->event != NULL ? conn->event->len - conn->sent : 0;
 
     (void)position;
-    if (left == 0 && !take_newest(web_connection)) {
-        web_connection->waits = true;
-        MHD_suspend_connection(web_connection->connection);
+    if (left == 0 && !start_newest_event(conn)) {
+        conn->suspended = true;
+        MHD_suspend_connection(conn->connection);
         return 0;
     }
-    left = web_connection->event->len - web_connection->sent;
+    left = conn->event->len - conn->sent;
     if (left > max)
         left = max;
-    memcpy(to, web_connection->event->text + web_connection->sent, left);
-    web_connection->sent += left;
+    memcpy(to, conn->event->text + conn->sent, left);
+    conn->sent += left;
     return (ssize_t)left;
 }
 
-struct MHD_Response *web_connections_stream(struct web_connections *web_connections,
+struct MHD_Response *web_connections_stream(struct web_connections *conns,
                                             struct MHD_Connection *connection)
 {
-    enum { BLOCK = 4096 }; /* bytes that the library asks for at a time */
+    enum { BLOCK = 4096 }; /* bytes that libmicrohttpd requests at a time */
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct web_connection *web_connection = info->socket_context;
+    struct web_connection *conn = info->socket_context;
     struct MHD_Response *response;
 
-    if (web_connection == NULL || web_connection->streams ||
-        web_connections->streams == web_connections->streams_max)
+    if (conn == NULL || conn->streaming || conns->streams == conns->streams_max)
         return NULL;
-    response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, on_room,
-                                                 web_connection, NULL);
+    response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK, read_stream,
+                                                 conn, NULL);
     if (response == NULL)
         return NULL;
-    web_connection->streams = true;
-    web_connections->streams++;
+    conn->streaming = true;
+    conns->streams++;
     return response;
 }
 
-void web_connections_send(struct web_connections *web_connections, const char *text,
-                          size_t len)
+void web_connections_send(struct web_connections *conns, const char *text, size_t len)
 {
     struct event *event = malloc(sizeof *event + len);
 
     if (event == NULL)
         return;
-    *event = (struct event){.users = 1, .len = len};
+    *event = (struct event){.refs = 1, .len = len};
     memcpy(event->text, text, len);
-    event_leave(web_connections->event);
-    web_connections->event = event;
-    for (struct web_connection *web_connection = web_connections->oldest;
-         web_connection != NULL; web_connection = web_connection->newer) {
-        if (!web_connection->waits)
+    event_unref(conns->event);
+    conns->event = event;
+    for (struct web_connection *conn = conns->oldest; conn != NULL; conn = conn->newer) {
+        if (!conn->suspended)
             continue;
-        web_connection->waits = false;
-        MHD_resume_connection(web_connection->connection);
+        conn->suspended = false;
+        MHD_resume_connection(conn->connection);
     }
 }
 
-void web_connections_end_slow(struct web_connections *web_connections, uint64_t now_ms)
+void web_connections_end_slow(struct web_connections *conns, uint64_t now_ms)
 {
-    for (struct web_connection *web_connection = web_connections->oldest;
-         web_connection != NULL; web_connection = web_connection->newer)
-        if (web_connection->event != NULL && !web_connection->waits &&
-            now_ms > web_connection->since_ms + WEB_CONNECTIONS_SLOW_MS)
-            cut(web_connection);
+    for (struct web_connection *conn = conns->oldest; conn != NULL; conn = conn->newer)
+        if (conn->event != NULL && !conn->suspended &&
+            now_ms > conn->since_ms + WEB_CONNECTIONS_SLOW_MS)
+            shut_down(conn);
 }

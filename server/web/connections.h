@@ -1,6 +1,7 @@
-/* server/web/connections.h: the connections of the page's server, and the streams of events among them. Each stream
- * sends the newest events whole, and leaves out those that came while it was busy. All streams share the bytes of an
- * event, so a viewer costs little memory, and one that does not read has its connection ended. One thread. */
+/* server/web/connections.h: Tracks the web server's connections, and the server-sent
+ * event streams among them. A stream always sends an event in full, then skips to the
+ * newest one. All streams share one copy of each event, so a viewer costs little memory;
+ * a viewer that stops reading is disconnected. Single-threaded. */
 #ifndef SERVER_WEB_CONNECTIONS_H
 #define SERVER_WEB_CONNECTIONS_H
 #include <microhttpd.h>
@@ -9,35 +10,35 @@
 #include <stdint.h>
 
 enum {
-    WEB_CONNECTIONS_SLOW_MS = 10000, /* a viewer has to take an event within this time */
-    WEB_CONNECTIONS_SEND_BYTES =
-        16 * 1024, /* that wait in the kernel for one connection */
+    WEB_CONNECTIONS_SLOW_MS = 10000, /* a viewer must read each event within this time */
+    WEB_CONNECTIONS_SEND_BYTES = 16 * 1024, /* kernel send buffer per connection */
 };
 
 struct web_connections;
 
-/* streams, connections: the most at once. The library needs room for more connections, because those that are ended here
- * stay with it for a moment: if it has none, it stops accepting. NULL without memory. */
+/* The arguments limit concurrent streams and connections. Give libmicrohttpd a higher
+ * connection limit: connections shut down here still count against it for a moment, and
+ * it stops accepting at its limit. Returns NULL if out of memory. */
 struct web_connections *web_connections_new(unsigned streams, unsigned connections);
 
-/* For MHD_OPTION_NOTIFY_CONNECTION, with the guests as its argument. If there are too many, the oldest connection
- * without a stream ends. */
-void web_connections_notify(void *web_connections, struct MHD_Connection *connection,
-                            void **web_connection,
+/* Callback for MHD_OPTION_NOTIFY_CONNECTION; `arg` is the struct conns. Above
+ * the connection limit, shuts down the oldest connection that is not streaming. */
+void web_connections_notify(void *arg, struct MHD_Connection *connection,
+                            void **socket_context,
                             enum MHD_ConnectionNotificationCode what);
 
-/* True if so many are connected that a connection should end with its answer. */
-bool web_connections_are_many(const struct web_connections *web_connections);
+/* Returns true above 90% of the connection limit, when keep-alive should be refused. */
+bool web_connections_are_many(const struct web_connections *conns);
 
-/* Begin a stream on this connection. Returns the response to queue, the caller's, or NULL: there are too many streams, or
- * no memory. */
-struct MHD_Response *web_connections_stream(struct web_connections *web_connections,
+/* Starts an event stream on the connection. Returns the response to queue, which the
+ * caller destroys, or NULL if there are too many streams or memory is exhausted. */
+struct MHD_Response *web_connections_stream(struct web_connections *conns,
                                             struct MHD_Connection *connection);
 
-/* Send this event to all streams. text is copied. On a lack of memory they get the next one. */
-void web_connections_send(struct web_connections *web_connections, const char *text,
-                          size_t len);
-/* End the connections of viewers that are too slow. now_ms: clock_mono_ms(), a moment ago. */
-void web_connections_end_slow(struct web_connections *web_connections, uint64_t now_ms);
+/* Sends a copy of the event to all streams. If out of memory, the event is dropped. */
+void web_connections_send(struct web_connections *conns, const char *text, size_t len);
+/* Disconnects viewers that have spent more than WEB_CONNECTIONS_SLOW_MS on one event.
+ * now_ms is a recent clock_mono_ms(). */
+void web_connections_end_slow(struct web_connections *conns, uint64_t now_ms);
 
 #endif

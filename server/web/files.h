@@ -1,13 +1,15 @@
-/* server/web/files.h: the files of server/web/assets/, which the build puts into the program (files.cmake). */
+/* server/web/files.h: The static files in server/web/assets/, which files.cmake embeds in
+ * the executable. */
 #ifndef SERVER_WEB_FILES_H
 #define SERVER_WEB_FILES_H
 #include <stddef.h>
 
-#define WEB_FILES_PAGE "*" /* instead of the path: the page of any [page NAME] */
+/* placeholder path of the HTML file served for every [page NAME] */
+#define WEB_FILES_PAGE "*"
 
 struct web_file {
-    const char *path; /* in the URL */
-    const char *type; /* of its content */
+    const char *path; /* URL path */
+    const char *type; /* Content-Type */
     const unsigned char *bytes;
     size_t len;
 };

@@ -10,15 +10,19 @@
 #include "replica/health/verdict.h"
 #include "replica/output/json_get.h"
 
-enum { HOUR = 60, DAY = 144, TEN = RATES_MINUTES / DAY };
+enum {
+    HOUR_POINTS = 60,
+    DAY_POINTS = 144,
+    MINUTES_PER_POINT = RATES_MINUTES / DAY_POINTS
+};
 
-/* ---- calls ---- */
+/* ---- call rates ---- */
 
-static json_t *hour_of(const struct rates *rates)
+static json_t *hour_series(const struct rates *rates)
 {
     json_t *list = json_array();
 
-    for (unsigned ago = HOUR; ago-- > 0;) {
+    for (unsigned ago = HOUR_POINTS; ago-- > 0;) {
         uint32_t calls = rates_ago(rates, ago);
 
         json_array_append_new(list,
@@ -27,12 +31,14 @@ static json_t *hour_of(const struct rates *rates)
     return list;
 }
 
-/* The average of those that are known, with one decimal. */
+/* Returns the average calls per minute, to one decimal, over the ten minutes that end
+ * `ago` minutes back. Unknown minutes are skipped; the result is null if all are
+ * unknown. */
 static json_t *average(const struct rates *rates, unsigned ago)
 {
     uint64_t sum = 0, known = 0, tenths;
 
-    for (unsigned i = 0; i < TEN; i++) {
+    for (unsigned i = 0; i < MINUTES_PER_POINT; i++) {
         uint32_t calls = rates_ago(rates, ago + i);
 
         if (calls == RATES_UNKNOWN)
@@ -47,30 +53,30 @@ static json_t *average(const struct rates *rates, unsigned ago)
                             : json_real((double)tenths / 10);
 }
 
-static json_t *day_of(const struct rates *rates)
+static json_t *day_series(const struct rates *rates)
 {
     json_t *list = json_array();
 
-    for (unsigned i = DAY; i-- > 0;)
-        json_array_append_new(list, average(rates, i * TEN));
+    for (unsigned i = DAY_POINTS; i-- > 0;)
+        json_array_append_new(list, average(rates, i * MINUTES_PER_POINT));
     return list;
 }
 
-/* ---- the node ---- */
+/* ---- node status ---- */
 
-static enum verdict_word judge(const json_t *board, const struct web_facts *facts,
-                               json_t **problems)
+static enum verdict_word compute_verdict(const json_t *document,
+                                         const struct web_facts *input, json_t **problems)
 {
-    const json_t *disk = json_object_get(board, "disk");
+    const json_t *disk = json_object_get(document, "disk");
     const struct verdict_around around = {.free = (uint64_t)json_get_number(disk, "free"),
                                           .size = (uint64_t)json_get_number(disk, "size"),
-                                          .now_ms = facts->now_ms};
+                                          .now_ms = input->now_ms};
 
-    if (facts->served->reason == READINESS_AWAY ||
-        facts->served->reason == READINESS_HANGS)
-        return verdict_of_unserved(facts->served, problems);
-    return verdict_of(json_object_get(board, "status"), json_object_get(board, "peers"),
-                      &around, problems);
+    if (input->served->reason == READINESS_AWAY ||
+        input->served->reason == READINESS_HANGS)
+        return verdict_of_unserved(input->served, problems);
+    return verdict_of(json_object_get(document, "status"),
+                      json_object_get(document, "peers"), &around, problems);
 }
 
 static json_t *peers_of(const json_t *status)
@@ -81,13 +87,13 @@ static json_t *peers_of(const json_t *status)
                      json_get_number(peers, "connected"));
 }
 
-/* A counter without what only tallyctl needs. */
-static json_t *counters_of(const json_t *board)
+/* Returns the counters with only their name and total; other members are for tallyctl. */
+static json_t *counters_of(const json_t *document)
 {
     json_t *list = json_array(), *counter;
     size_t i;
 
-    json_array_foreach(json_object_get(board, "counters"), i, counter)
+    json_array_foreach(json_object_get(document, "counters"), i, counter)
     {
         json_array_append_new(list, json_pack("{s:O, s:O}", "name",
                                               json_object_get(counter, "name"), "total",
@@ -96,34 +102,36 @@ static json_t *counters_of(const json_t *board)
     return list;
 }
 
-char *web_text(const struct web_facts *facts)
+char *web_text(const struct web_facts *input)
 {
-    json_t *board = json_loads(facts->board, 0, NULL), *problems = NULL, *all;
-    const json_t *status = json_object_get(board, "status");
-    enum verdict_word word = judge(board, facts, &problems);
+    json_t *document = json_loads(input->board, 0, NULL), *problems = NULL, *overview;
+    const json_t *status = json_object_get(document, "status");
+    enum verdict_word verdict = compute_verdict(document, input, &problems);
     char *text;
 
-    all =
-        json_pack("{s:s, s:s, s:b, s:s, s:o, s:s, s:o, s:o, s:b, s:{s:I, s:o, s:o}}",
-                  "node", json_get_text(status, "node", ""), "version", TALLY_VERSION,
-                  "running", facts->running, "verdict", verdict_name(word), "problems",
-                  problems, "numbers", json_get_text(status, "numbers", ""), "peers",
-                  peers_of(status), "counters", counters_of(board), "more",
-                  json_get_true(board, "more"), "calls", "open", (json_int_t)facts->open,
-                  "hour", hour_of(facts->rates), "day", day_of(facts->rates));
-    text = all != NULL ? json_dumps(all, JSON_COMPACT | JSON_REAL_PRECISION(6)) : NULL;
-    json_decref(all);
-    json_decref(board);
+    overview = json_pack(
+        "{s:s, s:s, s:b, s:s, s:o, s:s, s:o, s:o, s:b, s:{s:I, s:o, s:o}}", "node",
+        json_get_text(status, "node", ""), "version", TALLY_VERSION, "running",
+        input->running, "verdict", verdict_name(verdict), "problems", problems, "numbers",
+        json_get_text(status, "numbers", ""), "peers", peers_of(status), "counters",
+        counters_of(document), "more", json_get_true(document, "more"), "calls", "open",
+        (json_int_t)input->open, "hour", hour_series(input->rates), "day",
+        day_series(input->rates));
+    text = overview != NULL ? json_dumps(overview, JSON_COMPACT | JSON_REAL_PRECISION(6))
+                            : NULL;
+    json_decref(overview);
+    json_decref(document);
     return text;
 }
 
-/* ---- requests ---- */
+/* ---- Host check and security policy ---- */
 
-enum { HOST_MAX = 254 }; /* bytes of a name in DNS, and a dot at its end */
+enum { HOST_MAX = 254 }; /* longest DNS name in bytes, including a trailing dot */
 
-/* The name or address alone: "[::1]:8080" is "::1", "example.org.:80" is "example.org". False if it is too long to be one
- * that is allowed. */
-static bool host_alone(const char *host, char out[HOST_MAX + 1])
+/* Extracts the name or address from a Host header: "[::1]:8080" gives "::1", and
+ * "example.org.:80" gives "example.org". Returns false if it is too long or a bracket is
+ * unclosed. */
+static bool parse_host(const char *host, char out[HOST_MAX + 1])
 {
     bool brackets = host[0] == '[';
     size_t len;
@@ -139,16 +147,16 @@ static bool host_alone(const char *host, char out[HOST_MAX + 1])
     return true;
 }
 
-static bool is_among(const char *name, const char *names)
+static bool list_contains(const char *name, const char *names)
 {
     size_t len = strlen(name);
 
     for (names += strspn(names, " "); *names != '\0'; names += strspn(names, " ")) {
-        size_t one = strcspn(names, " ");
+        size_t item_len = strcspn(names, " ");
 
-        if (one == len && strncasecmp(names, name, len) == 0)
+        if (item_len == len && strncasecmp(names, name, len) == 0)
             return true;
-        names += one;
+        names += item_len;
     }
     return false;
 }
@@ -160,18 +168,18 @@ bool web_host_allowed(const char *host, bool on_loopback, const char *names)
 
     if (!on_loopback)
         return true;
-    if (host == NULL || !host_alone(host, name))
+    if (host == NULL || !parse_host(host, name))
         return false;
     return strcasecmp(name, "localhost") == 0 ||
            inet_pton(AF_INET, name, &address) == 1 ||
-           inet_pton(AF_INET6, name, &address) == 1 || is_among(name, names);
+           inet_pton(AF_INET6, name, &address) == 1 || list_contains(name, names);
 }
 
 void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX])
 {
     char name[HOST_MAX + 1];
 
-    if (host == NULL || !host_alone(host, name) || !value_host_valid(name, strlen(name)))
+    if (host == NULL || !parse_host(host, name) || !value_host_valid(name, strlen(name)))
         snprintf(text, WEB_REFUSAL_MAX,
                  "this page is at localhost, or at an address such as 127.0.0.1\n"
                  "A proxy in front of it has to send a header such as Host: localhost\n");
@@ -184,19 +192,20 @@ void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX])
             name, name);
 }
 
-void web_policy(const char *embed, bool own, char text[WEB_POLICY_MAX])
+void web_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX])
 {
     static const char fixed[] =
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
         "img-src data:; base-uri 'none'; form-action 'none'; "
         "require-trusted-types-for 'script'";
 
-    /* Even * would leave out frames of local files. */
-    if (is_among("any", embed))
+    /* Omit frame-ancestors altogether: even "*" would forbid embedding in a local
+     * file. */
+    if (list_contains("any", embed))
         snprintf(text, WEB_POLICY_MAX, "%s", fixed);
     else if (embed[0] == '\0')
         snprintf(text, WEB_POLICY_MAX, "%s; frame-ancestors '%s'", fixed,
-                 own ? "self" : "none");
+                 allow_self ? "self" : "none");
     else
         snprintf(text, WEB_POLICY_MAX, "%s; frame-ancestors 'self' %s", fixed, embed);
 }

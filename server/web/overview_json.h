@@ -1,11 +1,18 @@
-/* server/web/overview_json.h: what the page in the browser and other programs are told, as one JSON text:
- *   {"node", "version", "running": counts are taken now, or soon,
- *    "verdict": "ok", "attention" or "not ok", "problems": [{"severity", "what", "do"}]: as tallyctl status has them,
- *    "numbers": "FINAL" or "PROVISIONAL", "peers": {"count", "connected"},
- *    "counters": [{"name", "total"}], "more": there are others that do not fit,
- *    "calls": {"open", "hour": calls in each of the last 60 minutes, "day": calls a minute in each of the last 144 times
- *    ten minutes}: of this node. Both begin with the oldest; null: not known}
- * No I/O. */
+/* server/web/overview_json.h: Builds the JSON document for the overview page and API
+ * clients, checks the Host header, and builds the Content-Security-Policy. No I/O. The
+ * document's members:
+ *   "node", "version"
+ *   "running"   true if the node accepts counts, or soon will
+ *   "verdict"   "ok", "attention" or "not ok"
+ *   "problems"  [{"severity", "what", "do"}], as in tallyctl status
+ *   "numbers"   "FINAL" or "PROVISIONAL"
+ *   "peers"     {"count", "connected"}
+ *   "counters"  [{"name", "total"}]
+ *   "more"      true if some counters were omitted
+ *   "calls"     {"open", "hour", "day"} for this node. "hour" has the calls in each of
+ *               the last 60 minutes, "day" the average per minute in each of the last 144
+ *               ten-minute periods. Both start with the oldest, and have null where
+ *               unknown. */
 #ifndef SERVER_WEB_OVERVIEW_JSON_H
 #define SERVER_WEB_OVERVIEW_JSON_H
 #include <stdbool.h>
@@ -15,29 +22,33 @@
 #include "server/web/call_rates.h"
 
 struct web_facts {
-    const char *board; /* the last text of replica/shm/status.h; "": there was none yet */
-    bool running;      /* it is of a state process that runs */
+    /* latest document from replica/shm/status.h; "" if there is none yet */
+    const char *board;
+    bool running; /* status_json comes from a state process that is still running */
     const struct readiness *served;
-    uint64_t open; /* calls now */
+    uint64_t open; /* calls in progress */
     const struct rates *rates;
     uint64_t now_ms; /* wall clock */
 };
 
-/* From malloc(), the caller's; NULL without memory. */
-char *web_text(const struct web_facts *facts);
+/* Returns the JSON document, which the caller frees, or NULL if out of memory. */
+char *web_text(const struct web_facts *input);
 
-/* True if a request with this Host header may be answered. NULL: it has none. A listener on loopback is reached by
- * an address, as localhost, or through a proxy under one of `names`, which have a blank between them. Any other name may
- * come from a site that had its own name lead here, so that its script could read the answers (DNS rebinding). */
+/* Returns true if a request with this Host header (NULL if absent) may be served. This
+ * guards a loopback listener against DNS rebinding, where a hostile site points its own
+ * name here so that its scripts can read our responses. Such a listener accepts only IP
+ * addresses, localhost, and the proxy names in the space-separated list `names`. */
 bool web_host_allowed(const char *host, bool on_loopback, const char *names);
 
 enum { WEB_REFUSAL_MAX = 1024, WEB_POLICY_MAX = 512 };
 
-/* What a viewer reads if web_host_allowed() is false: the setting that would allow it. */
+/* Writes the error text for a Host that web_host_allowed() rejected, including the
+ * setting that would allow it. */
 void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX]);
 
-/* The Content-Security-Policy. embed: who may show the page in a frame, as in struct conf; "": nobody. own: pages from the
- * same address may in any case. */
-void web_policy(const char *embed, bool own, char text[WEB_POLICY_MAX]);
+/* Writes the Content-Security-Policy. `embed` lists the origins that may show the page in
+ * a frame, as in struct conf. If it is "", none may, except for our own origin if
+ * allow_self is true. */
+void web_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX]);
 
 #endif

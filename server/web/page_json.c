@@ -4,32 +4,35 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* ---- names ---- */
+/* ---- display names ---- */
 
 static bool has_star(const struct conf_page_counter *counter)
 {
     return strchr(counter->pattern, '*') != NULL;
 }
 
-/* What the '*' of the pattern stands for in this name. Any time has as many digits as any other. */
-static const char *behind_pattern(const struct conf_page_counter *counter,
-                                  const char *name)
+/* Returns the part of `name` that the pattern's '*' matched. Time codes have a fixed
+ * width, so any date will do for measuring the prefix. */
+static const char *wildcard_part(const struct conf_page_counter *counter,
+                                 const char *name)
 {
     const struct tm local = {.tm_mday = 1};
-    char begin[CONF_PAGE_PATTERN_MAX + 1];
+    char expanded[CONF_PAGE_PATTERN_MAX + 1];
 
-    if (!conf_page_pattern_at(counter->pattern, &local, begin) ||
-        strlen(begin) - 1 > strlen(name))
+    if (!conf_page_pattern_at(counter->pattern, &local, expanded) ||
+        strlen(expanded) - 1 > strlen(name))
         return name;
-    return name + strlen(begin) - 1;
+    return name + strlen(expanded) - 1;
 }
 
-/* "room-* Room" makes "Room 1" of room-1. A single number without a text stands alone below the title. */
-static json_t *name_for_people(const struct conf_page *page,
-                               const struct conf_page_counter *counter, const char *name)
+/* Returns the label for a counter: the line "room-* Room" labels room-1 as "Room 1". A
+ * number page with a single counter and no label text shows only its title, so the label
+ * is "". */
+static json_t *display_name(const struct conf_page *page,
+                            const struct conf_page_counter *counter, const char *name)
 {
     if (counter->text[0] != '\0' && has_star(counter))
-        return json_sprintf("%s %s", counter->text, behind_pattern(counter, name));
+        return json_sprintf("%s %s", counter->text, wildcard_part(counter, name));
     if (counter->text[0] != '\0')
         return json_string(counter->text);
     return json_string(conf_page_has(page, CONF_PAGE_KIND, "number") &&
@@ -40,7 +43,8 @@ static json_t *name_for_people(const struct conf_page *page,
 
 /* ---- counters ---- */
 
-/* True if the page shows this counter by another line: one that names it alone goes before a pattern, and else the first. */
+/* Returns true if another counter= line of the page shows this counter. An exact name
+ * takes precedence over a pattern; among patterns, the first wins. */
 static bool is_shown_elsewhere(const struct conf_pages *pages,
                                const struct conf_page *page,
                                const struct page_totals *totals, size_t i)
@@ -74,7 +78,7 @@ static json_t *counters_of(const struct conf_pages *pages, const struct conf_pag
         json_array_append_new(
             list,
             json_pack("{s:o, s:I}", "name",
-                      name_for_people(page, &pages->counter[total->pattern], total->name),
+                      display_name(page, &pages->counter[total->pattern], total->name),
                       "total", (json_int_t)total->total));
     }
     return list;
@@ -87,7 +91,8 @@ static double votes_of(const json_t *counter)
     return total > 0 ? (double)total : 0;
 }
 
-/* Equal totals have equal shares, so a tie stays one. */
+/* Replaces each total by its share. Equal totals get equal shares, so ties are
+ * preserved. */
 static void hide_votes(json_t *counters)
 {
     double sum = 0;
@@ -106,9 +111,9 @@ static void hide_votes(json_t *counters)
     }
 }
 
-/* ---- the page ---- */
+/* ---- the document ---- */
 
-static json_t *words_of(const char *text)
+static json_t *split_words(const char *text)
 {
     json_t *list = json_array();
 
@@ -131,43 +136,45 @@ static json_t *settings_of(const struct conf_page *page)
                  {"unit", CONF_PAGE_UNIT},         {"order", CONF_PAGE_ORDER},
                  {"language", CONF_PAGE_LANGUAGE}, {"color", CONF_PAGE_COLOR},
                  {"look", CONF_PAGE_LOOK}};
-    json_t *all = json_object();
+    json_t *document = json_object();
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        json_object_set_new(all, texts[i].name,
+        json_object_set_new(document, texts[i].name,
                             json_string(conf_page_text(page, texts[i].setting)));
     json_object_set_new(
-        all, "goal",
+        document, "goal",
         json_integer(strtoll(conf_page_text(page, CONF_PAGE_GOAL), NULL, 10)));
     json_object_set_new(
-        all, "decimals",
+        document, "decimals",
         json_integer(strtoll(conf_page_text(page, CONF_PAGE_DECIMALS), NULL, 10)));
-    json_object_set_new(all, "sound",
+    json_object_set_new(document, "sound",
                         json_boolean(conf_page_has(page, CONF_PAGE_SOUND, "yes")));
-    json_object_set_new(all, "hide", words_of(conf_page_text(page, CONF_PAGE_HIDE)));
-    return all;
+    json_object_set_new(document, "hide",
+                        split_words(conf_page_text(page, CONF_PAGE_HIDE)));
+    return document;
 }
 
 char *page_text(const struct conf_pages *pages, const struct conf_page *page,
-                const struct page_facts *facts)
+                const struct page_facts *input)
 {
-    json_t *all = settings_of(page), *counters = counters_of(pages, page, facts->totals);
+    json_t *document = settings_of(page),
+           *counters = counters_of(pages, page, input->totals);
     char *text;
 
     if (conf_page_has(page, CONF_PAGE_HIDE, "votes"))
         hide_votes(counters);
-    json_object_set_new(all, "version", json_string(TALLY_VERSION));
-    json_object_set_new(all, "fresh", json_boolean(facts->fresh));
-    json_object_set_new(all, "again", json_integer(facts->again_ms));
-    json_object_set_new(all, "counters", counters);
-    text = all != NULL ? json_dumps(all, JSON_COMPACT) : NULL;
-    json_decref(all);
+    json_object_set_new(document, "version", json_string(TALLY_VERSION));
+    json_object_set_new(document, "fresh", json_boolean(input->fresh));
+    json_object_set_new(document, "again", json_integer(input->again_ms));
+    json_object_set_new(document, "counters", counters);
+    text = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
+    json_decref(document);
     return text;
 }
 
-unsigned page_again_ms(uint64_t asked, uint64_t during_ms, unsigned again_ms)
+unsigned page_again_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms)
 {
-    uint64_t viewers = during_ms > 0 ? asked * again_ms / during_ms : 0;
+    uint64_t viewers = elapsed_ms > 0 ? requests * poll_ms / elapsed_ms : 0;
     uint64_t wait_ms = viewers * 1000 / PAGE_ASKED_MAX;
 
     return wait_ms < PAGE_AGAIN_MS       ? PAGE_AGAIN_MS

@@ -1,9 +1,14 @@
-/* server/web/page_json.h: what the page of a section [page NAME] is told, as one JSON text:
- *   {"version", "fresh": the totals are of now, "again": ms until the page asks again,
- *    "kind", "title", "note", "goal": 0 if there is none, "reached", "unit", "hide": [words], "order", "decimals", "language",
- *    "color", "look", "sound": as tally.conf has them,
- *    "counters": [{"name": for people, "total"}]}
- * With hide = votes, a total is the counter's share of PAGE_TEXT_WHOLE instead: what is hidden is not in the answer. No I/O. */
+/* server/web/page_json.h: Builds NAME.json, the document that the page of a [page NAME]
+ * section polls. No I/O. Its members:
+ *   "version"
+ *   "fresh"     true if the totals are current
+ *   "again"     milliseconds until the page should poll again
+ *   "counters"  [{"name", "total"}], with display names
+ *   "kind", "title", "note", "goal" (0 if unset), "reached", "unit", "hide" (an array),
+ *   "order", "decimals", "language", "color", "look", "sound": the settings from
+ *   tally.conf
+ * With hide = votes, each total is replaced by the counter's share of
+ * PAGE_JSON_SHARE_SCALE, so that the response does not reveal the hidden numbers. */
 #ifndef SERVER_WEB_PAGE_JSON_H
 #define SERVER_WEB_PAGE_JSON_H
 #include <stdbool.h>
@@ -15,22 +20,24 @@
 enum {
     PAGE_TEXT_WHOLE = 10000,
     PAGE_AGAIN_MS = 1000,
-    PAGE_AGAIN_MAX_MS = 5000, /* A page says after 10 s that it hears nothing. */
-    PAGE_ASKED_MAX = 2000,    /* questions a second of all viewers together */
+    /* Longest poll interval: below the 10 s after which a page shows itself as stale. */
+    PAGE_AGAIN_MAX_MS = 5000,
+    PAGE_ASKED_MAX = 2000, /* target for polls per second, across all viewers */
 };
 
 struct page_facts {
-    const struct page_totals *totals; /* of all pages */
+    const struct page_totals *totals; /* the totals of all pages, not just this one */
     bool fresh;
     unsigned again_ms;
 };
 
-/* From malloc(), the caller's; NULL without memory. */
+/* Returns the JSON document, which the caller frees, or NULL if out of memory. */
 char *page_text(const struct conf_pages *pages, const struct conf_page *page,
-                const struct page_facts *facts);
+                const struct page_facts *input);
 
-/* Returns how long pages are to wait between two questions, so that they are no more than PAGE_ASKED_MAX a second. asked:
- * questions in the last during_ms, while the wait was again_ms. */
-unsigned page_again_ms(uint64_t asked, uint64_t during_ms, unsigned again_ms);
+/* Returns the poll interval that keeps all viewers together within PAGE_JSON_RATE_MAX
+ * requests per second, given that `requests` arrived in the last elapsed_ms while the
+ * interval was poll_ms. */
+unsigned page_again_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms);
 
 #endif

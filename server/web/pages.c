@@ -10,30 +10,31 @@
 #include "server/web/response.h"
 
 enum {
-    FRESH_MS = 1000, /* Whether the node counts is looked at so often. */
+    /* Maximum age of a cached response, so that its "fresh" member stays accurate. */
+    CACHE_MS = 1000,
 };
 
-struct shown {
+struct page_cache {
     char policy[WEB_POLICY_MAX];
-    struct MHD_Response *page;
-    struct MHD_Response *now; /* NULL: there was none yet */
-    uint64_t version, made_ms;
+    struct MHD_Response *html;
+    struct MHD_Response *json; /* cached NAME.json; NULL until it is first built */
+    uint64_t version, built_ms;
 };
 
 struct web_pages {
     const struct conf_pages *conf;
-    const struct shm_status *board;
-    const struct shm_pages *page_board;
-    uint64_t id; /* of the counters' patterns */
+    const struct shm_status *shm_status;
+    const struct shm_pages *shm_pages;
+    uint64_t patterns_id; /* id of this process's struct conf_page_patterns */
     struct page_totals totals;
-    uint64_t asked, since_ms;
-    unsigned again_ms;
-    struct shown shown[CONF_PAGES_MAX]; /* as in conf */
+    uint64_t requests, since_ms;
+    unsigned poll_ms;
+    struct page_cache cache[CONF_PAGES_MAX]; /* indexed like conf->page */
 };
 
-/* ---- the start ---- */
+/* ---- initialisation ---- */
 
-static const struct web_file *find_file(void)
+static const struct web_file *find_page_html(void)
 {
     for (size_t i = 0; i < web_files_count; i++)
         if (strcmp(web_files[i].path, WEB_FILES_PAGE) == 0)
@@ -41,19 +42,20 @@ static const struct web_file *find_file(void)
     return NULL;
 }
 
-static bool open_page(struct shown *shown, const struct conf_page *page)
+static bool open_page(struct page_cache *cache, const struct conf_page *page)
 {
-    const struct web_file *file = find_file();
+    const struct web_file *file = find_page_html();
 
-    web_policy(conf_page_text(page, CONF_PAGE_EMBED), true, shown->policy);
+    web_policy(conf_page_text(page, CONF_PAGE_EMBED), true, cache->policy);
     if (file != NULL)
-        shown->page =
-            web_answer(shown->policy, file->bytes, file->len, file->type, "no-cache");
-    return shown->page != NULL;
+        cache->html =
+            web_answer(cache->policy, file->bytes, file->len, file->type, "no-cache");
+    return cache->html != NULL;
 }
 
-struct web_pages *web_pages_new(const struct conf *conf, const struct shm_status *board,
-                                const struct shm_pages *page_board)
+struct web_pages *web_pages_new(const struct conf *conf,
+                                const struct shm_status *shm_status,
+                                const struct shm_pages *shm_pages)
 {
     static struct conf_page_patterns patterns;
     struct web_pages *pages = calloc(1, sizeof *pages);
@@ -61,91 +63,97 @@ struct web_pages *web_pages_new(const struct conf *conf, const struct shm_status
     if (pages == NULL)
         return NULL;
     conf_pages_patterns(&conf->pages, &patterns);
-    pages->id = patterns.id;
+    pages->patterns_id = patterns.id;
     pages->conf = &conf->pages;
-    pages->board = board;
-    pages->page_board = page_board;
-    pages->again_ms = PAGE_AGAIN_MS;
+    pages->shm_status = shm_status;
+    pages->shm_pages = shm_pages;
+    pages->poll_ms = PAGE_AGAIN_MS;
+    /* No cleanup: the process is about to exit. */
     for (size_t i = 0; i < conf->pages.count; i++)
-        if (!open_page(&pages->shown[i], &conf->pages.page[i]))
-            return NULL; /* The process ends. */
+        if (!open_page(&pages->cache[i], &conf->pages.page[i]))
+            return NULL;
     return pages;
 }
 
-/* ---- what a page is told ---- */
+/* ---- NAME.json ---- */
 
-static void note_question(struct web_pages *pages, uint64_t now_ms)
+static void count_poll(struct web_pages *pages, uint64_t now_ms)
 {
-    uint64_t during_ms = now_ms - pages->since_ms;
+    uint64_t elapsed_ms = now_ms - pages->since_ms;
 
-    pages->asked++;
-    if (during_ms < pages->again_ms)
+    pages->requests++;
+    if (elapsed_ms < pages->poll_ms)
         return;
-    pages->again_ms = page_again_ms(pages->asked, during_ms, pages->again_ms);
-    pages->asked = 0;
+    pages->poll_ms = page_again_ms(pages->requests, elapsed_ms, pages->poll_ms);
+    pages->requests = 0;
     pages->since_ms = now_ms;
 }
 
-/* True if the totals are of now. What is listed last in health/readiness.h keeps callers away, and not the counts of other nodes. */
+/* Returns true if the totals are current. The readiness reasons from READINESS_WORKERS on
+ * only keep callers away from this node; counts from other nodes still arrive. */
 static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 {
-    struct readiness served;
+    struct readiness readiness;
 
-    shm_status_served(pages->board, now_ms, &served);
-    return served.reason == READINESS_YES || served.reason >= READINESS_WORKERS;
+    shm_status_served(pages->shm_status, now_ms, &readiness);
+    return readiness.reason == READINESS_YES || readiness.reason >= READINESS_WORKERS;
 }
 
-/* After a reload, the state process may not yet know the counters of this process. Then what was shown last stays. */
-static void renew(struct web_pages *pages, size_t i, uint64_t now_ms)
+/* Rebuilds the cached NAME.json of page i if it is out of date. After a reload, the state
+ * process may still publish totals for other patterns than ours; the cached response is
+ * then kept. */
+static void refresh_json(struct web_pages *pages, size_t i, uint64_t now_ms)
 {
-    struct shown *shown = &pages->shown[i];
-    uint64_t version = shm_pages_version(pages->page_board);
-    struct page_facts facts = {.totals = &pages->totals, .again_ms = pages->again_ms};
-    struct MHD_Response *now = NULL;
+    struct page_cache *cache = &pages->cache[i];
+    uint64_t version = shm_pages_version(pages->shm_pages);
+    struct page_facts input = {.totals = &pages->totals, .again_ms = pages->poll_ms};
+    struct MHD_Response *json = NULL;
     char *text;
 
-    if (shown->now != NULL && version == shown->version &&
-        now_ms - shown->made_ms < FRESH_MS)
+    if (cache->json != NULL && version == cache->version &&
+        now_ms - cache->built_ms < CACHE_MS)
         return;
-    if (!shm_pages_read(pages->page_board, &pages->totals) ||
-        pages->totals.id != pages->id)
+    if (!shm_pages_read(pages->shm_pages, &pages->totals) ||
+        pages->totals.id != pages->patterns_id)
         return;
-    facts.fresh = is_fresh(pages, now_ms);
-    text = page_text(pages->conf, &pages->conf->page[i], &facts);
-    /* A proxy that keeps it for a second can serve any number of viewers. */
+    input.fresh = is_fresh(pages, now_ms);
+    text = page_text(pages->conf, &pages->conf->page[i], &input);
+    /* s-maxage lets a caching proxy serve any number of viewers with one request a
+     * second. */
     if (text != NULL)
-        now = web_answer(shown->policy, text, strlen(text), "application/json",
-                         "max-age=0, s-maxage=1");
+        json = web_answer(cache->policy, text, strlen(text), "application/json",
+                          "max-age=0, s-maxage=1");
     free(text);
-    if (now == NULL)
+    if (json == NULL)
         return;
-    if (shown->now != NULL)
-        MHD_destroy_response(shown->now);
-    shown->now = now;
-    shown->version = version;
-    shown->made_ms = now_ms;
+    if (cache->json != NULL)
+        MHD_destroy_response(cache->json);
+    cache->json = json;
+    cache->version = version;
+    cache->built_ms = now_ms;
 }
 
 /* ---- requests ---- */
 
-/* Lead to `where`, which is relative, so that it is right below any path of a proxy. ?look= stays. */
-static enum MHD_Result lead(const struct web_pages *pages,
-                            struct MHD_Connection *connection, const char *where)
+/* Redirects to `location`, which is relative so that it works under any proxy path
+ * prefix. Preserves ?look=. */
+static enum MHD_Result redirect(const struct web_pages *pages,
+                                struct MHD_Connection *connection, const char *location)
 {
     const char *look =
         MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "look");
     struct MHD_Response *response =
-        web_answer(pages->shown[0].policy, "", 0, "text/plain", "no-cache");
+        web_answer(pages->cache[0].policy, "", 0, "text/plain", "no-cache");
     char to[CONF_PAGE_NAME_MAX + 32];
     enum MHD_Result queued;
 
     if (response == NULL)
-        return MHD_NO; /* The connection is closed. */
+        return MHD_NO; /* MHD_NO closes the connection. */
     if (look != NULL && strlen(look) > 0 &&
         strspn(look, "abcdefghijklmnopqrstuvwxyz") == strlen(look) && strlen(look) < 16)
-        snprintf(to, sizeof to, "%s?look=%s", where, look);
+        snprintf(to, sizeof to, "%s?look=%s", location, look);
     else
-        snprintf(to, sizeof to, "%s", where);
+        snprintf(to, sizeof to, "%s", location);
     (void)MHD_add_response_header(response, MHD_HTTP_HEADER_LOCATION, to);
     queued = MHD_queue_response(connection, MHD_HTTP_FOUND, response);
     MHD_destroy_response(response);
@@ -154,15 +162,15 @@ static enum MHD_Result lead(const struct web_pages *pages,
 
 enum MHD_Result web_pages_lead(struct web_pages *pages, struct MHD_Connection *connection)
 {
-    return lead(pages, connection, pages->conf->page[0].name);
+    return redirect(pages, connection, pages->conf->page[0].name);
 }
 
-static enum MHD_Result say_later(const struct web_pages *pages,
-                                 struct MHD_Connection *connection)
+static enum MHD_Result respond_unavailable(const struct web_pages *pages,
+                                           struct MHD_Connection *connection)
 {
-    static const char why[] = "the node starts: ask again\n";
-    struct MHD_Response *response =
-        web_answer(pages->shown[0].policy, why, sizeof why - 1, "text/plain", "no-store");
+    static const char body[] = "the node starts: ask again\n";
+    struct MHD_Response *response = web_answer(pages->cache[0].policy, body,
+                                               sizeof body - 1, "text/plain", "no-store");
     enum MHD_Result queued;
 
     if (response == NULL)
@@ -179,23 +187,23 @@ bool web_pages_answer(struct web_pages *pages, struct MHD_Connection *connection
     const char *name = url + (url[0] == '/' ? 1 : 0), *rest = name + strcspn(name, "./");
     const struct conf_page *page =
         conf_pages_find(pages->conf, name, (size_t)(rest - name));
-    char where[sizeof "../" + CONF_PAGE_NAME_MAX];
+    char location[sizeof "../" + CONF_PAGE_NAME_MAX];
     size_t i;
 
     if (page == NULL)
         return false;
     i = (size_t)(page - pages->conf->page);
     if (strcmp(rest, "") == 0) {
-        *queued = MHD_queue_response(connection, MHD_HTTP_OK, pages->shown[i].page);
+        *queued = MHD_queue_response(connection, MHD_HTTP_OK, pages->cache[i].html);
     } else if (strcmp(rest, "/") == 0) {
-        snprintf(where, sizeof where, "../%s", page->name);
-        *queued = lead(pages, connection, where);
+        snprintf(location, sizeof location, "../%s", page->name);
+        *queued = redirect(pages, connection, location);
     } else if (strcmp(rest, ".json") == 0) {
-        note_question(pages, now_ms);
-        renew(pages, i, now_ms);
-        *queued = pages->shown[i].now == NULL
-                      ? say_later(pages, connection)
-                      : MHD_queue_response(connection, MHD_HTTP_OK, pages->shown[i].now);
+        count_poll(pages, now_ms);
+        refresh_json(pages, i, now_ms);
+        *queued = pages->cache[i].json == NULL
+                      ? respond_unavailable(pages, connection)
+                      : MHD_queue_response(connection, MHD_HTTP_OK, pages->cache[i].json);
     } else {
         return false;
     }

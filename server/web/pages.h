@@ -1,5 +1,6 @@
-/* server/web/pages.h: the pages of the sections [page NAME]: /NAME, and /NAME.json, which has their totals. That answer is made
- * when somebody asks and there is something new, so at most once every SHM_PAGES_MS, for all viewers together. */
+/* server/web/pages.h: Serves each [page NAME] section: the HTML at /NAME, and its totals
+ * at /NAME.json. All viewers share one cached JSON response, which is rebuilt on request
+ * when it is out of date, about once every SHM_PAGES_INTERVAL_MS. */
 #ifndef SERVER_WEB_PAGES_H
 #define SERVER_WEB_PAGES_H
 #include <microhttpd.h>
@@ -12,16 +13,18 @@
 
 struct web_pages;
 
-/* All of it must live on. NULL without memory. */
-struct web_pages *web_pages_new(const struct conf *conf, const struct shm_status *board,
-                                const struct shm_pages *page_board);
+/* All arguments must outlive the result. Returns NULL if out of memory. */
+struct web_pages *web_pages_new(const struct conf *conf,
+                                const struct shm_status *shm_status,
+                                const struct shm_pages *shm_pages);
 
-/* Answer a request for one of the pages. url: its path. now_ms: clock_mono_ms(). Returns false if it is for no page; else *queued
- * is what libmicrohttpd wants to know. */
+/* Serves the request if the path `url` belongs to a page, sets *queued to the result for
+ * libmicrohttpd, and returns true. Returns false for any other path. now_ms is from
+ * clock_mono_ms(). */
 bool web_pages_answer(struct web_pages *pages, struct MHD_Connection *connection,
                       const char *url, uint64_t now_ms, enum MHD_Result *queued);
 
-/* Lead the viewer to the first page. */
+/* Redirects the viewer to the first configured page. */
 enum MHD_Result web_pages_lead(struct web_pages *pages,
                                struct MHD_Connection *connection);
 

@@ -23,43 +23,47 @@
 #include "server/web/response.h"
 
 enum {
-    LOOK_MS = 1000,
-    /* After so long, the same is sent again: a page notices a lost connection by its silence. */
-    REPEAT_MS = 10000,
-    IDLE_S = 10,                   /* then a connection without a stream is closed */
-    CONNECTION_BYTES = 16 * 1024,  /* of memory for a request */
-    DATA_BYTES = 64 * 1024 * 1024, /* that serving takes beyond the start, generously */
+    REFRESH_MS = 1000,
+    /* An unchanged event is resent at this interval, so that clients can treat silence as
+     * a lost connection. */
+    RESEND_MS = 10000,
+    IDLE_S = 10, /* idle timeout for connections that are not streaming */
+    CONNECTION_BYTES = 16 * 1024,  /* libmicrohttpd's memory limit per connection */
+    DATA_BYTES = 64 * 1024 * 1024, /* generous bound on memory allocated after startup */
     FILES_MAX = 8,
-    ENDING = 64, /* connections that are ended and not yet closed */
-    DESCRIPTORS = WEB_CONNECTIONS + ENDING + 32,
-    NICE = 10, /* calls go first */
+    CLOSING_MAX =
+        64, /* allowance for connections that are shut down but not yet closed */
+    DESCRIPTORS = WEB_CONNECTIONS + CLOSING_MAX + 32,
+    NICE = 10, /* lower priority than the processes that handle calls */
 };
 
 struct web {
     const struct web_start *start;
     bool on_loopback;
     struct MHD_Daemon *daemon;
-    struct web_connections *guests;
+    struct web_connections *connections;
     struct web_pages *pages;
     struct MHD_Response *file[FILES_MAX];
-    struct MHD_Response *now; /* the last text; NULL: there was none yet */
-    char *text;               /* the same */
-    uint64_t looked_ms, sent_ms;
+    /* cached response for /api/now; NULL until it is first built */
+    struct MHD_Response *overview_response;
+    char *overview_json; /* the latest overview JSON; NULL until it is first built */
+    uint64_t refreshed_ms, sent_ms;
     char policy[WEB_POLICY_MAX];
-    char board[SHM_STATUS_MAX];
+    char status_json[SHM_STATUS_MAX];
 };
 
-/* ---- answers ---- */
+/* ---- requests ---- */
 
-static enum MHD_Result refuse(const struct web *w, struct MHD_Connection *connection,
-                              unsigned code, const char *why)
+static enum MHD_Result respond_error(const struct web *w,
+                                     struct MHD_Connection *connection, unsigned code,
+                                     const char *message)
 {
-    struct MHD_Response *response =
-        web_answer(w->policy, why, strlen(why), "text/plain; charset=utf-8", "no-store");
+    struct MHD_Response *response = web_answer(w->policy, message, strlen(message),
+                                               "text/plain; charset=utf-8", "no-store");
     enum MHD_Result queued;
 
     if (response == NULL)
-        return MHD_NO; /* The connection is closed. */
+        return MHD_NO; /* MHD_NO closes the connection. */
     if (code == MHD_HTTP_METHOD_NOT_ALLOWED)
         (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     if (code == MHD_HTTP_SERVICE_UNAVAILABLE)
@@ -69,28 +73,29 @@ static enum MHD_Result refuse(const struct web *w, struct MHD_Connection *connec
     return queued;
 }
 
-static enum MHD_Result stream(struct web *w, struct MHD_Connection *connection)
+static enum MHD_Result respond_stream(struct web *w, struct MHD_Connection *connection)
 {
-    struct MHD_Response *response = web_connections_stream(w->guests, connection);
+    struct MHD_Response *response = web_connections_stream(w->connections, connection);
     enum MHD_Result queued;
 
     if (response == NULL)
-        return refuse(w, connection, MHD_HTTP_SERVICE_UNAVAILABLE,
-                      "too many viewers: try again later\n");
+        return respond_error(w, connection, MHD_HTTP_SERVICE_UNAVAILABLE,
+                             "too many viewers: try again later\n");
     web_answer_headers(response, w->policy, "text/event-stream",
                        "no-store, no-transform");
-    /* nginx holds back what it has not been told to pass on at once. */
+    /* Without this header, nginx would buffer the events. */
     (void)MHD_add_response_header(response, "X-Accel-Buffering", "no");
     queued = MHD_queue_response(connection, MHD_HTTP_OK, response);
     MHD_destroy_response(response);
     return queued;
 }
 
-/* True if the connection can serve the next request, too. The library closes it if the answer comes before it has looked for a
- * body, which nobody here wants to read. */
-static bool may_stay(const struct web *w, struct MHD_Connection *connection)
+/* Returns true if the connection may be kept alive: there is capacity, and the request
+ * has no body. libmicrohttpd closes a connection if the response is queued before it has
+ * checked for a body, so responding at once avoids reading one. */
+static bool may_keep_alive(const struct web *w, struct MHD_Connection *connection)
 {
-    return !web_connections_are_many(w->guests) &&
+    return !web_connections_are_many(w->connections) &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
                                        MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
@@ -104,7 +109,7 @@ static bool may_stay(const struct web *w, struct MHD_Connection *connection)
 static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
                                   const char *url, const char *method,
                                   const char *version, const char *upload, size_t *len,
-                                  void **seen)
+                                  void **request_context)
 {
     struct web *w = arg;
     bool get = strcmp(method, MHD_HTTP_METHOD_GET) == 0;
@@ -116,87 +121,89 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
     (void)version;
     (void)upload;
     *len = 0;
-    if (*seen == NULL && may_stay(w, connection)) {
-        *seen = w; /* The library calls again. */
+    if (*request_context == NULL && may_keep_alive(w, connection)) {
+        /* Defer the response, to allow keep-alive; libmicrohttpd calls again. */
+        *request_context = w;
         return MHD_YES;
     }
     if (!get && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return refuse(w, connection, MHD_HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD\n");
+        return respond_error(w, connection, MHD_HTTP_METHOD_NOT_ALLOWED,
+                             "only GET and HEAD\n");
     if (!web_host_allowed(host, w->on_loopback, w->start->conf->web_hosts)) {
-        char why[WEB_REFUSAL_MAX];
+        char message[WEB_REFUSAL_MAX];
 
-        web_host_refusal(host, why);
-        return refuse(w, connection, MHD_HTTP_MISDIRECTED_REQUEST, why);
+        web_host_refusal(host, message);
+        return respond_error(w, connection, MHD_HTTP_MISDIRECTED_REQUEST, message);
     }
     if (web_pages_answer(w->pages, connection, url, clock_mono_ms(), &queued))
         return queued;
     if (!overview && strcmp(url, "/") == 0)
         return web_pages_lead(w->pages, connection);
-    if (overview && strcmp(url, "/api/now") == 0 && w->now != NULL)
-        return MHD_queue_response(connection, MHD_HTTP_OK, w->now);
+    if (overview && strcmp(url, "/api/now") == 0 && w->overview_response != NULL)
+        return MHD_queue_response(connection, MHD_HTTP_OK, w->overview_response);
     if (overview && strcmp(url, "/api/events") == 0 && get)
-        return stream(w, connection);
+        return respond_stream(w, connection);
     for (size_t i = 0; i < web_files_count; i++)
         if (strcmp(url, web_files[i].path) == 0)
             return MHD_queue_response(connection, MHD_HTTP_OK, w->file[i]);
-    return refuse(w, connection, MHD_HTTP_NOT_FOUND,
-                  overview ? "there are /, /api/now and /api/events\n" PROXY_HINT
-                           : "there is no such page\n" PROXY_HINT);
+    return respond_error(w, connection, MHD_HTTP_NOT_FOUND,
+                         overview ? "there are /, /api/now and /api/events\n" PROXY_HINT
+                                  : "there is no such page\n" PROXY_HINT);
 }
 
-/* ---- what is shown ---- */
+/* ---- the overview ---- */
 
-static char *text_now(struct web *w, uint64_t now_ms)
+static char *render_overview(struct web *w, uint64_t now_ms)
 {
-    struct readiness served;
-    struct web_facts facts = {.board = w->board,
-                              .served = &served,
+    struct readiness readiness;
+    struct web_facts input = {.board = w->status_json,
+                              .served = &readiness,
                               .rates = w->start->rates,
                               .now_ms = clock_wall_ms()};
     struct figures_worker sum;
 
     figures_sum(w->start->figures, &sum);
     rates_note(w->start->rates, now_ms, figures_read(&sum.taken));
-    /* Without a state process, what its last one showed stays. */
-    facts.running = shm_status_read(w->start->board, w->board);
-    shm_status_served(w->start->board, now_ms, &served);
-    facts.open = figures_read(&sum.open);
-    return web_text(&facts);
+    /* If no state process is running, w->status_json keeps the last document read. */
+    input.running = shm_status_read(w->start->board, w->status_json);
+    shm_status_served(w->start->board, now_ms, &readiness);
+    input.open = figures_read(&sum.open);
+    return web_text(&input);
 }
 
 static void send_event(struct web *w, uint64_t now_ms)
 {
     char *event;
-    int len = asprintf(&event, "data: %s\n\n", w->text);
+    int len = asprintf(&event, "data: %s\n\n", w->overview_json);
 
     if (len < 0)
         return;
-    web_connections_send(w->guests, event, (size_t)len);
+    web_connections_send(w->connections, event, (size_t)len);
     free(event);
     w->sent_ms = now_ms;
 }
 
-static void look(struct web *w, uint64_t now_ms)
+static void refresh_overview(struct web *w, uint64_t now_ms)
 {
-    char *text = text_now(w, now_ms);
-    struct MHD_Response *now;
+    char *text = render_overview(w, now_ms);
+    struct MHD_Response *response;
 
-    web_connections_end_slow(w->guests, now_ms);
+    web_connections_end_slow(w->connections, now_ms);
     if (text == NULL)
         return;
-    if (w->text != NULL && strcmp(text, w->text) == 0) {
+    if (w->overview_json != NULL && strcmp(text, w->overview_json) == 0) {
         free(text);
-        if (now_ms - w->sent_ms >= REPEAT_MS)
+        if (now_ms - w->sent_ms >= RESEND_MS)
             send_event(w, now_ms);
         return;
     }
-    free(w->text);
-    w->text = text;
-    now = web_answer(w->policy, text, strlen(text), "application/json", "no-store");
-    if (now != NULL) {
-        if (w->now != NULL)
-            MHD_destroy_response(w->now);
-        w->now = now;
+    free(w->overview_json);
+    w->overview_json = text;
+    response = web_answer(w->policy, text, strlen(text), "application/json", "no-store");
+    if (response != NULL) {
+        if (w->overview_response != NULL)
+            MHD_destroy_response(w->overview_response);
+        w->overview_response = response;
     }
     send_event(w, now_ms);
 }
@@ -205,12 +212,12 @@ static void look(struct web *w, uint64_t now_ms)
 
 static bool on_loopback(const struct conf_listen *at)
 {
-    const struct sockaddr_in *four = (const struct sockaddr_in *)&at->addr;
-    const struct sockaddr_in6 *six = (const struct sockaddr_in6 *)&at->addr;
+    const struct sockaddr_in *ipv4 = (const struct sockaddr_in *)&at->addr;
+    const struct sockaddr_in6 *ipv6 = (const struct sockaddr_in6 *)&at->addr;
 
     if (at->addr.ss_family == AF_INET)
-        return ntohl(four->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
-    return IN6_IS_ADDR_LOOPBACK(&six->sin6_addr);
+        return ntohl(ipv4->sin_addr.s_addr) >> 24 == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&ipv6->sin6_addr);
 }
 
 static bool open_files(struct web *w)
@@ -228,21 +235,22 @@ static bool open_files(struct web *w)
 
 static bool open_server(struct web *w)
 {
-    w->guests = web_connections_new(WEB_VIEWERS, WEB_CONNECTIONS);
+    w->connections = web_connections_new(WEB_VIEWERS, WEB_CONNECTIONS);
     w->pages = web_pages_new(w->start->conf, w->start->board, w->start->page_board);
-    if (w->guests == NULL || w->pages == NULL || !open_files(w))
+    if (w->connections == NULL || w->pages == NULL || !open_files(w))
         return false;
     w->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, w,
         MHD_OPTION_LISTEN_SOCKET, w->start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
-        (unsigned)(WEB_CONNECTIONS + ENDING), MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned)(WEB_CONNECTIONS + CLOSING_MAX), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
-        MHD_OPTION_NOTIFY_CONNECTION, web_connections_notify, w->guests, MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_CONNECTION, web_connections_notify, w->connections,
+        MHD_OPTION_END);
     return w->daemon != NULL;
 }
 
-/* Returns when a SIGTERM has come. The process then ends without MHD_stop_daemon(), which would end the socket that its
- * successor listens on. */
+/* Serves until SIGTERM arrives. The process then exits without MHD_stop_daemon(), which
+ * would shut down the listening socket that its successor shares. */
 static void serve(struct web *w, int term_fd)
 {
     struct pollfd fds[] = {
@@ -251,13 +259,13 @@ static void serve(struct web *w, int term_fd)
         {.fd = term_fd, .events = POLLIN}};
 
     while (fds[1].revents == 0) {
-        uint64_t now_ms = clock_mono_ms(), due_ms = w->looked_ms + LOOK_MS;
+        uint64_t now_ms = clock_mono_ms(), due_ms = w->refreshed_ms + REFRESH_MS;
         MHD_UNSIGNED_LONG_LONG wait_ms;
 
-        if (w->looked_ms == 0 || now_ms >= due_ms) {
-            w->looked_ms = now_ms;
-            due_ms = now_ms + LOOK_MS;
-            look(w, now_ms);
+        if (w->refreshed_ms == 0 || now_ms >= due_ms) {
+            w->refreshed_ms = now_ms;
+            due_ms = now_ms + REFRESH_MS;
+            refresh_overview(w, now_ms);
         }
         (void)MHD_run(w->daemon);
         if (MHD_get_timeout(w->daemon, &wait_ms) != MHD_YES || wait_ms > due_ms - now_ms)
@@ -280,7 +288,7 @@ int web_main(const struct web_start *start)
     web.start = start;
     web.on_loopback = on_loopback(&start->conf->web.listen);
     web_policy(start->conf->web_embed, false, web.policy);
-    json_object_seed(0); /* It reads a file. */
+    json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
     if (sandbox_drop_rights() != ERR_OK)
         return 1;
     (void)sandbox_descriptors(DESCRIPTORS);

@@ -1,8 +1,9 @@
-/* server/web/web.h: a process that serves a page for browsers, and what it shows for other programs: GET /, /api/now (JSON,
- * as in overview_json.h) and /api/events (the same as a stream of events, whenever it changes). With them it serves the pages of
- * [page NAME] (pages.h). It has no key, can open
- * no file and has no way into the other processes: it reads memory that was mapped before the forks.
- * One thread serves all. What it shows is made once a second, for all viewers together. */
+/* server/web/web.h: The web process. It serves the overview page at /, its data at
+ * /api/now (JSON, see overview_json.h) and /api/events (the same data as server-sent
+ * events, on each change), and the [page NAME] pages (pages.h).
+ * It holds no key, cannot open files and has no connection to the other processes: it
+ * only reads shared memory that was mapped before the fork. It is single-threaded, and
+ * builds the overview once a second for all viewers. */
 #ifndef SERVER_WEB_WEB_H
 #define SERVER_WEB_WEB_H
 #include "common/conf/conf.h"
@@ -12,22 +13,24 @@
 #include "server/web/call_rates.h"
 
 enum {
-    WEB_VIEWERS = 1000, /* streams at once; one more is refused */
-    WEB_CONNECTIONS =
-        1200, /* with those of other requests; the oldest of these ends for one more */
+    WEB_VIEWERS = 1000, /* concurrent event streams; further ones are refused */
+    /* all connections, including streams; a further one evicts the oldest that is not
+     * streaming */
+    WEB_CONNECTIONS = 1200,
 };
 
-/* What the master prepared before it forked; all of it must live on. */
+/* What the master prepares before forking. All of it must outlive web_main(). */
 struct web_start {
     const struct conf *conf;
     const struct figures *figures;
     const struct shm_status *board;
     const struct shm_pages *page_board;
     struct rates *rates;
-    int listen_fd; /* it takes it over */
+    int listen_fd; /* web_main() takes ownership */
 };
 
-/* Run until SIGTERM, which is blocked since before the fork. Returns the exit code, 0 or 1; what went wrong was logged. */
+/* Runs until SIGTERM, which must have been blocked before the fork. Returns the exit
+ * code, 0 or 1; errors are logged. */
 int web_main(const struct web_start *start);
 
 #endif

@@ -1,18 +1,18 @@
-// Asks for api/now once a second and shows it. A stream of events would take one of the six connections that a browser
-// opens to a host, and many proxies hold streams back. All texts from the node are set as text, never as markup.
-// Written for browsers of 2016, which many televisions of 2018 have: no async, no spread of objects, no append().
+// The overview page: polls api/now once a second and renders it. An event stream would tie up one of a browser's six
+// connections per host, and many proxies buffer streams. Strings from the node are inserted as text, never as markup.
+// Targets browsers from 2016, which many 2018 televisions have: no async, object spread or append().
 "use strict";
 
 const ASK_MS = 1000;
-const LOST_MS = 5000; // without an answer
-const UPGRADED = 10; // answers of another version, one after the other
+const LOST_MS = 5000; // time without a response after which the connection counts as lost
+const UPGRADED = 10; // consecutive responses from another version that trigger a reload
 const SVG = "http://www.w3.org/2000/svg";
-const LEAST = 22; // pixels of a total's text
+const LEAST = 22; // minimum font size of a total, in pixels
 
 const at = id => document.getElementById(id);
 const figure = number => number.toLocaleString();
 
-// Each part is an element or a text.
+// Creates an element whose children are `parts`, each an element or a string.
 function make(name, className, parts) {
     const element = document.createElement(name);
     element.className = className;
@@ -27,13 +27,13 @@ function fill(element, children) {
 
 const all = (element, selector) => Array.from(element.querySelectorAll(selector));
 
-// A screen reader says a text each time it is set.
+// Sets the text only if it has changed, because a screen reader announces every assignment.
 function say(id, text) {
     if (at(id).textContent !== text)
         at(id).textContent = text;
 }
 
-/* ---- the counters ---- */
+/* ---- counters ---- */
 
 function card(name) {
     const svg = document.createElementNS(SVG, "svg");
@@ -47,16 +47,16 @@ function card(name) {
 
 const nameSize = size => Math.max(13, 0.3 * size);
 
-// About the height of a card in pixels, if its total is written in this size. Names may take several lines.
+// Estimates a card's height in pixels when its total has font size `size`. The name may wrap onto several lines.
 function cardHeight(size, width, letters) {
     const name = nameSize(size);
     const lines = Math.ceil(letters * 0.65 * name / (width - 0.4 * size));
     return 1.6 * size + 1.2 * name * lines;
 }
 
-// Returns the number of columns with which the totals can be largest, and their size in pixels. Cards that do not fit at
-// a readable size make the page longer. digits: of the longest total; letters: of the longest name; width, height: of the
-// cards with the gaps around them.
+// Returns the column count that allows the largest totals, and their font size in pixels. If the cards do not fit at a
+// readable size, the page scrolls. `digits` and `letters` are the lengths of the longest total and the longest name.
+// `width` and `height` are the area available for the cards, including the gaps between them.
 function arrange(count, digits, letters, width, height) {
     const GAP = 8;
     let best = {columns: 1, size: 0};
@@ -91,7 +91,7 @@ function fit() {
                                   list.clientWidth, page.clientHeight - others);
     list.style.setProperty("--columns", columns);
     setSize(list, size);
-    // Names with wide letters need more room.
+    // arrange() underestimates names with wide letters, so shrink until the page fits.
     while (size > LEAST && page.scrollHeight > page.clientHeight) {
         size *= 0.95;
         setSize(list, size);
@@ -110,9 +110,9 @@ function showCounters(counters) {
     });
 }
 
-/* ---- the calls ---- */
+/* ---- call rates ---- */
 
-// null stands for a time about which nothing is known. A time without calls has a low bar.
+// Draws a bar chart. An unknown period (null) gets no bar; a period with no calls gets a very short one.
 function showCalls(id, calls) {
     const known = calls.filter(number => number !== null);
     const most = Math.max(1, ...known);
@@ -123,7 +123,7 @@ function showCalls(id, calls) {
     at(id + "-most").textContent = known.length > 0 ? figure(Math.max(...known)) : "?";
 }
 
-/* ---- the node ---- */
+/* ---- node status ---- */
 
 function stateOf(now) {
     const words = {"ok": "OK", "attention": "Attention", "not ok": "Not OK"};
@@ -161,14 +161,14 @@ function lose() {
     fit();
 }
 
-/* ---- the connection ---- */
+/* ---- polling ---- */
 
-let shown = ""; // the last answer
-let heard = 0; // when it came, in ms since the page was opened
-let version = ""; // of the node that this script came from
-let others = 0; // answers of another version since the last one of this version
+let shown = ""; // body of the response that is currently displayed
+let heard = 0; // when the last response arrived, in ms since the page was opened
+let version = ""; // Tally version of the node that served this script
+let others = 0; // consecutive responses from another version
 
-// null: it comes from somebody else, such as a proxy that wants a login.
+// Returns null if the response is not the node's JSON, such as a proxy's login page.
 function parse(answer) {
     try {
         return JSON.parse(answer);
@@ -177,7 +177,8 @@ function parse(answer) {
     }
 }
 
-// After an upgrade, there is a newer script. While nodes behind one proxy are upgraded, old and new ones take turns.
+// Reloads the page after the node is upgraded, to fetch the new script. Waits for UPGRADED responses in a row, because
+// old and new nodes behind one proxy alternate during a rolling upgrade.
 function follow(now) {
     version = version || now.version;
     others = now.version === version ? 0 : others + 1;
@@ -211,7 +212,7 @@ function ask() {
     request.send();
 }
 
-// A browser that lacks a function shows nothing, so it says what the page needs.
+// If the script fails before anything is rendered, as in a browser that is too old, show the browser requirements.
 addEventListener("error", () => at("silent").hidden = shown !== "");
 addEventListener("resize", fit);
 at("silent").hidden = true;
