@@ -7,23 +7,24 @@
 
 #include "replica/shm/status.h"
 
-/* The sequence is odd while the writer writes. If the writer dies meanwhile, it stays odd until the next one has written. */
+/* Guarded by a seqlock: `sequence` is odd during a write. If the writer dies mid-write,
+ * it stays odd until the next state process has published. */
 struct shm_pages {
-    _Atomic uint64_t sequence; /* 0: nothing was published */
+    _Atomic uint64_t sequence; /* 0 until the first publication */
     struct page_totals totals;
 };
 
-enum { TRIES = 1000 };
+enum { READ_TRIES = 1000 };
 
 struct shm_pages *shm_pages_map(void)
 {
-    struct shm_pages *board = mmap(NULL, sizeof *board, PROT_READ | PROT_WRITE,
-                                   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct shm_pages *shm = mmap(NULL, sizeof *shm, PROT_READ | PROT_WRITE,
+                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-    return board != MAP_FAILED ? board : NULL;
+    return shm != MAP_FAILED ? shm : NULL;
 }
 
-static size_t size_of(const struct page_totals *totals)
+static size_t used_size(const struct page_totals *totals)
 {
     return offsetof(struct page_totals, total) + totals->count * sizeof totals->total[0];
 }
@@ -41,11 +42,11 @@ static void add_total(struct page_totals *totals, unsigned pattern, const json_t
             sizeof total->name);
 }
 
-static void find_totals(struct node *node, const struct conf_page_patterns *patterns,
-                        const struct tm *local, struct page_totals *totals)
+static void collect_totals(struct node *node, const struct conf_page_patterns *patterns,
+                           const struct tm *local, struct page_totals *totals)
 {
     const struct control_view view = {.core = node_core(node), .node = node};
-    static struct conf_web one = {.count = 1};
+    static struct conf_web single_pattern = {.count = 1};
 
     totals->id = patterns->id;
     totals->count = 0;
@@ -55,9 +56,11 @@ static void find_totals(struct node *node, const struct conf_page_patterns *patt
         size_t j;
         bool more;
 
-        if (!conf_page_pattern_at(patterns->pattern[i], local, one.counters[0].pattern))
-            continue; /* The configuration has none of these. */
-        list = shm_status_counters(&view, &one, &more);
+        /* Cannot happen: the configuration parser rejects invalid patterns. */
+        if (!conf_page_pattern_at(patterns->pattern[i], local,
+                                  single_pattern.counters[0].pattern))
+            continue;
+        list = shm_status_counters(&view, &single_pattern, &more);
         json_array_foreach(list, j, counter)
         {
             add_total(totals, i, counter);
@@ -66,37 +69,37 @@ static void find_totals(struct node *node, const struct conf_page_patterns *patt
     }
 }
 
-void shm_pages_publish(struct shm_pages *board, struct node *node,
+void shm_pages_publish(struct shm_pages *shm, struct node *node,
                        const struct conf_page_patterns *patterns, const struct tm *local)
 {
     static struct page_totals totals;
-    uint64_t writing = atomic_load_explicit(&board->sequence, memory_order_relaxed) | 1;
+    uint64_t writing = atomic_load_explicit(&shm->sequence, memory_order_relaxed) | 1;
 
-    find_totals(node, patterns, local, &totals);
-    atomic_store_explicit(&board->sequence, writing, memory_order_relaxed);
+    collect_totals(node, patterns, local, &totals);
+    atomic_store_explicit(&shm->sequence, writing, memory_order_relaxed);
     atomic_thread_fence(memory_order_release);
-    memcpy(&board->totals, &totals, size_of(&totals));
-    atomic_store_explicit(&board->sequence, writing + 1, memory_order_release);
+    memcpy(&shm->totals, &totals, used_size(&totals));
+    atomic_store_explicit(&shm->sequence, writing + 1, memory_order_release);
 }
 
-uint64_t shm_pages_version(const struct shm_pages *board)
+uint64_t shm_pages_version(const struct shm_pages *shm)
 {
-    return atomic_load_explicit(&board->sequence, memory_order_acquire) / 2;
+    return atomic_load_explicit(&shm->sequence, memory_order_acquire) / 2;
 }
 
-bool shm_pages_read(const struct shm_pages *board, struct page_totals *totals)
+bool shm_pages_read(const struct shm_pages *shm, struct page_totals *totals)
 {
-    for (int i = 0; i < TRIES; i++) {
-        uint64_t begun = atomic_load_explicit(&board->sequence, memory_order_acquire);
-        size_t size = size_of(&board->totals);
+    for (int i = 0; i < READ_TRIES; i++) {
+        uint64_t sequence = atomic_load_explicit(&shm->sequence, memory_order_acquire);
+        size_t size = used_size(&shm->totals);
 
-        if (begun == 0)
+        if (sequence == 0)
             return false;
-        if (begun % 2 != 0 || size > sizeof *totals)
+        if (sequence % 2 != 0 || size > sizeof *totals)
             continue;
-        memcpy(totals, &board->totals, size);
+        memcpy(totals, &shm->totals, size);
         atomic_thread_fence(memory_order_acquire);
-        if (begun == atomic_load_explicit(&board->sequence, memory_order_relaxed))
+        if (sequence == atomic_load_explicit(&shm->sequence, memory_order_relaxed))
             return true;
     }
     return false;

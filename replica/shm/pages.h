@@ -1,6 +1,8 @@
-/* replica/shm/pages.h: the totals of the counters that sections [page NAME] of tally.conf name, in memory that the master
- * mapped before it forked. So the process that serves the pages needs no way into the one that holds the key. One writer, the
- * state process; any process may look. The last totals stay while no state process runs. */
+/* replica/shm/pages.h: Shared memory with the totals of the counters listed in the [page
+ * NAME] sections of tally.conf. The master maps it before forking, so the web process
+ * needs no connection to the state process, which holds the signing key. Only the state
+ * process writes; any process may read. The last totals remain readable while no state
+ * process is running. */
 #ifndef REPLICA_SHM_PAGES_H
 #define REPLICA_SHM_PAGES_H
 #include <stdbool.h>
@@ -12,37 +14,40 @@
 #include "common/text/name.h"
 
 enum {
-    SHM_PAGES_TOTALS_MAX = 1000, /* of all pages together; what is beyond is left out */
-    SHM_PAGES_MS = 500,          /* from one look at the counters to the next */
+    SHM_PAGES_TOTALS_MAX = 1000, /* across all pages; further counters are omitted */
+    SHM_PAGES_MS = 500,          /* interval between updates */
 };
 
 struct page_total {
-    unsigned pattern; /* which one of struct conf_page_patterns names it */
+    unsigned pattern; /* index of the matching pattern in struct conf_page_patterns */
     char name[NAME_MAX_BYTES + 1];
-    int64_t total; /* 0 also for a counter that was never counted */
+    int64_t total; /* 0 if the counter does not exist yet */
 };
 
 struct page_totals {
-    uint64_t id; /* of the patterns */
+    /* id of the struct conf_page_patterns that the totals were collected for */
+    uint64_t id;
     size_t count;
-    /* In the order of the patterns, and those of one pattern in the order that people expect. */
+    /* Ordered by pattern, then in natural order of names (song-2 before song-10). */
     struct page_total total[SHM_PAGES_TOTALS_MAX];
 };
 
 struct shm_pages;
 struct node;
 
-/* NULL without memory. */
+/* Returns NULL if out of memory. */
 struct shm_pages *shm_pages_map(void);
 
-/* The state process. local: the time for patterns with %Y and the like. */
-void shm_pages_publish(struct shm_pages *board, struct node *node,
+/* Publishes the current totals; for the state process only. `local` is the time used to
+ * expand codes such as %Y in the patterns. */
+void shm_pages_publish(struct shm_pages *shm, struct node *node,
                        const struct conf_page_patterns *patterns, const struct tm *local);
 
-/* Returns a number that changes whenever there is something new. */
-uint64_t shm_pages_version(const struct shm_pages *board);
+/* Returns a number that changes with every shm_pages_publish(). */
+uint64_t shm_pages_version(const struct shm_pages *shm);
 
-/* Copy the last totals. Returns false if there were none yet. */
-bool shm_pages_read(const struct shm_pages *board, struct page_totals *totals);
+/* Copies the latest totals. Returns false if none have been published yet, or if a write
+ * stays in progress for too long. */
+bool shm_pages_read(const struct shm_pages *shm, struct page_totals *totals);
 
 #endif

@@ -7,16 +7,16 @@
 #include <sys/mman.h>
 #include <sys/statvfs.h>
 
-/* The sequence works as in gauges.c. */
+/* Guarded by a seqlock, as in gauges.c: `sequence` is odd during a write. */
 struct shm_status {
-    _Atomic uint64_t sequence; /* 0: nothing was published */
-    _Atomic uint64_t lived_ms;
+    _Atomic uint64_t sequence; /* 0 until the current state process has published */
+    _Atomic uint64_t heartbeat_ms;
     struct readiness_facts facts;
-    size_t size; /* of the text with its NUL; 0: there was none yet */
+    size_t size; /* bytes in `text`, including the NUL; 0 if there is no document yet */
     char text[SHM_STATUS_MAX];
 };
 
-enum { TRIES = 1000 };
+enum { READ_TRIES = 1000 };
 
 struct shm_status *shm_status_map(void)
 {
@@ -26,14 +26,14 @@ struct shm_status *shm_status_map(void)
     return shm_status != MAP_FAILED ? shm_status : NULL;
 }
 
-/* ---- the counters ---- */
+/* ---- counters ---- */
 
-static json_t *ask(const struct control_view *view, json_t *request)
+static json_t *run_control_request(const struct control_view *view, json_t *request)
 {
-    json_t *reply = control_do(view, request);
+    json_t *response = control_do(view, request);
 
     json_decref(request);
-    return reply;
+    return response;
 }
 
 static const char *name_of(const json_t *counter)
@@ -41,7 +41,7 @@ static const char *name_of(const json_t *counter)
     return json_string_value(json_object_get(counter, "name"));
 }
 
-static bool has(const json_t *list, const char *name)
+static bool contains_counter(const json_t *list, const char *name)
 {
     const json_t *counter;
     size_t i;
@@ -54,12 +54,14 @@ static bool has(const json_t *list, const char *name)
     return false;
 }
 
-/* A counter that was never counted has the total 0: a vote may have been announced before anybody called. A limit of
- * that name has its places in use. */
+/* Adds one counter by exact name. If it does not exist, its total is 0, since a vote may
+ * be announced before anyone has called; if the name is a limit's, the total is the
+ * number of slots in use. */
 static void add_named(const struct control_view *view, const char *name, json_t *list)
 {
-    json_t *reply = ask(view, json_pack("{s:s, s:[s]}", "do", "counters", "names", name));
-    json_t *counter = json_array_get(json_object_get(reply, "counters"), 0);
+    json_t *response = run_control_request(
+        view, json_pack("{s:s, s:[s]}", "do", "counters", "names", name));
+    json_t *counter = json_array_get(json_object_get(response, "counters"), 0);
 
     if (counter != NULL)
         json_array_append(list, counter);
@@ -67,11 +69,12 @@ static void add_named(const struct control_view *view, const char *name, json_t 
         json_array_append_new(
             list, json_pack("{s:s, s:I}", "name", name, "total",
                             (json_int_t)core_slots_used(view->core, name, strlen(name))));
-    json_decref(reply);
+    json_decref(response);
 }
 
-/* People expect song-2 before song-10. first: where this pattern's counters begin in the list. */
-static void insert(json_t *list, size_t first, json_t *counter)
+/* Inserts the counter in natural order (song-2 before song-10) among those of the same
+ * pattern, which start at index `first`. */
+static void insert_sorted(json_t *list, size_t first, json_t *counter)
 {
     size_t i = json_array_size(list);
 
@@ -81,28 +84,28 @@ static void insert(json_t *list, size_t first, json_t *counter)
     json_array_insert(list, i, counter);
 }
 
-/* Returns true if there are more than fit. */
+/* Adds the counters that match "PREFIX*". Returns true if some did not fit. */
 static bool add_pattern(const struct control_view *view, const char *pattern,
                         json_t *list)
 {
-    json_t *reply =
-        ask(view, json_pack("{s:s, s:s%, s:i}", "do", "counters", "prefix", pattern,
-                            strlen(pattern) - 1, "limit", (int)SHM_STATUS_COUNTERS_MAX));
-    bool more = json_is_true(json_object_get(reply, "more"));
+    json_t *response = run_control_request(
+        view, json_pack("{s:s, s:s%, s:i}", "do", "counters", "prefix", pattern,
+                        strlen(pattern) - 1, "limit", (int)SHM_STATUS_COUNTERS_MAX));
+    bool more = json_is_true(json_object_get(response, "more"));
     size_t first = json_array_size(list), i;
     json_t *counter;
 
-    json_array_foreach(json_object_get(reply, "counters"), i, counter)
+    json_array_foreach(json_object_get(response, "counters"), i, counter)
     {
-        if (has(list, name_of(counter)))
+        if (contains_counter(list, name_of(counter)))
             continue;
         if (json_array_size(list) == SHM_STATUS_COUNTERS_MAX) {
             more = true;
             break;
         }
-        insert(list, first, counter);
+        insert_sorted(list, first, counter);
     }
-    json_decref(reply);
+    json_decref(response);
     return more;
 }
 
@@ -119,15 +122,15 @@ json_t *shm_status_counters(const struct control_view *view, const struct conf_w
             *more = true;
         else if (strchr(pattern, '*') != NULL)
             *more = add_pattern(view, pattern, list) || *more;
-        else if (!has(list, pattern))
+        else if (!contains_counter(list, pattern))
             add_named(view, pattern, list);
     }
     return list;
 }
 
-/* ---- the text ---- */
+/* ---- publishing and reading ---- */
 
-static json_t *disk(void)
+static json_t *disk_json(void)
 {
     struct statvfs fs;
 
@@ -138,24 +141,26 @@ static json_t *disk(void)
                      (json_int_t)fs.f_blocks * (json_int_t)fs.f_frsize);
 }
 
-/* status is taken over. */
-static char *text_of(const struct control_view *view, const struct conf_web *web,
-                     json_t *status)
+/* Returns the JSON document, which the caller frees, or NULL if out of memory. Takes
+ * ownership of `status`. */
+static char *build_document(const struct control_view *view, const struct conf_web *web,
+                            json_t *status)
 {
     bool more;
     json_t *list = shm_status_counters(view, web, &more);
-    json_t *all = json_pack("{s:o, s:o, s:o, s:o, s:b}", "status", status, "peers",
-                            ask(view, json_pack("{s:s}", "do", "peers")), "disk", disk(),
-                            "counters", list, "more", more);
-    char *text = all != NULL ? json_dumps(all, JSON_COMPACT) : NULL;
+    json_t *document =
+        json_pack("{s:o, s:o, s:o, s:o, s:b}", "status", status, "peers",
+                  run_control_request(view, json_pack("{s:s}", "do", "peers")), "disk",
+                  disk_json(), "counters", list, "more", more);
+    char *text = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
 
-    json_decref(all);
+    json_decref(document);
     return text;
 }
 
-/* text NULL: the one before stays. */
-static void put(struct shm_status *shm_status, const struct readiness_facts *facts,
-                const char *text)
+/* Writes under the seqlock. If `text` is NULL, the previous document is kept. */
+static void write_snapshot(struct shm_status *shm_status,
+                           const struct readiness_facts *facts, const char *text)
 {
     uint64_t sequence = atomic_load_explicit(&shm_status->sequence, memory_order_relaxed);
 
@@ -174,26 +179,28 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
 {
     struct control_view view = {.about = *about, .core = node_core(node), .node = node};
     struct readiness_facts facts;
-    struct readiness served;
+    struct readiness readiness;
     char *text = NULL;
     json_t *status;
 
     node_figures(node, &view.figures);
-    status = ask(&view, json_pack("{s:s}", "do", "status"));
-    if (!json_is_true(json_object_get(status, "running"))) { /* Without memory. */
+    status = run_control_request(&view, json_pack("{s:s}", "do", "status"));
+    /* Out of memory: keep what was last published. */
+    if (!json_is_true(json_object_get(status, "running"))) {
         json_decref(status);
-        readiness_judge(&shm_status->facts, &served);
-        return served.reason == READINESS_YES;
+        readiness_judge(&shm_status->facts, &readiness);
+        return readiness.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
     if (web != NULL)
-        text = text_of(&view, web, status);
+        text = build_document(&view, web, status);
     else
         json_decref(status);
-    put(shm_status, &facts, text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
+    write_snapshot(shm_status, &facts,
+                   text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
     free(text);
-    readiness_judge(&facts, &served);
-    return served.reason == READINESS_YES;
+    readiness_judge(&facts, &readiness);
+    return readiness.reason == READINESS_YES;
 }
 
 void shm_status_clear(struct shm_status *shm_status)
@@ -201,24 +208,26 @@ void shm_status_clear(struct shm_status *shm_status)
     atomic_store_explicit(&shm_status->sequence, 0, memory_order_release);
 }
 
-/* Copies the facts, and the text unless that is NULL. Returns false if nothing was published since the state process began. */
-static bool look(const struct shm_status *shm_status, struct readiness_facts *facts,
-                 char *text)
+/* Copies the readiness facts, and the document unless `text` is NULL, retrying if a write
+ * intervenes. Returns false if the current state process has not published them, or after
+ * READ_TRIES attempts. */
+static bool read_snapshot(const struct shm_status *shm_status,
+                          struct readiness_facts *facts, char *text)
 {
-    for (int i = 0; i < TRIES; i++) {
-        uint64_t begun =
+    for (int i = 0; i < READ_TRIES; i++) {
+        uint64_t sequence =
             atomic_load_explicit(&shm_status->sequence, memory_order_acquire);
         size_t size = shm_status->size;
 
-        if (begun == 0)
+        if (sequence == 0)
             return false;
-        if (begun % 2 != 0 || size > SHM_STATUS_MAX)
+        if (sequence % 2 != 0 || size > SHM_STATUS_MAX)
             continue;
         *facts = shm_status->facts;
         if (text != NULL)
             memcpy(text, shm_status->text, size);
         atomic_thread_fence(memory_order_acquire);
-        if (begun == atomic_load_explicit(&shm_status->sequence, memory_order_relaxed))
+        if (sequence == atomic_load_explicit(&shm_status->sequence, memory_order_relaxed))
             return text == NULL || size > 0;
     }
     return false;
@@ -228,23 +237,24 @@ bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_M
 {
     struct readiness_facts facts;
 
-    return look(shm_status, &facts, text);
+    return read_snapshot(shm_status, &facts, text);
 }
 
 void shm_status_live(struct shm_status *shm_status, uint64_t now_ms)
 {
-    atomic_store_explicit(&shm_status->lived_ms, now_ms, memory_order_relaxed);
+    atomic_store_explicit(&shm_status->heartbeat_ms, now_ms, memory_order_relaxed);
 }
 
 void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
-                       struct readiness *served)
+                       struct readiness *readiness)
 {
-    uint64_t lived_ms = atomic_load_explicit(&shm_status->lived_ms, memory_order_relaxed);
+    uint64_t heartbeat_ms =
+        atomic_load_explicit(&shm_status->heartbeat_ms, memory_order_relaxed);
     struct readiness_facts facts;
 
-    if (!look(shm_status, &facts, NULL))
+    if (!read_snapshot(shm_status, &facts, NULL))
         facts = (struct readiness_facts){.away = true};
     else
-        facts.hangs = now_ms >= lived_ms + SHM_STATUS_HANGS_MS;
-    readiness_judge(&facts, served);
+        facts.hangs = now_ms >= heartbeat_ms + SHM_STATUS_HANGS_MS;
+    readiness_judge(&facts, readiness);
 }

@@ -1,8 +1,11 @@
-/* replica/shm/status.h: what the page in the browser shows of the node, as one JSON text, and whether the node serves, in memory that
- * the master mapped before it forked. So the process that serves the page needs no way into the one that holds the key. One
- * writer, the state process; any process may look.
- *   {"status", "peers": as the answers of control.h, "disk": {"free", "size"}: bytes of the state directory's file system,
- *    "counters": [{"name", "total"}]: those that [web] of tally.conf names, in that order, "more": there are others} */
+/* replica/shm/status.h: Shared memory with the node's readiness, and with the JSON
+ * document behind the web overview page. The master maps it before forking, so the web
+ * process needs no connection to the state process, which holds the signing key. Only the
+ * state process writes; any process may read. The document's members:
+ *   "status", "peers"  the responses to the control requests of those names (control.h)
+ *   "disk"             {"free", "size"} of the state directory's file system, in bytes
+ *   "counters"         [{"name", "total"}], as listed in [web] of tally.conf
+ *   "more"             true if some counters were omitted */
 #ifndef REPLICA_SHM_STATUS_H
 #define REPLICA_SHM_STATUS_H
 #include <stdbool.h>
@@ -15,42 +18,51 @@
 
 enum {
     SHM_STATUS_COUNTERS_MAX = 100,
-    SHM_STATUS_MAX = 64 * 1024, /* bytes of the text */
-    SHM_STATUS_MS = 1000,       /* from one text to the next */
-    SHM_STATUS_UNSERVED_MS =
-        100, /* the same while the node does not serve: callers come back as soon as it does */
+    SHM_STATUS_MAX = 64 * 1024, /* size of the JSON buffer, in bytes */
+    SHM_STATUS_MS = 1000,       /* interval between updates */
+    /* interval between updates while the node is not ready, kept short so that callers
+     * return as soon as it is */
+    SHM_STATUS_UNSERVED_MS = 100,
     SHM_STATUS_ALIVE_MS = 2000,
-    SHM_STATUS_HANGS_MS = 3 * SHM_STATUS_ALIVE_MS, /* without a sign of life */
+    /* the state process counts as hung after this long without a heartbeat */
+    SHM_STATUS_HANGS_MS = 3 * SHM_STATUS_ALIVE_MS,
 };
 
 struct shm_status;
 
-/* NULL without memory. */
+/* Returns NULL if out of memory. */
 struct shm_status *shm_status_map(void);
 
 struct json_t;
 
-/* The counters that [web] or [metrics] lists, in that order: [{"name", "total"}], at most SHM_STATUS_COUNTERS_MAX. *more:
- * true if there are others. The caller owns the list, which is jansson's. */
+/* Returns the counters listed in [web] or [metrics], in the configured order, as a
+ * jansson array [{"name", "total"}] that the caller owns. It has at most
+ * SHM_STATUS_COUNTERS_MAX elements; *more is set if some were omitted. */
 struct json_t *shm_status_counters(const struct control_view *view,
                                    const struct conf_web *web, bool *more);
 
-/* The state process, in the state directory. web: what the page shows; NULL: there is none, and no text. If
- * the text is too long, the one before stays; without memory, all does. Returns
- * true if the node serves. */
+/* Publishes the readiness and the JSON document. For the state process only, with the
+ * state directory as its working directory. `web` lists the counters to show; if it is
+ * NULL, there is no web page and no document is built. If the document is too long, the
+ * previous one is kept; if out of memory, so is the previous readiness. Returns true if
+ * the node is ready. */
 bool shm_status_publish(struct shm_status *shm_status, struct node *node,
                         const struct control_about *about, const struct conf_web *web);
-/* The state process ended. The master's, when no writer lives. */
+/* Marks the contents invalid. The master calls this after the state process has exited,
+ * when there is no writer. */
 void shm_status_clear(struct shm_status *shm_status);
 
-/* Copies the last text and its NUL. Returns false if there is none since the state process began. */
+/* Copies the latest JSON document, including its NUL. Returns false if the current state
+ * process has not published one. */
 bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_MAX]);
 
-/* The state process says every SHM_STATUS_ALIVE_MS that it does not hang, with the time that clock_mono_ms() has. */
+/* Records that the state process is not hung. It calls this every
+ * SHM_STATUS_HEARTBEAT_MS, with now_ms from clock_mono_ms(). */
 void shm_status_live(struct shm_status *shm_status, uint64_t now_ms);
 
-/* Whether the node serves, as any of its processes sees it. now_ms: clock_mono_ms(). */
+/* Computes the node's readiness, taking into account a state process that is missing or
+ * hung. Any process may call this. now_ms is from clock_mono_ms(). */
 void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
-                       struct readiness *served);
+                       struct readiness *readiness);
 
 #endif

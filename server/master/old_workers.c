@@ -13,15 +13,16 @@
 #include "server/worker/worker.h"
 
 enum {
-    /* Connections beyond `most`: those that have not reported yet. One that finds no place is closed, and comes again. */
-    SPARE = 32,
-    /* For old workers to find a new master, generously. */
-    ARRIVAL_MS = 10 * HANDOVER_MSG_RETRY_MS,
+    /* Table entries beyond max_workers, for connections that have not reported yet. If
+     * the table is full, a new connection is closed and the worker retries. */
+    SPARE_ENTRIES = 32,
+    /* Generous time for old workers to connect to a new master. */
+    GRACE_MS = 10 * HANDOVER_MSG_RETRY_MS,
     EVENTS = 64,
 };
 
-struct guest {
-    int fd; /* -1: the place is free */
+struct old_worker {
+    int fd; /* -1 if the entry is free */
     pid_t pid;
     bool reported;
     struct handover_msg_report report;
@@ -29,280 +30,291 @@ struct guest {
 
 struct old_workers {
     struct figures *figures;
-    int epoll, door;
-    unsigned most, count; /* count: guests that have reported */
-    uint64_t arrival_ms;  /* until then old workers are still expected; 0: no longer */
-    uint64_t beat_ms;     /* when the next beat is due */
-    uint64_t door_ms;     /* when the door is to be watched again; UINT64_MAX: it is */
-    enum handover_msg_state state; /* as it was told last */
-    int ending;                    /* the signal of old_workers_end(); 0: none */
-    bool changed;                  /* since the guests were shown in the figures */
-    struct guest guest[CONTROL_OLD_WORKERS_MAX + SPARE];
+    int epoll, listen_fd;
+    unsigned max_workers, count; /* `count` includes only workers that have reported */
+    /* old workers may still connect until this time; 0 once it has passed */
+    uint64_t grace_end_ms;
+    uint64_t heartbeat_due_ms;
+    /* when to resume accepting after an error; UINT64_MAX if not paused */
+    uint64_t accept_resume_ms;
+    enum handover_msg_state state; /* status sent in the last heartbeat */
+    int stop_signal; /* signal passed to old_workers_stop(); 0 if not stopping */
+    bool changed;    /* the table has changed since it was last published in `figures` */
+    struct old_worker worker[CONTROL_OLD_WORKERS_MAX + SPARE_ENTRIES];
 };
 
-static size_t places(const struct old_workers *a)
+static size_t table_size(const struct old_workers *set)
 {
-    return a->most + SPARE;
+    return set->max_workers + SPARE_ENTRIES;
 }
 
-/* guest: NULL for the door. */
-static bool watch(const struct old_workers *a, int op, int fd, struct guest *guest,
-                  uint32_t events)
+/* `worker` is NULL for the listening socket. */
+static bool watch(const struct old_workers *set, int op, int fd,
+                  struct old_worker *worker, uint32_t events)
 {
-    struct epoll_event event = {.events = events, .data.ptr = guest};
+    struct epoll_event event = {.events = events, .data.ptr = worker};
 
-    return epoll_ctl(a->epoll, op, fd, &event) == 0;
+    return epoll_ctl(set->epoll, op, fd, &event) == 0;
 }
 
-enum err old_workers_open(struct figures *figures, unsigned most, uint64_t now_ms,
-                          struct old_workers **old_workers)
+enum err old_workers_open(struct figures *figures, unsigned max_workers, uint64_t now_ms,
+                          struct old_workers **out)
 {
-    struct old_workers *a = calloc(1, sizeof *a);
+    struct old_workers *set = calloc(1, sizeof *set);
     enum err err;
 
-    assert(most <= CONTROL_OLD_WORKERS_MAX);
-    if (a == NULL)
+    assert(max_workers <= CONTROL_OLD_WORKERS_MAX);
+    if (set == NULL)
         return err_errno("open", HANDOVER_MSG_PATH);
-    a->figures = figures;
-    a->most = most;
-    a->arrival_ms = now_ms + ARRIVAL_MS;
-    a->door_ms = UINT64_MAX;
-    for (size_t i = 0; i < places(a); i++)
-        a->guest[i].fd = -1;
-    a->epoll = epoll_create1(EPOLL_CLOEXEC);
-    a->door = a->epoll >= 0 ? ipc_listen_packets(HANDOVER_MSG_PATH, 0600) : -1;
-    if (a->door >= 0 && watch(a, EPOLL_CTL_ADD, a->door, NULL, EPOLLIN)) {
-        *old_workers = a;
+    set->figures = figures;
+    set->max_workers = max_workers;
+    set->grace_end_ms = now_ms + GRACE_MS;
+    set->accept_resume_ms = UINT64_MAX;
+    for (size_t i = 0; i < table_size(set); i++)
+        set->worker[i].fd = -1;
+    set->epoll = epoll_create1(EPOLL_CLOEXEC);
+    set->listen_fd = set->epoll >= 0 ? ipc_listen_packets(HANDOVER_MSG_PATH, 0600) : -1;
+    if (set->listen_fd >= 0 && watch(set, EPOLL_CTL_ADD, set->listen_fd, NULL, EPOLLIN)) {
+        *out = set;
         return ERR_OK;
     }
     err = err_errno("listen at", HANDOVER_MSG_PATH);
-    old_workers_close(a);
+    old_workers_close(set);
     return err;
 }
 
-void old_workers_close(struct old_workers *a)
+void old_workers_close(struct old_workers *set)
 {
-    if (a == NULL)
+    if (set == NULL)
         return;
-    for (size_t i = 0; i < places(a); i++)
-        if (a->guest[i].fd >= 0)
-            close(a->guest[i].fd);
-    if (a->door >= 0)
-        close(a->door);
-    if (a->epoll >= 0)
-        close(a->epoll);
-    free(a);
+    for (size_t i = 0; i < table_size(set); i++)
+        if (set->worker[i].fd >= 0)
+            close(set->worker[i].fd);
+    if (set->listen_fd >= 0)
+        close(set->listen_fd);
+    if (set->epoll >= 0)
+        close(set->epoll);
+    free(set);
 }
 
-int old_workers_fd(const struct old_workers *a)
+int old_workers_fd(const struct old_workers *set)
 {
-    return a != NULL ? a->epoll : -1;
+    return set != NULL ? set->epoll : -1;
 }
 
-/* ---- one worker ---- */
+/* ---- a single worker ---- */
 
-/* Only the worker holds its end of the connection. So its pid is nobody else's until a moment before the end of the connection
- * is seen. */
-static void signal_guest(const struct guest *guest, int number)
+/* Only the worker holds its end of the connection, so while that is open the pid is still
+ * the worker's. The pid could be reused only in the moment between its exit and our
+ * seeing the close. */
+static void signal_worker(const struct old_worker *worker, int signo)
 {
-    if (kill(guest->pid, number) != 0 && errno != ESRCH)
+    if (kill(worker->pid, signo) != 0 && errno != ESRCH)
         err_errno("signal", "an old worker");
 }
 
-/* A child that was just forked may still hold the descriptor, so closing it does not take it out of the set. */
-static void dismiss(struct old_workers *a, struct guest *guest)
+/* Removes the descriptor from epoll explicitly: close() alone does not while a newly
+ * forked child still holds a copy. */
+static void remove_worker(struct old_workers *set, struct old_worker *worker)
 {
-    epoll_ctl(a->epoll, EPOLL_CTL_DEL, guest->fd, NULL);
-    close(guest->fd);
-    a->count -= guest->reported;
-    a->changed = true;
-    *guest = (struct guest){.fd = -1};
+    epoll_ctl(set->epoll, EPOLL_CTL_DEL, worker->fd, NULL);
+    close(worker->fd);
+    set->count -= worker->reported;
+    set->changed = true;
+    *worker = (struct old_worker){.fd = -1};
 }
 
-/* The state process has places for only so many workers. */
-static void end_oldest(struct old_workers *a, struct guest *newcomer)
+/* Makes the oldest worker drop its calls, because the state process accepts only a
+ * limited number of workers. */
+static void stop_oldest(struct old_workers *set, struct old_worker *new_worker)
 {
-    struct guest *oldest = newcomer;
+    struct old_worker *oldest = new_worker;
 
-    for (size_t i = 0; i < places(a); i++)
-        if (a->guest[i].reported &&
-            a->guest[i].report.started_ms < oldest->report.started_ms)
-            oldest = &a->guest[i];
+    for (size_t i = 0; i < table_size(set); i++)
+        if (set->worker[i].reported &&
+            set->worker[i].report.started_ms < oldest->report.started_ms)
+            oldest = &set->worker[i];
     log_warn("more than %u old workers have calls: the oldest one (pid %d) ends its %u",
-             a->most, (int)oldest->pid, (unsigned)oldest->report.calls);
-    signal_guest(oldest, WORKER_CUT);
-    dismiss(a, oldest);
+             set->max_workers, (int)oldest->pid, (unsigned)oldest->report.calls);
+    signal_worker(oldest, WORKER_CUT);
+    remove_worker(set, oldest);
 }
 
-static void welcome(struct old_workers *a, struct guest *guest)
+static void register_worker(struct old_workers *set, struct old_worker *worker)
 {
-    log_info("an old worker (pid %d, version %s) goes on with %u calls", (int)guest->pid,
-             guest->report.version, (unsigned)guest->report.calls);
-    guest->reported = true;
-    a->count++;
-    a->beat_ms = 0;
-    if (a->ending != 0)
-        signal_guest(guest, a->ending);
-    if (a->count > a->most)
-        end_oldest(a, guest);
+    log_info("an old worker (pid %d, version %s) goes on with %u calls", (int)worker->pid,
+             worker->report.version, (unsigned)worker->report.calls);
+    worker->reported = true;
+    set->count++;
+    set->heartbeat_due_ms = 0;
+    if (set->stop_signal != 0)
+        signal_worker(worker, set->stop_signal);
+    if (set->count > set->max_workers)
+        stop_oldest(set, worker);
 }
 
-static void hear(struct old_workers *a, struct guest *guest)
+static void receive_report(struct old_workers *set, struct old_worker *worker)
 {
     uint8_t bytes[HANDOVER_MSG_MAX];
-    ssize_t len = recv(guest->fd, bytes, sizeof bytes, 0);
+    ssize_t len = recv(worker->fd, bytes, sizeof bytes, 0);
     struct reader r = reader_of(bytes, len > 0 ? (size_t)len : 0);
     struct handover_msg_report report;
 
     if (len < 0 && errno == EAGAIN)
         return;
     if (len <= 0) {
-        if (guest->reported)
-            log_info("an old worker (pid %d) has ended", (int)guest->pid);
-        dismiss(a, guest);
+        if (worker->reported)
+            log_info("an old worker (pid %d) has ended", (int)worker->pid);
+        remove_worker(set, worker);
     } else if (handover_msg_read_report(&r, &report) == ERR_OK) {
-        guest->report = report;
-        a->changed = true;
-        if (!guest->reported)
-            welcome(a, guest);
+        worker->report = report;
+        set->changed = true;
+        if (!worker->reported)
+            register_worker(set, worker);
     } else {
         log_error("a malformed message from an old worker (pid %d) is left out",
-                  (int)guest->pid);
+                  (int)worker->pid);
     }
 }
 
-/* ---- the door ---- */
+/* ---- accepting connections ---- */
 
-static struct guest *find_place(struct old_workers *a)
+static struct old_worker *find_free_entry(struct old_workers *set)
 {
-    for (size_t i = 0; i < places(a); i++)
-        if (a->guest[i].fd < 0)
-            return &a->guest[i];
+    for (size_t i = 0; i < table_size(set); i++)
+        if (set->worker[i].fd < 0)
+            return &set->worker[i];
     return NULL;
 }
 
-/* The pid is 0 for a process of another PID namespace, and kill() would take that for this process's group. */
-static void seat(struct old_workers *a, int fd)
+/* Rejects a peer whose pid is 0, as it is for a process in another PID namespace: kill(0)
+ * would signal our own process group. */
+static void add_connection(struct old_workers *set, int fd)
 {
-    struct guest *guest = find_place(a);
+    struct old_worker *worker = find_free_entry(set);
     struct ucred peer = {0};
     socklen_t len = sizeof peer;
 
-    if (guest == NULL || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
-        peer.pid <= 0 || !watch(a, EPOLL_CTL_ADD, fd, guest, EPOLLIN)) {
+    if (worker == NULL || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &len) != 0 ||
+        peer.pid <= 0 || !watch(set, EPOLL_CTL_ADD, fd, worker, EPOLLIN)) {
         close(fd);
         return;
     }
-    *guest = (struct guest){.fd = fd, .pid = peer.pid};
+    *worker = (struct old_worker){.fd = fd, .pid = peer.pid};
 }
 
-/* Without a pause after a failure, the master would spin on the queue. */
-static void let_in(struct old_workers *a, uint64_t now_ms)
+/* After an accept error, stops watching the listener for a while. It stays readable, so
+ * the master would otherwise spin. */
+static void accept_worker(struct old_workers *set, uint64_t now_ms)
 {
-    int fd = accept4(a->door, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+    int fd = accept4(set->listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
     if (fd >= 0) {
-        seat(a, fd);
+        add_connection(set, fd);
     } else if (errno != EAGAIN && errno != ECONNABORTED) {
         err_errno("accept", "an old worker");
-        if (watch(a, EPOLL_CTL_MOD, a->door, NULL, 0))
-            a->door_ms = now_ms + HANDOVER_MSG_BEAT_MS;
+        if (watch(set, EPOLL_CTL_MOD, set->listen_fd, NULL, 0))
+            set->accept_resume_ms = now_ms + HANDOVER_MSG_BEAT_MS;
     }
 }
 
 /* ---- all workers ---- */
 
-/* A worker that reads nothing misses a beat, and the next one says the same. */
-static void beat(struct old_workers *a, enum handover_msg_state state, uint64_t now_ms)
+/* Send errors are ignored: a worker whose socket is full misses this heartbeat, but each
+ * one carries the full status. */
+static void send_heartbeat(struct old_workers *set, enum handover_msg_state state,
+                           uint64_t now_ms)
 {
-    const struct handover_msg_beat news = {state, zone_look()};
+    const struct handover_msg_beat heartbeat = {state, zone_look()};
     uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    handover_msg_put_beat(&w, &news);
-    for (size_t i = 0; i < places(a); i++)
-        if (a->guest[i].reported)
-            (void)send(a->guest[i].fd, w.start, w.len, MSG_NOSIGNAL);
-    a->state = state;
-    a->beat_ms = now_ms + HANDOVER_MSG_BEAT_MS;
+    handover_msg_put_beat(&w, &heartbeat);
+    for (size_t i = 0; i < table_size(set); i++)
+        if (set->worker[i].reported)
+            (void)send(set->worker[i].fd, w.start, w.len, MSG_NOSIGNAL);
+    set->state = state;
+    set->heartbeat_due_ms = now_ms + HANDOVER_MSG_BEAT_MS;
 }
 
-static void show(struct old_workers *a)
+static void publish_stats(struct old_workers *set)
 {
-    static struct control_old_workers shown;
+    static struct control_old_workers stats;
 
-    static_assert(sizeof shown.all[0].version == sizeof a->guest[0].report.version,
+    static_assert(sizeof stats.all[0].version == sizeof set->worker[0].report.version,
                   "one limit");
-    shown.count = 0;
-    for (size_t i = 0; i < places(a); i++) {
-        const struct guest *guest = &a->guest[i];
-        struct control_old_worker *worker = &shown.all[shown.count];
+    stats.count = 0;
+    for (size_t i = 0; i < table_size(set); i++) {
+        const struct old_worker *worker = &set->worker[i];
+        struct control_old_worker *entry = &stats.all[stats.count];
 
-        if (!guest->reported)
+        if (!worker->reported)
             continue;
-        worker->pid = (uint32_t)guest->pid;
-        worker->calls = guest->report.calls;
-        worker->oldest_ms = guest->report.oldest_ms;
-        memcpy(worker->version, guest->report.version, sizeof worker->version);
-        shown.count++;
+        entry->pid = (uint32_t)worker->pid;
+        entry->calls = worker->report.calls;
+        entry->oldest_ms = worker->report.oldest_ms;
+        memcpy(entry->version, worker->report.version, sizeof entry->version);
+        stats.count++;
     }
-    figures_show_old(a->figures, &shown);
-    a->changed = false;
+    figures_show_old(set->figures, &stats);
+    set->changed = false;
 }
 
-void old_workers_turn(struct old_workers *a, enum handover_msg_state state,
+void old_workers_turn(struct old_workers *set, enum handover_msg_state state,
                       uint64_t now_ms)
 {
     struct epoll_event events[EVENTS];
-    bool knocked = false;
+    bool can_accept = false;
     int count;
 
-    if (a == NULL)
+    if (set == NULL)
         return;
-    if (now_ms >= a->door_ms && watch(a, EPOLL_CTL_MOD, a->door, NULL, EPOLLIN))
-        a->door_ms = UINT64_MAX;
-    count = epoll_wait(a->epoll, events, EVENTS, 0);
+    if (now_ms >= set->accept_resume_ms &&
+        watch(set, EPOLL_CTL_MOD, set->listen_fd, NULL, EPOLLIN))
+        set->accept_resume_ms = UINT64_MAX;
+    count = epoll_wait(set->epoll, events, EVENTS, 0);
     for (int i = 0; i < count; i++) {
-        struct guest *guest = events[i].data.ptr;
+        struct old_worker *worker = events[i].data.ptr;
 
-        if (guest == NULL)
-            knocked = true;
-        else if (guest->fd >= 0) /* end_oldest() may have dismissed it. */
-            hear(a, guest);
+        if (worker == NULL)
+            can_accept = true;
+        /* stop_oldest() may have removed the worker earlier in this loop. */
+        else if (worker->fd >= 0)
+            receive_report(set, worker);
     }
-    if (knocked)
-        let_in(a, now_ms);
-    else if (now_ms >= a->arrival_ms)
-        a->arrival_ms = 0;
-    if (a->count > 0 && (state != a->state || now_ms >= a->beat_ms))
-        beat(a, state, now_ms);
-    if (a->changed)
-        show(a);
+    if (can_accept)
+        accept_worker(set, now_ms);
+    else if (now_ms >= set->grace_end_ms)
+        set->grace_end_ms = 0;
+    if (set->count > 0 && (state != set->state || now_ms >= set->heartbeat_due_ms))
+        send_heartbeat(set, state, now_ms);
+    if (set->changed)
+        publish_stats(set);
 }
 
-uint64_t old_workers_due_ms(const struct old_workers *a)
+uint64_t old_workers_due_ms(const struct old_workers *set)
 {
     uint64_t due;
 
-    if (a == NULL)
+    if (set == NULL)
         return UINT64_MAX;
-    due = a->door_ms;
-    if (a->arrival_ms != 0 && a->arrival_ms < due)
-        due = a->arrival_ms;
-    return a->count > 0 && a->beat_ms < due ? a->beat_ms : due;
+    due = set->accept_resume_ms;
+    if (set->grace_end_ms != 0 && set->grace_end_ms < due)
+        due = set->grace_end_ms;
+    return set->count > 0 && set->heartbeat_due_ms < due ? set->heartbeat_due_ms : due;
 }
 
-bool old_workers_any(const struct old_workers *a)
+bool old_workers_any(const struct old_workers *set)
 {
-    return a != NULL && (a->count > 0 || a->arrival_ms != 0);
+    return set != NULL && (set->count > 0 || set->grace_end_ms != 0);
 }
 
-void old_workers_end(struct old_workers *a, int number)
+void old_workers_end(struct old_workers *set, int signo)
 {
-    if (a == NULL)
+    if (set == NULL)
         return;
-    a->ending = number;
-    for (size_t i = 0; i < places(a); i++)
-        if (a->guest[i].reported)
-            signal_guest(&a->guest[i], number);
+    set->stop_signal = signo;
+    for (size_t i = 0; i < table_size(set); i++)
+        if (set->worker[i].reported)
+            signal_worker(&set->worker[i], signo);
 }

@@ -7,15 +7,14 @@
 
 #include "common/base/times.h"
 
-/* ---- Prometheus' text format ---- */
-
-static void family(FILE *to, const char *name, const char *type, const char *help)
+static void put_family(FILE *to, const char *name, const char *type, const char *help)
 {
     fprintf(to, "# HELP tally_%s %s\n# TYPE tally_%s %s\n", name, help, name, type);
 }
 
-/* The format has three characters that a label's value cannot hold as they are. */
-static void put_value(FILE *to, const char *value)
+/* Writes a label value, escaping backslash, double quote and newline as Prometheus
+ * requires. */
+static void put_label_value(FILE *to, const char *value)
 {
     for (; *value != '\0'; value++) {
         if (*value == '\\' || *value == '"')
@@ -27,19 +26,19 @@ static void put_value(FILE *to, const char *value)
     }
 }
 
-static void one(FILE *to, const char *name, const char *type, const char *help,
-                uint64_t value)
+static void put_metric(FILE *to, const char *name, const char *type, const char *help,
+                       uint64_t value)
 {
-    family(to, name, type, help);
+    put_family(to, name, type, help);
     fprintf(to, "tally_%s %" PRIu64 "\n", name, value);
 }
 
-static void histogram(FILE *to, const char *name, const char *help,
-                      const struct times *times)
+static void put_histogram(FILE *to, const char *name, const char *help,
+                          const struct times *times)
 {
     uint64_t count = 0;
 
-    family(to, name, "histogram", help);
+    put_family(to, name, "histogram", help);
     for (unsigned i = 0; i < TIMES_BUCKETS; i++) {
         count += figures_read(&times->bucket[i]);
         if (i < TIMES_BUCKETS - 1)
@@ -62,32 +61,33 @@ static void put_calls(FILE *to, const struct figures *figures)
     struct figures_worker sum;
 
     figures_sum(figures, &sum);
-    one(to, "calls_accepted_total", "counter", "FastAGI connections taken.",
-        figures_read(&sum.taken));
-    one(to, "calls_refused_total", "counter",
-        "Connections closed at once, for their address is not in allow.",
-        figures_read(&sum.refused));
-    one(to, "calls_open", "gauge", "Calls now.", figures_read(&sum.open));
-    family(to, "calls_ended_total", "counter", "Calls that ended, by how.");
+    put_metric(to, "calls_accepted_total", "counter", "FastAGI connections taken.",
+               figures_read(&sum.taken));
+    put_metric(to, "calls_refused_total", "counter",
+               "Connections closed at once, for their address is not in allow.",
+               figures_read(&sum.refused));
+    put_metric(to, "calls_open", "gauge", "Calls now.", figures_read(&sum.open));
+    put_family(to, "calls_ended_total", "counter", "Calls that ended, by how.");
     for (size_t i = 0; i < CALL_ENDS; i++)
         fprintf(to, "tally_calls_ended_total{how=\"%s\"} %" PRIu64 "\n", ends[i],
                 figures_read(&sum.ended[i]));
-    one(to, "calls_cut_total", "counter",
-        "Calls that a stop did not wait for any longer.", figures_read(&sum.cut));
-    one(to, "counts_asked_total", "counter", "Counts that calls asked for.",
-        figures_read(&sum.counts));
-    one(to, "messages_repeated_total", "counter",
+    put_metric(to, "calls_cut_total", "counter",
+               "Calls that a stop did not wait for any longer.", figures_read(&sum.cut));
+    put_metric(to, "counts_asked_total", "counter", "Counts that calls asked for.",
+               figures_read(&sum.counts));
+    put_metric(
+        to, "messages_repeated_total", "counter",
         "Questions that workers asked again because the state process had restarted.",
         figures_read(&sum.resends));
-    histogram(to, "count_seconds",
-              "From a count's being asked by its call to its durable answer.",
-              &sum.answers);
+    put_histogram(to, "count_seconds",
+                  "From a count's being asked by its call to its durable answer.",
+                  &sum.answers);
 }
 
 static void put_processes(FILE *to, const struct figures_master *master)
 {
-    family(to, "process_starts_total", "counter",
-           "Processes that the master started, by what they are.");
+    put_family(to, "process_starts_total", "counter",
+               "Processes that the master started, by what they are.");
     fprintf(to,
             "tally_process_starts_total{process=\"worker\"} %" PRIu64 "\n"
             "tally_process_starts_total{process=\"state\"} %" PRIu64 "\n"
@@ -95,49 +95,52 @@ static void put_processes(FILE *to, const struct figures_master *master)
             "tally_process_starts_total{process=\"web\"} %" PRIu64 "\n",
             figures_read(&master->workers_started), figures_read(&master->states_started),
             figures_read(&master->metrics_started), figures_read(&master->webs_started));
-    one(to, "reloads_total", "counter", "Configurations that SIGHUP brought into force.",
-        figures_read(&master->reloads));
-    one(to, "reloads_refused_total", "counter",
-        "Configurations that were refused, with the old one left in force.",
-        figures_read(&master->reloads_refused));
+    put_metric(to, "reloads_total", "counter",
+               "Configurations that SIGHUP brought into force.",
+               figures_read(&master->reloads));
+    put_metric(to, "reloads_refused_total", "counter",
+               "Configurations that were refused, with the old one left in force.",
+               figures_read(&master->reloads_refused));
 }
 
 static void put_totals(FILE *to, const struct gauges_totals *totals)
 {
     if (totals->count == 0)
         return;
-    family(to, "totals", "gauge",
-           "Totals of the counters that [metrics] of tally.conf lists.");
+    put_family(to, "totals", "gauge",
+               "Totals of the counters that [metrics] of tally.conf lists.");
     for (size_t i = 0; i < totals->count; i++) {
         fputs("tally_totals{counter=\"", to);
-        put_value(to, totals->counter[i].name);
+        put_label_value(to, totals->counter[i].name);
         fprintf(to, "\"} %" PRId64 "\n", totals->counter[i].total);
     }
-    one(to, "totals_left_out", "gauge",
-        "1 if more counters are listed than the 100 that are shown.", totals->left_out);
+    put_metric(to, "totals_left_out", "gauge",
+               "1 if more counters are listed than the 100 that are shown.",
+               totals->left_out);
 }
 
-/* Where a figure is negative, the limit has none. */
+/* Writes one metric with a sample per limit. A negative result of value_of() means that
+ * the metric does not apply to that limit. */
 static void put_limits(FILE *to, const struct gauges_totals *v, const char *name,
                        const char *type, const char *help,
-                       int64_t (*figure)(const struct core_limit *))
+                       int64_t (*value_of)(const struct core_limit *))
 {
-    bool begun = false;
+    bool wrote_family = false;
 
     for (const struct gauges_limit *l = v->limit; l < v->limit + v->limits; l++) {
-        if (figure(&l->figures) < 0)
+        if (value_of(&l->figures) < 0)
             continue;
-        if (!begun)
-            family(to, name, type, help);
-        begun = true;
+        if (!wrote_family)
+            put_family(to, name, type, help);
+        wrote_family = true;
         fprintf(to, "tally_%s{limit=\"", name);
-        put_value(to, l->name);
+        put_label_value(to, l->name);
         fprintf(to, "\",kind=\"%s\"} %" PRId64 "\n",
-                l->figures.is_quota ? "quota" : "calls", figure(&l->figures));
+                l->figures.is_quota ? "quota" : "calls", value_of(&l->figures));
     }
 }
 
-static int64_t places_of(const struct core_limit *limit)
+static int64_t slots_used_of(const struct core_limit *limit)
 {
     return limit->is_quota ? -1 : limit->slots_used;
 }
@@ -154,80 +157,85 @@ static int64_t refused_of(const struct core_limit *limit)
 
 static void put_state(FILE *to, const struct gauges_view *v)
 {
-    one(to, "joining", "gauge",
+    put_metric(
+        to, "joining", "gauge",
         "1 while no number is said, because the node is to catch up with a peer first.",
         v->joining);
-    one(to, "numbers_provisional", "gauge",
+    put_metric(
+        to, "numbers_provisional", "gauge",
         "1 in a cluster, where another node may say the same number; 0: numbers are FINAL.",
         v->provisional);
-    one(to, "disk_full", "gauge",
-        "1 while a segment or checkpoint cannot be made, mostly for want of room.",
-        v->full);
+    put_metric(to, "disk_full", "gauge",
+               "1 while a segment or checkpoint cannot be made, mostly for want of room.",
+               v->full);
     if (v->disk > 0) {
-        one(to, "disk_bytes", "gauge", "Size of the state directory's file system.",
-            v->disk);
-        one(to, "disk_free_bytes", "gauge", "What this node may still write there.",
-            v->disk_free);
+        put_metric(to, "disk_bytes", "gauge",
+                   "Size of the state directory's file system.", v->disk);
+        put_metric(to, "disk_free_bytes", "gauge",
+                   "What this node may still write there.", v->disk_free);
     }
-    one(to, "forked_streams", "gauge",
-        "Streams that fork and are taken no further: an alarm.", v->forks);
-    one(to, "counters", "gauge", "Counters that there are.", v->counters);
-    one(to, "streams", "gauge", "Streams of blocks that are held, ended ones included.",
-        v->streams);
-    one(to, "blocks_total", "counter",
+    put_metric(to, "forked_streams", "gauge",
+               "Streams that fork and are taken no further: an alarm.", v->forks);
+    put_metric(to, "counters", "gauge", "Counters that there are.", v->counters);
+    put_metric(to, "streams", "gauge",
+               "Streams of blocks that are held, ended ones included.", v->streams);
+    put_metric(
+        to, "blocks_total", "counter",
         "Blocks applied since the state process began, its recovery's and the peers' included.",
         v->blocks);
-    one(to, "counts_total", "counter", "Counts in those blocks.", v->counts);
-    one(to, "commits_total", "counter", "Syncs of the log since the state process began.",
-        v->commits);
-    one(to, "log_bytes", "gauge", "Bytes of log that are kept.",
-        v->log_end - v->log_first);
-    one(to, "log_written_bytes_total", "counter", "Bytes ever written to the log.",
-        v->log_end);
-    one(to, "copies_wanted", "gauge",
-        "Nodes that are to hold a count before it is answered.", v->copies);
-    one(to, "copies_nodes", "gauge",
-        "Nodes that are there to hold it, this one included.", v->nodes);
-    one(to, "copies_waiting", "gauge", "Answers that wait for copies.", v->waiting);
-    one(to, "copies_late_total", "counter",
-        "Answers that were UNKNOWN because copies came too late.", v->late);
-    one(to, "checkpoint_number", "gauge", "The last checkpoint's number; 0: none yet.",
-        v->checkpoint);
+    put_metric(to, "counts_total", "counter", "Counts in those blocks.", v->counts);
+    put_metric(to, "commits_total", "counter",
+               "Syncs of the log since the state process began.", v->commits);
+    put_metric(to, "log_bytes", "gauge", "Bytes of log that are kept.",
+               v->log_end - v->log_first);
+    put_metric(to, "log_written_bytes_total", "counter", "Bytes ever written to the log.",
+               v->log_end);
+    put_metric(to, "copies_wanted", "gauge",
+               "Nodes that are to hold a count before it is answered.", v->copies);
+    put_metric(to, "copies_nodes", "gauge",
+               "Nodes that are there to hold it, this one included.", v->nodes);
+    put_metric(to, "copies_waiting", "gauge", "Answers that wait for copies.",
+               v->waiting);
+    put_metric(to, "copies_late_total", "counter",
+               "Answers that were UNKNOWN because copies came too late.", v->late);
+    put_metric(to, "checkpoint_number", "gauge",
+               "The last checkpoint's number; 0: none yet.", v->checkpoint);
     if (v->checkpoint_ms == 0)
         return;
-    family(to, "checkpoint_timestamp_seconds", "gauge",
-           "When the last checkpoint was made, if since the state process began.");
+    put_family(to, "checkpoint_timestamp_seconds", "gauge",
+               "When the last checkpoint was made, if since the state process began.");
     fprintf(to, "tally_checkpoint_timestamp_seconds %.3f\n",
             (double)v->checkpoint_ms / 1000);
 }
 
-/* All reasons are there, so that an alert sees each begin and end. */
-static void put_served(FILE *to, const struct readiness *served)
+/* Writes a sample for every reason, even at 0, so that alerts see each one start and
+ * end. */
+static void put_readiness(FILE *to, const struct readiness *readiness)
 {
-    one(to, "serving", "gauge",
-        "1 if callers and programs are served, as /healthz tells.",
-        served->reason == READINESS_YES);
-    family(to, "not_serving", "gauge", "1 for the reason why nobody is served.");
+    put_metric(to, "serving", "gauge",
+               "1 if callers and programs are served, as /healthz tells.",
+               readiness->reason == READINESS_YES);
+    put_family(to, "not_serving", "gauge", "1 for the reason why nobody is served.");
     for (enum readiness_reason reason = READINESS_YES + 1;
          reason < READINESS_REASON_COUNT; reason++)
         fprintf(to, "tally_not_serving{reason=\"%s\"} %d\n", readiness_name(reason),
-                served->reason == reason);
+                readiness->reason == reason);
 }
 
-/* One line for each peer. */
-static void each_peer(FILE *to, const struct gauges_view *v, const char *name,
-                      const char *type, const char *help,
-                      uint64_t (*value)(const struct peer_figures *peer))
+/* Writes one metric with a sample per peer. */
+static void put_peer_metric(FILE *to, const struct gauges_view *v, const char *name,
+                            const char *type, const char *help,
+                            uint64_t (*value)(const struct peer_figures *peer))
 {
-    family(to, name, type, help);
+    put_family(to, name, type, help);
     for (size_t i = 0; i < v->peers; i++) {
         fprintf(to, "tally_%s{peer=\"", name);
-        put_value(to, v->peer[i].name);
+        put_label_value(to, v->peer[i].name);
         fprintf(to, "\"} %" PRIu64 "\n", value(&v->peer[i]));
     }
 }
 
-#define PEER_FIGURES(X)                                                                  \
+#define PEER_METRICS(X)                                                                  \
     X(connected, "gauge", "1 while there is a conversation with the peer.",              \
       peer->connected)                                                                   \
     X(behind_blocks, "gauge",                                                            \
@@ -257,53 +265,57 @@ static void each_peer(FILE *to, const struct gauges_view *v, const char *name,
     {                                                            \
         return expression;                                       \
     }
-PEER_FIGURES(PEER_VALUE)
+PEER_METRICS(PEER_VALUE)
 
 static void put_peers(FILE *to, const struct gauges_view *v)
 {
-    one(to, "peers", "gauge", "Other nodes that the configuration names.", v->peers);
-    one(to, "peer_strangers_total", "counter",
-        "Messages on peer-listen that no peer has sealed.", v->network.strangers);
-    one(to, "peer_cut_off_total", "counter", "Connections closed for sending such.",
-        v->network.cut_off);
+    put_metric(to, "peers", "gauge", "Other nodes that the configuration names.",
+               v->peers);
+    put_metric(to, "peer_strangers_total", "counter",
+               "Messages on peer-listen that no peer has sealed.", v->network.strangers);
+    put_metric(to, "peer_cut_off_total", "counter",
+               "Connections closed for sending such.", v->network.cut_off);
     if (v->peers == 0)
         return;
 #define PEER_PUT(name, type, help, expression) \
-    each_peer(to, v, "peer_" #name, type, help, peer_##name);
-    PEER_FIGURES(PEER_PUT)
+    put_peer_metric(to, v, "peer_" #name, type, help, peer_##name);
+    PEER_METRICS(PEER_PUT)
 }
 
-/* Only of a node that is to ask an etcd. */
+/* Writes nothing unless the node is configured to use etcd. */
 static void put_etcd(FILE *to, const struct gauges_etcd *etcd,
-                     const struct times *answers)
+                     const struct times *latencies)
 {
     if (!etcd->used)
         return;
-    one(to, "etcd_reached", "gauge", "1 if etcd answered the last request.",
-        etcd->reached);
-    one(to, "etcd_troubled", "gauge",
+    put_metric(to, "etcd_reached", "gauge", "1 if etcd answered the last request.",
+               etcd->reached);
+    put_metric(
+        to, "etcd_troubled", "gauge",
         "1 while etcd does not answer, or refuses what this node asks of it: an alarm.",
         etcd->troubled);
-    one(to, "etcd_advised", "gauge",
+    put_metric(
+        to, "etcd_advised", "gauge",
         "1 while etcd works, and tallyctl doctor advises to change something about it.",
         etcd->advised);
-    histogram(to, "etcd_answer_seconds", "From a request to the answer of etcd.",
-              answers);
-    one(to, "etcd_requests_failed_total", "counter",
-        "Requests that etcd refused or did not answer.", etcd->failed);
-    one(to, "etcd_epoch", "gauge",
+    put_histogram(to, "etcd_answer_seconds", "From a request to the answer of etcd.",
+                  latencies);
+    put_metric(to, "etcd_requests_failed_total", "counter",
+               "Requests that etcd refused or did not answer.", etcd->failed);
+    put_metric(
+        to, "etcd_epoch", "gauge",
         "The epoch that this node is in, the same on all nodes; 0: none was ever begun.",
         etcd->epoch);
-    one(to, "etcd_epoch_open", "gauge", "1 while counts get FINAL numbers in that epoch.",
-        etcd->open);
-    one(to, "etcd_epoch_doubted", "gauge",
-        "1 if etcd lost what it knew of the epoch: an alarm.", etcd->doubted);
-    one(to, "etcd_waiting_counters", "gauge",
-        "Counters with counts that have no FINAL number yet.", etcd->waiting);
+    put_metric(to, "etcd_epoch_open", "gauge",
+               "1 while counts get FINAL numbers in that epoch.", etcd->open);
+    put_metric(to, "etcd_epoch_doubted", "gauge",
+               "1 if etcd lost what it knew of the epoch: an alarm.", etcd->doubted);
+    put_metric(to, "etcd_waiting_counters", "gauge",
+               "Counters with counts that have no FINAL number yet.", etcd->waiting);
 }
 
 char *metrics_text(const char *node_name, const struct figures *figures,
-                   const struct gauges *gauges, const struct readiness *served)
+                   const struct gauges *gauges, const struct readiness *readiness)
 {
     struct gauges_times times = {.commits = {.sum_us = 0}};
     struct gauges_view view;
@@ -315,14 +327,15 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     if (to == NULL)
         return NULL;
     up = gauges_look(gauges, &view, &times);
-    family(to, "info", "gauge", "1; what runs here.");
+    put_family(to, "info", "gauge", "1; what runs here.");
     fputs("tally_info{version=\"" TALLY_VERSION "\",node=\"", to);
-    put_value(to, node_name);
+    put_label_value(to, node_name);
     fputs("\"} 1\n", to);
-    one(to, "state_up", "gauge",
+    put_metric(
+        to, "state_up", "gauge",
         "1 while the state process runs and has recovered; its figures are left out else.",
         up);
-    put_served(to, served);
+    put_readiness(to, readiness);
     put_calls(to, figures);
     put_processes(to, figures_of_master(figures));
     if (up) {
@@ -330,13 +343,13 @@ char *metrics_text(const char *node_name, const struct figures *figures,
         put_peers(to, &view);
         put_totals(to, &view.totals);
         put_limits(to, &view.totals, "limit_places", "gauge",
-                   "Places of a limit that calls have, at all nodes.", places_of);
+                   "Places of a limit that calls have, at all nodes.", slots_used_of);
         put_limits(to, &view.totals, "limit_max", "gauge",
                    "The maximum that a limit without of= was last asked with.", max_of);
         put_limits(to, &view.totals, "limit_refused_total", "counter",
                    "Callers whom a limit or quota has refused at this node.", refused_of);
-        histogram(to, "commit_seconds", "Writing and syncing one block or more.",
-                  &times.commits);
+        put_histogram(to, "commit_seconds", "Writing and syncing one block or more.",
+                      &times.commits);
         put_etcd(to, &view.etcd, &times.etcd);
     }
     if (fclose(to) == 0)
@@ -345,14 +358,14 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     return NULL;
 }
 
-char *metrics_health(const struct readiness *served)
+char *metrics_health(const struct readiness *readiness)
 {
     char *text = NULL;
 
-    if (served->reason == READINESS_YES)
+    if (readiness->reason == READINESS_YES)
         return strdup("ok\n");
-    if (asprintf(&text, "%s: %s\n%s\n", readiness_name(served->reason), served->what,
-                 served->todo) < 0)
+    if (asprintf(&text, "%s: %s\n%s\n", readiness_name(readiness->reason),
+                 readiness->what, readiness->todo) < 0)
         return NULL;
     return text;
 }

@@ -17,11 +17,11 @@
 
 enum { WAIT_MS = 20 };
 
-/* Questions are numbered. An answer is good for all questions up to its number. */
+/* Requests have sequence numbers. A response satisfies every request up to its number. */
 struct zone {
-    int fd; /* an eventfd: a question is there */
-    _Atomic uint32_t asked, answered;
-    _Atomic int32_t east_s; /* local time minus UTC, in seconds */
+    int fd; /* eventfd that signals a pending request */
+    _Atomic uint32_t request_seq, response_seq;
+    _Atomic int32_t utc_offset_s; /* local time minus UTC, in seconds */
 };
 
 struct zone *zone_new(void)
@@ -52,8 +52,8 @@ static int64_t now_s(void)
     return (int64_t)(clock_wall_ms() / 1000);
 }
 
-/* Local time minus UTC at that moment, in seconds, as this process knows it. */
-static int32_t east_at(int64_t unix_s)
+/* Returns local time minus UTC at unix_s, in seconds, in this process's time zone. */
+static int32_t utc_offset_at(int64_t unix_s)
 {
     const time_t moment = (time_t)unix_s;
     struct tm local;
@@ -65,54 +65,56 @@ struct zone_offset zone_look(void)
 {
     const int64_t now = now_s();
 
-    tzset(); /* The C library looks at /etc/localtime again only here, and only if TZ is not set. */
-    return (struct zone_offset){now, east_at(now)};
+    /* The C library rereads /etc/localtime only in tzset(), and only if TZ is unset. */
+    tzset();
+    return (struct zone_offset){now, utc_offset_at(now)};
 }
 
 void zone_answer(struct zone *zone)
 {
-    uint64_t questions;
-    uint32_t number;
+    uint64_t requests;
+    uint32_t seq;
 
-    if (read(zone->fd, &questions, sizeof questions) != sizeof questions)
+    if (read(zone->fd, &requests, sizeof requests) != sizeof requests)
         return;
-    number = atomic_load(&zone->asked);
-    atomic_store(&zone->east_s, zone_look().east_s);
-    atomic_store(&zone->answered, number);
-    syscall(SYS_futex, &zone->answered, FUTEX_WAKE, INT32_MAX, NULL, NULL, 0);
+    seq = atomic_load(&zone->request_seq);
+    atomic_store(&zone->utc_offset_s, zone_look().east_s);
+    atomic_store(&zone->response_seq, seq);
+    syscall(SYS_futex, &zone->response_seq, FUTEX_WAKE, INT32_MAX, NULL, NULL, 0);
 }
 
-static bool is_answered(const struct zone *zone, uint32_t number)
+static bool has_response(const struct zone *zone, uint32_t seq)
 {
-    return (int32_t)(atomic_load(&zone->answered) - number) >= 0;
+    return (int32_t)(atomic_load(&zone->response_seq) - seq) >= 0;
 }
 
-/* False if no answer came in time. */
-static bool wait_for(struct zone *zone, uint32_t number)
+/* Returns false if the master does not respond within WAIT_MS. */
+static bool wait_for_response(struct zone *zone, uint32_t seq)
 {
     const uint64_t end = clock_mono_ms() + WAIT_MS;
 
-    while (!is_answered(zone, number)) {
-        uint32_t seen = atomic_load(&zone->answered);
+    while (!has_response(zone, seq)) {
+        uint32_t seen = atomic_load(&zone->response_seq);
         uint64_t now = clock_mono_ms();
         struct timespec left;
 
         if (now >= end)
             return false;
         left = (struct timespec){.tv_nsec = (long)(end - now) * 1000000};
-        if (!is_answered(zone, number))
-            syscall(SYS_futex, &zone->answered, FUTEX_WAIT, seen, &left, NULL, 0);
+        if (!has_response(zone, seq))
+            syscall(SYS_futex, &zone->response_seq, FUTEX_WAIT, seen, &left, NULL, 0);
     }
     return true;
 }
 
-/* A time zone that is written out needs no file. In TZ, what lies east of Greenwich is negative. */
-static void use(int32_t east_s)
+/* Sets TZ to a fixed offset, which needs no zoneinfo file. TZ inverts the sign: east of
+ * Greenwich is negative. */
+static void set_fixed_offset(int32_t utc_offset_s)
 {
-    unsigned off = (unsigned)(east_s < 0 ? -east_s : east_s);
+    unsigned off = (unsigned)(utc_offset_s < 0 ? -utc_offset_s : utc_offset_s);
     char text[48];
 
-    snprintf(text, sizeof text, "<local>%c%02u:%02u:%02u", east_s < 0 ? '+' : '-',
+    snprintf(text, sizeof text, "<local>%c%02u:%02u:%02u", utc_offset_s < 0 ? '+' : '-',
              off / 3600, off / 60 % 60, off % 60);
     if (setenv("TZ", text, 1) == 0)
         tzset();
@@ -120,20 +122,20 @@ static void use(int32_t east_s)
 
 void zone_use(const struct zone_offset *offset)
 {
-    if (east_at(offset->unix_s) != offset->east_s)
-        use(offset->east_s);
+    if (utc_offset_at(offset->unix_s) != offset->east_s)
+        set_fixed_offset(offset->east_s);
 }
 
 void zone_follow(struct zone *zone)
 {
-    static uint32_t unanswered; /* the question that was waited for in vain; 0: none */
+    static uint32_t timed_out; /* number of the request that timed out; 0 if none */
     const uint64_t one = 1;
-    bool waits = unanswered == 0 || is_answered(zone, unanswered);
-    uint32_t number = waits ? atomic_fetch_add(&zone->asked, 1) + 1 : unanswered;
+    bool may_wait = timed_out == 0 || has_response(zone, timed_out);
+    uint32_t seq = may_wait ? atomic_fetch_add(&zone->request_seq, 1) + 1 : timed_out;
 
-    if (write(zone->fd, &one, sizeof one) != sizeof one || !waits)
+    if (write(zone->fd, &one, sizeof one) != sizeof one || !may_wait)
         return;
-    unanswered = wait_for(zone, number) ? 0 : number;
-    if (unanswered == 0)
-        zone_use(&(struct zone_offset){now_s(), atomic_load(&zone->east_s)});
+    timed_out = wait_for_response(zone, seq) ? 0 : seq;
+    if (timed_out == 0)
+        zone_use(&(struct zone_offset){now_s(), atomic_load(&zone->utc_offset_s)});
 }

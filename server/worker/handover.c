@@ -8,7 +8,7 @@
 
 #include "common/base/log.h"
 
-/* The shortest time between two reports. */
+/* Minimum interval between reports. */
 enum { REPORT_MS = 100 };
 
 static_assert(sizeof TALLY_VERSION - 1 <= HANDOVER_MSG_VERSION_MAX, "a report holds it");
@@ -44,21 +44,22 @@ void handover_receive(struct handover *handover, uint64_t now_ms)
     uint8_t bytes[HANDOVER_MSG_MAX];
     ssize_t len = recv(handover->fd, bytes, sizeof bytes, 0);
     struct reader r = reader_of(bytes, len > 0 ? (size_t)len : 0);
-    struct handover_msg_beat beat;
+    struct handover_msg_beat heartbeat;
 
     if (len < 0 && errno == EAGAIN)
         return;
     if (len <= 0) {
         disconnect(handover, now_ms);
-    } else if (handover_msg_read_beat(&r, &beat) == ERR_OK) {
-        handover_wait_hear(&handover->gap, beat.state, now_ms);
-        zone_use(&beat.zone);
+    } else if (handover_msg_read_beat(&r, &heartbeat) == ERR_OK) {
+        handover_wait_hear(&handover->gap, heartbeat.state, now_ms);
+        zone_use(&heartbeat.zone);
     } else {
         log_error("a malformed message from the master is left out");
     }
 }
 
-/* A failure is not logged: nobody listens between two masters, and the gap bounds the attempts. */
+/* Failures are not logged: nothing listens between one master and the next, and
+ * handover_wait.h bounds how long the attempts continue. */
 static void try_to_connect(struct handover *handover)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = handover->event};
@@ -74,8 +75,9 @@ static void try_to_connect(struct handover *handover)
     handover->untold = true;
 }
 
-/* If the master reads nothing, the report is sent again later. If it has ended, handover_receive() notices that. */
-static void report(struct handover *handover)
+/* If the send fails, the report stays pending and is retried. If the master has exited,
+ * handover_receive() detects it. */
+static void send_report(struct handover *handover)
 {
     uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
@@ -93,7 +95,7 @@ static bool has_work(const struct handover *handover)
 void handover_send(struct handover *handover, uint32_t calls, uint64_t oldest_ms,
                    uint64_t now_ms)
 {
-    /* An old worker takes no new calls, so oldest_ms changes only with their number. */
+    /* An old worker accepts no new calls, so oldest_ms changes only when `calls` does. */
     handover->untold = handover->untold || calls != handover->told.calls;
     handover->told.calls = calls;
     handover->told.oldest_ms = oldest_ms;
@@ -102,7 +104,7 @@ void handover_send(struct handover *handover, uint32_t calls, uint64_t oldest_ms
     if (handover->fd < 0)
         try_to_connect(handover);
     if (handover->fd >= 0)
-        report(handover);
+        send_report(handover);
     handover->next_ms = now_ms + (handover->fd >= 0 ? REPORT_MS : HANDOVER_MSG_RETRY_MS);
 }
 

@@ -1,6 +1,7 @@
-/* server/worker/handover.h: a worker's side of a restart. Once its master has ended, the worker is an old worker: it looks for the
- * next master at HANDOVER_MSG_PATH, reports its calls there, and hears how the state process is and which time zone is in force.
- * It runs in the worker's own epoll loop, and nothing here blocks. */
+/* server/worker/handover.h: The worker's side of a restart. Once its master has exited, a
+ * worker is an *old worker*: it connects to the next master at HANDOVER_MSG_PATH, reports
+ * its calls, and receives the status of the state process and the current time zone. This
+ * runs in the worker's epoll loop and never blocks. */
 #ifndef SERVER_WORKER_HANDOVER_H
 #define SERVER_WORKER_HANDOVER_H
 #include <stdbool.h>
@@ -11,30 +12,33 @@
 #include "server/worker/handover_wait.h"
 
 struct handover {
-    bool is;                  /* the master that forked this worker has ended */
-    struct handover_wait gap; /* for the worker to ask, once `is` is true */
+    bool is;                  /* the master that forked this worker has exited */
+    struct handover_wait gap; /* timeouts for the worker to apply while is_old is true */
 
     int epoll;
     void *event;
-    int fd;                          /* -1: no connection */
+    int fd; /* connection to the new master; -1 if there is none */
     struct handover_msg_report told; /* the latest report */
-    bool untold;                     /* the master has not got it yet */
-    uint64_t next_ms; /* no attempt to connect and no report before this time */
+    bool untold;                     /* `report` has not been sent to the master yet */
+    uint64_t next_ms; /* earliest time for the next connection attempt or report */
 };
 
-/* When the worker starts. epoll, event: as client_new() takes them, for handover_receive(). */
+/* Call when the worker starts. The connection is later added to `epoll` with `event` as
+ * its data pointer; on that event, call handover_receive(). */
 void handover_init(struct handover *handover, const struct conf *conf, int epoll,
                    void *event, uint64_t now_ms);
-/* The master that forked this worker has ended. */
+/* Call when the master that forked this worker has exited. */
 void handover_begin(struct handover *handover, uint64_t now_ms);
 
-/* Take what the master has sent, or notice its end. */
+/* Reads one heartbeat from the master, or detects that it has exited. */
 void handover_receive(struct handover *handover, uint64_t now_ms);
-/* Connect, and report what has changed: once per turn of the worker's loop. oldest_ms: as in struct handover_msg_report. A worker
- * without calls is about to end, and looks for no master. */
+/* Connects if necessary, and reports any change. Call once per event loop iteration.
+ * oldest_ms is as in struct handover_msg_report. A worker without calls is about to exit,
+ * so it does not connect. */
 void handover_send(struct handover *handover, uint32_t calls, uint64_t oldest_ms,
                    uint64_t now_ms);
-/* When handover_send() has something to do though nothing happens; UINT64_MAX: never. */
+/* Returns when handover_send() must next run even if no event arrives, or UINT64_MAX for
+ * never. */
 uint64_t handover_due_ms(const struct handover *handover);
 
 #endif

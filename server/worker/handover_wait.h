@@ -1,8 +1,11 @@
-/* server/worker/handover_wait.h: how long an old worker waits between the end of one master and the first answer under the next one. No I/O and
- * no clock: times are milliseconds of any clock that only grows.
- * While it waits, answer-time does not run, so a restart fails no count. The wait has HANDOVER_WAIT_MS. The time in which a state
- * process recovers is not taken from that, because a large log takes longer. If the wait runs out, counts fail, and
- * calls have drain-time to end: otherwise a start that fails would leave the worker for hours. */
+/* server/worker/handover_wait.h: Timeouts for an old worker during a restart, from its
+ * master's exit until the next master's state process is serving. No I/O and no clock:
+ * times are milliseconds on any monotonic clock.
+ * While the worker waits, answer-time is suspended, so a restart does not fail any count.
+ * The wait lasts at most HANDOVER_WAIT_MS, not counting time that a state process spends
+ * in recovery, which is long for a large log. If it expires, counts fail and calls get
+ * drain-time to finish; otherwise a failed start could leave the worker running for
+ * hours. */
 #ifndef SERVER_WORKER_HANDOVER_WAIT_H
 #define SERVER_WORKER_HANDOVER_WAIT_H
 #include <stdbool.h>
@@ -12,24 +15,28 @@
 
 enum { HANDOVER_WAIT_MS = 60000 };
 
-/* Zero it, and set the first two members. */
+/* Initialise with answer_ms and drain_ms set, and all other members zero. */
 struct handover_wait {
     unsigned answer_ms, drain_ms;
-    bool open;         /* no master has said since that its state process serves */
-    bool paused;       /* a state process recovers since since_ms */
-    uint64_t since_ms; /* when the gap was last paused or closed */
-    uint64_t over_ms;  /* when the wait runs out, unless it is paused */
+    /* the master has exited, and no new one has reported a serving state process */
+    bool open;
+    bool paused;       /* a state process has been recovering since since_ms */
+    uint64_t since_ms; /* when the wait was last paused, or when it ended */
+    uint64_t over_ms;  /* when the wait expires; time spent paused is added on resuming */
 };
 
-/* The master has ended. A gap that is open goes on: masters that fail again and again do not prolong it. */
-void handover_wait_lose_master(struct handover_wait *handover_wait, uint64_t now_ms);
-/* A master says how its state process is. If that serves, the gap closes, even after the wait has run out. */
-void handover_wait_hear(struct handover_wait *handover_wait,
-                        enum handover_msg_state state, uint64_t now_ms);
+/* Starts the wait. A wait in progress keeps its deadline, so masters that fail repeatedly
+ * cannot extend it. */
+void handover_wait_lose_master(struct handover_wait *w, uint64_t now_ms);
+/* Applies the status from a master's heartbeat. A serving state process ends the wait,
+ * even after it has expired. */
+void handover_wait_hear(struct handover_wait *w, enum handover_msg_state state,
+                        uint64_t now_ms);
 
-/* No question is to be given up before this time: see asks_hold(). */
-uint64_t handover_wait_holds_until_ms(const struct handover_wait *handover_wait);
-/* When the worker is to end its calls; UINT64_MAX: never. */
-uint64_t handover_wait_cut_ms(const struct handover_wait *handover_wait);
+/* Returns the time before which no request to the state process may time out; see
+ * asks_hold(). */
+uint64_t handover_wait_holds_until_ms(const struct handover_wait *w);
+/* Returns when the worker must drop its remaining calls, or UINT64_MAX for never. */
+uint64_t handover_wait_cut_ms(const struct handover_wait *w);
 
 #endif

@@ -10,15 +10,16 @@ void leases_add(struct leases *leases, struct call_leases *call, uint64_t now_ms
     DL_APPEND(leases->first, call);
 }
 
-static void take_out(struct leases *leases, struct call_leases *call)
+static void remove_call(struct leases *leases, struct call_leases *call)
 {
     DL_DELETE(leases->first, call);
     call->due_ms = 0;
 }
 
-/* Nobody waits for the answer. If the question is lost, the next one or the time does its work. */
-static void tell(struct asks *asks, const struct call_leases *call, enum verb verb,
-                 uint64_t now_ms)
+/* Sends a request without waiting for the response. A lost renewal is covered by the next
+ * one, and a lost release by the lease's expiry. */
+static void send_request(struct asks *asks, const struct call_leases *call,
+                         enum verb verb, uint64_t now_ms)
 {
     asks_ask(asks, &(struct msg_request){.verb = (uint8_t)verb, .id = call->id}, NULL,
              now_ms);
@@ -29,20 +30,21 @@ void leases_end(struct leases *leases, struct call_leases *call, struct asks *as
 {
     if (call->due_ms == 0)
         return;
-    take_out(leases, call);
-    tell(asks, call, VERB_FREE, now_ms);
+    remove_call(leases, call);
+    send_request(asks, call, VERB_FREE, now_ms);
 }
 
-/* A state process that has just started waits long enough for the next round. */
+/* Renewals are skipped while the state process is disconnected. A restarted state process
+ * keeps the leases long enough for the next round. */
 void leases_renew(struct leases *leases, struct asks *asks, uint64_t now_ms)
 {
     while (leases_due_ms(leases) <= now_ms) {
         struct call_leases *call = leases->first;
 
-        take_out(leases, call);
+        remove_call(leases, call);
         leases_add(leases, call, now_ms);
         if (asks_connected(asks))
-            tell(asks, call, VERB_RENEW, now_ms);
+            send_request(asks, call, VERB_RENEW, now_ms);
     }
 }
 

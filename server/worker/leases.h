@@ -1,29 +1,32 @@
-/* server/worker/leases.h: the connections of a worker whose calls have places of limits. The state process frees a place that nobody names
- * for LEASE_TTL_MS, so the worker names each such call every LEASE_RENEW_MS. No I/O, no clock. */
+/* server/worker/leases.h: Renews the leases that a worker's calls hold on limit slots.
+ * The state process frees a slot whose lease has not been renewed for LEASE_TTL_MS, so
+ * the worker renews each call's leases every LEASE_RENEW_MS. No I/O, no clock. */
 #ifndef SERVER_WORKER_LEASES_H
 #define SERVER_WORKER_LEASES_H
 #include "server/worker/asks.h"
 
-/* A part of a connection. Zero-initialised: it has no places. */
+/* Lease state embedded in each connection. All zero means that the call holds no
+ * leases. */
 struct call_leases {
-    struct id id;    /* of its places */
-    uint64_t due_ms; /* when it is named next; 0: it is no holder */
+    struct id id;    /* identifies all leases of this call */
+    uint64_t due_ms; /* time of the next renewal; 0 if the call is not in the list */
     struct call_leases *prev, *next;
 };
 
-/* Zero-initialised is empty. */
+/* The calls that hold leases. All zero is an empty list. */
 struct leases {
-    struct call_leases *first; /* the one that is due first */
+    struct call_leases *first; /* ordered by due_ms, earliest first */
 };
 
-/* The connection asks for a place, with holder->id. Nothing changes if it has done so before. */
+/* Starts renewing call->id; call when the connection requests a slot. Does nothing if it
+ * is already being renewed. */
 void leases_add(struct leases *leases, struct call_leases *call, uint64_t now_ms);
-/* The connection ends: its places are freed. Nothing happens if it has none. */
+/* Releases the call's leases, if it has any; call when its connection closes. */
 void leases_end(struct leases *leases, struct call_leases *call, struct asks *asks,
                 uint64_t now_ms);
-/* Name those that are due. */
+/* Sends the renewals that are due. */
 void leases_renew(struct leases *leases, struct asks *asks, uint64_t now_ms);
-/* When leases_renew() has something to do; UINT64_MAX: never. */
+/* Returns when the next renewal is due, or UINT64_MAX if there is none. */
 uint64_t leases_due_ms(const struct leases *leases);
 
 #endif
