@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/add.c: tallyctl add: a correction with a reason. */
+/* replica/ctl/cmd/add.c: The command tallyctl add, which corrects a counter by a given
+ * amount and logs the reason. */
 #include <errno.h>
 #include <inttypes.h>
 #include <sodium.h>
@@ -10,9 +11,9 @@
 #include "replica/ctl/lib/client/correction.h"
 #include "replica/ctl/lib/client/unknown_name.h"
 
-/* ---- what is asked ---- */
+/* ---- arguments ---- */
 
-static bool read_amount(const char *text, int32_t *amount)
+static bool parse_amount(const char *text, int32_t *amount)
 {
     char *end;
     long long value;
@@ -26,7 +27,7 @@ static bool read_amount(const char *text, int32_t *amount)
     return true;
 }
 
-static bool read_id(const char *text, struct id *id)
+static bool parse_id(const char *text, struct id *id)
 {
     size_t len;
 
@@ -40,54 +41,54 @@ static bool read_id(const char *text, struct id *id)
            len == sizeof id->byte && strlen(text) == ID_HEX && !id_is_zero(id);
 }
 
-static enum ctl_exit read_words(const struct ctl *ctl, struct msg_request *request)
+static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *request)
 {
-    const struct ctl_words *words = ctl->words;
-    const char *reason = words->option[CTL_OPT_REASON];
+    const struct ctl_words *cmdline = ctl->words;
+    const char *reason = cmdline->option[CTL_OPT_REASON];
     int32_t amount;
     struct id id;
 
-    if (!ctl_check_names(words->arg, 1))
+    if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
-    if (!read_amount(words->arg[1], &amount))
+    if (!parse_amount(cmdline->arg[1], &amount))
         return ctl_usage("%.80s: expected a number from %d to %d, and not 0",
-                         words->arg[1], INT32_MIN, INT32_MAX);
+                         cmdline->arg[1], INT32_MIN, INT32_MAX);
     if (reason == NULL || *reason == '\0')
         return ctl_usage("a correction needs a --reason, which the log will hold");
     if (!ctl_check_reason(reason))
         return CTL_USAGE;
-    if (!read_id(words->option[CTL_OPT_ID], &id))
+    if (!parse_id(cmdline->option[CTL_OPT_ID], &id))
         return ctl_usage("--id: expected %d hexadecimal digits", ID_HEX);
-    *request = correct_request(words->arg[0], amount, reason);
+    *request = correct_request(cmdline->arg[0], amount, reason);
     request->id = id;
     return CTL_FINE;
 }
 
-/* ---- what came of it ---- */
+/* ---- output ---- */
 
-struct answer {
+struct correction {
     struct msg_request request;
     struct msg_response response;
 };
 
-static void print_json(const struct answer *a, const char *id, bool is_new)
+static void print_json(const struct correction *c, const char *id, bool is_new)
 {
-    bool good = status_has_number(a->response.status);
+    bool ok = status_has_number(c->response.status);
     json_t *json =
-        json_pack("{s:s%, s:I, s:s, s:s}", "name", a->request.name,
-                  (size_t)a->request.name_len, "amount", (json_int_t)a->request.amount,
-                  "id", id, "status", status_name(a->response.status));
+        json_pack("{s:s%, s:I, s:s, s:s}", "name", c->request.name,
+                  (size_t)c->request.name_len, "amount", (json_int_t)c->request.amount,
+                  "id", id, "status", status_name(c->response.status));
 
-    if (good) {
-        json_object_set_new(json, "number", json_integer(a->response.number));
-        json_object_set_new(json, "total", json_integer(a->response.total));
+    if (ok) {
+        json_object_set_new(json, "number", json_integer(c->response.number));
+        json_object_set_new(json, "total", json_integer(c->response.total));
         if (is_new)
             json_object_set_new(json, "new", json_true());
     }
     ctl_print_json_new(json);
 }
 
-static void explain(enum status status, const char *id)
+static void print_failure(enum status status, const char *id)
 {
     if (status == STATUS_UNKNOWN)
         ctl_complain(
@@ -97,49 +98,50 @@ static void explain(enum status status, const char *id)
         ctl_complain("%s", correct_refusal(status));
 }
 
-/* To standard error: scripts read the other line. */
-static void tell_new(const struct answer *a, const char *meant)
+/* Warns that the correction created a new counter, which may be a typo. The warning goes
+ * to standard error because scripts parse standard output. */
+static void warn_new_counter(const struct correction *c, const char *suggestion)
 {
     char name[NAME_MAX_BYTES + 1];
 
-    snprintf(name, sizeof name, "%.*s", a->request.name_len, a->request.name);
-    if (*meant == '\0') {
+    snprintf(name, sizeof name, "%.*s", c->request.name_len, c->request.name);
+    if (*suggestion == '\0') {
         ctl_complain("%s is a new counter", name);
         return;
     }
-    ctl_complain("%s is a new counter: did you mean %s?", name, meant);
-    if (a->request.amount != INT32_MIN)
+    ctl_complain("%s is a new counter: did you mean %s?", name, suggestion);
+    if (c->request.amount != INT32_MIN)
         ctl_complain("if so, take it back: tallyctl add %s %" PRId32
                      " --reason misspelt && tallyctl retire %s",
-                     name, -a->request.amount, name);
+                     name, -c->request.amount, name);
 }
 
-static enum ctl_exit tell(const struct ctl *ctl, const struct answer *a,
-                          const struct unknown_name *newcomer)
+static enum ctl_exit print_result(const struct ctl *ctl, const struct correction *c,
+                                  const struct unknown_name *lookup)
 {
     char id[ID_HEX + 1];
 
-    id_format(&a->request.id, id);
+    id_format(&c->request.id, id);
     if (ctl->json)
-        print_json(a, id, newcomer->is_new);
-    if (!status_has_number(a->response.status)) {
-        explain(a->response.status, id);
+        print_json(c, id, lookup->is_new);
+    if (!status_has_number(c->response.status)) {
+        print_failure(c->response.status, id);
         return CTL_NOT_FINE;
     }
     if (!ctl->json)
         printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
-               a->request.name_len, a->request.name, a->request.amount, a->response.total,
-               status_name(a->response.status), id);
-    if (newcomer->is_new)
-        tell_new(a, newcomer->meant);
+               c->request.name_len, c->request.name, c->request.amount, c->response.total,
+               status_name(c->response.status), id);
+    if (lookup->is_new)
+        warn_new_counter(c, lookup->meant);
     return CTL_FINE;
 }
 
 static enum ctl_exit add_run(struct ctl *ctl)
 {
-    struct answer answer = {.response = {.status = STATUS_UNKNOWN}};
-    struct unknown_name newcomer;
-    enum ctl_exit code = read_words(ctl, &answer.request);
+    struct correction correction = {.response = {.status = STATUS_UNKNOWN}};
+    struct unknown_name lookup;
+    enum ctl_exit code = parse_args(ctl, &correction.request);
 
     if (code != CTL_FINE)
         return code;
@@ -147,9 +149,9 @@ static enum ctl_exit add_run(struct ctl *ctl)
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    newcomer = unknown_name_look(&ctl->node, ctl->words->arg[0]);
-    code = correct_ask(&answer.request, &answer.response);
-    return code == CTL_FINE ? tell(ctl, &answer, &newcomer) : code;
+    lookup = unknown_name_look(&ctl->node, ctl->words->arg[0]);
+    code = correct_ask(&correction.request, &correction.response);
+    return code == CTL_FINE ? print_result(ctl, &correction, &lookup) : code;
 }
 
 const struct ctl_command ctl_add_command = {

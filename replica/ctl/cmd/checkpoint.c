@@ -1,18 +1,20 @@
-/* replica/ctl/cmd/checkpoint.c: tallyctl checkpoint: has the node make one, and waits for it. */
+/* replica/ctl/cmd/checkpoint.c: The command tallyctl checkpoint, which makes the node
+ * write a checkpoint and waits for it. */
 #include <poll.h>
 #include <stdio.h>
 
 #include "replica/ctl/lib/ctl.h"
 
-/* Until there is a checkpoint above number `last`, or none is being made. *number is then the last one. */
+/* Polls the node until it has a checkpoint newer than `last`, or is no longer writing
+ * one. *number receives the number of the latest checkpoint. */
 static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
-                                      json_int_t *number, bool *full)
+                                      json_int_t *number, bool *disk_full)
 {
-    enum { POLL_MS = 50, LIMIT_MS = 600000 };
+    enum { POLL_MS = 50, TIMEOUT_MS = 600000 };
     bool busy = true;
 
     *number = last;
-    for (int waited = 0; busy && *number <= last && waited < LIMIT_MS;
+    for (int waited = 0; busy && *number <= last && waited < TIMEOUT_MS;
          waited += POLL_MS) {
         json_t *status;
         enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
@@ -21,7 +23,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
             return code;
         *number = json_get_number(json_object_get(status, "checkpoint"), "number");
         busy = json_get_true(status, "busy");
-        *full = json_get_true(status, "full");
+        *disk_full = json_get_true(status, "full");
         json_decref(status);
         if (busy && *number <= last)
             poll(NULL, 0, POLL_MS);
@@ -32,23 +34,23 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
 static enum ctl_exit checkpoint_run(struct ctl *ctl)
 {
     json_int_t last, number;
-    bool full = false;
-    json_t *reply;
+    bool disk_full = false;
+    json_t *response;
     enum ctl_exit code;
 
     if (!ctl->node.running) {
         ctl_complain("the node is not running: only its process makes checkpoints");
         return CTL_UNREACHABLE;
     }
-    code = ctl_request(ctl, ctl_plain_request("checkpoint"), &reply);
+    code = ctl_request(ctl, ctl_plain_request("checkpoint"), &response);
     if (code != CTL_FINE)
         return code;
-    last = json_get_number(reply, "last");
-    json_decref(reply);
-    code = await_checkpoint(ctl, last, &number, &full);
+    last = json_get_number(response, "last");
+    json_decref(response);
+    code = await_checkpoint(ctl, last, &number, &disk_full);
     if (code != CTL_FINE)
         return code;
-    if (number <= last && full) {
+    if (number <= last && disk_full) {
         ctl_complain("no checkpoint was made: the disk is full");
         return CTL_NOT_FINE;
     }

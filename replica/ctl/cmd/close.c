@@ -1,49 +1,52 @@
-/* replica/ctl/cmd/close.c: tallyctl close: ends a vote, so that it takes no voter, and forgets its voters. */
+/* replica/ctl/cmd/close.c: The command tallyctl close, which closes a vote to new voters
+ * and, with --forget, deletes the record of who voted. */
 #include <stdio.h>
 
 #include "replica/ctl/lib/client/unknown_name.h"
 #include "replica/ctl/lib/ctl.h"
 
-static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
+static void print_result(const struct ctl *ctl, const json_t *response, const char *name)
 {
     if (ctl->json) {
-        ctl_print_json(reply);
+        ctl_print_json(response);
         return;
     }
     printf("%s %s closed%s\n", name,
-           json_get_true(reply, "changed") ? "is now" : "was already",
-           json_get_true(reply, "forgotten") ? ", and its voters are forgotten" : "");
+           json_get_true(response, "changed") ? "is now" : "was already",
+           json_get_true(response, "forgotten") ? ", and its voters are forgotten" : "");
 }
 
-/* The name may be misspelt. A vote is named after its counter, or by vote= in a call. The node keeps no names of the second
- * kind, so people have to compare those. This goes to standard error: scripts read the other line. */
-static void tell_unknown(struct ctl_node *node, const char *name)
+/* Warns that `name` may be a typo if no counter has that name. A vote is named after its
+ * counter or by a call's vote= argument; the node does not store names of the second
+ * kind, so the user has to check those. The warning goes to standard error because
+ * scripts parse standard output. */
+static void warn_if_unknown(struct ctl_node *node, const char *name)
 {
-    const struct unknown_name newcomer = unknown_name_look(node, name);
-    const bool meant = newcomer.meant[0] != '\0';
+    const struct unknown_name lookup = unknown_name_look(node, name);
+    const bool has_suggestion = lookup.meant[0] != '\0';
 
-    if (newcomer.is_new)
+    if (lookup.is_new)
         ctl_complain("no counter has the name %s. Unless calls have vote=%s, nobody has "
                      "voted there%s%s%s",
-                     name, name, meant ? ". Did you mean " : "", newcomer.meant,
-                     meant ? "?" : "");
+                     name, name, has_suggestion ? ". Did you mean " : "", lookup.meant,
+                     has_suggestion ? "?" : "");
 }
 
 static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
 {
-    json_t *reply;
+    json_t *response;
     enum ctl_exit code =
         ctl_request(ctl,
                     json_pack("{s:s, s:s, s:b}", "do", "close", "name", name, "forget",
                               ctl->words->option[CTL_OPT_FORGET] != NULL),
-                    &reply);
+                    &response);
 
     if (code != CTL_FINE)
         return code;
-    tell(ctl, reply, name);
-    if (json_get_true(reply, "changed"))
-        tell_unknown(&ctl->node, name);
-    json_decref(reply);
+    print_result(ctl, response, name);
+    if (json_get_true(response, "changed"))
+        warn_if_unknown(&ctl->node, name);
+    json_decref(response);
     return CTL_FINE;
 }
 

@@ -7,22 +7,25 @@
 #include "common/text/nearest.h"
 
 #define ADDRESS(name) &ctl_##name##_command,
-static const struct ctl_command *const first[] = {CTL_FIRST_COMMANDS(ADDRESS) NULL};
+static const struct ctl_command *const first_commands[] = {CTL_FIRST_COMMANDS(ADDRESS)
+                                                               NULL};
 const struct ctl_command *const ctl_counters_commands[] = {CTL_COUNTERS_COMMANDS(ADDRESS)
                                                                NULL};
 const struct ctl_command *const ctl_voting_commands[] = {&ctl_close_command, NULL};
-static const struct ctl_command *const last[] = {CTL_LAST_COMMANDS(ADDRESS) NULL};
+static const struct ctl_command *const last_commands[] = {CTL_LAST_COMMANDS(ADDRESS)
+                                                              NULL};
 
 #define LIST(upper, number, name) ctl_##name##_commands,
-static const struct ctl_command *const *const lists[] = {first, COMPONENTS(LIST) last};
+static const struct ctl_command *const *const lists[] = {first_commands,
+                                                         COMPONENTS(LIST) last_commands};
 
-/* In the order of the help. NULL behind the last. */
-static const struct ctl_command *command_at(size_t place)
+/* Returns the command at `index`, in the order of the help, or NULL past the last one. */
+static const struct ctl_command *command_at(size_t index)
 {
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
         for (const struct ctl_command *const *command = lists[i]; *command != NULL;
              command++)
-            if (place-- == 0)
+            if (index-- == 0)
                 return *command;
     return NULL;
 }
@@ -64,40 +67,43 @@ static bool is_listed(const struct ctl_option_help *list, enum ctl_option option
 bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option)
 {
     const char *name = ctl_option_rows[option].name;
-    enum verb_option asked = verb_option_named(name, strlen(name));
+    enum verb_option verb_option = verb_option_named(name, strlen(name));
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
-           (command->asks && asked != VERB_OPTIONS &&
-            verb_takes(component_verb_named(command->name), IN_CTL, asked));
+           (command->asks && verb_option != VERB_OPTIONS &&
+            verb_takes(component_verb_named(command->name), IN_CTL, verb_option));
 }
 
 /* ---- help ---- */
 
-/* letter: 0 if there is none. value: NULL if it takes none. */
+/* Prints an option's line of help. `letter` is 0 if it has no short form, and `value` is
+ * NULL if it takes no value. */
 static void print_option(char letter, const char *name, const char *value,
                          const char *help)
 {
-    char left[32], before[8] = "    ";
+    char left[32], short_form[8] = "    ";
 
     if (letter != 0)
-        snprintf(before, sizeof before, "-%c, ", letter);
-    snprintf(left, sizeof left, "%s--%s%s%s", before, name, value != NULL ? " " : "",
+        snprintf(short_form, sizeof short_form, "-%c, ", letter);
+    snprintf(left, sizeof left, "%s--%s%s%s", short_form, name, value != NULL ? " " : "",
              value != NULL ? value : "");
     printf("  %-24s %s\n", left, help);
 }
 
-/* values: the names of values that differ from those of ctl_option_rows; NULL: none differs. */
-static void print_list(const struct ctl_option_help *list, const char *const *values)
+/* Prints the help for a list of options. `value_names`, if not NULL, overrides the value
+ * placeholders of ctl_option_rows. */
+static void print_options(const struct ctl_option_help *list,
+                          const char *const *value_names)
 {
     for (const struct ctl_option_help *o = list; o->help != NULL; o++) {
         const struct ctl_option_row *row = &ctl_option_rows[o->option];
-        const char *value = values != NULL ? values[o->option] : NULL;
+        const char *value = value_names != NULL ? value_names[o->option] : NULL;
 
         print_option(row->letter, row->name, value != NULL ? value : row->value, o->help);
     }
 }
 
-static void print_asked(const struct verb_row *verb)
+static void print_verb_options(const struct verb_row *verb)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(verb, IN_CTL, o))
@@ -118,7 +124,7 @@ static void print_usage(void)
         printf("  %-24s %s\n", left, c->line);
     }
     puts("\nOptions of every command:");
-    print_list(ctl_common_options, NULL);
+    print_options(ctl_common_options, NULL);
     printf("\nWithout -c and -d the node is that of %s.\n"
            "tallyctl COMMAND --help tells more, with an example.\n"
            "Exit codes: 0 fine, 1 not fine, 2 usage, 3 the node does not run or answer,\n"
@@ -136,8 +142,8 @@ void ctl_help(const struct ctl_command *command)
            command->args != NULL ? " " : "", command->args != NULL ? command->args : "");
     printf("%c%s.\n\n", toupper(command->line[0]), command->line + 1);
     if (command->asks)
-        print_asked(component_verb_named(command->name));
-    print_list(command->option, command->value);
+        print_verb_options(component_verb_named(command->name));
+    print_options(command->option, command->value);
     if (command->asks || command->option[0].help != NULL)
         puts("and those of every command, which tallyctl --help tells.\n");
     fputs(command->text, stdout);

@@ -1,11 +1,14 @@
-/* replica/ctl/cmd/commands.h: the list of tallyctl's commands, and the help made of it. A new command needs a file that ends with a
- * struct ctl_command (replica/ctl/lib/ctl.h), and its name here. A component's file lists its commands itself, as ctl_NAME_commands. */
+/* replica/ctl/cmd/commands.h: The registry of tallyctl's commands, and the help generated
+ * from it. To add a command, define a struct ctl_command (replica/ctl/lib/ctl.h) at the
+ * end of its source file and list its name here. A component lists its own commands, in
+ * an array called ctl_NAME_commands. */
 #ifndef REPLICA_CTL_CMD_COMMANDS_H
 #define REPLICA_CTL_CMD_COMMANDS_H
 #include "replica/block/component.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* The help has the first of these, then those of all components, then the last. */
+/* The help shows CTL_FIRST_COMMANDS, then the commands of each component, then
+ * CTL_LAST_COMMANDS. */
 #define CTL_FIRST_COMMANDS(X) X(status) X(cluster) X(peers)
 #define CTL_COUNTERS_COMMANDS(X) \
     X(get) X(counters) X(count) X(add) X(set) X(import) X(retire)
@@ -33,20 +36,20 @@ CTL_DECLARE(close)
 CTL_DECLARE(notes)
 CTL_LAST_COMMANDS(CTL_DECLARE)
 
-/* Each of these lists ends with NULL. */
+/* Declares each component's NULL-terminated array of commands. */
 #define CTL_DECLARE_LIST(upper, number, name) \
     extern const struct ctl_command *const ctl_##name##_commands[];
 COMPONENTS(CTL_DECLARE_LIST)
 
-/* The options that every command takes. Ends with a row without help. */
+/* The options that every command accepts. Terminated by an entry whose `help` is NULL. */
 extern const struct ctl_option_help ctl_common_options[];
 
-/* Returns NULL if there is no such command, and writes a hint to standard error. */
+/* Looks up a command by name. If there is none, prints a hint to standard error and
+ * returns NULL. */
 const struct ctl_command *ctl_command_find(const char *name);
-/* True if the command takes the option. */
 bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option);
 
-/* Print all about a command. NULL: the usage of tallyctl. */
+/* Prints the help for `command`, or tallyctl's general usage if it is NULL. */
 void ctl_help(const struct ctl_command *command);
 
 #endif

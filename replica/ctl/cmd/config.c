@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/config.c: tallyctl config: whether a tally.conf is good, and what is in force by it. */
+/* replica/ctl/cmd/config.c: The command tallyctl config, which validates a tally.conf or
+ * shows the effective settings. */
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -12,7 +13,8 @@
 #include "replica/dir/socket_dir.h"
 #include "replica/disk/archiver.h"
 
-/* As tallyd reads it. NULL: *error says why, with file and line. */
+/* Reads and validates the file as tallyd does, including its scripts. On failure returns
+ * NULL, and *error has the message with file name and line. */
 static struct conf *read_conf(const char *path, struct conf_error *error)
 {
     struct script_table *scripts;
@@ -34,15 +36,16 @@ static struct conf *read_conf(const char *path, struct conf_error *error)
     return NULL;
 }
 
-/* ---- show ---- */
+/* ---- config show ---- */
 
-struct showing {
+struct show_state {
     const struct ctl *ctl;
     const struct conf *conf;
-    char section[64]; /* the last one printed */
+    char section[64]; /* the section header printed last */
 };
 
-/* JSON has only UTF-8, and a file that is not UTF-8 is most likely Latin-1. `to` needs twice the room. */
+/* Converts a value for JSON, which requires UTF-8; a file that is not UTF-8 is most
+ * likely Latin-1. `to` must be twice the size of `from`. */
 static void latin_1_to_utf8(const char *from, char *to)
 {
     for (; *from != '\0'; from++) {
@@ -55,7 +58,7 @@ static void latin_1_to_utf8(const char *from, char *to)
     *to = '\0';
 }
 
-static void show_json(const struct showing *s, const struct conf_value *value)
+static void show_json(const struct show_state *s, const struct conf_value *value)
 {
     char text[2 * PATH_MAX + 1];
     json_t *json;
@@ -72,7 +75,7 @@ static void show_json(const struct showing *s, const struct conf_value *value)
     ctl_print_json_new(json);
 }
 
-static void show_text(struct showing *s, const struct conf_value *value)
+static void show_text(struct show_state *s, const struct conf_value *value)
 {
     int width;
 
@@ -92,7 +95,7 @@ static void show_text(struct showing *s, const struct conf_value *value)
 
 static void show_value(void *user, const struct conf_value *value)
 {
-    struct showing *s = user;
+    struct show_state *s = user;
 
     if (s->ctl->json)
         show_json(s, value);
@@ -104,7 +107,7 @@ static enum ctl_exit show(struct ctl *ctl, const char *path)
 {
     struct conf_error error;
     struct conf *conf = read_conf(path, &error);
-    struct showing s = {.ctl = ctl, .conf = conf};
+    struct show_state s = {.ctl = ctl, .conf = conf};
 
     if (conf == NULL) {
         ctl_complain("%s", error.text);
@@ -117,10 +120,11 @@ static enum ctl_exit show(struct ctl *ctl, const char *path)
     return CTL_FINE;
 }
 
-/* ---- check ---- */
+/* ---- config check ---- */
 
-/* Only the node keeps the password. `config show` does without, so that everybody can use it. */
-static bool has_password(const struct conf *conf)
+/* Checks that the etcd password is readable, then wipes it, since only the node needs it.
+ * `config show` skips this check so that any user can run it. */
+static bool check_password(const struct conf *conf)
 {
     char password[CONF_PASSWORD_MAX + 1];
     struct conf_error error;
@@ -132,8 +136,9 @@ static bool has_password(const struct conf *conf)
     return err == ERR_OK;
 }
 
-/* The node counts without its archive, so this is no mistake. */
-static void look_at_archive(const struct conf *conf)
+/* An unusable archive directory is only a warning, because the node keeps counting
+ * without it. */
+static void warn_about_archive(const struct conf *conf)
 {
     int error = conf->archive_dir[0] != '\0' ? archiver_look(conf->archive_dir) : 0;
 
@@ -145,8 +150,9 @@ static void look_at_archive(const struct conf *conf)
             strerror(error));
 }
 
-/* The file may be meant for another machine, so this is no mistake. */
-static void look_at_addresses(const struct conf *conf)
+/* An unusable listen address is only a warning, because the file may be meant for another
+ * machine. */
+static void warn_about_addresses(const struct conf *conf)
 {
     struct conf_error error;
 
@@ -154,8 +160,9 @@ static void look_at_addresses(const struct conf *conf)
         ctl_complain("%s", error.text);
 }
 
-/* Likewise. The warning was told before. */
-static void look_at_user(const struct conf *conf)
+/* An unusable user account is only a warning, because the file may be meant for another
+ * machine. It is skipped if read_conf() has already printed the same text. */
+static void warn_about_user(const struct conf *conf)
 {
     struct conf_error error;
 
@@ -164,17 +171,18 @@ static void look_at_user(const struct conf *conf)
         ctl_complain("%s", error.text);
 }
 
-static bool is_good(const struct conf *conf)
+static bool check_environment(const struct conf *conf)
 {
-    if (!has_password(conf))
+    if (!check_password(conf))
         return false;
-    look_at_user(conf);
-    look_at_archive(conf);
-    look_at_addresses(conf);
+    warn_about_user(conf);
+    warn_about_archive(conf);
+    warn_about_addresses(conf);
     return true;
 }
 
-/* For a machine that has an Asterisk and no node. NULL: the file is not meant for it. */
+/* Reads the file as a configuration for tally-agi, on a machine that runs Asterisk but no
+ * node. Returns NULL if it is not one. */
 static struct conf *read_for_tally_agi(const char *path)
 {
     struct conf_error error;
@@ -192,43 +200,43 @@ static enum ctl_exit check(const struct ctl *ctl, const char *path)
 {
     struct conf_error error;
     struct conf *conf = read_conf(path, &error);
-    bool good = conf != NULL && is_good(conf), nodeless = false;
+    bool valid = conf != NULL && check_environment(conf), nodeless = false;
 
     if (conf == NULL) {
         conf = read_for_tally_agi(path);
-        good = nodeless = conf != NULL;
-        if (!good)
+        valid = nodeless = conf != NULL;
+        if (!valid)
             ctl_complain("%s", error.text);
     }
     if (ctl->json)
-        ctl_print_json_new(json_pack("{s:b, s:s?}", "good", good, "only_for",
+        ctl_print_json_new(json_pack("{s:b, s:s?}", "good", valid, "only_for",
                                      nodeless ? "tally-agi" : NULL));
-    else if (good)
+    else if (valid)
         printf("%s: good%s\n", conf->path,
                nodeless ? " for tally-agi alone: a node needs state = FOLDER in [node]"
                         : "");
     conf_free(conf);
-    return good ? CTL_FINE : CTL_NOT_FINE;
+    return valid ? CTL_FINE : CTL_NOT_FINE;
 }
 
 static enum ctl_exit config_run(struct ctl *ctl)
 {
-    const struct ctl_words *words = ctl->words;
-    const char *path = words->option[CTL_OPT_CONF];
+    const struct ctl_words *cmdline = ctl->words;
+    const char *path = cmdline->option[CTL_OPT_CONF];
 
-    if (words->option[CTL_OPT_DIR] != NULL)
+    if (cmdline->option[CTL_OPT_DIR] != NULL)
         return ctl_usage("config is about a file: give it with -c, or behind check");
-    if (words->args > 1 && path != NULL)
-        return ctl_usage("-c and %.64s are two files: give one", words->arg[1]);
-    if (words->args > 1)
-        path = words->arg[1];
+    if (cmdline->args > 1 && path != NULL)
+        return ctl_usage("-c and %.64s are two files: give one", cmdline->arg[1]);
+    if (cmdline->args > 1)
+        path = cmdline->arg[1];
     if (path == NULL)
         path = ctl_default_conf;
-    if (strcmp(words->arg[0], "check") == 0)
+    if (strcmp(cmdline->arg[0], "check") == 0)
         return check(ctl, path);
-    if (strcmp(words->arg[0], "show") == 0)
+    if (strcmp(cmdline->arg[0], "show") == 0)
         return show(ctl, path);
-    return ctl_usage("config %.64s: expected check or show", words->arg[0]);
+    return ctl_usage("config %.64s: expected check or show", cmdline->arg[0]);
 }
 
 const struct ctl_command ctl_config_command = {

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/count.c: tallyctl count: the request by which any program counts (replica/control/control.h), for scripts. */
+/* replica/ctl/cmd/count.c: The command tallyctl count, which lets shell scripts send the
+ * same "count" request as API clients (replica/control/control.h). */
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -8,28 +9,30 @@
 #include "common/request/verb.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* tallyctl waits for CTL_REPLY_MS: the node is to have said by then that it cannot be known yet. */
-enum { WAIT_MS = CTL_REPLY_MS - 1000 };
+/* How long the node may wait before it responds with status UNKNOWN. Shorter than
+ * tallyctl's own timeout, so that this response still arrives. */
+enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
 
-struct wanted {
+struct count_args {
     struct verb_given given;
     const char *counter, *id;
     int32_t by;
-    int64_t max; /* 0: any total will do */
+    int64_t max; /* upper limit for the counter's total; 0 or less if there is none */
 };
 
-/* The node refuses what makes no sense, too, but knows nothing of --by and the like. */
-static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wanted)
+/* The node validates requests too, but its error messages cannot name command-line
+ * options such as --by. */
+static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct count_args *args)
 {
-    struct verb_given *given = &wanted->given;
+    struct verb_given *given = &args->given;
     char error[VERB_ERROR_SIZE];
     struct msg_request request;
 
-    *wanted = (struct wanted){.counter = words->arg[0], .id = words->option[CTL_OPT_ID]};
-    given->name =
-        (struct voter_text){.at = wanted->counter, .len = strlen(wanted->counter)};
+    *args = (struct count_args){.counter = cmdline->arg[0],
+                                .id = cmdline->option[CTL_OPT_ID]};
+    given->name = (struct voter_text){.at = args->counter, .len = strlen(args->counter)};
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
-        const char *text = ctl_words_named(words, verb_options[o].name);
+        const char *text = ctl_words_named(cmdline, verb_options[o].name);
 
         if (text != NULL)
             given->option[o] =
@@ -37,22 +40,22 @@ static enum ctl_exit read_words(const struct ctl_words *words, struct wanted *wa
     }
     if (!verb_read(&verb_rows[VERB_COUNT], IN_CTL, given, &request, error))
         return ctl_usage("%s", error);
-    wanted->by = request.amount;
-    wanted->max = request.max;
+    args->by = request.amount;
+    args->max = request.max;
     return CTL_FINE;
 }
 
-/* NULL: a text is no UTF-8. */
-static json_t *request_of(const struct wanted *wanted)
+/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
+static json_t *make_request(const struct count_args *args)
 {
     json_t *request =
-        json_pack("{s:s, s:s, s:s, s:i, s:i}", "do", "count", "counter", wanted->counter,
-                  "id", wanted->id, "by", (int)wanted->by, "wait", WAIT_MS);
+        json_pack("{s:s, s:s, s:s, s:i, s:i}", "do", "count", "counter", args->counter,
+                  "id", args->id, "by", (int)args->by, "wait", NODE_WAIT_MS);
 
-    if (wanted->max > 0)
-        json_object_set_new(request, "max", json_integer(wanted->max));
+    if (args->max > 0)
+        json_object_set_new(request, "max", json_integer(args->max));
     for (enum verb_option o = 0; o < VERB_OPTIONS && request != NULL; o++) {
-        const struct voter_text *text = &wanted->given.option[o];
+        const struct voter_text *text = &args->given.option[o];
 
         if (text->at == NULL || verb_options[o].is_number ||
             json_object_set_new(request, verb_options[o].name, json_string(text->at)) ==
@@ -64,33 +67,34 @@ static json_t *request_of(const struct wanted *wanted)
     return request;
 }
 
-static void print_json(const struct wanted *wanted, const json_t *reply,
+static void print_json(const struct count_args *args, const json_t *response,
                        const char *status)
 {
-    json_t *json = json_pack("{s:s, s:i, s:s}", "name", wanted->counter, "amount",
-                             (int)wanted->by, "id", wanted->id);
+    json_t *json = json_pack("{s:s, s:i, s:s}", "name", args->counter, "amount",
+                             (int)args->by, "id", args->id);
 
-    json_object_update(json, (json_t *)reply);
+    json_object_update(json, (json_t *)response);
     json_object_set_new(json, "status", json_string(status));
-    json_object_del(json, "error"); /* It goes to standard error. */
+    /* The error message goes to standard error instead. */
+    json_object_del(json, "error");
     ctl_print_json_new(json);
 }
 
-/* reply: NULL if none came. */
-static enum ctl_exit tell(const struct ctl *ctl, const struct wanted *wanted,
-                          const json_t *reply)
+/* Prints the result and returns the exit code. `response` is NULL if none arrived. */
+static enum ctl_exit print_result(const struct ctl *ctl, const struct count_args *args,
+                                  const json_t *response)
 {
     const char *unknown = status_name(STATUS_UNKNOWN);
-    const char *error = json_get_text(reply, "error", NULL);
-    const char *status = json_get_text(reply, "status", error == NULL ? unknown : "");
+    const char *error = json_get_text(response, "error", NULL);
+    const char *status = json_get_text(response, "status", error == NULL ? unknown : "");
 
     if (ctl->json && *status != '\0')
-        print_json(wanted, reply, status);
+        print_json(args, response, status);
     if (strcmp(status, unknown) == 0) {
         ctl_complain(
             "the node did not say whether it counted this. Run the same command again "
             "with --id %s: it counts at most once",
-            wanted->id);
+            args->id);
         return CTL_UNREACHABLE;
     }
     if (error != NULL) {
@@ -98,15 +102,16 @@ static enum ctl_exit tell(const struct ctl *ctl, const struct wanted *wanted,
         return CTL_NOT_FINE;
     }
     if (!ctl->json)
-        printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(reply, "number"));
+        printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(response, "number"));
     return CTL_FINE;
 }
 
-/* Ask the node, and tell what came of it. The request is freed. */
-static enum ctl_exit ask(struct ctl *ctl, const struct wanted *wanted, json_t *request)
+/* Submits `request`, frees it, and prints the result. */
+static enum ctl_exit submit(struct ctl *ctl, const struct count_args *args,
+                            json_t *request)
 {
-    json_t *reply;
-    enum err err = ctl_get_reply(&ctl->node, request, &reply);
+    json_t *response;
+    enum err err = ctl_get_reply(&ctl->node, request, &response);
     enum ctl_exit code;
 
     if (err != ERR_OK && !ctl->node.unsure) {
@@ -115,16 +120,16 @@ static enum ctl_exit ask(struct ctl *ctl, const struct wanted *wanted, json_t *r
     }
     if (err != ERR_OK)
         ctl_node_complain(&ctl->node, err, "");
-    code = tell(ctl, wanted, reply);
-    json_decref(reply);
+    code = print_result(ctl, args, response);
+    json_decref(response);
     return code;
 }
 
 static enum ctl_exit count_run(struct ctl *ctl)
 {
-    char made[ID_HEX + 1];
-    struct wanted wanted;
-    enum ctl_exit code = read_words(ctl->words, &wanted);
+    char random_id[ID_HEX + 1];
+    struct count_args args;
+    enum ctl_exit code = parse_args(ctl->words, &args);
     json_t *request;
     struct id id;
 
@@ -134,15 +139,15 @@ static enum ctl_exit count_run(struct ctl *ctl)
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    if (wanted.id == NULL) {
+    if (args.id == NULL) {
         randombytes_buf(&id, sizeof id);
-        id_format(&id, made);
-        wanted.id = made;
+        id_format(&id, random_id);
+        args.id = random_id;
     }
-    request = request_of(&wanted);
+    request = make_request(&args);
     if (request == NULL)
         return ctl_usage("--id, --tag, --once: expected texts in UTF-8");
-    return ask(ctl, &wanted, request);
+    return submit(ctl, &args, request);
 }
 
 const struct ctl_command ctl_count_command = {

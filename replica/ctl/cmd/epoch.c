@@ -1,25 +1,26 @@
-/* replica/ctl/cmd/epoch.c: tallyctl epoch: begins FINAL numbers anew after etcd lost what it knew. */
+/* replica/ctl/cmd/epoch.c: The command tallyctl epoch, which starts a new epoch so that
+ * FINAL numbers resume after etcd has lost its data. */
 #include <stdio.h>
 
 #include "replica/ctl/lib/ctl.h"
 
 static enum ctl_exit epoch_run(struct ctl *ctl)
 {
-    json_t *reply;
+    json_t *response;
     enum ctl_exit code;
 
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node asks etcd");
         return CTL_UNREACHABLE;
     }
-    code = ctl_request(ctl, ctl_plain_request("epoch"), &reply);
+    code = ctl_request(ctl, ctl_plain_request("epoch"), &response);
     if (code != CTL_FINE)
         return code;
     if (ctl->json)
-        ctl_print_json(reply);
+        ctl_print_json(response);
     else
         puts("numbers begin anew; tallyctl status says when they are FINAL again");
-    json_decref(reply);
+    json_decref(response);
     return CTL_FINE;
 }
 

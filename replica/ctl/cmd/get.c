@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/get.c: tallyctl get: prints the totals of the counters that are named. */
+/* replica/ctl/cmd/get.c: The command tallyctl get, which prints the totals of the named
+ * counters. */
 #include <stdio.h>
 
 #include "replica/ctl/lib/ctl.h"
@@ -6,28 +7,28 @@
 static enum ctl_exit get_run(struct ctl *ctl)
 {
     enum ctl_exit code = CTL_FINE;
-    const struct ctl_words *words = ctl->words;
+    const struct ctl_words *cmdline = ctl->words;
 
-    if (!ctl_check_names(words->arg, words->args))
+    if (!ctl_check_names(cmdline->arg, cmdline->args))
         return CTL_USAGE;
-    for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
+    for (int i = 0; i < cmdline->args && !ctl_out_broken(); i++) {
         json_t *counter;
-        enum ctl_exit one =
+        enum ctl_exit result =
             ctl_request(ctl,
-                        json_pack("{s:s, s:s, s:s*}", "do", "get", "name", words->arg[i],
-                                  "of", words->option[CTL_OPT_OF]),
+                        json_pack("{s:s, s:s, s:s*}", "do", "get", "name",
+                                  cmdline->arg[i], "of", cmdline->option[CTL_OPT_OF]),
                         &counter);
 
-        if (one == CTL_UNREACHABLE)
-            return one;
-        if (one != CTL_FINE) {
-            code = one; /* The others may be there. */
+        if (result == CTL_UNREACHABLE)
+            return result;
+        if (result != CTL_FINE) {
+            code = result; /* Continue: the remaining counters may exist. */
             continue;
         }
-        if (words->args == 1 && !ctl->json)
+        if (cmdline->args == 1 && !ctl->json)
             printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(counter, "total"));
         else
-            ctl_print_total(ctl, words->arg[i], json_get_number(counter, "total"),
+            ctl_print_total(ctl, cmdline->arg[i], json_get_number(counter, "total"),
                             json_get_true(counter, "retired"));
         json_decref(counter);
     }

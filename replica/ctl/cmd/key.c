@@ -1,4 +1,4 @@
-/* replica/ctl/cmd/key.c: tallyctl key: prints the node's public key. */
+/* replica/ctl/cmd/key.c: The command tallyctl key, which prints the node's public key. */
 #include <stdio.h>
 
 #include "replica/ctl/lib/ctl.h"

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/limits.c: tallyctl limits: the places in use, by node and call; and how much of each quota is used. */
+/* replica/ctl/cmd/limits.c: The command tallyctl limits, which lists each limit's slots
+ * in use, by node and call, and the usage of each quota. */
 #include "replica/ctl/cmd/limits.h"
 
 #include <stdio.h>
@@ -8,22 +9,22 @@
 #include "replica/ctl/cmd/commands.h"
 #include "replica/ctl/lib/client/listing.h"
 
-/* ---- status ---- */
+/* ---- tallyctl status ---- */
 
 static void print_limit(const json_t *limit, uint64_t today_ms)
 {
     const uint64_t refused_ms = (uint64_t)json_get_number(limit, "refused_at_ms");
-    const json_int_t places = json_get_number(limit, "places");
+    const json_int_t slots = json_get_number(limit, "places");
     const bool is_quota = json_get_true(limit, "quota");
     char clock[CTL_TIME_SIZE];
 
-    if (places == 0 && refused_ms < today_ms)
+    if (slots == 0 && refused_ms < today_ms)
         return;
     printf("%-12s %s:", is_quota ? "quota" : "limit", json_get_text(limit, "name", ""));
     if (!is_quota && json_get_true(limit, "keyed"))
-        printf(" %" JSON_INTEGER_FORMAT " in use, of all keys", places);
+        printf(" %" JSON_INTEGER_FORMAT " in use, of all keys", slots);
     else if (!is_quota)
-        printf(" %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " in use", places,
+        printf(" %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " in use", slots,
                json_get_number(limit, "max"));
     if (refused_ms >= today_ms) {
         ctl_format_clock(refused_ms, clock);
@@ -45,14 +46,17 @@ void limits_print_status(const json_t *status)
     }
 }
 
-/* ---- the list ---- */
+/* ---- tallyctl limits ---- */
 
-/* The node lists shares. Those of one limit or quota come one after another, and are gathered here. */
-struct gathering {
+/* Groups the node's list of leases by limit or quota. The leases of one limit or quota
+ * are adjacent in that list. */
+struct grouping {
     const struct ctl *ctl;
-    json_t *
-        limit; /* {"name", "of", "quota", "used", "max", "ends_ms", "calls"}; NULL: none yet */
-    json_int_t newest_ms; /* of the share whose max it has */
+    /* The group being built: {"name", "of", "quota", "used", "max", "ends_ms", "calls"}.
+     * NULL before the first lease. */
+    json_t *limit;
+    /* start time of the group's newest lease, which supplies "max" */
+    json_int_t newest_ms;
     bool any;
 };
 
@@ -67,7 +71,7 @@ static void print_call(const json_t *call)
     putchar('\n');
 }
 
-static void print_gathered(const json_t *limit)
+static void print_group(const json_t *limit)
 {
     const char *of = json_get_text(limit, "of", "");
     const json_int_t max = json_get_number(limit, "max"),
@@ -93,12 +97,12 @@ static void print_gathered(const json_t *limit)
     }
 }
 
-static void end_limit(struct gathering *g)
+static void flush_group(struct grouping *g)
 {
     if (g->limit != NULL && g->ctl->json)
         ctl_print_json(g->limit);
     else if (g->limit != NULL)
-        print_gathered(g->limit);
+        print_group(g->limit);
     json_decref(g->limit);
     g->limit = NULL;
 }
@@ -108,10 +112,10 @@ static bool is_same_text(const json_t *a, const json_t *b, const char *member)
     return strcmp(json_get_text(a, member, ""), json_get_text(b, member, "")) == 0;
 }
 
-/* The oldest call first. */
-static void add_call(json_t *calls, const json_t *share)
+/* Inserts the lease's call into `calls`, which is sorted oldest first. */
+static void add_call(json_t *calls, const json_t *lease)
 {
-    const json_int_t since_ms = json_get_number(share, "since_ms");
+    const json_int_t since_ms = json_get_number(lease, "since_ms");
     size_t low = 0, high = json_array_size(calls);
 
     while (low < high) {
@@ -124,25 +128,25 @@ static void add_call(json_t *calls, const json_t *share)
     }
     json_array_insert_new(
         calls, low,
-        json_pack("{s:s, s:s, s:I}", "node", json_get_text(share, "node", ""), "call",
-                  json_get_text(share, "value", ""), "since_ms", since_ms));
+        json_pack("{s:s, s:s, s:I}", "node", json_get_text(lease, "node", ""), "call",
+                  json_get_text(lease, "value", ""), "since_ms", since_ms));
 }
 
-static bool add_share(void *arg, const json_t *share)
+static bool add_lease(void *arg, const json_t *lease)
 {
-    struct gathering *g = arg;
-    const json_int_t amount = json_get_number(share, "amount"),
-                     since_ms = json_get_number(share, "since_ms");
+    struct grouping *g = arg;
+    const json_int_t amount = json_get_number(lease, "amount"),
+                     since_ms = json_get_number(lease, "since_ms");
     const bool is_quota = amount > 0;
 
-    if (g->limit == NULL || !is_same_text(g->limit, share, "name") ||
-        !is_same_text(g->limit, share, "of") ||
+    if (g->limit == NULL || !is_same_text(g->limit, lease, "name") ||
+        !is_same_text(g->limit, lease, "of") ||
         json_get_true(g->limit, "quota") != is_quota) {
-        end_limit(g);
+        flush_group(g);
         g->limit = json_pack("{s:s, s:s*, s:b, s:i, s:O*, s:o*}", "name",
-                             json_get_text(share, "name", ""), "of",
-                             json_get_text(share, "of", NULL), "quota", is_quota, "used",
-                             0, "ends_ms", json_object_get(share, "ends_ms"), "calls",
+                             json_get_text(lease, "name", ""), "of",
+                             json_get_text(lease, "of", NULL), "quota", is_quota, "used",
+                             0, "ends_ms", json_object_get(lease, "ends_ms"), "calls",
                              is_quota ? NULL : json_array());
         g->newest_ms = 0;
     }
@@ -150,11 +154,11 @@ static bool add_share(void *arg, const json_t *share)
         g->limit, "used",
         json_integer(json_get_number(g->limit, "used") + (is_quota ? amount : 1)));
     if (since_ms >= g->newest_ms) {
-        json_object_set_new(g->limit, "max", json_integer(json_get_number(share, "max")));
+        json_object_set_new(g->limit, "max", json_integer(json_get_number(lease, "max")));
         g->newest_ms = since_ms;
     }
     if (!is_quota)
-        add_call(json_object_get(g->limit, "calls"), share);
+        add_call(json_object_get(g->limit, "calls"), lease);
     g->any = true;
     return !ctl_out_broken();
 }
@@ -164,13 +168,13 @@ static enum ctl_exit limits_run(struct ctl *ctl)
     const char *name = ctl->words->args > 0 ? ctl->words->arg[0] : NULL;
     const char *expected =
         name != NULL ? verb_rows[VERB_LIMIT].refuse_name(name, strlen(name)) : NULL;
-    struct gathering g = {.ctl = ctl};
+    struct grouping g = {.ctl = ctl};
     enum ctl_exit code;
 
     if (expected != NULL)
         return ctl_usage("%.80s: %s", name, expected);
-    code = listing_each(ctl, "limits", name, add_share, &g);
-    end_limit(&g);
+    code = listing_each(ctl, "limits", name, add_lease, &g);
+    flush_group(&g);
     if (code == CTL_FINE && !g.any && !ctl->json)
         printf("no place%s%s is in use\n", name != NULL ? " of " : "",
                name != NULL ? name : "");

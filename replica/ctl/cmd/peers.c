@@ -1,14 +1,16 @@
-/* replica/ctl/cmd/peers.c: tallyctl peers: prints the state of each peer. */
+/* replica/ctl/cmd/peers.c: The command tallyctl peers, which prints the connection and
+ * replication state of each peer. */
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/ctl/lib/ctl.h"
 #include "replica/health/verdict.h"
 
-/* What there is to say about a peer in a few words. */
-static void peer_state(const json_t *peer, char *out, size_t size)
+/* Writes a short description of the peer's connection state and replication lag to
+ * `out`. */
+static void format_peer_state(const json_t *peer, char *out, size_t size)
 {
-    const json_t *behind = json_object_get(peer, "behind");
+    const json_t *lag = json_object_get(peer, "behind");
 
     if (!json_get_true(peer, "reached"))
         snprintf(out, size, "not reachable");
@@ -16,13 +18,13 @@ static void peer_state(const json_t *peer, char *out, size_t size)
         snprintf(out, size, "reached, but it does not answer: are both keys right?");
     else if (json_get_true(peer, "too_far"))
         snprintf(out, size, "connected, lacks blocks that this node's log no longer has");
-    else if (!json_is_integer(behind))
+    else if (!json_is_integer(lag))
         snprintf(out, size, "connected");
-    else if (json_integer_value(behind) == 0)
+    else if (json_integer_value(lag) == 0)
         snprintf(out, size, "connected, holds all that this node does");
     else
         snprintf(out, size, "connected, behind by %" JSON_INTEGER_FORMAT " blocks",
-                 json_integer_value(behind));
+                 json_integer_value(lag));
 }
 
 static void print_peer(const json_t *peer, int name_width, int address_width)
@@ -31,19 +33,19 @@ static void print_peer(const json_t *peer, int name_width, int address_width)
     const char *rival_from = json_get_text(peer, "rival_from", "-");
     json_int_t refused = json_get_number(peer, "refused"),
                forged = json_get_number(peer, "forged");
-    json_int_t of = json_get_number(peer, "fetch_bytes");
+    json_int_t fetch_bytes = json_get_number(peer, "fetch_bytes");
     char state[80], when[32] = "never";
 
-    peer_state(peer, state, sizeof state);
+    format_peer_state(peer, state, sizeof state);
     if (json_is_integer(heard))
         snprintf(when, sizeof when, "%.1f s ago",
                  (double)json_integer_value(heard) / 1000);
     printf("%-*s  %-*s  %10s  %s", name_width, json_get_text(peer, "name", "-"),
            address_width, json_get_text(peer, "address", "-"), when, state);
-    if (of > 0)
+    if (fetch_bytes > 0)
         printf("; %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
                " KiB of a checkpoint are fetched from it",
-               json_get_number(peer, "fetched") / 1024, of / 1024);
+               json_get_number(peer, "fetched") / 1024, fetch_bytes / 1024);
     if (json_get_true(peer, "differs"))
         printf("; ITS COUNTERS DIFFER though it holds the same blocks");
     if (json_get_true(peer, "rivals"))
@@ -75,7 +77,7 @@ static void print_peers(const json_t *list)
 
 static enum ctl_exit peers_run(struct ctl *ctl)
 {
-    json_t *reply, *list;
+    json_t *response, *list;
     const json_t *peer;
     enum ctl_exit code;
     size_t i;
@@ -84,15 +86,15 @@ static enum ctl_exit peers_run(struct ctl *ctl)
         ctl_complain("the node is not running, and only its process knows its peers");
         return CTL_UNREACHABLE;
     }
-    code = ctl_request(ctl, ctl_plain_request("peers"), &reply);
+    code = ctl_request(ctl, ctl_plain_request("peers"), &response);
     if (code != CTL_FINE)
         return code;
-    list = json_object_get(reply, "peers");
+    list = json_object_get(response, "peers");
     if (!ctl->json)
         print_peers(list);
     else
         json_array_foreach(list, i, peer) ctl_print_json(peer);
-    json_decref(reply);
+    json_decref(response);
     return CTL_FINE;
 }
 

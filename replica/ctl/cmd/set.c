@@ -1,5 +1,5 @@
-/* replica/ctl/cmd/set.c: tallyctl set: make a counter's total N. It reads the total and adds the difference, so what is counted in
- * between stays counted. */
+/* replica/ctl/cmd/set.c: The command tallyctl set, which sets a counter's total to N. It
+ * reads the total and adds the difference, so concurrent counts are not lost. */
 #include "replica/ctl/cmd/set.h"
 
 #include <errno.h>
@@ -11,18 +11,20 @@
 #include "replica/ctl/lib/client/correction.h"
 #include "replica/ctl/lib/client/unknown_name.h"
 
-static const int64_t most = (int64_t)1 << 62; /* as the node has it */
+/* the node's limit on a total's magnitude */
+static const int64_t total_max = (int64_t)1 << 62;
 
-struct setting {
+struct set_state {
     const char *name, *reason;
-    int64_t wanted, was;
-    struct unknown_name newcomer;
+    int64_t target, old_total;
+    struct unknown_name lookup;
     struct msg_request request;
-    struct msg_response response; /* if there is a difference; of the last correction */
-    int64_t left;                 /* of the difference, beside that correction */
+    /* to the last correction; valid only if target != old_total */
+    struct msg_response response;
+    int64_t remaining; /* part of the difference that has not been submitted yet */
 };
 
-static bool read_total(const char *text, int64_t *total)
+static bool parse_total(const char *text, int64_t *total)
 {
     char *end;
     long long value;
@@ -30,100 +32,103 @@ static bool read_total(const char *text, int64_t *total)
     errno = 0;
     value = strtoll(text, &end, 10);
     *total = value;
-    return errno == 0 && end != text && *end == '\0' && value >= -most && value <= most;
+    return errno == 0 && end != text && *end == '\0' && value >= -total_max &&
+           value <= total_max;
 }
 
-static enum ctl_exit read_words(const struct ctl_words *words, struct setting *s)
+static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct set_state *s)
 {
-    const char *reason = words->option[CTL_OPT_REASON];
+    const char *reason = cmdline->option[CTL_OPT_REASON];
 
-    if (!ctl_check_names(words->arg, 1))
+    if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
-    if (!read_total(words->arg[1], &s->wanted))
-        return ctl_usage("%.80s: expected a total, such as 1042", words->arg[1]);
+    if (!parse_total(cmdline->arg[1], &s->target))
+        return ctl_usage("%.80s: expected a total, such as 1042", cmdline->arg[1]);
     if (reason != NULL && !ctl_check_reason(reason))
         return CTL_USAGE;
-    s->name = words->arg[0];
+    s->name = cmdline->arg[0];
     s->reason = reason;
     return CTL_FINE;
 }
 
-/* ---- what came of it ---- */
+/* ---- output ---- */
 
-static void print_json(const struct setting *s)
+static void print_json(const struct set_state *s)
 {
-    int64_t amount = s->wanted - s->was;
+    int64_t amount = s->target - s->old_total;
     json_t *json = json_pack("{s:s, s:I, s:I}", "name", s->name, "was",
-                             (json_int_t)s->was, "amount", (json_int_t)amount);
+                             (json_int_t)s->old_total, "amount", (json_int_t)amount);
     char id[ID_HEX + 1];
 
     if (amount == 0 || status_has_number(s->response.status))
         json_object_set_new(json, "total",
-                            json_integer(amount == 0 ? s->was : s->response.total));
+                            json_integer(amount == 0 ? s->old_total : s->response.total));
     if (amount != 0) {
         id_format(&s->request.id, id);
         json_object_set_new(json, "id", json_string(id));
         json_object_set_new(json, "status", json_string(status_name(s->response.status)));
     }
-    if (s->newcomer.is_new && status_has_number(s->response.status))
+    if (s->lookup.is_new && status_has_number(s->response.status))
         json_object_set_new(json, "new", json_true());
     ctl_print_json_new(json);
 }
 
-static void print_text(const struct setting *s)
+static void print_text(const struct set_state *s)
 {
-    int64_t meanwhile = s->response.total - s->wanted;
+    int64_t concurrent = s->response.total - s->target;
 
-    if (s->wanted == s->was) {
+    if (s->target == s->old_total) {
         printf("%s: the total is %" PRId64 " already, nothing was changed\n", s->name,
-               s->was);
+               s->old_total);
         return;
     }
-    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)", s->name, s->was,
-           s->response.total, status_name(s->response.status));
-    if (meanwhile != 0)
-        printf(", with %+" PRId64 " counted meanwhile", meanwhile);
+    printf("%s: the total was %" PRId64 " and is now %" PRId64 " (%s)", s->name,
+           s->old_total, s->response.total, status_name(s->response.status));
+    if (concurrent != 0)
+        printf(", with %+" PRId64 " counted meanwhile", concurrent);
     putchar('\n');
 }
 
-/* To standard error: the name may be misspelt. */
-static void tell_new(const struct setting *s)
+/* Warns on standard error that the counter did not exist, since its name may be a
+ * typo. */
+static void warn_new_counter(const struct set_state *s)
 {
-    const char *meant = s->newcomer.meant;
-    const char *did_you_mean = *meant != '\0' ? ": did you mean " : "";
-    const char *mark = *meant != '\0' ? "?" : "";
+    const char *suggestion = s->lookup.meant;
+    const char *did_you_mean = *suggestion != '\0' ? ": did you mean " : "";
+    const char *mark = *suggestion != '\0' ? "?" : "";
 
-    if (s->wanted == s->was)
+    if (s->target == s->old_total)
         ctl_complain("nothing was ever counted under the name %s%s%s%s", s->name,
-                     did_you_mean, meant, mark);
+                     did_you_mean, suggestion, mark);
     else
-        ctl_complain("%s is a new counter%s%s%s", s->name, did_you_mean, meant, mark);
+        ctl_complain("%s is a new counter%s%s%s", s->name, did_you_mean, suggestion,
+                     mark);
 }
 
-static enum ctl_exit tell(const struct ctl *ctl, const struct setting *s)
+static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state *s)
 {
-    bool good = s->wanted == s->was || status_has_number(s->response.status);
+    bool ok = s->target == s->old_total || status_has_number(s->response.status);
 
     if (ctl->json)
         print_json(s);
-    else if (good)
+    else if (ok)
         print_text(s);
-    if (!good) {
+    if (!ok) {
         ctl_complain("%s%s", correct_refusal(s->response.status),
                      s->response.status == STATUS_UNKNOWN
                          ? ". Look at the total before you set it again"
                          : "");
-        if (s->left + s->request.amount != s->wanted - s->was)
+        if (s->remaining + s->request.amount != s->target - s->old_total)
             ctl_complain("a part of the difference was added before that. To add the "
                          "rest, set the total again");
         return CTL_NOT_FINE;
     }
-    if (s->newcomer.is_new)
-        tell_new(s);
+    if (s->lookup.is_new)
+        warn_new_counter(s);
     return CTL_FINE;
 }
 
-/* ---- doing it ---- */
+/* ---- corrections ---- */
 
 bool set_reaches(int64_t from, int64_t to)
 {
@@ -133,43 +138,47 @@ bool set_reaches(int64_t from, int64_t to)
     return difference <= (uint64_t)SET_CORRECTIONS_MAX * INT32_MAX;
 }
 
-/* As much of the difference as one correction adds. */
-static int32_t next_amount(int64_t left)
+/* Clamps the remaining difference to what a single correction can add. */
+static int32_t next_amount(int64_t remaining)
 {
-    return left > INT32_MAX ? INT32_MAX : left < -INT32_MAX ? -INT32_MAX : (int32_t)left;
+    return remaining > INT32_MAX    ? INT32_MAX
+           : remaining < -INT32_MAX ? -INT32_MAX
+                                    : (int32_t)remaining;
 }
 
-/* Most differences take one correction. If one is refused, those before it stay. */
-static enum ctl_exit correct_all(struct setting *s, const char *reason)
+/* Submits corrections until the whole difference is applied; usually one is enough. If
+ * one is rejected, the earlier ones are not rolled back. */
+static enum ctl_exit submit_corrections(struct set_state *s, const char *reason)
 {
     enum ctl_exit code;
 
-    s->left = s->wanted - s->was;
+    s->remaining = s->target - s->old_total;
     do {
-        s->request = correct_request(s->name, next_amount(s->left), reason);
+        s->request = correct_request(s->name, next_amount(s->remaining), reason);
         code = correct_ask(&s->request, &s->response);
-        s->left -= s->request.amount;
-    } while (code == CTL_FINE && status_has_number(s->response.status) && s->left != 0);
+        s->remaining -= s->request.amount;
+    } while (code == CTL_FINE && status_has_number(s->response.status) &&
+             s->remaining != 0);
     return code;
 }
 
-static enum ctl_exit add_difference(struct setting *s)
+static enum ctl_exit add_difference(struct set_state *s)
 {
     char reason[TAG_MAX_BYTES + 1];
 
-    if (!set_reaches(s->was, s->wanted)) {
-        ctl_complain("%s is %" PRId64 ": one set adds at most %" PRId64, s->name, s->was,
-                     (int64_t)SET_CORRECTIONS_MAX * INT32_MAX);
+    if (!set_reaches(s->old_total, s->target)) {
+        ctl_complain("%s is %" PRId64 ": one set adds at most %" PRId64, s->name,
+                     s->old_total, (int64_t)SET_CORRECTIONS_MAX * INT32_MAX);
         return CTL_NOT_FINE;
     }
-    snprintf(reason, sizeof reason, "set to %" PRId64, s->wanted);
-    return correct_all(s, s->reason != NULL ? s->reason : reason);
+    snprintf(reason, sizeof reason, "set to %" PRId64, s->target);
+    return submit_corrections(s, s->reason != NULL ? s->reason : reason);
 }
 
 static enum ctl_exit set_run(struct ctl *ctl)
 {
-    struct setting setting = {.name = NULL};
-    enum ctl_exit code = read_words(ctl->words, &setting);
+    struct set_state state = {.name = NULL};
+    enum ctl_exit code = parse_args(ctl->words, &state);
 
     if (code != CTL_FINE)
         return code;
@@ -177,12 +186,12 @@ static enum ctl_exit set_run(struct ctl *ctl)
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    code = correct_read_total(ctl, setting.name, &setting.was);
-    if (code == CTL_FINE && setting.was == 0)
-        setting.newcomer = unknown_name_look(&ctl->node, setting.name);
-    if (code == CTL_FINE && setting.wanted != setting.was)
-        code = add_difference(&setting);
-    return code == CTL_FINE ? tell(ctl, &setting) : code;
+    code = correct_read_total(ctl, state.name, &state.old_total);
+    if (code == CTL_FINE && state.old_total == 0)
+        state.lookup = unknown_name_look(&ctl->node, state.name);
+    if (code == CTL_FINE && state.target != state.old_total)
+        code = add_difference(&state);
+    return code == CTL_FINE ? print_result(ctl, &state) : code;
 }
 
 const struct ctl_command ctl_set_command = {

@@ -1,13 +1,16 @@
-/* replica/ctl/cmd/set.h: how far one command can change a total. One correction adds at most INT32_MAX, so a larger difference
- * takes several, and callers wait for none of them. */
+/* replica/ctl/cmd/set.h: Limits how far tallyctl set and tallyctl import can change a
+ * total. A correction adds at most INT32_MAX, so a larger difference takes several. Calls
+ * are not blocked while these run. */
 #ifndef REPLICA_CTL_CMD_SET_H
 #define REPLICA_CTL_CMD_SET_H
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { SET_CORRECTIONS_MAX = 10000 }; /* for one counter: about half a minute */
+/* per counter; that many take about half a minute */
+enum { SET_CORRECTIONS_MAX = 10000 };
 
-/* True if so many corrections lead from one total to the other. Both are within 2^62. */
+/* Returns true if at most SET_CORRECTIONS_MAX corrections lead from the total `from` to
+ * `to`. Neither may exceed 2^62 in magnitude. */
 bool set_reaches(int64_t from, int64_t to);
 
 #endif

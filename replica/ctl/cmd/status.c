@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/status.c: tallyctl status: whether the node is well, and its figures. */
+/* replica/ctl/cmd/status.c: The command tallyctl status, which prints the node's health
+ * and statistics. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +10,7 @@
 #include "replica/ctl/lib/processes.h"
 #include "replica/health/verdict.h"
 
-/* ---- the node's figures ---- */
+/* ---- statistics reported by the node ---- */
 
 static void print_process(const json_t *status)
 {
@@ -48,7 +49,7 @@ static void print_log(const json_t *status)
 static void print_cluster(const json_t *status)
 {
     const json_t *peers = json_object_get(status, "peers");
-    json_int_t strangers = json_get_number(peers, "strangers");
+    json_int_t unknown_senders = json_get_number(peers, "strangers");
 
     if (peers == NULL)
         return;
@@ -56,13 +57,13 @@ static void print_cluster(const json_t *status)
            json_get_true(status, "joining")
                ? ", and none is said yet: catching up with a peer first"
                : "");
-    if (json_get_number(peers, "count") == 0 && strangers == 0)
+    if (json_get_number(peers, "count") == 0 && unknown_senders == 0)
         return;
     printf("peers        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " connected",
            json_get_number(peers, "connected"), json_get_number(peers, "count"));
-    if (strangers > 0)
-        printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped", strangers,
-               strangers == 1 ? "" : "s");
+    if (unknown_senders > 0)
+        printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped",
+               unknown_senders, unknown_senders == 1 ? "" : "s");
     putchar('\n');
     if (json_get_number(peers, "rivals") > 0)
         puts(
@@ -118,41 +119,42 @@ static void print_status(const json_t *status)
     print_log(status);
 }
 
-/* ---- what only tallyctl sees: the disk, the processes, and the verdict ---- */
+/* ---- tallyctl's own checks: disk, processes and health verdict ---- */
 
-struct outlook {
-    struct room room;
+struct health {
+    struct room space;
     struct processes processes;
     bool processes_known;
-    enum verdict_word word;
+    enum verdict_word verdict;
     json_t *problems;
 };
 
-static void look_around(struct outlook *o)
+static void inspect_host(struct health *h)
 {
-    (void)room_look(&o->room);
-    o->processes_known = processes_look(&o->processes);
+    (void)room_look(&h->space);
+    h->processes_known = processes_look(&h->processes);
 }
 
-/* Of a running node. */
-static enum ctl_exit judge(struct ctl *ctl, const json_t *status, struct outlook *o)
+/* Computes the health verdict and the list of problems for a running node. */
+static enum ctl_exit assess_health(struct ctl *ctl, const json_t *status,
+                                   struct health *h)
 {
-    const struct verdict_around around = {
-        .free = o->room.free, .size = o->room.size, .now_ms = clock_wall_ms()};
+    const struct verdict_around host = {
+        .free = h->space.free, .size = h->space.size, .now_ms = clock_wall_ms()};
     const json_t *peers = json_object_get(status, "peers");
-    json_t *reply = NULL;
+    json_t *response = NULL;
     enum ctl_exit code = CTL_FINE;
 
     if (json_get_number(peers, "count") > 0)
-        code = ctl_request(ctl, ctl_plain_request("peers"), &reply);
+        code = ctl_request(ctl, ctl_plain_request("peers"), &response);
     if (code != CTL_FINE)
         return code;
-    o->word = verdict_of(status, reply, &around, &o->problems);
-    json_decref(reply);
-    return o->word == VERDICT_OK ? CTL_FINE : CTL_NOT_FINE;
+    h->verdict = verdict_of(status, response, &host, &h->problems);
+    json_decref(response);
+    return h->verdict == VERDICT_OK ? CTL_FINE : CTL_NOT_FINE;
 }
 
-static void print_well(const json_t *status, const struct outlook *o)
+static void print_healthy(const json_t *status, const struct health *h)
 {
     const json_t *peers = json_object_get(status, "peers");
 
@@ -162,13 +164,14 @@ static void print_well(const json_t *status, const struct outlook *o)
         printf(", %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
                " peers are connected",
                json_get_number(peers, "connected"), json_get_number(peers, "count"));
-    if (o->processes_known && o->processes.workers == 0)
+    if (h->processes_known && h->processes.workers == 0)
         printf("; no worker: a witness takes no calls");
     putchar('\n');
 }
 
-/* A stop in order ends with a checkpoint of all that the log holds. */
-static const char *how_it_ended(const json_t *status)
+/* Describes how the node last stopped. A clean shutdown leaves a checkpoint that covers
+ * the entire log. */
+static const char *describe_last_stop(const json_t *status)
 {
     json_int_t end = json_get_number(json_object_get(status, "log"), "end");
     json_int_t lsn = json_get_number(json_object_get(status, "checkpoint"), "lsn");
@@ -179,8 +182,9 @@ static const char *how_it_ended(const json_t *status)
                       : "It was killed, it crashed, or the machine lost power.";
 }
 
-/* Beside a log, tallyd makes no new key. */
-static bool key_is_gone(const json_t *status)
+/* Returns true if the node has a log but no key. tallyd then cannot start, because it
+ * never generates a key for an existing log. */
+static bool key_is_missing(const json_t *status)
 {
     struct public_key key;
 
@@ -190,8 +194,8 @@ static bool key_is_gone(const json_t *status)
 
 static void print_stopped(const struct ctl *ctl, const json_t *status)
 {
-    const struct ctl_words *words = ctl->words;
-    const char *conf = words->option[CTL_OPT_CONF];
+    const struct ctl_words *cmdline = ctl->words;
+    const char *conf = cmdline->option[CTL_OPT_CONF];
     char text[PATH_MAX + 256];
 
     printf("%sNOT RUNNING%s: ", ctl_color(CTL_BAD), ctl_color(CTL_PLAIN));
@@ -200,37 +204,37 @@ static void print_stopped(const struct ctl *ctl, const json_t *status)
         return;
     }
     puts("no tallyd uses this state directory; this is what its files hold");
-    if (key_is_gone(status))
+    if (key_is_missing(status))
         snprintf(text, sizeof text,
                  "It cannot start, because its key, node.key, is missing. tallyctl fsck "
                  "tells what to do.");
-    else if (conf == NULL && words->option[CTL_OPT_DIR] == NULL)
+    else if (conf == NULL && cmdline->option[CTL_OPT_DIR] == NULL)
         snprintf(
             text, sizeof text,
             "%s More is in its log: journalctl -u tally. To start it, run: systemctl "
             "start tally",
-            how_it_ended(status));
+            describe_last_stop(status));
     else
         snprintf(text, sizeof text,
                  "%s More is in its log. To start it, run: systemctl start tally, or "
                  "tallyd -c %s",
-                 how_it_ended(status), conf != NULL ? conf : "FILE");
+                 describe_last_stop(status), conf != NULL ? conf : "FILE");
     fputs("    ", stdout);
     ctl_print_wrapped(text, 4, 4);
 }
 
-/* The first lines: what is wrong comes before what is. */
+/* Prints the first lines of the output: the overall verdict and any problems. */
 static void print_verdict(const struct ctl *ctl, const json_t *status,
-                          const struct outlook *o)
+                          const struct health *h)
 {
     const json_t *problem;
     size_t i;
 
     if (!ctl->node.running)
         print_stopped(ctl, status);
-    else if (o->word == VERDICT_OK)
-        print_well(status, o);
-    json_array_foreach(o->problems, i, problem) ctl_print_problem(problem);
+    else if (h->verdict == VERDICT_OK)
+        print_healthy(status, h);
+    json_array_foreach(h->problems, i, problem) ctl_print_problem(problem);
     putchar('\n');
 }
 
@@ -268,7 +272,8 @@ static void print_old_workers(const json_t *status)
     }
 }
 
-/* Lines of tallyd's own log, which somebody else reads. */
+/* Reports how many of tallyd's diagnostic messages were dropped because the reader of its
+ * standard error did not keep up. */
 static void print_dropped(const json_t *status)
 {
     json_int_t dropped = json_get_number(status, "log_lines_dropped");
@@ -289,85 +294,85 @@ static void print_settings(const json_t *status)
         printf("settings     of tally.conf that wait for a restart: %s\n", waiting);
 }
 
-static void print_around(const struct outlook *o)
+static void print_host(const struct health *h)
 {
     char text[ROOM_TEXT_SIZE];
 
-    if (o->processes_known)
-        printf("processes    master %d, workers %u\n", (int)o->processes.master,
-               o->processes.workers);
-    room_format(&o->room, text);
+    if (h->processes_known)
+        printf("processes    master %d, workers %u\n", (int)h->processes.master,
+               h->processes.workers);
+    room_format(&h->space, text);
     printf("disk         %s\n", text);
 }
 
-static void print_all_json(const struct ctl *ctl, json_t *status, const struct outlook *o)
+static void print_all_json(const struct ctl *ctl, json_t *status, const struct health *h)
 {
     json_object_set_new(
         status, "verdict",
-        json_string(ctl->node.running ? verdict_name(o->word) : "not running"));
-    json_object_set(status, "problems", o->problems);
+        json_string(ctl->node.running ? verdict_name(h->verdict) : "not running"));
+    json_object_set(status, "problems", h->problems);
     json_object_set_new(status, "disk",
-                        json_pack("{s:I, s:I}", "free", (json_int_t)o->room.free, "size",
-                                  (json_int_t)o->room.size));
-    if (o->processes_known)
+                        json_pack("{s:I, s:I}", "free", (json_int_t)h->space.free, "size",
+                                  (json_int_t)h->space.size));
+    if (h->processes_known)
         json_object_set_new(status, "processes",
-                            json_pack("{s:i, s:i}", "master", (int)o->processes.master,
-                                      "workers", (int)o->processes.workers));
+                            json_pack("{s:i, s:i}", "master", (int)h->processes.master,
+                                      "workers", (int)h->processes.workers));
     ctl_print_json(status);
 }
 
-/* It runs, and does not say how it is. */
-static enum ctl_exit tell_silent(const struct ctl *ctl)
+/* Prints the status of a node that is running but does not respond. */
+static enum ctl_exit report_unresponsive(const struct ctl *ctl)
 {
-    struct outlook o = {.word = VERDICT_OK};
-    struct readiness served;
+    struct health h = {.verdict = VERDICT_OK};
+    struct readiness readiness;
 
-    ctl_node_judge_silence(&served);
-    look_around(&o);
-    o.word = verdict_of_unserved(&served, &o.problems);
+    ctl_node_judge_silence(&readiness);
+    inspect_host(&h);
+    h.verdict = verdict_of_unserved(&readiness, &h.problems);
     if (ctl->json) {
         json_t *status = json_pack("{s:b}", "running", 1);
 
-        print_all_json(ctl, status, &o);
+        print_all_json(ctl, status, &h);
         json_decref(status);
     } else {
-        print_verdict(ctl, NULL, &o);
-        print_around(&o);
+        print_verdict(ctl, NULL, &h);
+        print_host(&h);
     }
-    json_decref(o.problems);
+    json_decref(h.problems);
     return CTL_UNREACHABLE;
 }
 
 static enum ctl_exit status_run(struct ctl *ctl)
 {
-    struct outlook o = {.word = VERDICT_OK};
+    struct health h = {.verdict = VERDICT_OK};
     json_t *status;
     enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
 
     if (code == CTL_UNREACHABLE && ctl->node.socket == NULL)
-        return tell_silent(ctl);
+        return report_unresponsive(ctl);
     if (code != CTL_FINE)
         return code;
-    look_around(&o);
+    inspect_host(&h);
     if (ctl->node.running)
-        code = judge(ctl, status, &o);
+        code = assess_health(ctl, status, &h);
     else
         code = CTL_UNREACHABLE;
-    if (o.problems == NULL)
-        o.problems = json_array();
+    if (h.problems == NULL)
+        h.problems = json_array();
     if (ctl->json) {
-        print_all_json(ctl, status, &o);
+        print_all_json(ctl, status, &h);
     } else {
-        print_verdict(ctl, status, &o);
+        print_verdict(ctl, status, &h);
         print_status(status);
         print_calls(status);
         print_old_workers(status);
         limits_print_status(status);
         print_dropped(status);
         print_settings(status);
-        print_around(&o);
+        print_host(&h);
     }
-    json_decref(o.problems);
+    json_decref(h.problems);
     json_decref(status);
     return code;
 }

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/when.c: tallyctl when: waits until a counter has a total, and then runs a command until that succeeds. */
+/* replica/ctl/cmd/when.c: The command tallyctl when, which waits until a counter reaches
+ * a given total and then runs a command, retrying until it succeeds. */
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
@@ -12,49 +13,52 @@
 #include "replica/ctl/lib/interrupt.h"
 
 enum {
-    LOOK_MS = 1000, /* between two looks at the counter */
-    WAIT_MS = 3000, /* for an answer */
-    /* After a command that failed, the next one waits for so long. That doubles each time. */
-    AGAIN_FIRST_S = 1,
-    AGAIN_MOST_S = 60,
+    POLL_MS = 1000,    /* interval between polls of the counter */
+    TIMEOUT_MS = 3000, /* timeout for a response from the node */
+    /* Exponential backoff before a failed command is run again: the first delay and the
+     * maximum. */
+    RETRY_FIRST_S = 1,
+    RETRY_MAX_S = 60,
 };
 
 struct when {
     const char *name;
-    int64_t total;        /* that is waited for */
-    char *const *command; /* its words, NULL behind them */
-    const char *here;     /* the folder that it runs in; "": not known */
+    int64_t target;       /* the total to wait for */
+    char *const *command; /* NULL-terminated argv of the command */
+    const char *cwd;      /* the directory to run the command in; "" if unknown */
     struct live live;
-    bool told_lost;
+    bool reported_lost;
 };
 
-/* Also ends with a signal. */
-static void rest(unsigned ms)
+/* Returns early if a signal arrives. */
+static void sleep_ms(unsigned ms)
 {
     (void)poll(NULL, 0, (int)ms);
 }
 
-/* ---- the counter ---- */
+/* ---- polling ---- */
 
-static void tell_unknown(struct when *w)
+static void warn_if_unknown(struct when *w)
 {
-    const struct unknown_name newcomer = unknown_name_look(w->live.node, w->name);
-    const bool meant = newcomer.meant[0] != '\0';
+    const struct unknown_name lookup = unknown_name_look(w->live.node, w->name);
+    const bool has_suggestion = lookup.meant[0] != '\0';
 
-    if (newcomer.is_new)
+    if (lookup.is_new)
         ctl_complain("nothing was counted on %s yet: waiting for it%s%s%s", w->name,
-                     meant ? ". Did you mean " : "", newcomer.meant, meant ? "?" : "");
+                     has_suggestion ? ". Did you mean " : "", lookup.meant,
+                     has_suggestion ? "?" : "");
 }
 
-static void tell_lost(struct when *w)
+static void report_lost_node(struct when *w)
 {
-    if (!w->told_lost)
+    if (!w->reported_lost)
         ctl_complain("the node %s; waiting for it", live_why(&w->live));
-    w->told_lost = true;
+    w->reported_lost = true;
 }
 
-/* The counter's total now. 0: there is no such counter yet, or no answer. */
-static int64_t look(struct when *w)
+/* Returns the counter's current total, or 0 if it does not exist yet or the node does not
+ * respond. */
+static int64_t poll_total(struct when *w)
 {
     json_t *status = w->live.lost ? live_status(&w->live) : NULL, *counter = NULL;
     int64_t total = 0;
@@ -67,15 +71,15 @@ static int64_t look(struct when *w)
         total = json_get_number(counter, "total");
     json_decref(counter);
     if (w->live.lost)
-        tell_lost(w);
+        report_lost_node(w);
     else
-        w->told_lost = false;
+        w->reported_lost = false;
     return total;
 }
 
-/* ---- the command ---- */
+/* ---- running the command ---- */
 
-static void set_number(const char *name, int64_t number)
+static void setenv_number(const char *name, int64_t number)
 {
     char text[24];
 
@@ -83,41 +87,41 @@ static void set_number(const char *name, int64_t number)
     setenv(name, text, 1);
 }
 
-static enum ctl_exit tell(const struct when *w, int64_t total)
+static enum ctl_exit run_until_success(const struct when *w, int64_t total)
 {
-    unsigned again_s = AGAIN_FIRST_S;
-    char why[COMMAND_WHY_SIZE];
+    unsigned backoff_s = RETRY_FIRST_S;
+    char error[COMMAND_WHY_SIZE];
 
     setenv("TALLY_COUNTER", w->name, 1);
-    set_number("TALLY_TOTAL", total);
-    while (!command_run(w->command, w->here, why)) {
+    setenv_number("TALLY_TOTAL", total);
+    while (!command_run(w->command, w->cwd, error)) {
         if (interrupt_seen())
             return CTL_NOT_FINE;
-        ctl_complain("%.64s %s: trying again in %u s", w->command[0], why, again_s);
-        for (unsigned s = 0; s < again_s && !interrupt_seen(); s++)
-            rest(1000);
+        ctl_complain("%.64s %s: trying again in %u s", w->command[0], error, backoff_s);
+        for (unsigned s = 0; s < backoff_s && !interrupt_seen(); s++)
+            sleep_ms(1000);
         if (interrupt_seen())
             return CTL_NOT_FINE;
-        again_s = 2 * again_s < AGAIN_MOST_S ? 2 * again_s : AGAIN_MOST_S;
+        backoff_s = 2 * backoff_s < RETRY_MAX_S ? 2 * backoff_s : RETRY_MAX_S;
     }
     return CTL_FINE;
 }
 
-/* ---- both ---- */
+/* ---- main loop ---- */
 
-static enum ctl_exit run(struct when *w)
+static enum ctl_exit wait_and_run(struct when *w)
 {
-    int64_t total = look(w);
+    int64_t total = poll_total(w);
 
     if (total == 0 && !w->live.lost)
-        tell_unknown(w);
-    while (total < w->total) {
-        rest(w->live.lost ? w->live.pause_ms : LOOK_MS);
+        warn_if_unknown(w);
+    while (total < w->target) {
+        sleep_ms(w->live.lost ? w->live.pause_ms : POLL_MS);
         if (interrupt_seen())
             return CTL_NOT_FINE;
-        total = look(w);
+        total = poll_total(w);
     }
-    return tell(w, total);
+    return run_until_success(w, total);
 }
 
 static enum ctl_exit when_run(struct ctl *ctl)
@@ -126,16 +130,16 @@ static enum ctl_exit when_run(struct ctl *ctl)
     unsigned long long total;
     struct when w = {.name = arg[0],
                      .command = arg + 2,
-                     .here = ctl->here,
-                     .live = {.node = &ctl->node, .wait_ms = WAIT_MS}};
+                     .cwd = ctl->here,
+                     .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS}};
 
     if (!ctl_check_names(arg, 1))
         return CTL_USAGE;
     if (!ctl_words_number(arg[1], &total))
         return ctl_usage("%.64s: expected a total from 1 on, such as 1000", arg[1]);
-    w.total = (int64_t)total;
+    w.target = (int64_t)total;
     interrupt_catch();
-    return run(&w);
+    return wait_and_run(&w);
 }
 
 const struct ctl_command ctl_when_command = {

@@ -14,18 +14,19 @@ enum ctl_exit ctl_usage(const char *format, ...)
 {
     char text[512];
     va_list args;
-    bool suggests;
+    bool has_suggestion;
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    suggests = *text != '\0' && text[strlen(text) - 1] == '?';
-    ctl_complain("%s%s", text, suggests ? "" : "; tallyctl --help tells the usage");
+    has_suggestion = *text != '\0' && text[strlen(text) - 1] == '?';
+    ctl_complain("%s%s", text, has_suggestion ? "" : "; tallyctl --help tells the usage");
     return CTL_USAGE;
 }
 
-/* A node that runs keeps to the file as it was before the mistake, so a command goes on if it finds the node. But restore makes a
- * state directory by this file. */
+/* Reads tally.conf, tolerating errors as long as the state directory can be determined: a
+ * running node still uses the last valid configuration. Only restore is strict, because
+ * it creates a state directory from this file. */
 static enum err read_conf(const struct ctl *ctl, const char *path, struct conf **conf,
                           struct conf_error *error)
 {
@@ -40,38 +41,38 @@ static enum err read_conf(const struct ctl *ctl, const char *path, struct conf *
     return err;
 }
 
-enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *where)
+enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *location)
 {
     const char *dir = ctl->words->option[CTL_OPT_DIR];
     const char *path = ctl->words->option[CTL_OPT_CONF];
     struct conf_error error;
     struct conf *conf;
 
-    *where = (struct ctl_where){.user = ""};
+    *location = (struct ctl_where){.user = ""};
     if (dir != NULL)
-        return ctl_path(ctl, dir, where->state_dir) ? CTL_FINE : CTL_USAGE;
+        return ctl_path(ctl, dir, location->state_dir) ? CTL_FINE : CTL_USAGE;
     if (read_conf(ctl, path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s%s", error.text,
                      path != NULL ? "" : "; -c FILE or -d DIR names another place");
         return CTL_USAGE;
     }
-    snprintf(where->state_dir, sizeof where->state_dir, "%s", conf->state_dir);
-    snprintf(where->archive, sizeof where->archive, "%s", conf->archive_dir);
-    snprintf(where->node_name, sizeof where->node_name, "%s", conf->node_name);
-    snprintf(where->user, sizeof where->user, "%s", conf->user);
-    snprintf(where->socket, sizeof where->socket, "%s", conf->programs.socket);
+    snprintf(location->state_dir, sizeof location->state_dir, "%s", conf->state_dir);
+    snprintf(location->archive, sizeof location->archive, "%s", conf->archive_dir);
+    snprintf(location->node_name, sizeof location->node_name, "%s", conf->node_name);
+    snprintf(location->user, sizeof location->user, "%s", conf->user);
+    snprintf(location->socket, sizeof location->socket, "%s", conf->programs.socket);
     conf_free(conf);
     return CTL_FINE;
 }
 
-bool ctl_path(const struct ctl *ctl, const char *word, char path[PATH_MAX])
+bool ctl_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX])
 {
-    bool absolute = word[0] == '/' || ctl->here[0] == '\0';
+    bool absolute = arg[0] == '/' || ctl->here[0] == '\0';
     size_t len = (size_t)snprintf(path, PATH_MAX, "%s%s%s", absolute ? "" : ctl->here,
-                                  absolute ? "" : "/", word);
+                                  absolute ? "" : "/", arg);
 
-    if (len >= PATH_MAX || word[0] == '\0') {
-        ctl_usage("%.64s: expected a path of 1 to %d bytes", word, PATH_MAX - 1);
+    if (len >= PATH_MAX || arg[0] == '\0') {
+        ctl_usage("%.64s: expected a path of 1 to %d bytes", arg, PATH_MAX - 1);
         return false;
     }
     while (len > 1 && path[len - 1] == '/')
@@ -115,16 +116,16 @@ bool ctl_check_reason(const char *reason)
     return false;
 }
 
-enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **reply)
+enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response)
 {
-    enum err err = ctl_ask(&ctl->node, request, reply);
+    enum err err = ctl_ask(&ctl->node, request, response);
 
     if (err == ERR_OK)
         return CTL_FINE;
     return err == ERR_AGAIN ? CTL_UNREACHABLE : CTL_NOT_FINE;
 }
 
-/* Not with json_pack(): for a million counters that takes several times as long. */
+/* Uses printf() because json_pack() is several times slower for a million counters. */
 void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total, bool retired)
 {
     if (ctl->json)
@@ -137,21 +138,21 @@ void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total, boo
 void ctl_print_problem(const json_t *problem)
 {
     const bool bad = strcmp(json_get_text(problem, "severity", "-"), "not ok") == 0;
-    const char *word = bad ? "NOT OK" : "ATTENTION",
-               *todo = json_get_text(problem, "do", "-");
-    size_t len = strcspn(todo, "\n");
+    const char *label = bad ? "NOT OK" : "ATTENTION",
+               *advice = json_get_text(problem, "do", "-");
+    size_t len = strcspn(advice, "\n");
     char sentence[2048];
 
-    printf("%s%s%s: ", ctl_color(bad ? CTL_BAD : CTL_WARN), word, ctl_color(CTL_PLAIN));
-    ctl_print_wrapped(json_get_text(problem, "what", "-"), (int)strlen(word) + 2, 2);
-    snprintf(sentence, sizeof sentence, "%.*s", (int)len, todo);
+    printf("%s%s%s: ", ctl_color(bad ? CTL_BAD : CTL_WARN), label, ctl_color(CTL_PLAIN));
+    ctl_print_wrapped(json_get_text(problem, "what", "-"), (int)strlen(label) + 2, 2);
+    snprintf(sentence, sizeof sentence, "%.*s", (int)len, advice);
     fputs("    ", stdout);
     ctl_print_wrapped(sentence, 4, 4);
-    while (todo[len] != '\0') {
-        todo += len + 1;
-        len = strcspn(todo, "\n");
+    while (advice[len] != '\0') {
+        advice += len + 1;
+        len = strcspn(advice, "\n");
         fputs("    ", stdout);
-        ctl_print_text(todo, len);
+        ctl_print_text(advice, len);
         putchar('\n');
     }
 }

@@ -1,5 +1,5 @@
-/* replica/ctl/lib/ctl.h: what a command of tallyctl is, and what the commands share. All functions
- * write to standard error what is wrong. */
+/* replica/ctl/lib/ctl.h: Defines a tallyctl command, and the helpers that all commands
+ * share. Every function here prints its own errors to standard error. */
 #ifndef REPLICA_CTL_LIB_CTL_H
 #define REPLICA_CTL_LIB_CTL_H
 #include <jansson.h>
@@ -19,92 +19,105 @@ enum ctl_exit {
     CTL_NOT_FINE = 1,
     CTL_USAGE = 2,
     CTL_UNREACHABLE = 3,
-    CTL_INCOMPLETE = 4, /* some of what was asked for is no longer in the log */
+    CTL_INCOMPLETE = 4, /* part of the requested history is no longer in the log */
 };
 
 struct ctl {
     const struct ctl_words *words;
-    bool json; /* print one JSON object a line */
-    /* The folder in which tallyctl was called, since it enters the state directory later.
-     * "": not known. */
+    bool json; /* --json: print one JSON object per line */
+    /* The directory that tallyctl was started in, saved before it changes into the state
+     * directory. "" if unknown. */
     char here[PATH_MAX];
-    /* The archive that tally.conf names. "": none, or there is no tally.conf. */
+    /* The archive directory from tally.conf. "" if none is configured or no tally.conf
+     * was read. */
     char archive[PATH_MAX];
     struct ctl_node node;
 };
 
-/* ---- a command ---- */
+/* ---- commands ---- */
 
-/* An option that a command takes. */
+/* An option that a command accepts, with its help text. */
 struct ctl_option_help {
     enum ctl_option option;
-    const char *help; /* one line */
+    const char *help; /* a single line */
 };
 
-enum { CTL_MANY = 1000 }; /* for a command that takes as many arguments as there are */
+/* The max_args of a command that accepts a list of arguments. */
+enum { CTL_MANY = 1000 };
 
-/* All about a command. Its file ends with this, and replica/ctl/cmd/commands.h says where it is listed. */
+/* A command's definition. Each one is at the end of the command's source file and is
+ * registered in replica/ctl/cmd/commands.h. */
 struct ctl_command {
-    const char *name, *args; /* args: as the usage shows them; NULL: none */
-    int least, most;         /* number of arguments */
-    const char *line;        /* one line of help */
-    const char *text;        /* the rest of the help, with an example */
-    /* True if a verb has the same name, and it takes that verb's options, with their help. */
+    /* `args` is the argument synopsis for the usage line; NULL if there are no
+     * arguments */
+    const char *name, *args;
+    int least, most;
+    const char *line; /* one line for the list of commands */
+    const char *text; /* the body of the command's help, including an example */
+    /* True if the command also accepts the options of the request verb with the same name
+     * (common/request/verb.h), and lists them in its help. */
     bool asks;
-    /* The options that it takes beside these and the common ones. Ends with an empty row. */
+    /* The command's own options, in addition to the verb's and the common ones.
+     * Terminated by an empty entry. */
     struct ctl_option_help option[12];
-    /* The names of options' values in the help, if they are not those of ctl_option_rows. */
+    /* Per-option placeholder for the value in the help. NULL selects the default from
+     * ctl_option_rows. */
     const char *value[CTL_OPTIONS];
-    /* True if it needs no node. Else it runs in a node's state directory. */
+    /* True if the command needs no node. All other commands run inside the node's state
+     * directory. */
     bool without_node;
-    /* True if the node answers it at the socket for programs of a group, too. */
+    /* True if members of the [programs] group, who cannot enter the state directory, can
+     * run the command through the API socket. */
     bool for_group;
-    /* The caller has checked the number of arguments, and that the command takes the
-     * options given. */
+    /* Runs the command. The argument count and the set of options have already been
+     * validated. */
     enum ctl_exit (*run)(struct ctl *ctl);
 };
 
-/* ---- the command line ---- */
+/* ---- command line ---- */
 
 extern const char ctl_default_conf[];
 
-/* Complain that the command line is wrong. Returns CTL_USAGE. */
+/* Prints a usage error. Returns CTL_USAGE. */
 enum ctl_exit ctl_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* What -d, -c or the usual configuration says about the node. "": it does not say. */
+/* The node's paths and identity, from -d, -c or the default tally.conf. Members that are
+ * not specified there are "". */
 struct ctl_where {
     char state_dir[PATH_MAX];
     char archive[PATH_MAX];
     char node_name[NODE_NAME_MAX + 1];
     char user[33];
-    char socket[CONF_SOCKET_MAX + 1]; /* for programs of a group; "": none */
+    /* path of the API socket from [programs]; "" if there is none */
+    char socket[CONF_SOCKET_MAX + 1];
 };
-/* Returns CTL_FINE, or CTL_USAGE after writing what is wrong. */
-enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *where);
+/* Fills in *location. Returns CTL_OK, or CTL_USAGE after printing an error. */
+enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *location);
 
-/* Make a path of an argument, relative to the folder in which tallyctl was called.
- * Returns false if it is too long, and writes so. */
-bool ctl_path(const struct ctl *ctl, const char *word, char path[PATH_MAX]);
+/* Resolves the argument `arg` against the directory that tallyctl was started in. Prints
+ * an error and returns false if the path is empty or too long. */
+bool ctl_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX]);
 
-/* Read --limit: UINT64_MAX if it is not given. Returns false if it is no such number, and
- * writes so. */
+/* Parses --limit; *limit is UINT64_MAX if the option is absent. Prints an error and
+ * returns false if its value is not a positive number. */
 bool ctl_limit(const struct ctl *ctl, uint64_t *limit);
 
-/* Check that all of these are names of counters, and that a --reason can stand in the
- * log. Return false if not, and write so. */
+/* Validate counter names, and a --reason that will be stored in the log. Both print an
+ * error and return false on invalid input. */
 bool ctl_check_names(char *const *names, int count);
 bool ctl_check_reason(const char *reason);
 
-/* ---- asking the node ---- */
+/* ---- requests and output ---- */
 
-/* As ctl_ask(), but returns an exit code: CTL_UNREACHABLE if the node runs and does not
- * answer, CTL_NOT_FINE for other errors. */
-enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **reply);
+/* Like ctl_node_request(), but returns an exit code: CTL_UNREACHABLE if the node is
+ * running but does not respond, CTL_FAILED for any other error. */
+enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response);
 
-/* Print one of verdict_of()'s problems. Further lines of its "do" are commands, and are not broken. */
+/* Prints one problem reported by verdict_of(). In its "do" advice only the first line is
+ * word-wrapped; the remaining lines are shell commands. */
 void ctl_print_problem(const json_t *problem);
 
-/* Print a counter's total on a line. */
+/* Prints one line with a counter's name and total. */
 void ctl_print_total(const struct ctl *ctl, const char *name, int64_t total,
                      bool retired);
 

@@ -1,5 +1,5 @@
-/* replica/ctl/lib/disk_space.h: how much room is left on the file system of the state directory,
- * which is the working directory. */
+/* replica/ctl/lib/disk_space.h: Free space on the file system of the working directory,
+ * which is the node's state directory. */
 #ifndef REPLICA_CTL_LIB_DISK_SPACE_H
 #define REPLICA_CTL_LIB_DISK_SPACE_H
 #include <stdbool.h>
@@ -8,15 +8,16 @@
 #include "replica/output/out.h"
 
 struct room {
-    uint64_t free, size;          /* bytes, for this user */
-    uint64_t inodes_free, inodes; /* inodes 0: the file system has no limit of them */
+    uint64_t free, size; /* in bytes; `free` is what an unprivileged user can allocate */
+    /* `inodes` is 0 if the file system has no inode limit */
+    uint64_t inodes_free, inodes;
 };
 
-/* Returns false if that is not known: all is 0 then. */
-bool room_look(struct room *room);
+/* Reads the free space. If statvfs() fails, returns false and zeroes *space. */
+bool room_look(struct room *space);
 
-/* "12 GiB of 40 GiB are free" */
+/* Formats the free space as, for example, "12 GiB of 40 GiB are free". */
 enum { ROOM_TEXT_SIZE = 2 * CTL_SIZE_SIZE + 16 };
-void room_format(const struct room *room, char out[ROOM_TEXT_SIZE]);
+void room_format(const struct room *space, char out[ROOM_TEXT_SIZE]);
 
 #endif

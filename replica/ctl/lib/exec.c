@@ -7,25 +7,25 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-bool command_run(char *const *command, const char *here, char why[COMMAND_WHY_SIZE])
+bool command_run(char *const *argv, const char *cwd, char error[COMMAND_WHY_SIZE])
 {
     posix_spawn_file_actions_t actions;
     pid_t pid;
     int status, failed = posix_spawn_file_actions_init(&actions);
 
-    if (failed == 0 && here[0] != '\0')
-        failed = posix_spawn_file_actions_addchdir_np(&actions, here);
+    if (failed == 0 && cwd[0] != '\0')
+        failed = posix_spawn_file_actions_addchdir_np(&actions, cwd);
     if (failed == 0)
-        failed = posix_spawnp(&pid, command[0], &actions, NULL, command, environ);
+        failed = posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (failed != 0)
-        snprintf(why, COMMAND_WHY_SIZE, "cannot be run: %s", strerror(failed));
+        snprintf(error, COMMAND_WHY_SIZE, "cannot be run: %s", strerror(failed));
     else if (waitpid(pid, &status, 0) < 0)
-        snprintf(why, COMMAND_WHY_SIZE, "cannot be waited for");
+        snprintf(error, COMMAND_WHY_SIZE, "cannot be waited for");
     else if (WIFSIGNALED(status))
-        snprintf(why, COMMAND_WHY_SIZE, "was ended by signal %d", WTERMSIG(status));
+        snprintf(error, COMMAND_WHY_SIZE, "was ended by signal %d", WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
-        snprintf(why, COMMAND_WHY_SIZE, "ended with %d", WEXITSTATUS(status));
+        snprintf(error, COMMAND_WHY_SIZE, "ended with %d", WEXITSTATUS(status));
     else
         return true;
     return false;

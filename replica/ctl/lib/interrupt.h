@@ -1,17 +1,18 @@
-/* replica/ctl/lib/interrupt.h: Ctrl-C and other signals, for a command that has something to
- * do before it ends. */
+/* replica/ctl/lib/interrupt.h: Catches Ctrl-C and other termination signals, for commands
+ * that must clean up before they exit. */
 #ifndef REPLICA_CTL_LIB_INTERRUPT_H
 #define REPLICA_CTL_LIB_INTERRUPT_H
 #include <stdbool.h>
 
-/* From now on SIGINT, SIGTERM and SIGHUP do not end the process. The command has to look
- * at interrupt_seen(), and end by itself. A blocked system call goes on. */
+/* Catches SIGINT, SIGTERM and SIGHUP. The command must then poll interrupt_seen() and
+ * exit by itself. Interrupted system calls are restarted (SA_RESTART). */
 void interrupt_catch(void);
-/* The same, but SIGHUP still ends the process, and a blocked system call fails with
- * EINTR: for a command that only writes, to a reader that may have stopped reading. */
+/* Catches SIGINT and SIGTERM without SA_RESTART, so a blocked system call fails with
+ * EINTR. SIGHUP still terminates the process. Meant for commands that only write output,
+ * and whose reader may have stopped reading. */
 void interrupt_catch_in_calls(void);
 
-/* True if such a signal has come. */
+/* Returns true once one of the caught signals has been received. */
 bool interrupt_seen(void);
 
 #endif

@@ -6,43 +6,43 @@
 #include <string.h>
 #include <sys/stat.h>
 
-enum { FOLDER_SIZE = PATH_MAX + 32 };
+enum { DESTINATION_SIZE = PATH_MAX + 32 };
 
-static const char old[] = "old";
+static const char old_prefix[] = "old";
 
 bool move_aside_is_one(const char *name)
 {
-    size_t len = sizeof old - 1;
+    size_t len = sizeof old_prefix - 1;
 
-    return strncmp(name, old, len) == 0 &&
+    return strncmp(name, old_prefix, len) == 0 &&
            name[len + strspn(name + len, "0123456789")] == '\0';
 }
 
-/* What does not fit is left out. */
-static void add(char *to, size_t size, const char *text)
+/* Appends `text` to the string `to`, truncating it if it does not fit. */
+static void append(char *to, size_t size, const char *text)
 {
     size_t at = strlen(to);
 
     snprintf(to + at, size - at, "%s", text);
 }
 
-/* Append a word as a shell reads it: in quotes if it needs any. */
-static void add_word(char *to, size_t size, const char *word)
+/* Appends `word`, quoted for the shell if necessary. */
+static void append_quoted(char *to, size_t size, const char *word)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                 "0123456789/._-+:@%,=";
 
     if (word[strspn(word, plain)] == '\0') {
-        add(to, size, word);
+        append(to, size, word);
         return;
     }
-    add(to, size, "'");
+    append(to, size, "'");
     for (; *word != '\0'; word++)
-        add(to, size, *word == '\'' ? "'\\''" : (char[]){*word, '\0'});
-    add(to, size, "'");
+        append(to, size, *word == '\'' ? "'\\''" : (char[]){*word, '\0'});
+    append(to, size, "'");
 }
 
-static bool stays_in_place(const char *dir)
+static bool is_symlink_or_mount(const char *dir)
 {
     struct stat own;
     struct statx mount;
@@ -52,18 +52,21 @@ static bool stays_in_place(const char *dir)
             (mount.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0);
 }
 
-/* Behind `path`, the first name that is free: `mv` would put a folder into one that is there. */
-static void choose_folder(const char *path, const char *end, char folder[FOLDER_SIZE])
+/* Picks the first unused name among path+suffix, path+suffix+"2", and so on. If the
+ * destination existed, `mv` would move the directory into it. */
+static void choose_destination(const char *path, const char *suffix,
+                               char destination[DESTINATION_SIZE])
 {
     struct stat st;
 
-    snprintf(folder, FOLDER_SIZE, "%s%s", path, end);
-    for (int i = 2; lstat(folder, &st) == 0 && i < 1000; i++)
-        snprintf(folder, FOLDER_SIZE, "%s%s%d", path, end, i);
+    snprintf(destination, DESTINATION_SIZE, "%s%s", path, suffix);
+    for (int i = 2; lstat(destination, &st) == 0 && i < 1000; i++)
+        snprintf(destination, DESTINATION_SIZE, "%s%s%d", path, suffix, i);
 }
 
-/* The names of all that a new state directory must not find. */
-static void add_names(const char *dir, char *to, size_t size)
+/* Appends the names of all entries of `dir` that have to be moved before it can hold a
+ * new state directory. */
+static void append_entries(const char *dir, char *to, size_t size)
 {
     DIR *stream = opendir(dir);
     const struct dirent *entry;
@@ -74,50 +77,51 @@ static void add_names(const char *dir, char *to, size_t size)
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
             strcmp(name, "lost+found") == 0 || move_aside_is_one(name))
             continue;
-        add_word(to, size, name);
-        add(to, size, " ");
+        append_quoted(to, size, name);
+        append(to, size, " ");
     }
     if (stream != NULL)
         closedir(stream);
 }
 
-void move_aside_find(const char *state_dir, struct move_aside *move_aside)
+void move_aside_find(const char *state_dir, struct move_aside *plan)
 {
-    char dir[PATH_MAX], folder[FOLDER_SIZE], *to = move_aside->commands;
-    const size_t size = sizeof move_aside->commands;
+    char dir[PATH_MAX], destination[DESTINATION_SIZE], *to = plan->commands;
+    const size_t size = sizeof plan->commands;
     const char *name;
     bool stays;
 
     snprintf(dir, sizeof dir, "%s", state_dir);
+    /* With a trailing slash, lstat() would follow a symlink. */
     for (size_t len = strlen(dir); len > 1 && dir[len - 1] == '/'; len--)
-        dir[len - 1] = '\0'; /* Behind a slash a link is not seen. */
-    stays = stays_in_place(dir);
-    choose_folder(dir, stays ? "/old" : ".old", folder);
-    name = strrchr(folder, '/') + 1;
-    move_aside->folder[0] = to[0] = '\0';
-    add_word(move_aside->folder, sizeof move_aside->folder, folder);
-    add(to, size, stays ? "(cd " : "mv ");
-    add_word(to, size, dir);
-    add(to, size, stays ? " && mkdir " : " ");
-    add(to, size, stays ? name : move_aside->folder);
+        dir[len - 1] = '\0';
+    stays = is_symlink_or_mount(dir);
+    choose_destination(dir, stays ? "/old" : ".old", destination);
+    name = strrchr(destination, '/') + 1;
+    plan->folder[0] = to[0] = '\0';
+    append_quoted(plan->folder, sizeof plan->folder, destination);
+    append(to, size, stays ? "(cd " : "mv ");
+    append_quoted(to, size, dir);
+    append(to, size, stays ? " && mkdir " : " ");
+    append(to, size, stays ? name : plan->folder);
     if (!stays)
         return;
-    add(to, size, " && mv ");
-    add_names(dir, to, size);
-    add(to, size, name);
-    add(to, size, ")");
+    append(to, size, " && mv ");
+    append_entries(dir, to, size);
+    append(to, size, name);
+    append(to, size, ")");
 }
 
-void move_aside_find_log(const char *state_dir, struct move_aside *move_aside)
+void move_aside_find_log(const char *state_dir, struct move_aside *plan)
 {
-    char log[PATH_MAX + 8], folder[FOLDER_SIZE];
+    char log[PATH_MAX + 8], destination[DESTINATION_SIZE];
 
     snprintf(log, sizeof log, "%s/log", state_dir);
-    choose_folder(log, ".damaged", folder);
-    move_aside->folder[0] = '\0';
-    add_word(move_aside->folder, sizeof move_aside->folder, folder);
-    snprintf(move_aside->commands, sizeof move_aside->commands, "mv ");
-    add_word(move_aside->commands, sizeof move_aside->commands, log);
-    add(move_aside->commands, sizeof move_aside->commands, " ");
-    add(move_aside->commands, sizeof move_aside->commands, move_aside->folder);
+    choose_destination(log, ".damaged", destination);
+    plan->folder[0] = '\0';
+    append_quoted(plan->folder, sizeof plan->folder, destination);
+    snprintf(plan->commands, sizeof plan->commands, "mv ");
+    append_quoted(plan->commands, sizeof plan->commands, log);
+    append(plan->commands, sizeof plan->commands, " ");
+    append(plan->commands, sizeof plan->commands, plan->folder);
 }

@@ -1,20 +1,27 @@
-/* replica/ctl/lib/move_aside.h: how people set a state directory aside, so that another one can take its place. */
+/* replica/ctl/lib/move_aside.h: Composes the shell commands with which an operator moves
+ * a state directory out of the way, so that a new one can replace it. Nothing is moved
+ * here. */
 #ifndef REPLICA_CTL_LIB_MOVE_ASIDE_H
 #define REPLICA_CTL_LIB_MOVE_ASIDE_H
 #include <limits.h>
 #include <stdbool.h>
 
 struct move_aside {
-    char commands[4 * PATH_MAX]; /* for a shell, as they are to be typed */
-    char folder[2 * PATH_MAX];   /* where the old files are then; likewise */
+    char commands[4 * PATH_MAX]; /* the shell command line to show to the operator */
+    /* the directory that the old files end up in, quoted for the shell */
+    char folder[2 * PATH_MAX];
 };
 
-/* A plain folder gets another name. A link or a mount stays, and its files go into a folder in there: a mount cannot be renamed, and
- * without its link a state directory would be on another disk. */
-void move_aside_find(const char *state_dir, struct move_aside *move_aside);
-/* The log alone: its node keeps its key, and gets the counts from its peers. */
-void move_aside_find_log(const char *state_dir, struct move_aside *move_aside);
-/* True if a file of a state directory has the name of such a folder. */
+/* Plans how to move the whole state directory aside. A plain directory is renamed. A
+ * mount point or symlink stays, and its contents move into a subdirectory: a mount point
+ * cannot be renamed, and without the symlink the new state directory would be on another
+ * disk. */
+void move_aside_find(const char *state_dir, struct move_aside *plan);
+/* Plans how to move only the log aside. The node then keeps its key and recovers the
+ * counts from its peers. */
+void move_aside_find_log(const char *state_dir, struct move_aside *plan);
+/* Returns true if `name`, an entry of a state directory, is one that move_aside_plan()
+ * picks for a subdirectory: "old", "old2", and so on. */
 bool move_aside_is_one(const char *name);
 
 #endif

@@ -1,18 +1,24 @@
-/* replica/ctl/lib/words.h: tallyctl's command line: options, a command, and its arguments. Pure. */
+/* replica/ctl/lib/words.h: Parses tallyctl's command line into options, a command and its
+ * arguments. No I/O. */
 #ifndef REPLICA_CTL_LIB_WORDS_H
 #define REPLICA_CTL_LIB_WORDS_H
 #include <stdbool.h>
 #include <stddef.h>
 
-/* An option, as it is read before the command is known. The file of each command that takes it has its help. */
+/* The syntax of an option, which is parsed before the command is known. Its help text is
+ * in the definition of each command that accepts it. */
 struct ctl_option_row {
-    const char *name;   /* "limit" */
-    char letter;        /* 'c'; 0: none */
-    const char *value;  /* its value's name in the help, such as "N"; NULL: takes none */
-    const char *values; /* its only values, with blanks between; NULL: any */
+    const char *name; /* long name without the dashes, such as "limit" */
+    char letter;      /* short option, such as 'c'; 0 if there is none */
+    /* placeholder for the value in the help, such as "N"; NULL if the option takes no
+     * value */
+    const char *value;
+    /* space-separated list of the allowed values; NULL if any is allowed */
+    const char *values;
 };
 
-/* All options. The first word follows CTL_OPT_, the others are a row. */
+/* The table of all options. The first column is the suffix of the CTL_OPT_ constant; the
+ * others initialize a struct ctl_option_row. */
 #define CTL_OPTION_ROWS(X)                             \
     X(CONF, "conf", 'c', "FILE", NULL)                 \
     X(DIR, "dir", 'd', "DIR", NULL)                    \
@@ -63,24 +69,29 @@ enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 
 extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
 
-/* All strings are the command line's. */
+/* A parsed command line. All strings point into argv. */
 struct ctl_words {
-    /* The options' values, or "" for one that takes none. NULL: not given. */
+    /* The value of each option: NULL if it was not given, "" if it was given and takes no
+     * value. */
     const char *option[CTL_OPTIONS];
-    const char *command; /* NULL: none */
+    const char *command; /* NULL if no command was given */
     char **arg;          /* the command's arguments */
-    int args;            /* their number */
+    int args;
 };
 
-enum { CTL_WORD_MAX = 4096 }; /* bytes of a word, at most */
+/* maximum length of an argument or option value, in bytes */
+enum { CTL_WORD_MAX = 4096 };
 
-/* Take argv apart; its order may change. A word such as -3 is no option but the command's last argument.
- * Returns false if something is wrong, and writes what to error, which has room for size bytes. */
+/* Parses argv, possibly reordering it. A negative number such as -3 is not an option: it
+ * becomes the command's last argument. On a syntax error, returns false and writes a
+ * message of at most `size` bytes to `error`. */
 bool ctl_words_read(int argc, char **argv, struct ctl_words *words, char *error,
                     size_t size);
-/* What was given for the option of this name. NULL: nothing, or there is no such option. */
+/* Returns the value of the option with the long name `name`, or NULL if it was not given
+ * or does not exist. */
 const char *ctl_words_named(const struct ctl_words *words, const char *name);
-/* Read a number as options take it: only digits, from 1 to below 10^15. Returns false if it is none. */
+/* Parses a positive decimal number of at most 15 digits. Returns false for any other
+ * text. */
 bool ctl_words_number(const char *text, unsigned long long *number);
 
 #endif

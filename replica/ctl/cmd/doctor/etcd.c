@@ -1,15 +1,19 @@
-/* replica/ctl/cmd/doctor/etcd.c: what tallyctl doctor checks of the etcd that gives this node FINAL numbers. The running node
- * knows how its requests fare. */
+/* replica/ctl/cmd/doctor/etcd.c: The checks of tallyctl doctor for the etcd from which
+ * this node gets FINAL numbers. They use the statistics in the running node's status and
+ * do not contact etcd. */
 #include <math.h>
 
 #include "replica/ctl/cmd/doctor/doctor.h"
 #include "replica/ctl/cmd/top/figures.h"
 #include "replica/etcd/errors.h"
 
-enum { SLOW_US = 50000 }; /* half of the answers: each caller waits for one or two */
+/* A median etcd latency above this is reported as slow: each call waits for one or two
+ * etcd requests. */
+enum { SLOW_US = 50000 };
 
-/* NULL if there is none, or if this node has no peers and so does not ask it. */
-static const json_t *etcd_of(const json_t *status)
+/* Returns the "etcd" object of the status, or NULL if there is none or if the node has no
+ * peers and therefore does not use etcd. */
+static const json_t *etcd_status(const json_t *status)
 {
     const json_t *etcd = json_object_get(status, "etcd");
     const json_t *peers = json_object_get(status, "peers");
@@ -17,18 +21,18 @@ static const json_t *etcd_of(const json_t *status)
     return json_is_object(etcd) && json_get_number(peers, "count") > 0 ? etcd : NULL;
 }
 
-static void see_answers(struct doctor *d, const json_t *etcd)
+static void check_reachable(struct doctor *d, const json_t *etcd)
 {
-    const char *says = json_get_text(etcd, "says", "");
+    const char *message = json_get_text(etcd, "says", "");
     const char *endpoint = json_get_text(etcd, "endpoint", "?");
 
     if (json_get_true(etcd, "reached"))
-        doctor_say(d, "etcd", says[0] != '\0' ? says : NULL,
+        doctor_say(d, "etcd", message[0] != '\0' ? message : NULL,
                    json_get_true(etcd, "troubled") ? "%s refuses what it is asked"
                                                    : "%s answers",
                    endpoint);
-    else if (says[0] != '\0')
-        doctor_say(d, "etcd", says, "does not answer");
+    else if (message[0] != '\0')
+        doctor_say(d, "etcd", message, "does not answer");
     else
         doctor_say(
             d, "etcd",
@@ -36,41 +40,42 @@ static void see_answers(struct doctor *d, const json_t *etcd)
             "%s was not asked yet", endpoint);
 }
 
-static void see_version(struct doctor *d, const json_t *etcd)
+static void check_version(struct doctor *d, const json_t *etcd)
 {
     const char *version = json_get_text(etcd, "version", ""), *advice;
 
+    /* check_reachable() has already reported a version that is too old to work. */
     if (version[0] == '\0' || trouble_of_version(version, &advice) == TROUBLE_VERSION)
-        return; /* see_answers() has said that it is too old to work. */
+        return;
     doctor_say(d, "etcd", advice[0] != '\0' ? advice : NULL, "version %s", version);
 }
 
-static void see_speed(struct doctor *d, const json_t *etcd)
+static void check_latency(struct doctor *d, const json_t *etcd)
 {
     uint64_t bucket[TIMES_BUCKETS];
-    double half_us, most_us;
+    double median_us, p99_us;
 
     top_read_times(json_object_get(etcd, "answers"), bucket);
-    half_us = top_quantile(bucket, 0.5);
-    most_us = top_quantile(bucket, 0.99);
-    if (isnan(half_us))
+    median_us = top_quantile(bucket, 0.5);
+    p99_us = top_quantile(bucket, 0.99);
+    if (isnan(median_us))
         return;
     doctor_say(d, "etcd",
-               half_us > SLOW_US
+               median_us > SLOW_US
                    ? "callers wait for it: give etcd disks that sync fast, and "
                      "members that are near each other and the nodes"
                    : NULL,
                "half of its answers took less than %.1f ms, 99 %% less than %.1f ms",
-               half_us / 1000, most_us / 1000);
+               median_us / 1000, p99_us / 1000);
 }
 
 void doctor_etcd(struct doctor *d)
 {
-    const json_t *etcd = etcd_of(d->status);
+    const json_t *etcd = etcd_status(d->status);
 
     if (etcd == NULL)
         return;
-    see_answers(d, etcd);
-    see_version(d, etcd);
-    see_speed(d, etcd);
+    check_reachable(d, etcd);
+    check_version(d, etcd);
+    check_latency(d, etcd);
 }

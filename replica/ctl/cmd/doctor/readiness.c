@@ -1,21 +1,22 @@
-/* replica/ctl/cmd/doctor/readiness.c: tallyctl doctor tells whether the running node serves callers and programs. */
+/* replica/ctl/cmd/doctor/readiness.c: The check of tallyctl doctor that the running node
+ * is serving calls and API clients. */
 #include "replica/ctl/cmd/doctor/doctor.h"
 
 void doctor_served(struct doctor *d)
 {
     struct readiness_facts facts;
-    struct readiness served;
+    struct readiness readiness;
 
     if (!d->ctl->node.running)
         return;
     if (d->status != NULL) {
         readiness_read(d->status, &facts);
-        readiness_judge(&facts, &served);
+        readiness_judge(&facts, &readiness);
     } else {
-        ctl_node_judge_silence(&served);
+        ctl_node_judge_silence(&readiness);
     }
-    if (served.reason == READINESS_YES)
+    if (readiness.reason == READINESS_YES)
         doctor_say(d, "serving", NULL, "callers and programs are served");
     else
-        doctor_say(d, "serving", served.todo, "%s", served.what);
+        doctor_say(d, "serving", readiness.todo, "%s", readiness.what);
 }

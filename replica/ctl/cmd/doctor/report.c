@@ -1,4 +1,4 @@
-/* replica/ctl/cmd/doctor/report.c: how a check of tallyctl doctor reports. */
+/* replica/ctl/cmd/doctor/report.c: Records the result of a check of tallyctl doctor. */
 #include <stdarg.h>
 #include <stdio.h>
 

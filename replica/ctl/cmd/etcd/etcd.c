@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/etcd/etcd.c: tallyctl etcd: the settings for the etcd on a node's machine. */
+/* replica/ctl/cmd/etcd/etcd.c: The command tallyctl etcd, which prints the configuration
+ * for the etcd member on a node's machine. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -6,10 +7,10 @@
 #include "replica/ctl/cmd/etcd/settings.h"
 #include "replica/ctl/lib/ctl.h"
 
-static enum ctl_exit print(const struct ctl *ctl, const struct conf *conf)
+static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *conf)
 {
     const char *node = ctl->words->args > 0 ? ctl->words->arg[0] : conf->node_name;
-    const struct conf_endpoint *stray = etcd_settings_stray(conf);
+    const struct conf_endpoint *unmatched = etcd_settings_stray(conf);
     struct conf_error error;
     char *text = etcd_settings(conf, node, &error);
 
@@ -17,9 +18,9 @@ static enum ctl_exit print(const struct ctl *ctl, const struct conf *conf)
         ctl_complain("%s", error.text);
         return CTL_NOT_FINE;
     }
-    if (stray != NULL)
+    if (unmatched != NULL)
         ctl_complain("%s:%u: no node is at %s, so it is no member of this etcd",
-                     conf->path, stray->line, stray->url);
+                     conf->path, unmatched->line, unmatched->url);
     if (ctl->json)
         ctl_print_json_new(
             json_pack("{s:s, s:s}", "file", ETCD_SETTINGS_FILE, "text", text));
@@ -42,7 +43,7 @@ static enum ctl_exit etcd_run(struct ctl *ctl)
         ctl_complain("%s", error.text);
         return CTL_NOT_FINE;
     }
-    code = print(ctl, conf);
+    code = print_settings(ctl, conf);
     conf_free(conf);
     return code;
 }

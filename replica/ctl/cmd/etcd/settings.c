@@ -7,7 +7,8 @@
 #include <strings.h>
 
 struct node {
-    const char *name, *address; /* "host:port", where other nodes reach it */
+    /* `address` is the "host:port" at which peers reach the node */
+    const char *name, *address;
 };
 
 struct nodes {
@@ -15,9 +16,10 @@ struct nodes {
     size_t count;
 };
 
-/* ---- which endpoint is whose ---- */
+/* ---- matching endpoints to nodes ---- */
 
-/* The host of "host:port" or "http://host:port". IPv6 keeps its brackets. */
+/* Returns the host part of "host:port" or "http://host:port", and its length in *len. An
+ * IPv6 address keeps its brackets. */
 static const char *host_of(const char *address, int *len)
 {
     const char *scheme = strstr(address, "://");
@@ -36,12 +38,14 @@ static bool same_host(const char *a, const char *b)
     return a_len == b_len && strncasecmp(a, b, (size_t)a_len) == 0;
 }
 
-/* All that have an address. This node may have no [peer NAME] in its own file; then the address that it binds is good, too. */
+/* Collects all nodes that have an address. If the local node has no [peer NAME] section
+ * in its own file, its peer listen address is used, unless that is a wildcard. */
 static void find_nodes(const struct conf *conf, struct nodes *nodes)
 {
-    const char *bound = conf->peer_listen;
-    bool listed = bound[0] == '\0' || strncmp(bound, "0.0.0.0:", 8) == 0 ||
-                  strncmp(bound, "[::]:", 5) == 0;
+    const char *listen_address = conf->peer_listen;
+    bool listed = listen_address[0] == '\0' ||
+                  strncmp(listen_address, "0.0.0.0:", 8) == 0 ||
+                  strncmp(listen_address, "[::]:", 5) == 0;
 
     nodes->count = 0;
     for (size_t i = 0; i < conf->peer_count; i++) {
@@ -52,10 +56,11 @@ static void find_nodes(const struct conf *conf, struct nodes *nodes)
             nodes->at[nodes->count++] = (struct node){peer->name, peer->address};
     }
     if (!listed)
-        nodes->at[nodes->count++] = (struct node){conf->node_name, bound};
+        nodes->at[nodes->count++] = (struct node){conf->node_name, listen_address};
 }
 
-/* NULL: the node has no etcd beside it. */
+/* Returns the etcd endpoint on the machine of nodes->at[node], or NULL if there is
+ * none. */
 static const struct conf_endpoint *endpoint_of(const struct conf *conf,
                                                const struct nodes *nodes, size_t node)
 {
@@ -87,10 +92,10 @@ const struct conf_endpoint *etcd_settings_stray(const struct conf *conf)
     return NULL;
 }
 
-/* ---- what tally.conf lacks ---- */
+/* ---- configuration errors ---- */
 
-static void refuse_name(const struct conf *conf, const struct nodes *nodes,
-                        const char *name, struct conf_error *error)
+static void set_unknown_node_error(const struct conf *conf, const struct nodes *nodes,
+                                   const char *name, struct conf_error *error)
 {
     char names[400] = "";
     size_t len = 0;
@@ -103,30 +108,31 @@ static void refuse_name(const struct conf *conf, const struct nodes *nodes,
                    CONF_PEER_NAME_MAX, name, names[0] != '\0' ? names : "none");
 }
 
-static void refuse_node(const struct conf *conf, const struct nodes *nodes, size_t node,
-                        struct conf_error *error)
+static void set_no_endpoint_error(const struct conf *conf, const struct nodes *nodes,
+                                  size_t node, struct conf_error *error)
 {
-    const struct node *asked = &nodes->at[node];
+    const struct node *target = &nodes->at[node];
     int len;
-    const char *host = host_of(asked->address, &len);
+    const char *host = host_of(target->address, &len);
 
     for (size_t i = 0; i < node; i++)
-        if (same_host(nodes->at[i].address, asked->address) &&
+        if (same_host(nodes->at[i].address, target->address) &&
             endpoint_of(conf, nodes, i) != NULL) {
             conf_error_set(error, conf->path, 0,
                            "the etcd on the machine of %s is that of %s: run: tallyctl "
                            "etcd %s",
-                           asked->name, nodes->at[i].name, nodes->at[i].name);
+                           target->name, nodes->at[i].name, nodes->at[i].name);
             return;
         }
     conf_error_set(
         error, conf->path, conf->etcd.line,
         "%s is at %.*s, and no endpoint in [etcd] is: if etcd is to run there, "
         "add endpoint = http://%.*s:2379",
-        asked->name, len, host, len, host);
+        target->name, len, host, len, host);
 }
 
-/* The endpoint beside the node of this name. NULL: `error` says why there is none. */
+/* Returns the etcd endpoint on the machine of the node called `name`. If there is none,
+ * returns NULL and sets *error. */
 static const struct conf_endpoint *find_endpoint(const struct conf *conf,
                                                  const struct nodes *nodes,
                                                  const char *name,
@@ -144,34 +150,36 @@ static const struct conf_endpoint *find_endpoint(const struct conf *conf,
             "http://ADDRESS:2379 for each of three nodes, beside which etcd "
             "is to run. A cluster that tallyctl cluster has made needs none of this");
     else if (i == nodes->count)
-        refuse_name(conf, nodes, name, error);
+        set_unknown_node_error(conf, nodes, name, error);
     else if ((endpoint = endpoint_of(conf, nodes, i)) == NULL)
-        refuse_node(conf, nodes, i, error);
+        set_no_endpoint_error(conf, nodes, i, error);
     return endpoint;
 }
 
-/* ---- the text ---- */
+/* ---- output ---- */
 
-/* Where a member answers its clients, or the other members. */
-enum side { CLIENTS, MEMBERS };
+/* Selects an etcd member's client URL or its peer URL. */
+enum url_kind { CLIENT_URL, PEER_URL };
 
-static void print_port(FILE *to, const char *url, enum side side)
+static void print_port(FILE *out, const char *url, enum url_kind kind)
 {
     long port = strtol(strrchr(url, ':') + 1, NULL, 10);
 
-    if (side == MEMBERS)
+    if (kind == PEER_URL)
         port += port < UINT16_MAX ? 1 : -1;
-    fprintf(to, ":%ld", port);
+    fprintf(out, ":%ld", port);
 }
 
-static void print_url(FILE *to, const char *url, enum side side)
+static void print_url(FILE *out, const char *url, enum url_kind kind)
 {
-    fprintf(to, "%.*s", (int)(strrchr(url, ':') - url), url);
-    print_port(to, url, side);
+    fprintf(out, "%.*s", (int)(strrchr(url, ':') - url), url);
+    print_port(out, url, kind);
 }
 
-/* etcd binds no names. */
-static void print_bound(FILE *to, const char *variable, const char *url, enum side side)
+/* Prints a listen URL. etcd can only bind to IP addresses, so a host name is replaced
+ * with 0.0.0.0. */
+static void print_listen_url(FILE *out, const char *variable, const char *url,
+                             enum url_kind kind)
 {
     char host[CONF_ENDPOINT_MAX + 1];
     struct in_addr addr;
@@ -181,32 +189,32 @@ static void print_bound(FILE *to, const char *variable, const char *url, enum si
     snprintf(host, sizeof host, "%.*s", len, at);
     if (host[0] != '[' && inet_pton(AF_INET, host, &addr) != 1)
         strcpy(host, "0.0.0.0");
-    fprintf(to, "%s=%.*s%s", variable, (int)(at - url), url, host);
-    print_port(to, url, side);
-    fputc('\n', to);
+    fprintf(out, "%s=%.*s%s", variable, (int)(at - url), url, host);
+    print_port(out, url, kind);
+    fputc('\n', out);
 }
 
-static void print_addresses(FILE *to, const char *url)
+static void print_addresses(FILE *out, const char *url)
 {
-    print_bound(to, "ETCD_LISTEN_CLIENT_URLS", url, CLIENTS);
-    fputs("ETCD_ADVERTISE_CLIENT_URLS=", to);
-    print_url(to, url, CLIENTS);
-    fputc('\n', to);
-    print_bound(to, "ETCD_LISTEN_PEER_URLS", url, MEMBERS);
-    fputs("ETCD_INITIAL_ADVERTISE_PEER_URLS=", to);
-    print_url(to, url, MEMBERS);
-    fputc('\n', to);
+    print_listen_url(out, "ETCD_LISTEN_CLIENT_URLS", url, CLIENT_URL);
+    fputs("ETCD_ADVERTISE_CLIENT_URLS=", out);
+    print_url(out, url, CLIENT_URL);
+    fputc('\n', out);
+    print_listen_url(out, "ETCD_LISTEN_PEER_URLS", url, PEER_URL);
+    fputs("ETCD_INITIAL_ADVERTISE_PEER_URLS=", out);
+    print_url(out, url, PEER_URL);
+    fputc('\n', out);
 }
 
-static void print_cluster(FILE *to, const struct conf *conf, const struct nodes *nodes)
+static void print_cluster(FILE *out, const struct conf *conf, const struct nodes *nodes)
 {
-    const char *between = "";
+    const char *separator = "";
     size_t members = 0;
 
     for (size_t i = 0; i < nodes->count; i++)
         members += endpoint_of(conf, nodes, i) != NULL;
     fprintf(
-        to,
+        out,
         "# The members. etcd works while %zu of %zu run and reach each other. It reads "
         "this list at its first start only.\n"
         "ETCD_INITIAL_CLUSTER=",
@@ -216,14 +224,14 @@ static void print_cluster(FILE *to, const struct conf *conf, const struct nodes 
 
         if (endpoint == NULL)
             continue;
-        fprintf(to, "%s%s=", between, nodes->at[i].name);
-        print_url(to, endpoint->url, MEMBERS);
-        between = ",";
+        fprintf(out, "%s%s=", separator, nodes->at[i].name);
+        print_url(out, endpoint->url, PEER_URL);
+        separator = ",";
     }
-    fputs("\nETCD_INITIAL_CLUSTER_TOKEN=tally\n", to);
+    fputs("\nETCD_INITIAL_CLUSTER_TOKEN=tally\n", out);
 }
 
-static void print_tls(FILE *to, const struct conf *conf, const char *url)
+static void print_tls(FILE *out, const struct conf *conf, const char *url)
 {
     int len;
     const char *host = host_of(url, &len);
@@ -231,7 +239,7 @@ static void print_tls(FILE *to, const struct conf *conf, const char *url)
     if (strncmp(url, "https://", 8) != 0)
         return;
     fprintf(
-        to,
+        out,
         "# Put these files there, and let the user etcd read them. The certificate has "
         "to name %.*s, and to be good for a\n"
         "# server and for a client.\n"
@@ -245,13 +253,13 @@ static void print_tls(FILE *to, const struct conf *conf, const char *url)
     if (conf->etcd.cert[0] != '\0')
         fputs("ETCD_TRUSTED_CA_FILE=/etc/etcd/ca.crt\n"
               "ETCD_CLIENT_CERT_AUTH=true\n",
-              to);
+              out);
 }
 
-static void print_all(FILE *to, const struct conf *conf, const struct nodes *nodes,
+static void print_all(FILE *out, const struct conf *conf, const struct nodes *nodes,
                       const char *name, const char *url)
 {
-    fprintf(to,
+    fprintf(out,
             "# " ETCD_SETTINGS_FILE
             " of %s, as tallyctl etcd made it. Restart etcd after "
             "a change.\n"
@@ -260,9 +268,9 @@ static void print_all(FILE *to, const struct conf *conf, const struct nodes *nod
             "installed.\n"
             "ETCD_DATA_DIR=/var/lib/etcd/tally\n",
             name, name);
-    print_addresses(to, url);
-    print_cluster(to, conf, nodes);
-    print_tls(to, conf, url);
+    print_addresses(out, url);
+    print_cluster(out, conf, nodes);
+    print_tls(out, conf, url);
     fputs(
         "# Forget old values after a day. Otherwise etcd keeps them all, until it is full "
         "and takes no more.\n"
@@ -273,10 +281,10 @@ static void print_all(FILE *to, const struct conf *conf, const struct nodes *nod
         "# Milliseconds. If a ping between two members takes more than 100 ms, write ten "
         "times as long here, on all members.\n"
         "ETCD_ELECTION_TIMEOUT=1000\n",
-        to);
+        out);
 }
 
-/* ---- the interface ---- */
+/* ---- public interface ---- */
 
 char *etcd_settings(const struct conf *conf, const char *node, struct conf_error *error)
 {
@@ -284,16 +292,16 @@ char *etcd_settings(const struct conf *conf, const char *node, struct conf_error
     struct nodes nodes;
     char *text = NULL;
     size_t len;
-    FILE *to;
+    FILE *out;
 
     find_nodes(conf, &nodes);
     endpoint = find_endpoint(conf, &nodes, node, error);
     if (endpoint == NULL)
         return NULL;
-    to = open_memstream(&text, &len);
-    if (to != NULL) {
-        print_all(to, conf, &nodes, node, endpoint->url);
-        if (fclose(to) == 0)
+    out = open_memstream(&text, &len);
+    if (out != NULL) {
+        print_all(out, conf, &nodes, node, endpoint->url);
+        if (fclose(out) == 0)
             return text;
         free(text);
     }

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/export/export.c: tallyctl export: the audit trail for other programs. */
+/* replica/ctl/cmd/export/export.c: The command tallyctl export, which writes the audit
+ * trail as CSV or JSON lines. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,15 +14,16 @@
 static const char columns[] =
     "stream,node,block,time,counter,amount,number,numbers,id,tag";
 
-/* Lines, or sums of them. */
-struct exporting {
-    struct sums sums; /* if ways > 0 */
-    bool memory;      /* there was enough for them */
-    bool json, excel; /* else CSV */
+/* The state of an export, which prints either one row per count or, with --by, aggregated
+ * sums. */
+struct export_state {
+    struct sums sums; /* used only with --by */
+    bool alloc_ok;    /* false once an allocation for `sums` has failed */
+    bool json, excel; /* output format; plain CSV if neither is set */
     bool terminal;
 };
 
-static void print_csv(const struct exporting *e, const struct history_count *count)
+static void print_csv(const struct export_state *e, const struct history_count *count)
 {
     const struct block *block = count->block;
     const struct op *op = count->op;
@@ -66,12 +68,13 @@ static void print_excel(const struct history_count *count)
 
 static bool print_count(void *arg, const struct history_count *count)
 {
-    struct exporting *e = arg;
+    struct export_state *e = arg;
 
     if (e->sums.ways > 0)
-        return e->memory = sums_add(&e->sums, count);
+        return e->alloc_ok = sums_add(&e->sums, count);
+    /* Skip ops that change no total, such as retiring a counter. */
     if (!e->json && op_amount(count->op) == 0 && history_op(count->op) != NULL)
-        return !ctl_out_broken(); /* No count: it would be a row with nothing to add. */
+        return !ctl_out_broken();
 
     if (e->json)
         ctl_print_json_new(history_json(count));
@@ -82,7 +85,7 @@ static bool print_count(void *arg, const struct history_count *count)
     return !ctl_out_broken();
 }
 
-static void print_head(const struct exporting *e)
+static void print_header(const struct export_state *e)
 {
     if (e->sums.ways > 0)
         return;
@@ -92,9 +95,9 @@ static void print_head(const struct exporting *e)
         puts(columns);
 }
 
-static enum ctl_exit print_sums(struct exporting *e)
+static enum ctl_exit print_sums(struct export_state *e)
 {
-    if (!e->memory) {
+    if (!e->alloc_ok) {
         ctl_complain("out of memory");
         return CTL_NOT_FINE;
     }
@@ -106,11 +109,11 @@ static enum ctl_exit export_run(struct ctl *ctl)
 {
     const char *format = ctl->words->option[CTL_OPT_FORMAT];
     const char *by = ctl->words->option[CTL_OPT_BY];
-    struct exporting e = {.memory = true,
-                          .json = ctl->json ||
-                                  (format != NULL && strcmp(format, "json") == 0),
-                          .excel = format != NULL && strcmp(format, "excel") == 0,
-                          .terminal = isatty(STDOUT_FILENO) == 1};
+    struct export_state e = {.alloc_ok = true,
+                             .json = ctl->json ||
+                                     (format != NULL && strcmp(format, "json") == 0),
+                             .excel = format != NULL && strcmp(format, "excel") == 0,
+                             .terminal = isatty(STDOUT_FILENO) == 1};
     struct history history = {.ctl = ctl, .past = true};
     enum ctl_exit code;
 
@@ -124,10 +127,10 @@ static enum ctl_exit export_run(struct ctl *ctl)
         return ctl_usage("--by %.64s: expected hour, day, counter or node, or several "
                          "with a comma between, such as hour,counter",
                          by);
-    history.finals = by == NULL; /* Sums need no numbers. */
+    history.finals = by == NULL; /* Sums do not need the counts' FINAL numbers. */
     code = history_open(&history);
     if (code == CTL_FINE) {
-        print_head(&e);
+        print_header(&e);
         code = history_read(&history, print_count, &e);
     }
     if (code == CTL_FINE && by != NULL)

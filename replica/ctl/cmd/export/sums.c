@@ -10,9 +10,9 @@ enum { HOUR_MS = 3600 * 1000 };
 
 const char *const sums_names[] = {"hour", "day", "counter", "node"};
 
-/* ---- what is asked ---- */
+/* ---- parsing --by ---- */
 
-static bool has(const struct sums *sums, enum sums_by by)
+static bool groups_by(const struct sums *sums, enum sums_by by)
 {
     for (size_t i = 0; i < sums->ways; i++)
         if (sums->by[i] == by)
@@ -20,14 +20,14 @@ static bool has(const struct sums *sums, enum sums_by by)
     return false;
 }
 
-static bool add_way(struct sums *sums, const char *word, size_t len)
+static bool add_dimension(struct sums *sums, const char *word, size_t len)
 {
     enum sums_by by = SUMS_HOUR;
 
     while (by < SUMS_WAYS &&
            (strlen(sums_names[by]) != len || memcmp(sums_names[by], word, len) != 0))
         by++;
-    if (by == SUMS_WAYS || has(sums, by))
+    if (by == SUMS_WAYS || groups_by(sums, by))
         return false;
     sums->by[sums->ways++] = by;
     return true;
@@ -38,27 +38,28 @@ bool sums_read(const char *text, struct sums *sums)
     for (;;) {
         size_t len = strcspn(text, ",");
 
-        if (!add_way(sums, text, len))
+        if (!add_dimension(sums, text, len))
             return false;
         if (text[len] == '\0')
-            return !has(sums, SUMS_HOUR) || !has(sums, SUMS_DAY);
+            return !groups_by(sums, SUMS_HOUR) || !groups_by(sums, SUMS_DAY);
         text += len + 1;
     }
 }
 
-/* ---- adding ---- */
+/* ---- aggregation ---- */
 
-/* When the hour or the day of this time began. Most counts are of the same hour as the one before. */
-static uint64_t begin_of(struct sums *sums, uint64_t ms)
+/* Returns the start of the hour or day that contains `ms`. The result is cached, since
+ * most counts fall in the same hour as the previous one. */
+static uint64_t period_start(struct sums *sums, uint64_t ms)
 {
     if (ms < sums->hour_ms || ms - sums->hour_ms >= HOUR_MS || sums->hour_ms == 0) {
         sums->hour_ms = ctl_hour_begin(ms);
-        sums->begin_ms = has(sums, SUMS_DAY) ? ctl_day_begin(ms) : sums->hour_ms;
+        sums->begin_ms = groups_by(sums, SUMS_DAY) ? ctl_day_begin(ms) : sums->hour_ms;
     }
     return sums->begin_ms;
 }
 
-static struct sum *sum_of(struct sums *sums, const struct sum_key *key)
+static struct sum *find_or_add_sum(struct sums *sums, const struct sum_key *key)
 {
     struct sum *sum;
 
@@ -84,17 +85,17 @@ bool sums_add(struct sums *sums, const struct history_count *count)
 
     if (!op_counts(op) && op->kind != OP_REPEATED)
         return true;
-    memset(&key, 0, sizeof key); /* Its padding is compared, too. */
-    if (has(sums, SUMS_HOUR) || has(sums, SUMS_DAY))
-        key.begin_ms = begin_of(sums, count->block->stamp_ms);
-    if (has(sums, SUMS_COUNTER))
+    memset(&key, 0, sizeof key); /* The hash table compares padding bytes too. */
+    if (groups_by(sums, SUMS_HOUR) || groups_by(sums, SUMS_DAY))
+        key.begin_ms = period_start(sums, count->block->stamp_ms);
+    if (groups_by(sums, SUMS_COUNTER))
         memcpy(key.counter, op->key, op->key_len);
-    if (has(sums, SUMS_NODE)) {
+    if (groups_by(sums, SUMS_NODE)) {
         char name[NODE_NAME_MAX + 1] = "";
 
         snprintf(key.node, sizeof key.node, "%s", history_node(count, name));
     }
-    sum = sum_of(sums, &key);
+    sum = find_or_add_sum(sums, &key);
     if (sum == NULL)
         return false;
     if (history_is_correction(op)) {
@@ -106,16 +107,17 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     return true;
 }
 
-/* ---- order ---- */
+/* ---- sorting ---- */
 
-static const struct sums *sorted; /* by compare(), which gets no argument of its own */
+/* context for compare(), since HASH_SORT() passes no user argument */
+static const struct sums *sort_context;
 
 static int compare(const struct sum *a, const struct sum *b)
 {
     int order = 0;
 
-    for (size_t i = 0; i < sorted->ways && order == 0; i++)
-        switch (sorted->by[i]) {
+    for (size_t i = 0; i < sort_context->ways && order == 0; i++)
+        switch (sort_context->by[i]) {
         case SUMS_COUNTER:
             order = strcmp(a->key.counter, b->key.counter);
             break;
@@ -131,7 +133,7 @@ static int compare(const struct sum *a, const struct sum *b)
 
 void sums_sort(struct sums *sums)
 {
-    sorted = sums;
+    sort_context = sums;
     HASH_SORT(sums->table, compare);
 }
 

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/export/sums.h: sums of counts by hour, day, counter or node. No I/O but for the time zone. */
+/* replica/ctl/cmd/export/sums.h: Aggregates counts by hour, day, counter or node, like
+ * SQL's GROUP BY. No I/O except for loading the time zone. */
 #ifndef REPLICA_CTL_CMD_EXPORT_SUMS_H
 #define REPLICA_CTL_CMD_EXPORT_SUMS_H
 #include <stdbool.h>
@@ -8,32 +9,38 @@
 #include "replica/ctl/lib/history/record.h"
 
 enum sums_by { SUMS_HOUR, SUMS_DAY, SUMS_COUNTER, SUMS_NODE, SUMS_WAYS };
-extern const char *const sums_names[SUMS_WAYS]; /* "hour" */
+/* each dimension's name in --by, such as "hour" */
+extern const char *const sums_names[SUMS_WAYS];
 
 struct sum {
     struct sum_key {
-        uint64_t begin_ms; /* of the hour or day */
-        char counter[NAME_MAX_BYTES + 1], node[NODE_NAME_MAX + 1]; /* "": all */
+        uint64_t begin_ms; /* start of the hour or day, in milliseconds since 1970 */
+        /* "" unless grouped by that dimension */
+        char counter[NAME_MAX_BYTES + 1], node[NODE_NAME_MAX + 1];
     } key;
-    int64_t counts, amount; /* by callers and programs */
-    int64_t corrections;    /* the sum of corrections and imports */
+    /* number and sum of the counts made by calls and API clients */
+    int64_t counts, amount;
+    int64_t corrections; /* sum of the amounts of corrections and imports */
     UT_hash_handle hh;
 };
 
-/* Zero-initialised. */
+/* Must be zero-initialized. */
 struct sums {
-    enum sums_by by[SUMS_WAYS]; /* in the order of the columns */
+    /* the dimensions to group by, in column order */
+    enum sums_by by[SUMS_WAYS];
     size_t ways;
-    struct sum *table; /* in order after sums_sort() */
-    /* sums.c's: an hour, and when it or its day began. */
+    struct sum *table; /* hash table of the groups; sums_sort() orders it */
+    /* Private cache: the start of the hour seen last, and the start of the period (hour
+     * or day) that it is grouped into. */
     uint64_t hour_ms, begin_ms;
 };
 
-/* Read "hour,counter": each word at most once, and not both hour and day. Returns false if the text is something else. */
+/* Parses the value of --by, such as "hour,counter". Returns false if a dimension is
+ * unknown or repeated, or if both hour and day are given. */
 bool sums_read(const char *text, struct sums *sums);
-/* False without memory. */
+/* Adds a count to its group. Returns false if out of memory. */
 bool sums_add(struct sums *sums, const struct history_count *count);
-/* By the first column, then by the second one. Names go by their bytes. */
+/* Sorts the groups by their columns, from left to right. Names compare bytewise. */
 void sums_sort(struct sums *sums);
 void sums_clear(struct sums *sums);
 

@@ -8,10 +8,11 @@
 #include "replica/output/out.h"
 #include "replica/output/spreadsheet.h"
 
-static const char figures[] = "counts,amount,corrections";
+static const char value_columns[] = "counts,amount,corrections";
 
-/* NULL if this column has a time. */
-static const char *name_in(const struct sum *sum, enum sums_by by)
+/* Returns the counter or node name in the column `by`, or NULL if that column holds a
+ * time. */
+static const char *column_text(const struct sum *sum, enum sums_by by)
 {
     if (by == SUMS_COUNTER)
         return sum->key.counter;
@@ -21,7 +22,7 @@ static const char *name_in(const struct sum *sum, enum sums_by by)
 static void print_csv(const struct sums *sums, const struct sum *sum)
 {
     for (size_t i = 0; i < sums->ways; i++) {
-        const char *name = name_in(sum, sums->by[i]);
+        const char *name = column_text(sum, sums->by[i]);
         char cell[CSV_CELL_SIZE], time[CTL_TIME_SIZE];
 
         if (name != NULL) {
@@ -39,7 +40,7 @@ static void print_csv(const struct sums *sums, const struct sum *sum)
 static void print_excel(const struct sums *sums, const struct sum *sum)
 {
     for (size_t i = 0; i < sums->ways; i++) {
-        const char *name = name_in(sum, sums->by[i]);
+        const char *name = column_text(sum, sums->by[i]);
 
         if (name != NULL)
             sheet_put_text(name, strlen(name));
@@ -61,7 +62,7 @@ static void print_json(const struct sums *sums, const struct sum *sum)
                   (json_int_t)sum->amount, "corrections", (json_int_t)sum->corrections);
 
     for (size_t i = 0; i < sums->ways && json != NULL; i++) {
-        const char *name = name_in(sum, sums->by[i]);
+        const char *name = column_text(sum, sums->by[i]);
 
         if (name != NULL)
             json_object_set_new(json, sums_names[sums->by[i]], json_string(name));
@@ -72,19 +73,19 @@ static void print_json(const struct sums *sums, const struct sum *sum)
     ctl_print_json_new(json);
 }
 
-static void print_titles(const struct sums *sums, enum export_format format)
+static void print_header(const struct sums *sums, enum export_format format)
 {
-    char titles[SUMS_WAYS * sizeof "counter," + sizeof figures];
+    char header[SUMS_WAYS * sizeof "counter," + sizeof value_columns];
     size_t len = 0;
 
     for (size_t i = 0; i < sums->ways; i++)
-        len += (size_t)snprintf(titles + len, sizeof titles - len, "%s,",
+        len += (size_t)snprintf(header + len, sizeof header - len, "%s,",
                                 sums_names[sums->by[i]]);
-    snprintf(titles + len, sizeof titles - len, "%s", figures);
+    snprintf(header + len, sizeof header - len, "%s", value_columns);
     if (format == EXPORT_EXCEL)
-        sheet_begin(titles);
+        sheet_begin(header);
     else if (format == EXPORT_CSV)
-        puts(titles);
+        puts(header);
 }
 
 void export_sums(struct sums *sums, enum export_format format)
@@ -95,7 +96,7 @@ void export_sums(struct sums *sums, enum export_format format)
         [EXPORT_JSON] = print_json,
     };
 
-    print_titles(sums, format);
+    print_header(sums, format);
     sums_sort(sums);
     for (const struct sum *sum = sums->table; sum != NULL && !ctl_out_broken();
          sum = sum->hh.next)

@@ -1,7 +1,9 @@
-/* replica/ctl/cmd/import/apply.c: gives the totals of a file to the node, many lines at a time.
- * A line can be imported again at any time, also while callers count. First, a counter that is at the line's total or above is
- * left as it is. Second, a correction's id is made of the counter's name and the total that it leads to, so a node counts it
- * once, even if it is asked again before the first answer. */
+/* replica/ctl/cmd/import/apply.c: Applies the totals of an import file to the node, in
+ * batches.
+ * Importing a line is idempotent, even while calls are being counted, for two reasons. A
+ * counter that has already reached the line's total is left alone. And a correction's id
+ * is derived from the counter's name and the resulting total, so the node counts it once
+ * even if it is resubmitted before the first response. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,27 +17,29 @@
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
 
-/* Lines that are taken at once. Callers do not notice: the node syncs its disk as often as for one. */
-enum { TOGETHER = CONTROL_NAMES_MAX };
+/* Lines per batch. A batch needs no more disk syncs than a single line, so it does not
+ * slow down calls. */
+enum { BATCH_SIZE = CONTROL_NAMES_MAX };
 
 struct batch {
-    struct entry *entry[TOGETHER];
-    struct asked correction[TOGETHER];
+    struct entry *entry[BATCH_SIZE];
+    struct asked correction[BATCH_SIZE];
     size_t count;
 };
 
-bool import_refuse(struct entry *entry, const char *wrong)
+bool import_refuse(struct entry *entry, const char *error)
 {
-    entry->wrong = strdup(wrong);
+    entry->wrong = strdup(error);
     return entry->wrong != NULL;
 }
 
-/* ---- what the node has ---- */
+/* ---- current totals ---- */
 
-/* The answer has the counters that there are, in the order of the names. */
+/* Reads the current total of each counter in the batch. The response lists the counters
+ * in request order, omitting those that do not exist. */
 static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
 {
-    json_t *names = json_array(), *reply;
+    json_t *names = json_array(), *response;
     enum ctl_exit code;
     size_t found = 0;
 
@@ -43,64 +47,67 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
         json_array_append_new(names, json_string(b->entry[i]->name));
     code = ctl_request(
         ctl, json_pack("{s:s, s:o, s:b}", "do", "counters", "names", names, "all", 1),
-        &reply);
+        &response);
     if (code != CTL_FINE)
         return code;
     for (size_t i = 0; i < b->count; i++) {
-        const json_t *counter = json_array_get(json_object_get(reply, "counters"), found);
-        bool is_it = counter != NULL &&
-                     strcmp(json_get_text(counter, "name", ""), b->entry[i]->name) == 0;
+        const json_t *counter =
+            json_array_get(json_object_get(response, "counters"), found);
+        bool exists = counter != NULL &&
+                      strcmp(json_get_text(counter, "name", ""), b->entry[i]->name) == 0;
 
-        b->entry[i]->was = is_it ? json_get_number(counter, "total") : 0;
-        found += is_it;
+        b->entry[i]->was = exists ? json_get_number(counter, "total") : 0;
+        found += exists;
     }
-    json_decref(reply);
+    json_decref(response);
     return CTL_FINE;
 }
 
-static bool refuse_far(struct entry *e)
+static bool reject_too_large(struct entry *e)
 {
-    char wrong[128];
+    char error[128];
 
-    snprintf(wrong, sizeof wrong,
+    snprintf(error, sizeof error,
              "one import adds at most %" PRId64 " to a counter, which is at %" PRId64,
              (int64_t)SET_CORRECTIONS_MAX * INT32_MAX, e->was);
-    return import_refuse(e, wrong);
+    return import_refuse(e, error);
 }
 
-/* Leave only the lines whose counters are to be corrected. False without memory. */
-static bool keep_lower(const struct import *import, struct batch *b)
+/* Reduces the batch to the lines whose counters need a correction, and marks the others
+ * as done. Returns false if out of memory. */
+static bool filter_batch(const struct import *import, struct batch *b)
 {
     size_t count = 0;
-    bool memory = true;
+    bool alloc_ok = true;
 
-    for (size_t i = 0; i < b->count && memory; i++) {
+    for (size_t i = 0; i < b->count && alloc_ok; i++) {
         struct entry *e = b->entry[i];
 
         e->now = e->was;
         if (e->was < e->total && !set_reaches(e->was, e->total))
-            memory = refuse_far(e);
+            alloc_ok = reject_too_large(e);
         else if (e->was < e->total && import->dry)
             e->now = e->total;
         if (e->wrong == NULL && e->now < e->total)
             b->entry[count++] = e;
         else
-            e->done = memory;
+            e->done = alloc_ok;
     }
     b->count = count;
-    return memory;
+    return alloc_ok;
 }
 
 /* ---- corrections ---- */
 
-/* Returns the total to which the next correction leads. On the way to the line's total all runs stop at the same ones,
- * wherever they begin, so that they ask for the same corrections. */
+/* Returns the total that the next correction should reach. Intermediate totals lie a
+ * multiple of INT32_MAX below the target, whatever the starting total, so every run
+ * derives the same correction ids. */
 static int64_t next_total(const struct entry *e)
 {
     return e->total - (e->total - e->now - 1) / INT32_MAX * INT32_MAX;
 }
 
-static struct msg_request request_of(const struct import *import, const struct entry *e)
+static struct msg_request make_request(const struct import *import, const struct entry *e)
 {
     const int64_t total = next_total(e);
     struct msg_request request =
@@ -114,27 +121,28 @@ static struct msg_request request_of(const struct import *import, const struct e
     return request;
 }
 
-/* The correction was counted before: in an earlier run, or in one at the same time. */
-static enum ctl_exit look_again(struct ctl *ctl, struct entry *e)
+/* Handles a correction that an earlier or concurrent import has already applied: rereads
+ * the total, and rejects the line if the counter has been lowered since. */
+static enum ctl_exit handle_already_applied(struct ctl *ctl, struct entry *e)
 {
     const int64_t total = next_total(e);
     enum ctl_exit code = correct_read_total(ctl, e->name, &e->now);
-    char wrong[NAME_MAX_BYTES + 128];
+    char error[NAME_MAX_BYTES + 128];
 
     if (code != CTL_FINE || e->now >= total)
         return code;
-    snprintf(wrong, sizeof wrong,
+    snprintf(error, sizeof error,
              "it was imported before, and the counter was lowered since: tallyctl set %s "
              "%" PRId64,
              e->name, e->total);
-    return import_refuse(e, wrong) ? CTL_FINE : CTL_NOT_FINE;
+    return import_refuse(e, error) ? CTL_FINE : CTL_NOT_FINE;
 }
 
-static enum ctl_exit take_answer(struct ctl *ctl, struct entry *e,
-                                 const struct msg_response *response)
+static enum ctl_exit handle_response(struct ctl *ctl, struct entry *e,
+                                     const struct msg_response *response)
 {
     if (response->repeat && response->status != STATUS_UNKNOWN)
-        return look_again(ctl, e);
+        return handle_already_applied(ctl, e);
     if (status_has_number(response->status)) {
         e->now = response->total;
         return CTL_FINE;
@@ -146,21 +154,22 @@ static enum ctl_exit take_answer(struct ctl *ctl, struct entry *e,
     return CTL_NOT_FINE;
 }
 
-/* One correction for each line. Those that need more stay in the batch. The first trouble ends it, since the next lines would have
- * the same. */
-static enum ctl_exit correct(struct ctl *ctl, const struct import *import,
-                             struct batch *b)
+/* Submits one correction per line. Lines that need further corrections stay in the batch.
+ * Stops at the first failure that is not specific to one counter, since the remaining
+ * lines would fail the same way. */
+static enum ctl_exit submit_corrections(struct ctl *ctl, const struct import *import,
+                                        struct batch *b)
 {
     enum ctl_exit code;
     size_t left = 0;
 
     for (size_t i = 0; i < b->count; i++)
-        b->correction[i].request = request_of(import, b->entry[i]);
+        b->correction[i].request = make_request(import, b->entry[i]);
     code = ctl_ask_many(b->correction, b->count);
     for (size_t i = 0; i < b->count && code == CTL_FINE; i++) {
         struct entry *e = b->entry[i];
 
-        code = take_answer(ctl, e, &b->correction[i].response);
+        code = handle_response(ctl, e, &b->correction[i].response);
         e->done = code == CTL_FINE && (e->wrong != NULL || e->now >= e->total);
         if (!e->done)
             b->entry[left++] = e;
@@ -169,15 +178,15 @@ static enum ctl_exit correct(struct ctl *ctl, const struct import *import,
     return code;
 }
 
-static enum ctl_exit take_batch(struct ctl *ctl, const struct import *import,
-                                struct batch *b)
+static enum ctl_exit apply_batch(struct ctl *ctl, const struct import *import,
+                                 struct batch *b)
 {
     enum ctl_exit code = b->count > 0 ? read_totals(ctl, b) : CTL_FINE;
 
-    if (code == CTL_FINE && !keep_lower(import, b))
+    if (code == CTL_FINE && !filter_batch(import, b))
         code = CTL_NOT_FINE;
     while (code == CTL_FINE && b->count > 0)
-        code = interrupt_seen() ? CTL_NOT_FINE : correct(ctl, import, b);
+        code = interrupt_seen() ? CTL_NOT_FINE : submit_corrections(ctl, import, b);
     return code;
 }
 
@@ -192,14 +201,14 @@ enum ctl_exit import_take(struct ctl *ctl, struct import *import)
     while (code == CTL_FINE && next < import->count && !interrupt_seen()) {
         const size_t first = next;
 
-        for (b->count = 0; next < import->count && b->count < TOGETHER; next++) {
+        for (b->count = 0; next < import->count && b->count < BATCH_SIZE; next++) {
             struct entry *e = &import->entry[next];
 
             e->done = e->wrong != NULL || e->sum;
             if (!e->done)
                 b->entry[b->count++] = e;
         }
-        code = take_batch(ctl, import, b);
+        code = apply_batch(ctl, import, b);
         progress_advance(&progress, (next - first) * (import->len / import->count));
     }
     progress_end(&progress);

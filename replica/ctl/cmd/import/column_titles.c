@@ -10,7 +10,8 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-/* Words in the title of a column of totals, or in the SQL that stands there instead. */
+/* Words that occur in the title of a column of totals, or in an SQL expression used as
+ * its title. */
 static const char title_words[] =
     "amount calls cnt count counter counts current hits id last max next num number qty "
     "quantity seq sum total totals val value votes "
@@ -24,7 +25,8 @@ static bool is_letter(char c)
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (unsigned char)c >= 0x80;
 }
 
-/* As people and spreadsheets call the sum of a column or of a part of it. Case is known of plain letters only. */
+/* Labels that users and spreadsheets give to a sum or subtotal row. Matching ignores case
+ * only for ASCII letters. */
 static const char sum_words[] =
     "sum total totals subtotal subtotals "
     "endsumme ergebnis gesamt gesamtergebnis gesamtsumme insgesamt summe teilergebnis "
@@ -36,11 +38,11 @@ static const char sum_words[] =
 
 static bool has_word(const char *words, const char *word, size_t len)
 {
-    size_t known;
+    size_t known_len;
 
-    for (const char *at = words; *at != '\0'; at += known + (at[known] == ' ')) {
-        known = strcspn(at, " ");
-        if (known == len && strncasecmp(at, word, len) == 0)
+    for (const char *at = words; *at != '\0'; at += known_len + (at[known_len] == ' ')) {
+        known_len = strcspn(at, " ");
+        if (known_len == len && strncasecmp(at, word, len) == 0)
             return true;
     }
     return false;
@@ -54,15 +56,15 @@ static bool has_digit(struct piece p)
     return false;
 }
 
-/* Spreadsheets write #VALUE!, #REF! or #NAME? if they cannot compute a total. */
+/* Returns true for a spreadsheet error value such as #VALUE!, #REF! or #NAME?. */
 static bool is_error_value(struct piece p)
 {
     return p.len > 0 && p.at[0] == '#' &&
            (p.at[p.len - 1] == '!' || p.at[p.len - 1] == '?');
 }
 
-/* True if one of the words in the text is among these. */
-static bool names_one(struct piece text, const char *words)
+/* Returns true if any word of `text` is in the space-separated list `words`. */
+static bool contains_any_word(struct piece text, const char *words)
 {
     size_t len;
 
@@ -76,15 +78,17 @@ static bool names_one(struct piece text, const char *words)
     return false;
 }
 
-/* Only a known word makes a header. Any other text may stand where a counter's total is missing. */
+/* Requires a known word, because arbitrary text could be a data row with an invalid
+ * total, which must be reported rather than skipped. */
 bool totals_is_title(struct piece cell)
 {
-    return !has_digit(cell) && !is_error_value(cell) && names_one(cell, title_words);
+    return !has_digit(cell) && !is_error_value(cell) &&
+           contains_any_word(cell, title_words);
 }
 
 bool totals_is_sum_name(struct piece cell)
 {
     if (cell.len == 0 || has_word(sum_words, cell.at, cell.len))
         return true;
-    return !name_valid(cell.at, cell.len) && names_one(cell, sum_words);
+    return !name_valid(cell.at, cell.len) && contains_any_word(cell, sum_words);
 }

@@ -1,4 +1,6 @@
-/* replica/ctl/cmd/import/import.c: tallyctl import: bring counters up to the totals of a file. What the file says, and what came of it. */
+/* replica/ctl/cmd/import/import.c: The command tallyctl import, which raises counters to
+ * the totals in a file. This file reads the input and prints the results; apply.c submits
+ * the corrections. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,20 +10,20 @@
 #include "replica/ctl/cmd/import/totals_file.h"
 #include "replica/ctl/lib/input/read_file.h"
 
-/* ---- its lines ---- */
+/* ---- input ---- */
 
 static bool add_entry(struct import *import, const struct totals_row *row)
 {
     struct entry *e;
 
     if (import->count == import->size) {
-        size_t size = import->size == 0 ? 256 : 2 * import->size;
+        size_t capacity = import->size == 0 ? 256 : 2 * import->size;
 
-        e = reallocarray(import->entry, size, sizeof *e);
+        e = reallocarray(import->entry, capacity, sizeof *e);
         if (e == NULL)
             return false;
         import->entry = e;
-        import->size = size;
+        import->size = capacity;
     }
     e = &import->entry[import->count++];
     *e = (struct entry){.line = row->line,
@@ -32,59 +34,60 @@ static bool add_entry(struct import *import, const struct totals_row *row)
     return row->wrong[0] == '\0' || import_refuse(e, row->wrong);
 }
 
-struct sorted {
+struct entry_ref {
     struct entry *entry;
 };
 
 static int by_name_and_line(const void *a, const void *b)
 {
-    const struct entry *x = ((const struct sorted *)a)->entry,
-                       *y = ((const struct sorted *)b)->entry;
+    const struct entry *x = ((const struct entry_ref *)a)->entry,
+                       *y = ((const struct entry_ref *)b)->entry;
     int order = strcmp(x->name, y->name);
 
     return order != 0 ? order : x->line < y->line ? -1 : 1;
 }
 
-static bool refuse_second(struct entry *e, const struct entry *first)
+static bool reject_duplicate(struct entry *e, const struct entry *first)
 {
-    char wrong[NAME_MAX_BYTES + 64];
+    char error[NAME_MAX_BYTES + 64];
 
-    snprintf(wrong, sizeof wrong, "%s is on line %u already", e->name, first->line);
-    return import_refuse(e, wrong);
+    snprintf(error, sizeof error, "%s is on line %u already", e->name, first->line);
+    return import_refuse(e, error);
 }
 
-/* The first line with a name is taken. The file does not say which one is right, so people should. */
-static bool refuse_doubled(struct import *import)
+/* Rejects every line that repeats an earlier line's name. The first line is imported; the
+ * user has to decide which one is right. */
+static bool reject_duplicates(struct import *import)
 {
-    struct sorted *sorted = calloc(import->count + 1, sizeof *sorted);
-    bool good = sorted != NULL;
+    struct entry_ref *sorted = calloc(import->count + 1, sizeof *sorted);
+    bool ok = sorted != NULL;
     size_t first = 0;
 
-    for (size_t i = 0; good && i < import->count; i++)
+    for (size_t i = 0; ok && i < import->count; i++)
         sorted[i].entry = &import->entry[i];
-    if (good)
+    if (ok)
         qsort(sorted, import->count, sizeof *sorted, by_name_and_line);
-    for (size_t i = 1; good && i < import->count; i++) {
+    for (size_t i = 1; ok && i < import->count; i++) {
         if (strcmp(sorted[i].entry->name, sorted[first].entry->name) != 0)
             first = i;
         else if (sorted[i].entry->wrong == NULL && !sorted[i].entry->sum)
-            good = refuse_second(sorted[i].entry, sorted[first].entry);
+            ok = reject_duplicate(sorted[i].entry, sorted[first].entry);
     }
     free(sorted);
-    return good;
+    return ok;
 }
 
 static bool read_entries(struct import *import)
 {
     struct totals totals;
     struct totals_row row;
-    bool good = true;
+    bool ok = true;
 
     totals_begin(&totals, import->text, import->len);
-    while (good && totals_next(&totals, &row))
-        good = add_entry(import, &row);
+    while (ok && totals_next(&totals, &row))
+        ok = add_entry(import, &row);
     import->header_line = totals.header_line;
-    if (!good || !refuse_doubled(import)) {
+    if (!ok || !reject_duplicates(import)) {
         ctl_complain("out of memory");
         return false;
     }
@@ -93,7 +96,7 @@ static bool read_entries(struct import *import)
     return import->count > 0;
 }
 
-/* ---- what came of it ---- */
+/* ---- output ---- */
 
 static void print_json(const struct entry *e)
 {
@@ -138,34 +141,35 @@ static void print_text(const struct entry *e)
                                     : "");
 }
 
-static void print_end(const struct import *import, size_t changed, size_t same,
-                      size_t refused)
+static void print_summary(const struct import *import, size_t changed, size_t unchanged,
+                          size_t rejected)
 {
     if (import->header_line != 0)
         printf("Line %u is taken for a header.\n", import->header_line);
     printf("%zu %s, %zu unchanged, %zu refused.\n", changed,
-           import->dry ? "to change" : "changed", same, refused);
+           import->dry ? "to change" : "changed", unchanged, rejected);
     if (import->dry && changed > 0)
         puts("Nothing was changed yet: run the same command with --yes.");
 }
 
-/* Returns CTL_NOT_FINE if a line is refused. */
-static enum ctl_exit print(const struct ctl *ctl, const struct import *import)
+/* Prints the result of each finished line. Returns CTL_FAILED if any line was
+ * rejected. */
+static enum ctl_exit print_results(const struct ctl *ctl, const struct import *import)
 {
-    size_t changed = 0, same = 0, refused = 0;
+    size_t changed = 0, unchanged = 0, rejected = 0;
 
     if (!ctl->json)
         printf("%-40s %18s %18s\n", "counter", import->dry ? "total now" : "total before",
                import->dry ? "total then" : "total now");
     for (size_t i = 0; i < import->count && !ctl_out_broken(); i++) {
         const struct entry *e = &import->entry[i];
-        const bool taken = e->wrong == NULL && !e->sum;
+        const bool accepted = e->wrong == NULL && !e->sum;
 
         if (!e->done)
             continue;
-        refused += e->wrong != NULL;
-        changed += taken && e->was < e->total;
-        same += taken && e->was >= e->total;
+        rejected += e->wrong != NULL;
+        changed += accepted && e->was < e->total;
+        unchanged += accepted && e->was >= e->total;
         if (e->sum)
             print_sum(ctl, e);
         else if (ctl->json)
@@ -174,11 +178,11 @@ static enum ctl_exit print(const struct ctl *ctl, const struct import *import)
             print_text(e);
     }
     if (!ctl->json)
-        print_end(import, changed, same, refused);
-    return refused == 0 ? CTL_FINE : CTL_NOT_FINE;
+        print_summary(import, changed, unchanged, rejected);
+    return rejected == 0 ? CTL_FINE : CTL_NOT_FINE;
 }
 
-static enum ctl_exit run(struct ctl *ctl, struct import *import)
+static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
 {
     enum ctl_exit code, printed;
     size_t done = 0;
@@ -191,7 +195,7 @@ static enum ctl_exit run(struct ctl *ctl, struct import *import)
         done++;
     if (code == CTL_UNREACHABLE && done == 0)
         return code;
-    printed = print(ctl, import);
+    printed = print_results(ctl, import);
     if (done < import->count)
         ctl_complain("stopped before line %u: run the same command again to go on",
                      import->entry[done].line);
@@ -211,7 +215,7 @@ static enum ctl_exit import_run(struct ctl *ctl)
     }
     snprintf(import.reason, sizeof import.reason, "import of %s",
              slash != NULL ? slash + 1 : import.path);
-    code = run(ctl, &import);
+    code = import_file(ctl, &import);
     for (size_t i = 0; i < import.count; i++)
         free(import.entry[i].wrong);
     free(import.entry);

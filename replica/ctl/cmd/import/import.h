@@ -1,16 +1,19 @@
-/* replica/ctl/cmd/import/import.h: the lines of a file that tallyctl import reads, and their way to the node. */
+/* replica/ctl/cmd/import/import.h: The parsed lines of a file for tallyctl import, shared
+ * by import.c and apply.c. */
 #ifndef REPLICA_CTL_CMD_IMPORT_IMPORT_H
 #define REPLICA_CTL_CMD_IMPORT_IMPORT_H
 #include "replica/ctl/lib/ctl.h"
 
 struct entry {
     unsigned line;
-    char name[NAME_MAX_BYTES + 1]; /* "" if the file's line is refused */
-    int64_t total;                 /* as the file has it */
-    int64_t was, now;   /* in the node. In a dry run, now is what it would be. */
-    char *wrong;        /* why it is refused; NULL: it is not */
-    bool sum, like_sum; /* as totals_row has them */
-    bool done;          /* the node has all of it, or nothing is to be done */
+    char name[NAME_MAX_BYTES + 1]; /* "" if the line could not be parsed */
+    int64_t total;                 /* the total in the file */
+    /* The counter's total on the node before and after the import. In a dry run,
+     * new_total is the predicted value. */
+    int64_t was, now;
+    char *wrong;        /* why the line was rejected; NULL if it was not */
+    bool sum, like_sum; /* copied from struct totals_file_row */
+    bool done;          /* the line is fully applied, or needs no change */
 };
 
 struct import {
@@ -19,17 +22,18 @@ struct import {
     char *text;
     size_t len;
     struct entry *entry;
-    size_t count, size; /* of entries */
+    size_t count, size; /* used and allocated elements of `entry` */
     unsigned header_line;
     char reason[TAG_MAX_BYTES + 1];
 };
 
-/* False without memory. */
-bool import_refuse(struct entry *entry, const char *wrong);
+/* Marks a line as rejected, with a copy of `error`. Returns false if out of memory. */
+bool import_refuse(struct entry *entry, const char *error);
 
-/* Bring the counters up to the entries' totals; in a dry run only look. CTL_NOT_FINE also after Ctrl-C. What is not `done` may be
- * asked for again.
- * Errors: CTL_NOT_FINE, CTL_UNREACHABLE: written to standard error */
+/* Raises each counter to its entry's target; a dry run only reads the current totals.
+ * Entries that are not `done` afterwards can safely be imported again. Returns
+ * CTL_FAILED if interrupted by Ctrl-C.
+ * Errors: CTL_FAILED, CTL_UNREACHABLE; the cause is printed to standard error */
 enum ctl_exit import_take(struct ctl *ctl, struct import *import);
 
 #endif

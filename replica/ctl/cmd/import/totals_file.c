@@ -8,46 +8,48 @@
 #include "replica/ctl/cmd/import/column_titles.h"
 #include "replica/ctl/lib/input/cells.h"
 
-enum { SHOWN_MAX = 40 }; /* bytes of the file that a complaint repeats */
+enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
 
-/* ---- Characters ---- */
+/* ---- characters ---- */
 
 static bool is_digit(char c)
 {
     return c >= '0' && c <= '9';
 }
 
-static bool is_in_names(char c)
+static bool is_name_char(char c)
 {
     return name_valid(&c, 1);
 }
 
-/* For a complaint: a part of the file that every terminal and every JSON reader takes. */
-static void show(struct piece p, char shown[SHOWN_MAX + 4])
+/* Makes an excerpt of the input for an error message. It is truncated, and control
+ * characters and invalid UTF-8 become '?', so that it is safe for terminals and JSON. */
+static void make_excerpt(struct piece p, char excerpt[EXCERPT_MAX + 4])
 {
-    size_t len = text_cut(p.at, p.len, SHOWN_MAX);
-    bool plain;
+    size_t len = text_cut(p.at, p.len, EXCERPT_MAX);
+    bool is_utf8;
 
-    memcpy(shown, p.at, len);
-    shown[len] = '\0';
-    plain = strlen(shown) == len && lenient_is_utf8(shown);
+    memcpy(excerpt, p.at, len);
+    excerpt[len] = '\0';
+    is_utf8 = strlen(excerpt) == len && lenient_is_utf8(excerpt);
     for (size_t i = 0; i < len; i++)
-        if ((unsigned char)shown[i] < ' ' || shown[i] == 0x7f ||
-            (!plain && (unsigned char)shown[i] >= 0x80))
-            shown[i] = '?';
+        if ((unsigned char)excerpt[i] < ' ' || excerpt[i] == 0x7f ||
+            (!is_utf8 && (unsigned char)excerpt[i] >= 0x80))
+            excerpt[i] = '?';
     if (len < p.len)
-        memcpy(shown + len, "...", 4);
+        memcpy(excerpt + len, "...", 4);
 }
 
-/* ---- Names ---- */
+/* ---- names ---- */
 
-/* Make a valid name of any text: what names cannot have becomes one '-', and is left out at both ends. */
-static void write_nearest(struct piece p, char name[NAME_MAX_BYTES + 1])
+/* Derives a valid counter name from arbitrary text: each run of invalid characters
+ * becomes one '-', or is dropped at either end. */
+static void suggest_name(struct piece p, char name[NAME_MAX_BYTES + 1])
 {
     size_t len = 0;
 
     for (size_t i = 0; i < p.len && len < NAME_MAX_BYTES; i++)
-        if (is_in_names(p.at[i]))
+        if (is_name_char(p.at[i]))
             name[len++] = p.at[i];
         else if (len > 0 && name[len - 1] != '-')
             name[len++] = '-';
@@ -56,18 +58,18 @@ static void write_nearest(struct piece p, char name[NAME_MAX_BYTES + 1])
     name[len] = '\0';
 }
 
-static bool ends_with_joint(struct piece p)
+static bool ends_with_key_separator(struct piece p)
 {
     return p.len > 0 && (p.at[p.len - 1] == '/' || p.at[p.len - 1] == ':');
 }
 
-static bool write_name(struct piece p, char name[NAME_MAX_BYTES + 1])
+static bool convert_name(struct piece p, char name[NAME_MAX_BYTES + 1])
 {
     if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':')) {
         p.at++;
         p.len--;
     }
-    if (p.len > NAME_MAX_BYTES || ends_with_joint(p))
+    if (p.len > NAME_MAX_BYTES || ends_with_key_separator(p))
         return false;
     for (size_t i = 0; i < p.len; i++)
         if (p.at[i] == '/' || p.at[i] == ':')
@@ -78,28 +80,29 @@ static bool write_name(struct piece p, char name[NAME_MAX_BYTES + 1])
     return name_valid(name, p.len);
 }
 
-static void take_name(struct piece p, struct totals_row *row)
+static void set_row_name(struct piece p, struct totals_row *row)
 {
-    char shown[SHOWN_MAX + 4], nearest[NAME_MAX_BYTES + 1];
+    char excerpt[EXCERPT_MAX + 4], suggestion[NAME_MAX_BYTES + 1];
 
-    if (write_name(p, row->name))
+    if (convert_name(p, row->name))
         return;
     row->name[0] = '\0';
-    show(p, shown);
-    write_nearest(p, nearest);
+    make_excerpt(p, excerpt);
+    suggest_name(p, suggestion);
     if (p.len == 0)
         snprintf(row->wrong, sizeof row->wrong, "the name is missing");
-    else if (nearest[0] == '\0')
+    else if (suggestion[0] == '\0')
         snprintf(row->wrong, sizeof row->wrong,
-                 "%s is no counter's name: 1 to 64 letters, digits and ._-", shown);
+                 "%s is no counter's name: 1 to 64 letters, digits and ._-", excerpt);
     else
         snprintf(row->wrong, sizeof row->wrong,
-                 "%s is no counter's name: write %s, for example", shown, nearest);
+                 "%s is no counter's name: write %s, for example", excerpt, suggestion);
 }
 
-/* ---- Totals ---- */
+/* ---- totals ---- */
 
-/* True for 1,234 and 1.234.567: some write a thousand like this, others a fraction. */
+/* Returns true for digits in groups of three, as in 1,234 or 1.234.567. Depending on the
+ * locale, such a separator marks thousands or decimals. */
 static bool is_grouped(struct piece p)
 {
     size_t digits = 0, groups = 0;
@@ -117,23 +120,24 @@ static bool is_grouped(struct piece p)
     return groups > 0 && digits == 3;
 }
 
-/* Read the digits, and leave out what stands between them. Returns false above 2^62. */
-static bool read_digits(struct piece p, int64_t *total)
+/* Parses the digits of `p` as one number, skipping all other characters. Returns false if
+ * it exceeds 2^62. */
+static bool parse_digits(struct piece p, int64_t *total)
 {
-    const int64_t most = (int64_t)1 << 62;
+    const int64_t max = (int64_t)1 << 62;
 
     *total = 0;
     for (size_t i = 0; i < p.len; i++) {
         if (!is_digit(p.at[i]))
             continue;
-        if (*total > (most - (p.at[i] - '0')) / 10)
+        if (*total > (max - (p.at[i] - '0')) / 10)
             return false;
         *total = *total * 10 + (p.at[i] - '0');
     }
     return true;
 }
 
-static bool is_plain(struct piece p)
+static bool is_all_digits(struct piece p)
 {
     for (size_t i = 0; i < p.len; i++)
         if (!is_digit(p.at[i]))
@@ -141,8 +145,9 @@ static bool is_plain(struct piece p)
     return p.len > 0;
 }
 
-/* Leave out the decimals of a whole number: 1042,00 or 1042.000000, which Asterisk's MATH() writes. In 1.042,00 the other
- * character separates thousands. Returns false if there are no such decimals. */
+/* Strips an all-zero fraction, as in 1042,00 or the 1042.000000 that Asterisk's MATH()
+ * writes. The integer part may use a different character as its thousands separator, as
+ * in 1.042,00. Returns false if there is no such fraction. */
 static bool drop_decimals(struct piece *p)
 {
     struct piece whole = *p;
@@ -154,24 +159,25 @@ static bool drop_decimals(struct piece *p)
         return false;
     mark = whole.at[--whole.len];
     if ((mark != ',' && mark != '.') ||
-        !(is_plain(whole) ||
+        !(is_all_digits(whole) ||
           (is_grouped(whole) && memchr(whole.at, mark, whole.len) == NULL)))
         return false;
     *p = whole;
     return true;
 }
 
-/* Returns false if it is no total, or not clear which one. */
-static bool read_total(const struct cells *cells, int64_t *total)
+/* Parses the total cell. Returns false if it is invalid or ambiguous. */
+static bool parse_total(const struct cells *cells, int64_t *total)
 {
     struct piece p = cells->total;
 
-    if (!is_plain(p) && (cells->more || is_grouped(p) || !drop_decimals(&p)))
+    if (!is_all_digits(p) && (cells->more || is_grouped(p) || !drop_decimals(&p)))
         return false;
-    return read_digits(p, total);
+    return parse_digits(p, total);
 }
 
-/* "tickets:1042" may be a whole key of Redis. */
+/* Returns true if the name ends in a colon and digits. "tickets:1042" is ambiguous: it
+ * may be a name and a total, or just a Redis key. */
 static bool may_hold_total(struct piece name)
 {
     size_t at = name.len;
@@ -181,49 +187,50 @@ static bool may_hold_total(struct piece name)
     return at < name.len && at > 0 && name.at[at - 1] == ':';
 }
 
-static void miss_total(struct piece name, struct totals_row *row)
+static void reject_missing_total(struct piece name, struct totals_row *row)
 {
-    char shown[SHOWN_MAX + 4];
+    char excerpt[EXCERPT_MAX + 4];
 
-    show(name, shown);
+    make_excerpt(name, excerpt);
     if (may_hold_total(name))
         snprintf(row->wrong, sizeof row->wrong,
                  "%s may be a name without a total: write a comma between name and total",
-                 shown);
+                 excerpt);
     else
         snprintf(row->wrong, sizeof row->wrong, "the total is missing");
 }
 
-static void take_total(const struct cells *cells, struct totals_row *row)
+static void set_row_total(const struct cells *cells, struct totals_row *row)
 {
     const struct piece p = cells->total;
-    char shown[SHOWN_MAX + 4];
+    char excerpt[EXCERPT_MAX + 4];
 
-    if (read_total(cells, &row->total))
+    if (parse_total(cells, &row->total))
         return;
     row->total = 0;
-    show(p, shown);
+    make_excerpt(p, excerpt);
     if (is_grouped(p))
         snprintf(row->wrong, sizeof row->wrong,
                  "%s may be a thousand or a fraction: write the total with digits only",
-                 shown);
+                 excerpt);
     else if (cells->more)
         snprintf(row->wrong, sizeof row->wrong,
-                 "%s are several columns: write only a name and a total", shown);
+                 "%s are several columns: write only a name and a total", excerpt);
     else
         snprintf(row->wrong, sizeof row->wrong,
-                 "%s is no total: expected a whole number from 0 to 2^62", shown);
+                 "%s is no total: expected a whole number from 0 to 2^62", excerpt);
 }
 
-/* ---- Rows ---- */
+/* ---- rows ---- */
 
-static struct piece take_line(struct totals *t)
+static struct piece read_line(struct totals *t)
 {
     t->line++;
     return line_take(&t->at, t->end);
 }
 
-/* "Value: 1042" and "value: 1042" are the output of Asterisk's "database get" and "database query". */
+/* Returns true for "Value: 1042" or "value: 1042", the output of Asterisk's "database
+ * get" and "database query", which omits the key. */
 static bool is_nameless(struct piece line)
 {
     line = piece_trim(line);
@@ -231,24 +238,25 @@ static bool is_nameless(struct piece line)
            memcmp(line.at + 1, "alue: ", 6) == 0;
 }
 
-static void take_cells(const struct cells *cells, struct totals_row *row)
+static void fill_row(const struct cells *cells, struct totals_row *row)
 {
-    take_name(cells->name, row);
+    set_row_name(cells->name, row);
     if (row->wrong[0] == '\0' && cells->total.len == 0)
-        miss_total(cells->name, row);
+        reject_missing_total(cells->name, row);
     else if (row->wrong[0] == '\0')
-        take_total(cells, row);
+        set_row_total(cells, row);
     if (row->wrong[0] != '\0')
         row->name[0] = '\0';
 }
 
-/* Find the next line that may have a counter. Returns false at the end. */
-static bool next_line(struct totals *t, struct piece *line, struct cells *cells)
+/* Advances to the next data line, skipping empty lines, the header and Asterisk's footer.
+ * Returns false at the end of the file. */
+static bool next_data_line(struct totals *t, struct piece *line, struct cells *cells)
 {
     while (t->at < t->end) {
         bool first = !t->begun;
 
-        *line = take_line(t);
+        *line = read_line(t);
         if (line_is_empty(*line) || line_is_closing(*line))
             continue;
         t->begun = true;
@@ -260,7 +268,7 @@ static bool next_line(struct totals *t, struct piece *line, struct cells *cells)
     return false;
 }
 
-/* ---- Sums ---- */
+/* ---- sum rows ---- */
 
 static bool may_be_sum(const struct cells *cells)
 {
@@ -271,7 +279,7 @@ static void add_total(struct totals_sum *sum, const struct cells *cells)
 {
     int64_t total;
 
-    if (read_total(cells, &total))
+    if (parse_total(cells, &total))
         sum->amount += (uint64_t)total;
     else
         sum->unclear = true;
@@ -283,13 +291,16 @@ static bool is_sum_of(const struct totals_sum *sum, int64_t total)
     return sum->lines > 0 && !sum->unclear && sum->amount == (uint64_t)total;
 }
 
-/* A line that is called like a sum is one if it has that of all other lines, or of those since the last sum. */
-static void judge_sum(struct totals *t, const struct cells *cells, struct totals_row *row)
+/* Decides whether a row labeled like a sum really is one: it must hold a formula, the sum
+ * of all counter rows, or the sum of those since the previous sum row. If that cannot be
+ * checked because some total is unreadable, the row is rejected. */
+static void classify_sum_row(struct totals *t, const struct cells *cells,
+                             struct totals_row *row)
 {
     bool formula = cells->total.at[0] == '=';
     int64_t total = 0;
 
-    row->sum = formula || (read_total(cells, &total) &&
+    row->sum = formula || (parse_total(cells, &total) &&
                            (is_sum_of(&t->all, total) || is_sum_of(&t->part, total)));
     if (row->sum) {
         t->part = (struct totals_sum){.lines = 0};
@@ -307,28 +318,28 @@ static void judge_sum(struct totals *t, const struct cells *cells, struct totals
     row->name[0] = '\0';
 }
 
-/* ---- The file ---- */
+/* ---- file ---- */
 
-/* Add up the totals of all lines that have a counter. */
-static void add_all(struct totals *t)
+/* First pass: adds up the totals of all rows that are not labeled like a sum. */
+static void sum_all_rows(struct totals *t)
 {
-    struct totals look = *t;
+    struct totals ahead = *t;
     struct cells cells;
     struct piece line;
 
-    while (next_line(&look, &line, &cells))
+    while (next_data_line(&ahead, &line, &cells))
         if (!may_be_sum(&cells))
             add_total(&t->all, &cells);
 }
 
 void totals_begin(struct totals *t, const char *text, size_t len)
 {
-    static const char mark[] = "\xef\xbb\xbf"; /* UTF-8's byte order mark */
+    static const char bom[] = "\xef\xbb\xbf"; /* UTF-8 byte order mark */
 
     *t = (struct totals){.at = text, .end = text + len};
-    if (len >= 3 && memcmp(text, mark, 3) == 0)
+    if (len >= 3 && memcmp(text, bom, 3) == 0)
         t->at += 3;
-    add_all(t);
+    sum_all_rows(t);
 }
 
 bool totals_next(struct totals *t, struct totals_row *row)
@@ -336,16 +347,16 @@ bool totals_next(struct totals *t, struct totals_row *row)
     struct cells cells;
     struct piece line;
 
-    if (!next_line(t, &line, &cells))
+    if (!next_data_line(t, &line, &cells))
         return false;
     *row = (struct totals_row){.line = t->line};
     if (is_nameless(line))
         snprintf(row->wrong, sizeof row->wrong,
                  "Asterisk does not say here whose value it is: use \"database show\"");
     else
-        take_cells(&cells, row);
+        fill_row(&cells, row);
     if (may_be_sum(&cells))
-        judge_sum(t, &cells, row);
+        classify_sum_row(t, &cells, row);
     else
         add_total(&t->part, &cells);
     return true;

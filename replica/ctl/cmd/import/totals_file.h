@@ -1,10 +1,15 @@
-/* replica/ctl/cmd/import/totals_file.h: read a file of counters and their totals, as other programs write it. No I/O.
- * A line is a name and a total, each with quotes or without. Between them is a comma, a semicolon, a tab, blanks, or a
- * colon and a blank; the last is what Asterisk's "database show" writes, too.
+/* replica/ctl/cmd/import/totals_file.h: Parses a file of counter names and totals
+ * exported by another program. No I/O.
+ * Each line has a name and a total, either of which may be quoted. They are separated by
+ * a comma, a semicolon, a tab, spaces, or a colon and a space, as in the output of
+ * Asterisk's "database show".
  * Source: Asterisk main/db.c, handle_cli_database_show().
- * The first line is a header if the title of its second column has a usual word, such as "total" or "value".
- * A spreadsheet may have the sum of a column below it: a line called "Total", or not at all. It is one if the sum is right.
- * Any other '/' or ':' joins the parts of a key. In a counter's name it becomes a '-', and one in front is left out. */
+ * The first line is a header if its second column contains a common title, such as
+ * "total" or "value".
+ * A line labeled "Total" or the like, or not labeled at all, is a spreadsheet's sum row
+ * if its value equals the sum of the other lines.
+ * A '/' or ':' within a name separates the parts of a key. It becomes '-' in the counter
+ * name, or is dropped if it comes first. */
 #ifndef REPLICA_CTL_CMD_IMPORT_TOTALS_FILE_H
 #define REPLICA_CTL_CMD_IMPORT_TOTALS_FILE_H
 #include <stdbool.h>
@@ -14,33 +19,36 @@
 #include "common/text/name.h"
 
 struct totals_sum {
-    uint64_t amount; /* of totals */
+    uint64_t amount; /* sum of the lines' totals */
     size_t lines;
-    bool unclear; /* one of them cannot be read */
+    bool unclear; /* some line's total could not be parsed, so `amount` is unreliable */
 };
 
-/* Where reading is. Made by totals_begin(). */
+/* Parser state, set up by totals_file_init(). */
 struct totals {
-    const char *at, *end;        /* the caller's text */
-    unsigned line;               /* of the row that was read last, from 1 on */
-    bool begun;                  /* a line with something on it was read */
-    unsigned header_line;        /* 0: the file has no header */
-    struct totals_sum all, part; /* of all counters; of those since the last sum */
+    const char *at, *end; /* the unread part of the caller's text */
+    unsigned line;        /* number of the line read last, starting at 1 */
+    bool begun;           /* a non-empty line has been read, so no header can follow */
+    unsigned header_line; /* line number of the header; 0 if there is none */
+    /* sums of all counter rows, and of those since the previous sum row */
+    struct totals_sum all, part;
 };
 
 struct totals_row {
     unsigned line;
-    char name[NAME_MAX_BYTES + 1]; /* a valid counter's name; "" if the row is refused */
-    int64_t total;                 /* 0 to 2^62 */
-    bool sum; /* it is the sum of other lines, and no counter; with a name or without */
-    bool like_sum;   /* it is a counter, though it is called like a sum */
-    char wrong[200]; /* why it is refused, in UTF-8; "": it is not */
+    char name[NAME_MAX_BYTES + 1]; /* a valid counter name; "" if the row is rejected */
+    int64_t total;                 /* from 0 to 2^62 */
+    bool sum; /* the row is the sum of other rows, not a counter; `name` may be "" */
+    /* the row is a counter, although its name looks like the label of a sum */
+    bool like_sum;
+    char wrong[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
 };
 
-/* Begin to read text, which has to stay until the end. */
+/* Starts parsing `text`, which must remain valid until parsing ends. */
 void totals_begin(struct totals *t, const char *text, size_t len);
 
-/* Read the next row. Empty lines, a header and the last line of "database show" are no rows. Returns false at the end. */
+/* Parses the next row, skipping empty lines, the header and the footer of "database
+ * show". Returns false at the end of the file. */
 bool totals_next(struct totals *t, struct totals_row *row);
 
 #endif

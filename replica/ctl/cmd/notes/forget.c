@@ -9,45 +9,47 @@
 #include "replica/ctl/lib/client/listing.h"
 #include "replica/ctl/lib/interrupt.h"
 
-enum { TOGETHER = MSG_ITEMS_MAX };
+enum { BATCH_SIZE = MSG_ITEMS_MAX };
 
-struct forgetting {
+struct forget_state {
     const char *name;
-    bool dry;
-    struct asked *asked; /* TOGETHER of them, of which `count` are to be asked */
+    bool dry_run;
+    /* BATCH_SIZE elements, of which the first `count` await submission */
+    struct asked *items;
     char (*of)[OF_MAX_BYTES];
-    size_t count, all; /* all: forgotten, or found */
+    /* `total` is the number of notes deleted so far, or found in a dry run */
+    size_t count, total;
     enum ctl_exit code;
 };
 
-static void ask(struct forgetting *f)
+static void flush_batch(struct forget_state *f)
 {
     const size_t count = f->count;
 
     f->count = 0;
     if (count == 0 || f->code != CTL_FINE)
         return;
-    f->code = ctl_ask_many(f->asked, count);
+    f->code = ctl_ask_many(f->items, count);
     for (size_t i = 0; i < count && f->code == CTL_FINE; i++) {
-        if (!status_has_number(f->asked[i].response.status)) {
+        if (!status_has_number(f->items[i].response.status)) {
             ctl_complain("the node did not forget all: it takes no notes now; tallyctl "
                          "status tells why");
             f->code = CTL_NOT_FINE;
             return;
         }
-        f->all++;
+        f->total++;
     }
 }
 
-static bool add(void *arg, const json_t *note)
+static bool add_note(void *arg, const json_t *note)
 {
-    struct forgetting *f = arg;
+    struct forget_state *f = arg;
     const char *of = json_get_text(note, "of", "");
     const size_t len = strlen(of);
-    struct msg_request *request = &f->asked[f->count].request;
+    struct msg_request *request = &f->items[f->count].request;
 
-    if (f->dry) {
-        f->all++;
+    if (f->dry_run) {
+        f->total++;
         return !interrupt_seen();
     }
     *request = (struct msg_request){.verb = VERB_FORGET,
@@ -57,43 +59,43 @@ static bool add(void *arg, const json_t *note)
     memcpy(f->of[f->count], of, len);
     randombytes_buf(&request->id, sizeof request->id);
     randombytes_buf(&request->correlation_id, sizeof request->correlation_id);
-    if (++f->count == TOGETHER)
-        ask(f);
+    if (++f->count == BATCH_SIZE)
+        flush_batch(f);
     return f->code == CTL_FINE && !interrupt_seen();
 }
 
-static enum ctl_exit run(struct ctl *ctl, struct forgetting *f)
+static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
 {
     enum ctl_exit code;
 
     interrupt_catch();
-    code = listing_each(ctl, "notes", f->name, add, f);
-    ask(f);
+    code = listing_each(ctl, "notes", f->name, add_note, f);
+    flush_batch(f);
     if (code == CTL_FINE)
         code = f->code;
-    if (code == CTL_FINE && f->all == 0) {
+    if (code == CTL_FINE && f->total == 0) {
         ctl_complain("nothing is stored as %s", f->name);
         return CTL_NOT_FINE;
     }
-    printf("%zu notes %s.\n", f->all, f->dry ? "to forget" : "forgotten");
-    if (f->dry)
+    printf("%zu notes %s.\n", f->total, f->dry_run ? "to forget" : "forgotten");
+    if (f->dry_run)
         puts("Nothing was changed yet: run the same command with --yes.");
     return code == CTL_FINE && interrupt_seen() ? CTL_NOT_FINE : code;
 }
 
 enum ctl_exit notes_forget(struct ctl *ctl, const char *name)
 {
-    struct forgetting f = {.name = name,
-                           .dry = ctl->words->option[CTL_OPT_YES] == NULL,
-                           .asked = calloc(TOGETHER, sizeof *f.asked),
-                           .of = calloc(TOGETHER, sizeof *f.of)};
+    struct forget_state f = {.name = name,
+                             .dry_run = ctl->words->option[CTL_OPT_YES] == NULL,
+                             .items = calloc(BATCH_SIZE, sizeof *f.items),
+                             .of = calloc(BATCH_SIZE, sizeof *f.of)};
     enum ctl_exit code = CTL_NOT_FINE;
 
-    if (f.asked == NULL || f.of == NULL)
+    if (f.items == NULL || f.of == NULL)
         ctl_complain("out of memory");
     else
-        code = run(ctl, &f);
-    free(f.asked);
+        code = forget_notes(ctl, &f);
+    free(f.items);
     free(f.of);
     return code;
 }

@@ -13,29 +13,32 @@
 #include "replica/ctl/lib/input/read_file.h"
 #include "replica/ctl/lib/interrupt.h"
 
-enum { TOGETHER = MSG_ITEMS_MAX }; /* lines that are taken at once */
+enum { BATCH_SIZE = MSG_ITEMS_MAX }; /* lines per batch */
 
-/* A line of the file. What is asked for it points into it. */
-struct noted {
+/* One line of the import file. The line's request points into this struct. */
+struct line {
     struct note_row row;
     struct verb_given given;
-    char wrong[VERB_ERROR_SIZE]; /* "": it is not refused */
-    struct asked *asked;         /* NULL: it is refused */
-    char was[TEXT_MAX_BYTES + 1];
+    char error[VERB_ERROR_SIZE]; /* why the line is rejected; "" if it is accepted */
+    /* the line's request and response; NULL if the line is rejected */
+    struct asked *item;
+    char old_value[TEXT_MAX_BYTES + 1];
 };
 
 struct import {
     struct ctl *ctl;
-    bool dry;
-    unsigned country; /* as phone_read() takes it */
+    bool dry_run;
+    /* the node's country calling code, for phone_read(); 0 if unknown */
+    unsigned country;
     struct note_rows rows;
-    struct noted *noted; /* TOGETHER of them, of which there are `count` */
-    struct asked *asked; /* for those that are not refused */
-    size_t count, good;
-    size_t written, refused; /* in all */
+    /* the current batch: BATCH_SIZE elements, `count` of them in use */
+    struct line *lines;
+    struct asked *items; /* requests for the batch's `accepted` lines */
+    size_t count, accepted;
+    size_t written, rejected; /* line counts over all batches */
 };
 
-/* ---- lines ---- */
+/* ---- input ---- */
 
 static struct voter_text text_of(const struct import *import, struct piece text)
 {
@@ -45,60 +48,61 @@ static struct voter_text text_of(const struct import *import, struct piece text)
                                .country = import->country};
 }
 
-static bool read_until(const struct import *import, struct noted *n,
-                       struct msg_request *request)
+static bool parse_expiry(const struct import *import, struct line *l,
+                         struct msg_request *request)
 {
     const uint64_t now_ms = clock_wall_ms();
     const bool utc = import->ctl->words->option[CTL_OPT_UTC] != NULL;
     uint64_t ends_ms = 0;
-    const char *wrong = datetime_read(n->row.until.at, utc, now_ms, &ends_ms);
+    const char *error = datetime_read(l->row.until.at, utc, now_ms, &ends_ms);
 
-    if (wrong != NULL)
-        snprintf(n->wrong, sizeof n->wrong, "%.64s is not when it ends: %s",
-                 n->row.until.at, wrong);
+    if (error != NULL)
+        snprintf(l->error, sizeof l->error, "%.64s is not when it ends: %s",
+                 l->row.until.at, error);
     else if (ends_ms <= now_ms)
-        snprintf(n->wrong, sizeof n->wrong, "it has ended already");
+        snprintf(l->error, sizeof l->error, "it has ended already");
     else
         request->for_ms = ends_ms - now_ms;
-    return n->wrong[0] == '\0';
+    return l->error[0] == '\0';
 }
 
-/* Make the question that writes the note. False: the line is refused. */
-static bool read_noted(const struct import *import, struct noted *n,
-                       struct msg_request *request)
+/* Builds the request that writes the line's note. Returns false if the line is
+ * rejected. */
+static bool make_request(const struct import *import, struct line *l,
+                         struct msg_request *request)
 {
-    n->wrong[0] = n->was[0] = '\0';
-    if (n->row.wrong != NULL) {
-        snprintf(n->wrong, sizeof n->wrong, "%s", n->row.wrong);
+    l->error[0] = l->old_value[0] = '\0';
+    if (l->row.wrong != NULL) {
+        snprintf(l->error, sizeof l->error, "%s", l->row.wrong);
         return false;
     }
-    n->given = (struct verb_given){.name = text_of(import, n->row.name),
-                                   .value = text_of(import, n->row.value)};
-    n->given.option[OPTION_OF] = text_of(import, n->row.of);
-    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &n->given, request, n->wrong))
+    l->given = (struct verb_given){.name = text_of(import, l->row.name),
+                                   .value = text_of(import, l->row.value)};
+    l->given.option[OPTION_OF] = text_of(import, l->row.of);
+    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &l->given, request, l->error))
         return false;
     randombytes_buf(&request->id, sizeof request->id);
-    return n->row.until.len == 0 || read_until(import, n, request);
+    return l->row.until.len == 0 || parse_expiry(import, l, request);
 }
 
-static void read_some(struct import *import)
+static void read_batch(struct import *import)
 {
-    import->count = import->good = 0;
-    while (import->count < TOGETHER &&
-           note_rows_next(&import->rows, &import->noted[import->count].row)) {
-        struct noted *n = &import->noted[import->count++];
+    import->count = import->accepted = 0;
+    while (import->count < BATCH_SIZE &&
+           note_rows_next(&import->rows, &import->lines[import->count].row)) {
+        struct line *l = &import->lines[import->count++];
 
-        n->asked = &import->asked[import->good];
-        if (read_noted(import, n, &n->asked->request))
-            import->good++;
+        l->item = &import->items[import->accepted];
+        if (make_request(import, l, &l->item->request))
+            import->accepted++;
         else
-            n->asked = NULL;
+            l->item = NULL;
     }
 }
 
-/* ---- the node ---- */
+/* ---- requests ---- */
 
-static const char *trouble_of(enum status status)
+static const char *failure_message(enum status status)
 {
     return status == STATUS_UNKNOWN
                ? "the node did not say whether it has written this"
@@ -106,71 +110,75 @@ static const char *trouble_of(enum status status)
                  "tells why";
 }
 
-/* The first trouble ends it, since the next lines would have the same. */
-static enum ctl_exit ask_all(struct import *import, enum verb verb)
+/* Submits `verb` for every accepted line of the batch. Reports only the first failure,
+ * since the remaining lines would fail the same way. */
+static enum ctl_exit submit_batch(struct import *import, enum verb verb)
 {
     enum ctl_exit code = CTL_FINE;
 
-    if (import->good == 0)
+    if (import->accepted == 0)
         return CTL_FINE;
-    for (size_t i = 0; i < import->good; i++)
-        import->asked[i].request.verb = (uint8_t)verb;
-    randombytes_buf(&import->asked[0].request.correlation_id,
-                    sizeof import->asked[0].request.correlation_id);
-    code = ctl_ask_many(import->asked, import->good);
+    for (size_t i = 0; i < import->accepted; i++)
+        import->items[i].request.verb = (uint8_t)verb;
+    randombytes_buf(&import->items[0].request.correlation_id,
+                    sizeof import->items[0].request.correlation_id);
+    code = ctl_ask_many(import->items, import->accepted);
     for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
-        const struct noted *n = &import->noted[i];
+        const struct line *l = &import->lines[i];
 
-        if (n->asked == NULL || status_has_number(n->asked->response.status))
+        if (l->item == NULL || status_has_number(l->item->response.status))
             continue;
-        ctl_complain("line %u: %s", n->row.line, trouble_of(n->asked->response.status));
+        ctl_complain("line %u: %s", l->row.line,
+                     failure_message(l->item->response.status));
         code = CTL_NOT_FINE;
     }
     return code;
 }
 
-/* Find out what each line would replace: the output says it. */
-static enum ctl_exit look(struct import *import)
+/* Reads each note's current value, so that the output can show what the import
+ * replaces. */
+static enum ctl_exit read_old_values(struct import *import)
 {
-    enum ctl_exit code = ask_all(import, VERB_RECALL);
+    enum ctl_exit code = submit_batch(import, VERB_RECALL);
 
     for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
-        struct noted *n = &import->noted[i];
+        struct line *l = &import->lines[i];
 
-        if (n->asked != NULL)
-            snprintf(n->was, sizeof n->was, "%.*s", n->asked->response.text.len,
-                     n->asked->response.text.len > 0 ? n->asked->response.text.bytes
-                                                     : "");
+        if (l->item != NULL)
+            snprintf(l->old_value, sizeof l->old_value, "%.*s",
+                     l->item->response.text.len,
+                     l->item->response.text.len > 0 ? l->item->response.text.bytes : "");
     }
     return code;
 }
 
-/* ---- what came of it ---- */
+/* ---- output ---- */
 
-static void print_json(const struct noted *n)
+static void print_json(const struct line *l)
 {
-    json_t *json = json_pack("{s:I}", "line", (json_int_t)n->row.line);
+    json_t *json = json_pack("{s:I}", "line", (json_int_t)l->row.line);
 
-    if (n->asked == NULL) {
-        json_object_set_new(json, "error", json_string(n->wrong));
+    if (l->item == NULL) {
+        json_object_set_new(json, "error", json_string(l->error));
     } else {
-        json_object_set_new(json, "name", json_string(n->row.name.at));
-        if (n->row.of.len > 0)
-            json_object_set_new(json, "of", json_string(n->row.of.at));
+        json_object_set_new(json, "name", json_string(l->row.name.at));
+        if (l->row.of.len > 0)
+            json_object_set_new(json, "of", json_string(l->row.of.at));
         json_object_set_new(json, "was",
-                            n->was[0] != '\0' ? json_string(n->was) : json_null());
-        json_object_set_new(json, "value", json_string(n->row.value.at));
+                            l->old_value[0] != '\0' ? json_string(l->old_value)
+                                                    : json_null());
+        json_object_set_new(json, "value", json_string(l->row.value.at));
     }
     ctl_print_json_new(json);
 }
 
-static void print_text(const struct noted *n)
+static void print_text(const struct line *l)
 {
-    const struct note_row *row = &n->row;
+    const struct note_row *row = &l->row;
 
-    if (n->asked == NULL) {
+    if (l->item == NULL) {
         printf("line %u is refused: ", row->line);
-        ctl_print_text(n->wrong, strlen(n->wrong));
+        ctl_print_text(l->error, strlen(l->error));
     } else {
         printf("%-20s ", row->name.at);
         for (int at = ctl_print_text(row->of.at, row->of.len); at < 20; at++)
@@ -178,53 +186,54 @@ static void print_text(const struct noted *n)
         putchar(' ');
         ctl_print_text(row->value.at, row->value.len);
     }
-    if (n->asked != NULL && row->until.len > 0)
+    if (l->item != NULL && row->until.len > 0)
         printf("  until %s", row->until.at);
-    if (n->asked != NULL && n->was[0] != '\0' && strcmp(n->was, row->value.at) != 0) {
+    if (l->item != NULL && l->old_value[0] != '\0' &&
+        strcmp(l->old_value, row->value.at) != 0) {
         fputs("  in place of ", stdout);
-        ctl_print_text(n->was, strlen(n->was));
+        ctl_print_text(l->old_value, strlen(l->old_value));
     }
     putchar('\n');
 }
 
-static void print_some(struct import *import)
+static void print_batch(struct import *import)
 {
     for (size_t i = 0; i < import->count; i++)
         if (import->ctl->json)
-            print_json(&import->noted[i]);
+            print_json(&import->lines[i]);
         else
-            print_text(&import->noted[i]);
-    import->written += import->good;
-    import->refused += import->count - import->good;
+            print_text(&import->lines[i]);
+    import->written += import->accepted;
+    import->rejected += import->count - import->accepted;
 }
 
-static void print_end(const struct import *import)
+static void print_summary(const struct import *import)
 {
     if (import->ctl->json)
         return;
     if (import->rows.header_line != 0)
         printf("Line %u is taken for a header.\n", import->rows.header_line);
     printf("%zu %s, %zu refused.\n", import->written,
-           import->dry ? "to write" : "written", import->refused);
-    if (import->dry && import->written > 0)
+           import->dry_run ? "to write" : "written", import->rejected);
+    if (import->dry_run && import->written > 0)
         puts("Nothing was written yet: run the same command with --yes.");
 }
 
-/* ---- the file ---- */
+/* ---- main loop ---- */
 
-static enum ctl_exit take_all(struct import *import, size_t len)
+static enum ctl_exit import_batches(struct import *import, size_t len)
 {
     struct progress progress = progress_begin("import", len);
     enum ctl_exit code = CTL_FINE;
     const char *at = import->rows.at;
 
     interrupt_catch();
-    for (read_some(import); code == CTL_FINE && import->count > 0; read_some(import)) {
-        code = look(import);
-        if (code == CTL_FINE && !import->dry)
-            code = ask_all(import, VERB_REMEMBER);
+    for (read_batch(import); code == CTL_FINE && import->count > 0; read_batch(import)) {
+        code = read_old_values(import);
+        if (code == CTL_FINE && !import->dry_run)
+            code = submit_batch(import, VERB_REMEMBER);
         if (code == CTL_FINE)
-            print_some(import);
+            print_batch(import);
         progress_advance(&progress, (size_t)(import->rows.at - at));
         at = import->rows.at;
         if (code == CTL_FINE && (interrupt_seen() || ctl_out_broken())) {
@@ -237,8 +246,9 @@ static enum ctl_exit take_all(struct import *import, size_t len)
     return code;
 }
 
-/* The node knows in which country it is, and so whose number 030 123456 is. */
-static enum ctl_exit ask_country(struct import *import)
+/* Fetches the node's country code, which is needed to normalize national phone numbers
+ * such as 030 123456. */
+static enum ctl_exit fetch_country(struct import *import)
 {
     json_t *status;
     enum ctl_exit code = ctl_request(import->ctl, ctl_plain_request("status"), &status);
@@ -251,37 +261,38 @@ static enum ctl_exit ask_country(struct import *import)
     return CTL_FINE;
 }
 
-static enum ctl_exit run(struct import *import, const char *name, const char *text,
-                         size_t len)
+static enum ctl_exit import_text(struct import *import, const char *name,
+                                 const char *text, size_t len)
 {
-    const char *wrong = note_rows_begin(&import->rows, name, text, len);
+    const char *error = note_rows_begin(&import->rows, name, text, len);
     enum ctl_exit code;
 
-    if (wrong != NULL) {
-        ctl_complain("%s", wrong);
+    if (error != NULL) {
+        ctl_complain("%s", error);
         return CTL_NOT_FINE;
     }
-    import->noted = calloc(TOGETHER, sizeof *import->noted);
-    import->asked = calloc(TOGETHER, sizeof *import->asked);
-    if (import->noted == NULL || import->asked == NULL) {
+    import->lines = calloc(BATCH_SIZE, sizeof *import->lines);
+    import->items = calloc(BATCH_SIZE, sizeof *import->items);
+    if (import->lines == NULL || import->items == NULL) {
         ctl_complain("out of memory");
         return CTL_NOT_FINE;
     }
-    code = ask_country(import);
+    code = fetch_country(import);
     if (code == CTL_FINE)
-        code = take_all(import, len);
-    if (code == CTL_FINE && import->written + import->refused == 0) {
+        code = import_batches(import, len);
+    if (code == CTL_FINE && import->written + import->rejected == 0) {
         ctl_complain("the file has no note that is called %s", name);
         return CTL_NOT_FINE;
     }
     if (code != CTL_UNREACHABLE)
-        print_end(import);
-    return code == CTL_FINE && import->refused > 0 ? CTL_NOT_FINE : code;
+        print_summary(import);
+    return code == CTL_FINE && import->rejected > 0 ? CTL_NOT_FINE : code;
 }
 
 enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
 {
-    struct import import = {.ctl = ctl, .dry = ctl->words->option[CTL_OPT_YES] == NULL};
+    struct import import = {.ctl = ctl,
+                            .dry_run = ctl->words->option[CTL_OPT_YES] == NULL};
     enum ctl_exit code = CTL_NOT_FINE;
     char *text;
     size_t len;
@@ -291,9 +302,9 @@ enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
         return CTL_UNREACHABLE;
     }
     if (whole_file_read(ctl, file, &text, &len))
-        code = run(&import, name, text, len);
-    free(import.noted);
-    free(import.asked);
+        code = import_text(&import, name, text, len);
+    free(import.lines);
+    free(import.items);
     free(text);
     return code;
 }

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/notes/list.c: tallyctl notes: all notes, for people and for other programs, and those of a file. */
+/* replica/ctl/cmd/notes/list.c: The command tallyctl notes, which lists notes as text,
+ * CSV or JSON, or imports them from a file. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -12,7 +13,7 @@
 
 struct listing {
     const struct ctl *ctl;
-    const char *format; /* NULL: for people */
+    const char *format; /* value of --format; NULL for human-readable output */
     bool terminal, any;
 };
 
@@ -78,7 +79,7 @@ static bool print_note(void *arg, const json_t *note)
     return !ctl_out_broken();
 }
 
-static enum ctl_exit list(struct ctl *ctl, const char *name, const char *format)
+static enum ctl_exit list_notes(struct ctl *ctl, const char *name, const char *format)
 {
     struct listing l = {
         .ctl = ctl, .format = format, .terminal = isatty(STDOUT_FILENO) == 1};
@@ -113,7 +114,7 @@ static enum ctl_exit notes_run(struct ctl *ctl)
     if (file != NULL)
         return notes_import(ctl, name, file);
     ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);
-    return list(ctl, name, format);
+    return list_notes(ctl, name, format);
 }
 
 const struct ctl_command ctl_notes_command = {

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/notes/notes.c: tallyctl recall, remember and forget: values that all nodes share. */
+/* replica/ctl/cmd/notes/notes.c: The commands tallyctl recall, remember and forget, which
+ * read, write and delete notes (values shared by all nodes). */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -9,47 +10,49 @@
 #include "replica/ctl/lib/client/component.h"
 #include "replica/ctl/lib/client/listing.h"
 
-static void print_value(const struct ctl *ctl, const char *name, const json_t *reply,
-                        bool alone)
+static void print_value(const struct ctl *ctl, const char *name, const json_t *response,
+                        bool value_only)
 {
-    const char *value = json_get_text(reply, "value", "");
+    const char *value = json_get_text(response, "value", "");
 
     if (ctl->json) {
         json_t *json = json_pack("{s:s}", "name", name);
 
-        json_object_update(json, (json_t *)reply);
+        json_object_update(json, (json_t *)response);
         ctl_print_json_new(json);
         return;
     }
-    if (!alone)
+    if (!value_only)
         printf("%s ", name);
     if (isatty(STDOUT_FILENO) == 1)
         ctl_print_text(value, strlen(value));
     else
-        fputs(value, stdout); /* A script wants it as it is. */
+        fputs(value, stdout); /* Not a terminal: scripts need the value unescaped. */
     putchar('\n');
 }
 
-static bool see_any(void *arg, const json_t *note)
+static bool set_found(void *arg, const json_t *note)
 {
     *(bool *)arg = note != NULL;
     return false;
 }
 
-/* Who wants to forget it has what he wants. */
-static void tell_nothing(struct ctl *ctl, enum verb verb, const struct question *wanted)
+/* Reports that the note does not exist. For recall this is an error and goes to standard
+ * error; for forget it is not, since the note is gone either way. */
+static void report_missing(struct ctl *ctl, enum verb verb,
+                           const struct question *request)
 {
-    const char *of = wanted->given.option[OPTION_OF].at;
+    const char *of = request->given.option[OPTION_OF].at;
     char text[2 * NAME_MAX_BYTES + VOTER_KEY_MAX + 80];
     bool any = false;
-    int len = snprintf(text, sizeof text, "nothing is stored as %s%s%.128s", wanted->name,
-                       of != NULL ? " of " : "", of != NULL ? of : "");
+    int len = snprintf(text, sizeof text, "nothing is stored as %s%s%.128s",
+                       request->name, of != NULL ? " of " : "", of != NULL ? of : "");
 
     if (of == NULL)
-        (void)listing_each(ctl, "notes", wanted->name, see_any, &any);
+        (void)listing_each(ctl, "notes", request->name, set_found, &any);
     if (any)
         snprintf(text + len, sizeof text - (size_t)len,
-                 ", but there are notes of keys: tallyctl notes %s", wanted->name);
+                 ", but there are notes of keys: tallyctl notes %s", request->name);
     if (verb == VERB_RECALL) {
         ctl_complain("%s", text);
         return;
@@ -58,78 +61,82 @@ static void tell_nothing(struct ctl *ctl, enum verb verb, const struct question 
     putchar('\n');
 }
 
-static enum ctl_exit ask(struct ctl *ctl, enum verb verb, const char *word, bool alone)
+static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
+                              bool value_only)
 {
-    /* Nobody is told that something is forgotten which was never there. */
+    /* forget reads the note first, so that it does not claim to have deleted one that
+     * never existed. */
     const enum verb first = verb == VERB_FORGET ? VERB_RECALL : verb;
-    struct question wanted;
+    struct question request;
     enum ctl_exit code;
-    json_t *reply;
-    bool nothing;
+    json_t *response;
+    bool missing;
 
-    code = question_read(ctl, verb_rows[verb].name, word, &wanted);
+    code = question_read(ctl, verb_rows[verb].name, arg, &request);
     if (code == CTL_FINE)
-        code = question_ask(ctl, verb_rows[first].name, &wanted, &reply);
+        code = question_ask(ctl, verb_rows[first].name, &request, &response);
     if (code != CTL_FINE)
         return code;
-    nothing = first == VERB_RECALL && json_is_null(json_object_get(reply, "value"));
-    if (verb == VERB_FORGET && !nothing) {
-        json_decref(reply);
-        code = question_ask(ctl, verb_rows[verb].name, &wanted, &reply);
+    missing = first == VERB_RECALL && json_is_null(json_object_get(response, "value"));
+    if (verb == VERB_FORGET && !missing) {
+        json_decref(response);
+        code = question_ask(ctl, verb_rows[verb].name, &request, &response);
         if (code != CTL_FINE)
             return code;
     }
-    if (ctl->json || (!nothing && verb != VERB_FORGET))
-        print_value(ctl, wanted.name, reply, alone);
-    else if (nothing)
-        tell_nothing(ctl, verb, &wanted);
+    if (ctl->json || (!missing && verb != VERB_FORGET))
+        print_value(ctl, request.name, response, value_only);
+    else if (missing)
+        report_missing(ctl, verb, &request);
     else
-        printf("%s is forgotten\n", wanted.name);
-    json_decref(reply);
-    return nothing && verb == VERB_RECALL ? CTL_NOT_FINE : CTL_FINE;
+        printf("%s is forgotten\n", request.name);
+    json_decref(response);
+    return missing && verb == VERB_RECALL ? CTL_NOT_FINE : CTL_FINE;
 }
 
-static enum ctl_exit ask_all(struct ctl *ctl, enum verb verb)
+static enum ctl_exit run_verb_on_args(struct ctl *ctl, enum verb verb)
 {
-    const struct ctl_words *words = ctl->words;
+    const struct ctl_words *cmdline = ctl->words;
     enum ctl_exit worst = CTL_FINE;
 
-    for (int i = 0; i < words->args && !ctl_out_broken(); i++) {
-        const enum ctl_exit code = ask(ctl, verb, words->arg[i], words->args == 1);
+    for (int i = 0; i < cmdline->args && !ctl_out_broken(); i++) {
+        const enum ctl_exit code =
+            run_verb(ctl, verb, cmdline->arg[i], cmdline->args == 1);
 
         if (code == CTL_UNREACHABLE || code == CTL_USAGE)
             return code;
+        /* Continue: the remaining notes may exist. */
         if (code != CTL_FINE)
-            worst = code; /* The others may be there. */
+            worst = code;
     }
     return worst;
 }
 
 static enum ctl_exit recall_run(struct ctl *ctl)
 {
-    return ask_all(ctl, VERB_RECALL);
+    return run_verb_on_args(ctl, VERB_RECALL);
 }
 
 static enum ctl_exit remember_run(struct ctl *ctl)
 {
-    return ask_all(ctl, VERB_REMEMBER);
+    return run_verb_on_args(ctl, VERB_REMEMBER);
 }
 
 static enum ctl_exit forget_run(struct ctl *ctl)
 {
-    const struct ctl_words *words = ctl->words;
-    const bool all = words->option[CTL_OPT_ALL] != NULL;
+    const struct ctl_words *cmdline = ctl->words;
+    const bool all = cmdline->option[CTL_OPT_ALL] != NULL;
 
-    if (!all && words->option[CTL_OPT_YES] != NULL)
+    if (!all && cmdline->option[CTL_OPT_YES] != NULL)
         return ctl_usage("--yes goes with --all");
-    if (all && (words->args != 1 || words->option[CTL_OPT_OF] != NULL))
+    if (all && (cmdline->args != 1 || cmdline->option[CTL_OPT_OF] != NULL))
         return ctl_usage("--all is for one NOTE, and for all its keys");
-    if (all && note_refuse_name(words->arg[0], strlen(words->arg[0])) != NULL)
-        return ctl_usage("%.80s: %s", words->arg[0],
-                         note_refuse_name(words->arg[0], strlen(words->arg[0])));
+    if (all && note_refuse_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
+        return ctl_usage("%.80s: %s", cmdline->arg[0],
+                         note_refuse_name(cmdline->arg[0], strlen(cmdline->arg[0])));
     if (all && ctl->node.running)
-        return notes_forget(ctl, words->arg[0]);
-    return ask_all(ctl, VERB_FORGET);
+        return notes_forget(ctl, cmdline->arg[0]);
+    return run_verb_on_args(ctl, VERB_FORGET);
 }
 
 static const struct ctl_command recall_command = {

@@ -13,12 +13,14 @@ static const char *const titles[COLUMNS] = {"note", "of", "value", "until"};
 
 /* ---- cells ---- */
 
-/* Where the quotes around a cell end, if it begins with one: behind the second one. *open: there is none. */
-static size_t skip_quoted(struct piece line, bool *open)
+/* Skips the quoted string at the start of `line`, and returns the offset from which to
+ * search for a separator: 0 if the cell is not quoted. Sets *unclosed if the closing
+ * quote is missing. */
+static size_t skip_quoted(struct piece line, bool *unclosed)
 {
     size_t at = 0;
 
-    *open = false;
+    *unclosed = false;
     while (at < line.len && line.at[at] == ' ')
         at++;
     if (at == line.len || line.at[at] != '"')
@@ -26,37 +28,40 @@ static size_t skip_quoted(struct piece line, bool *open)
     for (at++; at < line.len; at++)
         if (line.at[at] == '"' && (at + 1 == line.len || line.at[++at] != '"'))
             return at;
-    *open = true;
+    *unclosed = true;
     return line.len;
 }
 
-/* Where the cell at the line's beginning ends: at a separator, or at the line's end. */
+/* Returns the length of the first cell of `line`, which ends at a separator or at the end
+ * of the line. */
 static size_t cell_end(struct piece line, char separator)
 {
-    bool open;
-    size_t at = skip_quoted(line, &open);
+    bool unclosed;
+    size_t at = skip_quoted(line, &unclosed);
     const char *end =
         at < line.len ? memchr(line.at + at, separator, line.len - at) : NULL;
 
     return end != NULL ? (size_t)(end - line.at) : line.len;
 }
 
-/* True if the text in the last cell's quotes goes on in the next line. */
-static bool is_open(struct piece line, char separator)
+/* Returns true if the last cell has an opening quote but no closing one, so that it
+ * continues on the next line. */
+static bool has_unclosed_quote(struct piece line, char separator)
 {
     for (;;) {
         const size_t end = cell_end(line, separator);
-        bool open;
+        bool unclosed;
 
-        (void)skip_quoted(line, &open);
+        (void)skip_quoted(line, &unclosed);
         if (end == line.len)
-            return open;
+            return unclosed;
         line = (struct piece){line.at + end + 1, line.len - end - 1};
     }
 }
 
-/* Copy a cell's text behind *to, without the quotes around it and without a spreadsheet's signs for a text. */
-static struct piece take_text(struct piece cell, char **to)
+/* Copies a cell's text to *to, NUL-terminated, and advances *to. Removes CSV quoting, and
+ * the markers that make a spreadsheet treat the cell as text. */
+static struct piece copy_cell(struct piece cell, char **to)
 {
     struct piece text = {*to, 0};
     char *end = *to;
@@ -72,7 +77,8 @@ static struct piece take_text(struct piece cell, char **to)
         end += cell.len;
     }
     if (end - *to >= 3 && memcmp(*to, "=\"", 2) == 0 && end[-1] == '"') {
-        end -= 3; /* ="0301": so a number keeps its first zero. */
+        /* Unwrap ="0301", the spreadsheet idiom that preserves a leading zero. */
+        end -= 3;
         memmove(*to, *to + 2, (size_t)(end - *to));
     }
     text.len = csv_read(*to, (size_t)(end - *to));
@@ -82,9 +88,10 @@ static struct piece take_text(struct piece cell, char **to)
     return text;
 }
 
-/* The first COLUMNS cells are copied. Returns how many there are up to the last one that has something in it. */
-static size_t take_cells(struct piece line, char separator, char *to,
-                         struct piece cells[COLUMNS])
+/* Splits `line`, copying the first COLUMNS cells into the buffer `to`. Returns the number
+ * of cells, not counting trailing empty ones. */
+static size_t split_cells(struct piece line, char separator, char *to,
+                          struct piece cells[COLUMNS])
 {
     size_t count = 0, end = 0;
 
@@ -95,16 +102,17 @@ static size_t take_cells(struct piece line, char separator, char *to,
         end = cell_end(line, separator);
         cell = (struct piece){line.at, end};
         if (i < COLUMNS)
-            cells[i] = take_text(cell, &to);
+            cells[i] = copy_cell(cell, &to);
         if (piece_trim(cell).len > 0)
             count = i + 1;
     }
     return count;
 }
 
-/* ---- the whole file ---- */
+/* ---- format detection ---- */
 
-/* Find the next line with something on it. */
+/* Advances to the next line that is neither empty nor Asterisk's footer. Returns false at
+ * the end of the file. */
 static bool next_line(struct note_rows *r, struct piece *line)
 {
     while (r->at < r->end) {
@@ -116,39 +124,42 @@ static bool next_line(struct note_rows *r, struct piece *line)
     return false;
 }
 
-/* A text in quotes may have several lines. Returns how many more belong to this one, which then has them. */
-static unsigned take_more(struct note_rows *r, struct piece *line)
+/* If a quoted cell spans several lines, extends *line to cover them. Returns the number
+ * of lines added: 0 if the quote is never closed or the row would be too long. */
+static unsigned join_quoted_lines(struct note_rows *r, struct piece *line)
 {
-    struct note_rows look = *r;
+    struct note_rows ahead = *r;
     struct piece all = *line;
 
-    while (all.len <= NOTE_ROW_MAX && look.at < look.end && is_open(all, r->separator)) {
-        const struct piece next = line_take(&look.at, look.end);
+    while (all.len <= NOTE_ROW_MAX && ahead.at < ahead.end &&
+           has_unclosed_quote(all, r->separator)) {
+        const struct piece next = line_take(&ahead.at, ahead.end);
 
         all.len = (size_t)(next.at + next.len - all.at);
-        look.line++;
+        ahead.line++;
     }
-    if (all.len > NOTE_ROW_MAX || is_open(all, r->separator))
+    if (all.len > NOTE_ROW_MAX || has_unclosed_quote(all, r->separator))
         return 0;
     *line = all;
-    r->at = look.at;
-    return look.line - r->line;
+    r->at = ahead.at;
+    return ahead.line - r->line;
 }
 
-/* The one that is on the most lines: a value may have another one in it. */
-static char find_separator(struct note_rows look)
+/* Returns the separator that occurs on the most lines, since values may contain the other
+ * candidates. */
+static char detect_separator(struct note_rows ahead)
 {
     static const char separators[] = {'\t', ';', ','};
-    size_t lines[sizeof separators] = {0}, most = 2;
+    size_t lines[sizeof separators] = {0}, best = 2;
     struct piece line;
 
-    while (next_line(&look, &line))
+    while (next_line(&ahead, &line))
         for (size_t i = 0; i < sizeof separators; i++)
             lines[i] += cell_end(line, separators[i]) < line.len;
     for (size_t i = sizeof separators; i-- > 0;)
-        if (lines[i] >= lines[most])
-            most = i;
-    return separators[most];
+        if (lines[i] >= lines[best])
+            best = i;
+    return separators[best];
 }
 
 static bool has_digit(struct piece text)
@@ -159,16 +170,17 @@ static bool has_digit(struct piece text)
     return false;
 }
 
-/* The first line of a list has titles if it has no number at all, and each key behind it has one. */
-static bool has_titles(struct note_rows look)
+/* Guesses whether a key/value list starts with a header: true if the first line has no
+ * digit, while every key below it has one. */
+static bool list_has_header(struct note_rows ahead)
 {
     struct piece line;
     size_t others = 0;
 
-    if (!next_line(&look, &line) || has_digit(line))
+    if (!next_line(&ahead, &line) || has_digit(line))
         return false;
-    while (next_line(&look, &line)) {
-        const struct piece key = {line.at, cell_end(line, look.separator)};
+    while (next_line(&ahead, &line)) {
+        const struct piece key = {line.at, cell_end(line, ahead.separator)};
 
         if (piece_trim(key).len > 0 && !has_digit(key))
             return false;
@@ -177,12 +189,12 @@ static bool has_titles(struct note_rows look)
     return others > 0;
 }
 
-static bool is_titles(struct piece line, char separator)
+static bool is_export_header(struct piece line, char separator)
 {
     char text[NOTE_ROW_MAX + COLUMNS];
     struct piece cells[COLUMNS];
 
-    if (line.len > NOTE_ROW_MAX || take_cells(line, separator, text, cells) != COLUMNS)
+    if (line.len > NOTE_ROW_MAX || split_cells(line, separator, text, cells) != COLUMNS)
         return false;
     for (size_t i = 0; i < COLUMNS; i++)
         if (strcasecmp(cells[i].at, titles[i]) != 0)
@@ -193,26 +205,26 @@ static bool is_titles(struct piece line, char separator)
 const char *note_rows_begin(struct note_rows *r, const char *name, const char *text,
                             size_t len)
 {
-    static const char mark[] = "\xef\xbb\xbf"; /* UTF-8's byte order mark */
-    struct note_rows look;
+    static const char bom[] = "\xef\xbb\xbf"; /* UTF-8 byte order mark */
+    struct note_rows ahead;
     struct cells cells;
     struct piece line;
-    bool shown;
+    bool is_astdb;
 
     *r = (struct note_rows){.at = text, .end = text + len, .name = name};
-    if (len >= 3 && memcmp(text, mark, 3) == 0)
+    if (len >= 3 && memcmp(text, bom, 3) == 0)
         r->at += 3;
-    r->separator = find_separator(*r);
-    look = *r;
-    if (!next_line(&look, &line))
+    r->separator = detect_separator(*r);
+    ahead = *r;
+    if (!next_line(&ahead, &line))
         return "there is no line with a note in it";
-    shown = line_split_shown(line, &cells);
-    look.named = is_titles(line, r->separator);
-    if (look.named || (!shown && has_titles(*r))) {
-        *r = look;
+    is_astdb = line_split_shown(line, &cells);
+    ahead.named = is_export_header(line, r->separator);
+    if (ahead.named || (!is_astdb && list_has_header(*r))) {
+        *r = ahead;
         r->header_line = r->line;
     }
-    return r->named || name != NULL || shown
+    return r->named || name != NULL || is_astdb
                ? NULL
                : "the file does not say which notes these are: write their name, such as "
                  "tallyctl notes forward --import FILE";
@@ -220,8 +232,9 @@ const char *note_rows_begin(struct note_rows *r, const char *name, const char *t
 
 /* ---- rows ---- */
 
-/* What spreadsheets make of a long number: 4,93012E+11, or 301234567.0 */
-static bool is_cut(struct piece text)
+/* Returns true if a spreadsheet has converted a long number to floating point, as in
+ * 4,93012E+11 or 301234567.0. */
+static bool is_mangled_number(struct piece text)
 {
     const size_t digits = strspn(text.at, "0123456789");
     const char *e = memchr(text.at, 'E', text.len);
@@ -234,20 +247,21 @@ static bool is_cut(struct piece text)
            strspn(text.at, "0123456789,.E+") == text.len;
 }
 
-/* "/CF/201": the first part is the note's name, as it is the family for Asterisk. */
-static void take_shown(const struct cells *cells, struct note_row *row)
+/* Parses a line of "database show". In "/CF/201", the first component (Asterisk's family)
+ * is the note's name and the rest is its key. */
+static void parse_astdb_row(const struct cells *cells, struct note_row *row)
 {
     char *to = row->text;
-    const char *joint;
+    const char *slash;
 
     memcpy(to, cells->name.at + 1, cells->name.len - 1);
     to[cells->name.len - 1] = '\0';
     row->name = (struct piece){to, cells->name.len - 1};
     to += cells->name.len;
-    joint = memchr(row->name.at, '/', row->name.len);
-    if (joint != NULL) {
+    slash = memchr(row->name.at, '/', row->name.len);
+    if (slash != NULL) {
         row->of =
-            (struct piece){joint + 1, row->name.len - 1 - (size_t)(joint - row->name.at)};
+            (struct piece){slash + 1, row->name.len - 1 - (size_t)(slash - row->name.at)};
         row->name.len -= row->of.len + 1;
         row->text[row->name.len] = '\0';
     }
@@ -256,35 +270,35 @@ static void take_shown(const struct cells *cells, struct note_row *row)
     row->value = (struct piece){to, cells->total.len};
 }
 
-static void take_listed(const struct note_rows *r, struct piece line,
-                        struct note_row *row)
+static void parse_csv_row(const struct note_rows *r, struct piece line,
+                          struct note_row *row)
 {
-    const bool alone = cell_end(line, r->separator) == line.len;
+    const bool key_only = cell_end(line, r->separator) == line.len;
     struct piece cell[COLUMNS + 1] = {{"", 0}, {"", 0}, {"", 0}, {"", 0}, {"", 0}};
-    /* A list has no column for the name. */
+    /* A key/value list has no name column, so the key comes first. */
     const struct piece *of = r->named ? &cell[1] : &cell[0];
     const size_t columns = r->named ? COLUMNS : COLUMNS - 1;
 
-    if (take_cells(line, r->separator, row->text, cell) > columns)
+    if (split_cells(line, r->separator, row->text, cell) > columns)
         row->wrong = "there are more columns than a note has";
     row->name = r->named ? cell[0] : (struct piece){r->name, strlen(r->name)};
     row->of = of[0];
-    row->value = alone && !r->named ? (struct piece){"1", 1} : of[1];
+    row->value = key_only && !r->named ? (struct piece){"1", 1} : of[1];
     row->until = of[2];
-    if (is_cut(row->of) || is_cut(row->value))
+    if (is_mangled_number(row->of) || is_mangled_number(row->value))
         row->wrong = "a spreadsheet has cut this number: make its column a text there";
 }
 
-static bool is_text(const struct piece *text)
+static bool is_valid_utf8(const struct piece *text)
 {
     return strlen(text->at) == text->len && lenient_is_utf8(text->at);
 }
 
-/* Why it is no note, as far as the row tells. */
-static const char *refuse(const struct note_rows *r, const struct note_row *row)
+/* Returns why the row is not a valid note, or NULL if these basic checks pass. */
+static const char *validate_row(const struct note_rows *r, const struct note_row *row)
 {
-    if (!is_text(&row->name) || !is_text(&row->of) || !is_text(&row->value) ||
-        !is_text(&row->until))
+    if (!is_valid_utf8(&row->name) || !is_valid_utf8(&row->of) ||
+        !is_valid_utf8(&row->value) || !is_valid_utf8(&row->until))
         return "it is not UTF-8: save the file as UTF-8";
     if (row->name.len == 0)
         return "there is no name";
@@ -293,7 +307,7 @@ static const char *refuse(const struct note_rows *r, const struct note_row *row)
     return row->value.len == 0 ? "there is no value" : NULL;
 }
 
-static void take_row(struct note_rows *r, struct piece line, struct note_row *row)
+static void parse_row(struct note_rows *r, struct piece line, struct note_row *row)
 {
     struct cells cells;
 
@@ -303,18 +317,18 @@ static void take_row(struct note_rows *r, struct piece line, struct note_row *ro
     if (line.len > NOTE_ROW_MAX) {
         row->wrong = "the line is longer than any note";
     } else if (line_split_shown(line, &cells)) {
-        take_shown(&cells, row);
+        parse_astdb_row(&cells, row);
     } else if (r->named || r->name != NULL) {
-        r->line += take_more(r, &line);
-        if (is_open(line, r->separator))
+        r->line += join_quoted_lines(r, &line);
+        if (has_unclosed_quote(line, r->separator))
             row->wrong = "a quotation mark is missing";
         else
-            take_listed(r, line, row);
+            parse_csv_row(r, line, row);
     } else {
         row->wrong = "expected a line as \"database show\" writes it";
     }
     if (row->wrong == NULL)
-        row->wrong = refuse(r, row);
+        row->wrong = validate_row(r, row);
 }
 
 bool note_rows_next(struct note_rows *r, struct note_row *row)
@@ -322,7 +336,7 @@ bool note_rows_next(struct note_rows *r, struct note_row *row)
     struct piece line;
 
     while (next_line(r, &line)) {
-        take_row(r, line, row);
+        parse_row(r, line, row);
         if (r->name == NULL || row->wrong != NULL || strcmp(row->name.at, r->name) == 0)
             return true;
     }

@@ -1,8 +1,10 @@
-/* replica/ctl/cmd/notes/notes_file.h: read a file of notes. No I/O. It is one of these:
- *   what "tallyctl notes --format csv" writes, also after a spreadsheet has saved it
- *   what Asterisk's "database show" writes: of /CF/201, the note is CF, and the key is 201
- *   a list without names, as CSV: keys, and a value behind each. Without a value it is 1. The first line may have titles
- * Cells have commas, semicolons or tabs in between. They may have quotes, and a quote in those is doubled.
+/* replica/ctl/cmd/notes/notes_file.h: Parses a file of notes. No I/O. There are three
+ * formats:
+ * - The output of "tallyctl notes --format csv", possibly re-saved by a spreadsheet.
+ * - The output of Asterisk's "database show": /CF/201 is the note CF with the key 201.
+ * - A CSV key/value list without note names. A missing value is 1. A header is optional.
+ * Cells are separated by commas, semicolons or tabs. They may be quoted, with inner
+ * quotes doubled.
  * Source: RFC 4180. */
 #ifndef REPLICA_CTL_CMD_NOTES_NOTES_FILE_H
 #define REPLICA_CTL_CMD_NOTES_NOTES_FILE_H
@@ -11,35 +13,38 @@
 
 #include "replica/ctl/lib/input/cells.h"
 
-/* The first line of the first kind. */
+/* The header line of "tallyctl notes --format csv". */
 extern const char note_rows_titles[];
 
-/* Where reading is. Made by note_rows_begin(). */
+/* Parser state, set up by notes_file_init(). */
 struct note_rows {
-    const char *at, *end; /* the caller's text */
-    const char *name;     /* the caller's; NULL: all */
+    const char *at, *end; /* the unread part of the caller's text */
+    /* only notes with this name are returned; NULL for all. Not copied. */
+    const char *name;
     char separator;
-    bool named;           /* it is of the first kind */
-    unsigned line;        /* of the row that was read last, from 1 on */
-    unsigned header_line; /* it has titles; 0: there is none */
+    bool named;           /* the file has the format of "tallyctl notes --format csv" */
+    unsigned line;        /* number of the line read last, starting at 1 */
+    unsigned header_line; /* line number of the header; 0 if there is none */
 };
 
-enum { NOTE_ROW_MAX = 4096 }; /* bytes of a line */
+enum { NOTE_ROW_MAX = 4096 }; /* maximum length of a row, in bytes */
 
 struct note_row {
     unsigned line;
-    struct piece name, of, value,
-        until;         /* `of` and `until` may be empty. They end with a NUL byte */
-    const char *wrong; /* why it is refused: static; NULL: it is not */
-    char text[NOTE_ROW_MAX + 4]; /* the texts are here */
+    /* All four are NUL-terminated. `of` (the key) and `until` may be empty. */
+    struct piece name, of, value, until;
+    /* why the row is rejected, a static string; NULL if it is accepted */
+    const char *wrong;
+    char text[NOTE_ROW_MAX + 4]; /* storage for the four slices */
 };
 
-/* Begin to read text, which has to stay until the end. name: only notes of this name, and those of a list without names have it; NULL: all.
- * Returns NULL, or what is wrong with the whole file: a static sentence. */
+/* Starts parsing `text`, which must remain valid until parsing ends. If `name` is not
+ * NULL, it selects the notes with that name, and names the notes of a key/value list.
+ * Returns NULL on success, or a static error message if the whole file is unusable. */
 const char *note_rows_begin(struct note_rows *r, const char *name, const char *text,
                             size_t len);
 
-/* Read the next row. Returns false at the end. */
+/* Parses the next row. Returns false at the end of the file. */
 bool note_rows_next(struct note_rows *r, struct note_row *row);
 
 #endif

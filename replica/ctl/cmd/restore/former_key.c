@@ -7,30 +7,30 @@
 #include "replica/dir/key.h"
 #include "replica/output/out.h"
 
-static bool is_wanted(const struct key_pair *key, const char *wanted)
+static bool key_matches(const struct key_pair *key, const char *expected_hex)
 {
     char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
 
     key_format(&key->public, hex, fingerprint);
-    return strcmp(hex, wanted) == 0;
+    return strcmp(hex, expected_hex) == 0;
 }
 
-/* key_read() reads the working directory. */
-bool former_find(const char *folder, const char *wanted, struct key_pair *key)
+/* Temporarily changes into `dir`, because key_read() reads from the working directory. */
+bool former_find(const char *dir, const char *expected_hex, struct key_pair *key)
 {
-    int here = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int saved_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool found = false;
 
-    if (here < 0)
+    if (saved_cwd < 0)
         return false;
-    if (chdir(folder) == 0) {
-        found = key_read(false, key) == ERR_OK && is_wanted(key, wanted);
-        if (fchdir(here) != 0) {
+    if (chdir(dir) == 0) {
+        found = key_read(false, key) == ERR_OK && key_matches(key, expected_hex);
+        if (fchdir(saved_cwd) != 0) {
             (void)err_errno("return to", "the working directory");
             found = false;
         }
     }
-    close(here);
+    close(saved_cwd);
     return found;
 }
 

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/restore/restored.h: what restore writes into the new log, as a node without its process. */
+/* replica/ctl/cmd/restore/restored.h: Writes the blocks that tallyctl restore appends to
+ * the restored log. It acts as the node itself, without a state process. */
 #ifndef REPLICA_CTL_CMD_RESTORE_RESTORED_H
 #define REPLICA_CTL_CMD_RESTORE_RESTORED_H
 #include <stdint.h>
@@ -6,24 +7,28 @@
 #include "common/base/err.h"
 #include "replica/block/crypto.h"
 
-/* The reason of the corrections that skip numbers. */
+/* The reason logged with the corrections that --skip makes. */
 #define SKIP_REASON "restore --skip"
 
 struct restored {
     const struct key_pair *key;
-    /* With a new key: the former one, so that the node still knows who has voted. NULL: there is none. */
+    /* If the node gets a new key: its previous key, which it needs to recognize who has
+     * already voted. NULL if there is none. */
     const struct key_pair *former;
-    const char *name; /* the node's */
+    const char *name; /* the node's name */
     uint64_t segment_bytes;
-    /* Add so much to every counter, because callers may have heard these numbers after the backup was made. */
+    /* Amount to add to each counter (--skip), to skip numbers that callers may have heard
+     * after the backup was made. */
     int32_t numbers;
-    const char *pattern; /* only to counters that match it; NULL: to all */
+    /* skip numbers only on counters that match this pattern; NULL for all */
+    const char *pattern;
 };
 
-/* Write it in a stream of its own. Call this in the state directory, which no tallyd uses. All is durable on ERR_OK.
- * *counters: how many were corrected.
- * Errors: ERR_RANGE  a total would pass 2^62
- *         as node_open(); ERR_FULL */
+/* Writes the blocks in a new stream. The working directory must be the state directory,
+ * and no tallyd may be using it. On ERR_OK everything is durable, and *counters is the
+ * number of counters corrected.
+ * Errors: ERR_RANGE  a total would exceed 2^62
+ *         ERR_FULL, and those of node_open() */
 enum err restored_write(const struct restored *restored, uint64_t *counters);
 
 #endif

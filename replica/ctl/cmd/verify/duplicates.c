@@ -10,26 +10,30 @@
 #include "replica/tables/numbering.h"
 
 struct counter {
-    char name[NAME_MAX_BYTES + 1]; /* filled up with zeros */
-    uint64_t number;
+    /* zero-padded, because the whole array is the hash key */
+    char name[NAME_MAX_BYTES + 1];
+    uint64_t id;
     UT_hash_handle hh;
 };
 
 struct scan {
-    /* An op of a block in an epoch. False without memory. */
-    bool (*take)(struct scan *scan, const struct block *block, const struct op *op);
-    /* Another node's checkpoint was taken over just before this place. False ends the reading. */
-    bool (*adopt)(struct scan *scan, const struct wal_mark *behind);
+    /* Called for each op of a block whose format supports epochs. Returns false if out of
+     * memory. */
+    bool (*on_op)(struct scan *scan, const struct block *block, const struct op *op);
+    /* Called where the log records the install of a peer's snapshot; `after` is the
+     * position just past that record. Returns false to stop the scan. */
+    bool (*on_snapshot)(struct scan *scan, const struct wal_mark *after);
     struct duplicates *report;
     uint64_t limit;
-    struct wal_mark begin; /* numbers behind it are compared; LSN 0: all */
-    struct ranges given;   /* these numbers */
+    /* log position from which numbers are compared; LSN 0 for the whole log */
+    struct wal_mark begin;
+    struct ranges issued; /* the numbers issued since `begin` */
     struct counter *counters;
 };
 
-/* ---- reading ---- */
+/* ---- log scan ---- */
 
-static enum err take_block(struct scan *scan, const struct wal_frame *frame)
+static enum err scan_block(struct scan *scan, const struct wal_frame *frame)
 {
     struct block_cursor cursor;
     struct block block;
@@ -40,45 +44,46 @@ static enum err take_block(struct scan *scan, const struct wal_frame *frame)
         return err;
     cursor = block_ops(&block);
     while (block_next_op(&cursor, &op))
-        if (!scan->take(scan, &block, &op))
+        if (!scan->on_op(scan, &block, &op))
             return ERR_MEMORY;
     return ERR_OK;
 }
 
-static enum err take_frame(void *arg, const struct wal_frame *frame)
+static enum err scan_frame(void *arg, const struct wal_frame *frame)
 {
     struct scan *scan = arg;
-    const struct wal_mark behind = {frame->lsn + WAL_FRAME_HEADER + frame->len,
-                                    frame->check};
+    const struct wal_mark after = {frame->lsn + WAL_FRAME_HEADER + frame->len,
+                                   frame->check};
     uint8_t kind = frame->len > 0 ? frame->bytes[0] : 0;
     enum err err = ERR_OK;
 
-    if (kind == BLOCK_ADOPTED && !scan->adopt(scan, &behind))
+    if (kind == BLOCK_ADOPTED && !scan->on_snapshot(scan, &after))
         return ERR_AGAIN;
-    /* Blocks of older formats are in no epoch. */
+    /* Blocks in older formats belong to no epoch, so they hold no assignments. */
     if (kind > BLOCK_FORMAT_PLAIN && kind < BLOCK_OTHER_RECORDS)
-        err = take_block(scan, frame);
-    return err == ERR_OK && behind.lsn >= scan->limit ? ERR_AGAIN : err;
+        err = scan_block(scan, frame);
+    return err == ERR_OK && after.lsn >= scan->limit ? ERR_AGAIN : err;
 }
 
 static enum err read_log(struct disk *disk, struct scan *scan)
 {
     struct wal_end end;
     enum err err =
-        wal_scan(disk, scan->begin.lsn > 0 ? &scan->begin : NULL, take_frame, scan, &end);
+        wal_scan(disk, scan->begin.lsn > 0 ? &scan->begin : NULL, scan_frame, scan, &end);
 
     return err == ERR_AGAIN ? ERR_OK : err;
 }
 
 /* ---- claims ---- */
 
-/* A claim moved its counter's total. */
+/* The change that one claim made to its counter's total. */
 struct move {
     int64_t from, to;
 };
 
-/* Only a note that no node writes leads beyond the range. */
-static int64_t subtract(int64_t a, int64_t b)
+/* Saturating subtraction. Only an assignment that no correct node would write can
+ * overflow. */
+static int64_t saturating_sub(int64_t a, int64_t b)
 {
     int64_t result;
 
@@ -87,23 +92,26 @@ static int64_t subtract(int64_t a, int64_t b)
     return b > 0 ? INT64_MIN : INT64_MAX;
 }
 
-/* What a note says. It moves nothing if the op is none. */
+/* Returns the change of the total that an assignment op records. For any other op, `from`
+ * equals `to`. */
 static struct move move_of(const struct op *op)
 {
-    struct note note;
+    struct note assignment;
 
     if ((op->kind != OP_NUMBERED && op->kind != OP_UNNUMBERED) ||
-        note_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
+        note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
         return (struct move){0};
     if (op->kind == OP_NUMBERED)
-        return (struct move){subtract(note.last, note.amount), note.last};
-    /* Nobody heard these numbers. If it took some back, any may be among them. */
-    return note.amount < 0 ? (struct move){INT64_MAX, INT64_MIN} : (struct move){0};
+        return (struct move){saturating_sub(assignment.last, assignment.amount),
+                             assignment.last};
+    /* These counts never got numbers, so they issued none. If their sum is negative, it
+     * is unknown which numbers they took back, so treat all as taken back. */
+    return assignment.amount < 0 ? (struct move){INT64_MAX, INT64_MIN} : (struct move){0};
 }
 
-/* ---- first: was a number given twice? ---- */
+/* ---- pass 1: finding a duplicate number ---- */
 
-static struct counter *find_counter(struct scan *scan, const struct op *op)
+static struct counter *find_or_add_counter(struct scan *scan, const struct op *op)
 {
     char name[NAME_MAX_BYTES + 1] = "";
     struct counter *counter;
@@ -116,7 +124,7 @@ static struct counter *find_counter(struct scan *scan, const struct op *op)
     if (counter == NULL)
         return NULL;
     memcpy(counter->name, name, sizeof name);
-    counter->number = HASH_COUNT(scan->counters);
+    counter->id = HASH_COUNT(scan->counters);
     HASH_ADD(hh, scan->counters, name, sizeof counter->name, counter);
     if (counter->hh.tbl != NULL)
         return counter;
@@ -136,38 +144,39 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
         return true;
     if (move.from < move.to)
         scan->report->numbers += (uint64_t)move.to - (uint64_t)move.from;
-    counter = find_counter(scan, op);
-    return counter != NULL &&
-           ranges_add(&scan->given, counter->number, move.from, move.to);
+    counter = find_or_add_counter(scan, op);
+    return counter != NULL && ranges_add(&scan->issued, counter->id, move.from, move.to);
 }
 
-/* Returns true if one of the numbers behind scan->begin was given twice, and reports it. */
-static bool find_double(struct scan *scan)
+/* Returns true if a number issued since scan->begin is a duplicate, and records it in the
+ * report. */
+static bool find_duplicate(struct scan *scan)
 {
     struct duplicates *report = scan->report;
-    uint64_t number;
+    uint64_t id;
 
-    report->found = ranges_find_double(&scan->given, &number, &report->number);
+    report->found = ranges_find_double(&scan->issued, &id, &report->number);
     for (const struct counter *c = scan->counters; c != NULL && report->found;
          c = c->hh.next)
-        if (c->number == number)
+        if (c->id == id)
             memcpy(report->counter, c->name, sizeof report->counter);
     return report->found;
 }
 
-static bool begin_anew(struct scan *scan, const struct wal_mark *behind)
+static bool restart_after_snapshot(struct scan *scan, const struct wal_mark *after)
 {
-    if (find_double(scan))
+    if (find_duplicate(scan))
         return false;
-    ranges_clear(&scan->given);
-    scan->begin = *behind;
+    ranges_clear(&scan->issued);
+    scan->begin = *after;
     return true;
 }
 
-/* ---- then: which blocks say so? ---- */
+/* ---- pass 2: finding the blocks that issued it ---- */
 
-/* The last two that gave the number and did not take it back. */
-static bool look_who_gave(struct scan *scan, const struct block *block,
+/* Tracks the last two blocks that issued the duplicate number without its being taken
+ * back afterwards. */
+static bool track_issuers(struct scan *scan, const struct block *block,
                           const struct op *op)
 {
     const struct move move = move_of(op);
@@ -185,10 +194,10 @@ static bool look_who_gave(struct scan *scan, const struct block *block,
     return true;
 }
 
-static bool end_there(struct scan *scan, const struct wal_mark *behind)
+static bool stop_at_snapshot(struct scan *scan, const struct wal_mark *after)
 {
     (void)scan;
-    (void)behind;
+    (void)after;
     return false;
 }
 
@@ -205,18 +214,20 @@ static void free_counters(struct scan *scan)
 
 enum err duplicates_find(struct disk *disk, uint64_t limit, struct duplicates *report)
 {
-    struct scan scan = {
-        .take = add_move, .adopt = begin_anew, .report = report, .limit = limit};
+    struct scan scan = {.on_op = add_move,
+                        .on_snapshot = restart_after_snapshot,
+                        .report = report,
+                        .limit = limit};
     enum err err;
 
     *report = (struct duplicates){0};
     err = read_log(disk, &scan);
-    if (err == ERR_OK && (report->found || find_double(&scan))) {
-        scan.take = look_who_gave;
-        scan.adopt = end_there;
+    if (err == ERR_OK && (report->found || find_duplicate(&scan))) {
+        scan.on_op = track_issuers;
+        scan.on_snapshot = stop_at_snapshot;
         err = read_log(disk, &scan);
     }
-    ranges_clear(&scan.given);
+    ranges_clear(&scan.issued);
     free_counters(&scan);
     return err;
 }

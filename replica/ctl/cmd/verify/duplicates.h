@@ -1,11 +1,14 @@
-/* replica/ctl/cmd/verify/duplicates.h: whether a log shows that a FINAL number of etcd was given twice. Reads only.
+/* replica/ctl/cmd/verify/duplicates.h: Scans a log, read-only, for a FINAL number from
+ * etcd that was issued twice.
  *
- * The notes in the log (numbering.h) say which numbers each claim gave. A counter's numbers go on in a later epoch above
- * those of all earlier ones, so all epochs are looked at together. A correction downwards takes numbers back, and they are
- * given again: that is as it should be.
+ * The log's assignment records (numbering.h) say which numbers each claim issued. In a
+ * new epoch, a counter's numbers continue above those of all earlier epochs, so all
+ * epochs are checked together. A negative correction takes numbers back; issuing those
+ * again is not an error.
  *
- * The log may lack blocks where another node's checkpoint was taken over, and a correction may be among them. So numbers
- * before such a place are not compared with those behind it. */
+ * Where a peer's snapshot was installed, the log may be missing blocks, including such a
+ * correction. Numbers from before that point are therefore not compared with numbers
+ * after it. */
 #ifndef REPLICA_CTL_CMD_VERIFY_DUPLICATES_H
 #define REPLICA_CTL_CMD_VERIFY_DUPLICATES_H
 #include <stdbool.h>
@@ -17,15 +20,16 @@
 #include "replica/disk/disk.h"
 
 struct duplicates {
-    uint64_t numbers;    /* that were checked */
-    uint64_t taken_back; /* by corrections downwards */
-    bool found;          /* a number was given twice, and the rest says which */
+    uint64_t numbers;    /* how many issued numbers were checked */
+    uint64_t taken_back; /* how many numbers negative corrections took back */
+    bool found;          /* a duplicate was found; the members below describe it */
     char counter[NAME_MAX_BYTES + 1];
     int64_t number;
-    struct position by[2]; /* the blocks whose notes give it */
+    struct position by[2]; /* the two blocks whose assignments issued `number` */
 };
 
-/* limit: as for verify_log(), which has found the log to be good. *report is filled in on ERR_OK.
+/* Scans the log up to the LSN `limit`. verify_log() must already have accepted the log up
+ * to the same limit. *report is valid on ERR_OK.
  * Errors: those of wal_scan() */
 enum err duplicates_find(struct disk *disk, uint64_t limit, struct duplicates *report);
 

@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-enum { ENDS_MIN = 4096 };
+enum { CAPACITY_MIN = 4096 };
 
 static int compare_ends(const void *a, const void *b)
 {
@@ -13,69 +13,71 @@ static int compare_ends(const void *a, const void *b)
     return (x->at > y->at) - (x->at < y->at);
 }
 
-/* Sort the ends, and make one of those that are at the same number. */
-static void merge_ends(struct ranges *g)
+/* Sorts the endpoints, merges those with the same counter and number, and drops the ones
+ * that cancel out. */
+static void merge_ends(struct ranges *r)
 {
     size_t kept = 0, i = 0;
 
-    if (g->count > 0)
-        qsort(g->ends, g->count, sizeof *g->ends, compare_ends);
-    while (i < g->count) {
-        struct ranges_end end = g->ends[i++];
+    if (r->count > 0)
+        qsort(r->ends, r->count, sizeof *r->ends, compare_ends);
+    while (i < r->count) {
+        struct ranges_end end = r->ends[i++];
 
-        while (i < g->count && compare_ends(&end, &g->ends[i]) == 0)
-            end.change += g->ends[i++].change;
+        while (i < r->count && compare_ends(&end, &r->ends[i]) == 0)
+            end.change += r->ends[i++].change;
         if (end.change != 0)
-            g->ends[kept++] = end;
+            r->ends[kept++] = end;
     }
-    g->count = kept;
+    r->count = kept;
 }
 
-/* Half of the array is free afterwards, so that sorting takes n log n in all. */
-static bool make_room(struct ranges *g)
+/* Compacts the array, and doubles it unless that freed more than half. Keeping half of it
+ * free bounds the total cost of sorting at O(n log n). */
+static bool ensure_capacity(struct ranges *r)
 {
-    size_t size = g->size == 0 ? ENDS_MIN : 2 * g->size;
+    size_t capacity = r->size == 0 ? CAPACITY_MIN : 2 * r->size;
     struct ranges_end *ends;
 
-    merge_ends(g);
-    if (g->count < g->size / 2)
+    merge_ends(r);
+    if (r->count < r->size / 2)
         return true;
-    ends = reallocarray(g->ends, size, sizeof *ends);
+    ends = reallocarray(r->ends, capacity, sizeof *ends);
     if (ends == NULL)
         return false;
-    g->ends = ends;
-    g->size = size;
+    r->ends = ends;
+    r->size = capacity;
     return true;
 }
 
-bool ranges_add(struct ranges *g, uint64_t counter, int64_t from, int64_t to)
+bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to)
 {
-    if (g->count + 2 > g->size && !make_room(g))
+    if (r->count + 2 > r->size && !ensure_capacity(r))
         return false;
-    g->ends[g->count++] = (struct ranges_end){counter, from, 1};
-    g->ends[g->count++] = (struct ranges_end){counter, to, -1};
+    r->ends[r->count++] = (struct ranges_end){counter, from, 1};
+    r->ends[r->count++] = (struct ranges_end){counter, to, -1};
     return true;
 }
 
-bool ranges_find_double(struct ranges *g, uint64_t *counter, int64_t *number)
+bool ranges_find_double(struct ranges *r, uint64_t *counter, int64_t *number)
 {
-    int64_t times = 0;
+    int64_t times_issued = 0;
 
-    merge_ends(g);
-    for (size_t i = 0; i < g->count; i++) {
-        /* The changes of one counter add up to 0. */
-        times += g->ends[i].change;
-        if (times < 2)
+    merge_ends(r);
+    for (size_t i = 0; i < r->count; i++) {
+        /* No reset is needed between counters: each counter's deltas sum to 0. */
+        times_issued += r->ends[i].change;
+        if (times_issued < 2)
             continue;
-        *counter = g->ends[i].counter;
-        *number = g->ends[i].at + 1;
+        *counter = r->ends[i].counter;
+        *number = r->ends[i].at + 1;
         return true;
     }
     return false;
 }
 
-void ranges_clear(struct ranges *g)
+void ranges_clear(struct ranges *r)
 {
-    free(g->ends);
-    *g = (struct ranges){0};
+    free(r->ends);
+    *r = (struct ranges){0};
 }

@@ -1,11 +1,14 @@
-/* replica/ctl/cmd/verify/ranges.h: which FINAL numbers counters gave, to find one that was given twice. No I/O.
+/* replica/ctl/cmd/verify/ranges.h: Tracks the ranges of FINAL numbers that counters have
+ * issued, to detect a duplicate. No I/O.
  *
- * A claim moves a counter's total from one number to another. Upwards it gives each number that it passes, and downwards it
- * takes them back. So a number was given twice if claims passed it upwards two times more often than downwards. The order
- * in which claims are added makes no difference.
+ * A claim moves a counter's total from one value to another. Moving up issues every
+ * number passed; moving down takes those numbers back. A number is therefore a duplicate
+ * if claims passed it upward at least two more times than downward. Claims can be added
+ * in any order.
  *
- * Only a claim's two ends are kept. The next claim begins where this one ends, and two such ends cancel each other out. So
- * memory grows with the gaps between claims, and not with each claim. */
+ * Only a claim's two endpoints are stored. Where one claim starts at the end of another,
+ * the two endpoints cancel out, so memory grows with the number of gaps rather than the
+ * number of claims. */
 #ifndef REPLICA_CTL_CMD_VERIFY_RANGES_H
 #define REPLICA_CTL_CMD_VERIFY_RANGES_H
 #include <stdbool.h>
@@ -14,21 +17,23 @@
 
 struct ranges_end {
     uint64_t counter;
-    int64_t at;     /* numbers above this one */
-    int64_t change; /* were given so many times more often than those up to it */
+    int64_t at;     /* the boundary lies between this number and the next */
+    int64_t change; /* change, at this boundary, in how many times a number was issued */
 };
 
-/* Zero-initialised: no number was given. */
+/* A zero-initialized struct is an empty set. */
 struct ranges {
     struct ranges_end *ends;
     size_t count, size;
 };
 
-/* A claim moved the counter's total. `counter` is the caller's name for it. False without memory. */
-bool ranges_add(struct ranges *g, uint64_t counter, int64_t from, int64_t to);
-/* Returns true if a number was given twice, and which: the lowest one of the lowest counter. */
-bool ranges_find_double(struct ranges *g, uint64_t *counter, int64_t *number);
-/* Forget all numbers, and free the memory. */
-void ranges_clear(struct ranges *g);
+/* Records that a claim moved a counter's total from `from` to `to`. `counter` is any id
+ * that the caller chooses for it. Returns false if out of memory. */
+bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to);
+/* Returns true if a number was issued twice. *counter and *number then identify the
+ * lowest duplicate of the counter with the lowest id. */
+bool ranges_find_double(struct ranges *r, uint64_t *counter, int64_t *number);
+/* Empties the set and frees its memory. */
+void ranges_clear(struct ranges *r);
 
 #endif

@@ -1,5 +1,5 @@
-/* replica/ctl/cmd/verify/verify.c: tallyctl verify: checks every checksum, hash and signature, and that no FINAL number was given
- * twice. */
+/* replica/ctl/cmd/verify/verify.c: The command tallyctl verify, which checks every
+ * checksum, hash and signature in the log, and that no FINAL number was issued twice. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,30 +13,32 @@
 
 enum { REASON_SIZE = 512 };
 
-struct verified {
-    enum err err; /* ERR_OK, or ERR_CORRUPT: something does not fit */
+struct verify_result {
+    enum err err; /* ERR_OK, or ERR_CORRUPT if verification failed */
     struct verify_report log;
-    struct duplicates numbers; /* if the log fits */
+    struct duplicates duplicates; /* valid only if the log passed verification */
     enum past past;
-    char folder
-        [PATH_MAX]; /* in the archive, with the file that does not fit; "": it is in the log's own */
-    /* The nodes whose blocks gave a number twice; "?" if the log does not know one. */
+    /* The archive directory that holds the corrupt file; "" if the file is in the log
+     * directory. */
+    char dir[PATH_MAX];
+    /* Names of the nodes that wrote the two blocks with a duplicate number; "?" if the
+     * log does not have the name. */
     char node[2][NODE_NAME_MAX + 1];
 };
 
-static bool is_good(const struct verified *v)
+static bool passed(const struct verify_result *v)
 {
-    return v->err == ERR_OK && !v->numbers.found;
+    return v->err == ERR_OK && !v->duplicates.found;
 }
 
-static const char *folder_of(const struct verified *v)
+static const char *corrupt_file_dir(const struct verify_result *v)
 {
-    return v->folder[0] != '\0' ? v->folder : "log";
+    return v->dir[0] != '\0' ? v->dir : "log";
 }
 
-static void format_reason(const struct verified *v, char out[REASON_SIZE])
+static void format_reason(const struct verify_result *v, char out[REASON_SIZE])
 {
-    const struct duplicates *d = &v->numbers;
+    const struct duplicates *d = &v->duplicates;
 
     if (v->err != ERR_OK)
         snprintf(out, REASON_SIZE, "%s", v->log.reason);
@@ -48,69 +50,70 @@ static void format_reason(const struct verified *v, char out[REASON_SIZE])
                  v->node[1]);
 }
 
-/* ---- for programs ---- */
+/* ---- JSON output ---- */
 
-static json_t *json_of_block(const struct verified *v, size_t i)
+static json_t *json_of_block(const struct verify_result *v, size_t i)
 {
     char stream[ID_HEX + 1];
 
-    id_format(&v->numbers.by[i].stream, stream);
+    id_format(&v->duplicates.by[i].stream, stream);
     return json_pack("{s:s, s:s, s:I}", "node", v->node[i], "stream", stream, "block",
-                     (json_int_t)v->numbers.by[i].number);
+                     (json_int_t)v->duplicates.by[i].number);
 }
 
-static json_t *json_of_double(const struct verified *v)
+static json_t *json_of_duplicate(const struct verify_result *v)
 {
-    if (!v->numbers.found)
+    if (!v->duplicates.found)
         return json_null();
-    return json_pack("{s:s, s:I, s:[o, o]}", "counter", v->numbers.counter, "number",
-                     (json_int_t)v->numbers.number, "blocks", json_of_block(v, 0),
+    return json_pack("{s:s, s:I, s:[o, o]}", "counter", v->duplicates.counter, "number",
+                     (json_int_t)v->duplicates.number, "blocks", json_of_block(v, 0),
                      json_of_block(v, 1));
 }
 
-static void print_json(const struct verified *v)
+static void print_json(const struct verify_result *v)
 {
     const struct verify_report *r = &v->log;
     char reason[REASON_SIZE];
     json_t *json =
-        json_pack("{s:b, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:o}", "good",
-                  is_good(v), "blocks", (json_int_t)r->blocks, "counts",
-                  (json_int_t)r->counts, "streams", (json_int_t)r->streams, "checkpoints",
+        json_pack("{s:b, s:I, s:I, s:I, s:I, s:I, s:b, s:I, s:I, s:o}", "good", passed(v),
+                  "blocks", (json_int_t)r->blocks, "counts", (json_int_t)r->counts,
+                  "streams", (json_int_t)r->streams, "checkpoints",
                   (json_int_t)r->checkpoints, "forks", (json_int_t)r->forks, "torn",
-                  r->end.torn, "finals", (json_int_t)v->numbers.numbers, "taken_back",
-                  (json_int_t)v->numbers.taken_back, "doubled", json_of_double(v));
+                  r->end.torn, "finals", (json_int_t)v->duplicates.numbers, "taken_back",
+                  (json_int_t)v->duplicates.taken_back, "doubled", json_of_duplicate(v));
 
-    if (!is_good(v) && json != NULL) {
+    if (!passed(v) && json != NULL) {
         format_reason(v, reason);
         json_object_set_new(json, "reason", json_string(reason));
         json_object_set_new(json, "file", json_string(r->file));
         json_object_set_new(json, "offset", json_integer((json_int_t)r->offset));
-        json_object_set_new(json, "folder", json_string(folder_of(v)));
+        json_object_set_new(json, "folder", json_string(corrupt_file_dir(v)));
     }
     ctl_print_json_new(json);
 }
 
-/* ---- for people ---- */
+/* ---- text output ---- */
 
-static void print_verdict(const struct verified *v)
+static void print_verdict(const struct verify_result *v)
 {
     const char *plain = ctl_color(CTL_PLAIN);
-    char misfit[VERIFY_REPORT_SIZE];
+    char reason[VERIFY_REPORT_SIZE];
 
-    if (is_good(v)) {
+    if (passed(v)) {
         printf("%sgood%s: every checksum, hash and signature fits\n", ctl_color(CTL_GOOD),
                plain);
         return;
     }
     if (v->err != ERR_OK)
-        verify_report_format(&v->log, folder_of(v), misfit);
+        verify_report_format(&v->log, corrupt_file_dir(v), reason);
     else
-        format_reason(v, misfit);
-    printf("%sBAD%s: %s\n", ctl_color(CTL_BAD), plain, misfit);
+        format_reason(v, reason);
+    printf("%sBAD%s: %s\n", ctl_color(CTL_BAD), plain, reason);
 }
 
-/* Of a log that fits. */
-static void print_numbers(const struct duplicates *d)
+/* Prints the result of the check for duplicate numbers, which runs only on a log that
+ * passed verification. */
+static void print_duplicates(const struct duplicates *d)
 {
     if (d->taken_back > 0)
         printf("corrections took %" PRIu64 " numbers back; these may be given again\n",
@@ -122,7 +125,7 @@ static void print_numbers(const struct duplicates *d)
                d->found ? "" : ", none was given twice");
 }
 
-static void print_report(const struct verified *v, double seconds)
+static void print_report(const struct verify_result *v, double seconds)
 {
     const struct verify_report *r = &v->log;
 
@@ -136,7 +139,7 @@ static void print_report(const struct verified *v, double seconds)
                r->forks);
     if (v->err != ERR_OK) {
         puts(
-            v->folder[0] != '\0'
+            v->dir[0] != '\0'
                 ? "no start needs this file: all totals are right, and only log and export "
                   "lack the\ncounts in it. If you remove it, they also lack all that is older"
                 : "tallyctl fsck tells what that means, and what to do");
@@ -144,13 +147,13 @@ static void print_report(const struct verified *v, double seconds)
     }
     if (r->end.torn)
         puts("the last write was cut off by a crash; the next start clears it away");
-    print_numbers(&v->numbers);
+    print_duplicates(&v->duplicates);
 }
 
-/* ---- reading ---- */
+/* ---- verification ---- */
 
-static enum err verify_numbers(struct ctl *ctl, uint64_t limit,
-                               struct duplicates *numbers)
+static enum err check_duplicates(struct ctl *ctl, uint64_t limit,
+                                 struct duplicates *duplicates)
 {
     enum past past;
     struct disk *disk;
@@ -158,36 +161,37 @@ static enum err verify_numbers(struct ctl *ctl, uint64_t limit,
 
     if (err != ERR_OK)
         return err;
-    err = duplicates_find(disk, limit, numbers);
+    err = duplicates_find(disk, limit, duplicates);
     progress_close(disk);
     return err;
 }
 
-/* Name the damaged file and its folder, if it is in the archive. What is older than that file was not read. */
-static void see_past(struct verified *v, const struct disk *past)
+/* If the corrupt file is an archived segment, records its name and directory in *v.
+ * Segments older than that one were not read. */
+static void locate_archive_damage(struct verify_result *v, const struct disk *archive)
 {
-    const char *damaged = disk_past_damaged(past), *folder, *name;
+    const char *damaged = disk_past_damaged(archive), *dir, *name;
     char file[DISK_NAME_MAX + 1];
 
     if (v->err == ERR_OK && damaged != NULL) {
         name = strrchr(damaged, '/') + 1;
-        snprintf(v->folder, sizeof v->folder, "%.*s", (int)(name - 1 - damaged), damaged);
+        snprintf(v->dir, sizeof v->dir, "%.*s", (int)(name - 1 - damaged), damaged);
         snprintf(v->log.file, sizeof v->log.file, "%s", name);
         snprintf(v->log.reason, sizeof v->log.reason,
                  "this file is damaged, or does not go before the next one");
         v->err = ERR_CORRUPT;
         return;
     }
-    folder = v->err != ERR_OK ? disk_past_find(past, v->log.file, file) : NULL;
-    if (folder == NULL)
+    dir = v->err != ERR_OK ? disk_past_find(archive, v->log.file, file) : NULL;
+    if (dir == NULL)
         return;
-    snprintf(v->folder, sizeof v->folder, "%s", folder);
+    snprintf(v->dir, sizeof v->dir, "%s", dir);
     snprintf(v->log.file, sizeof v->log.file, "%s", file);
 }
 
-/* Once through all that is durable now. v->err is ERR_NOT_FOUND if a running node removed a file that was about to be
- * read. */
-static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verified *v)
+/* Makes one verification pass over everything that is currently durable. v->err is
+ * ERR_NOT_FOUND if a running node deleted a file before it could be read. */
+static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_result *v)
 {
     struct public_key own;
     struct disk *disk;
@@ -198,35 +202,37 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verified *v
     v->err = progress_open_past(ctl, "verify", quiet, &disk, &v->past);
     if (v->err != ERR_OK)
         return CTL_NOT_FINE;
-    /* Only now: what is durable then may begin behind what was durable before. */
+    /* Get the limit only after opening the files. A limit read earlier could precede the
+     * oldest file that still exists. */
     code = history_limit(ctl, &first, &limit);
     if (code == CTL_FINE && limit > 0)
         v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
-    see_past(v, progress_past(disk));
+    locate_archive_damage(v, progress_past(disk));
     progress_close(disk);
     if (code == CTL_FINE && limit > 0 && v->err == ERR_OK)
-        v->err = verify_numbers(ctl, limit, &v->numbers);
+        v->err = check_duplicates(ctl, limit, &v->duplicates);
     return code;
 }
 
-static bool go_on(void *arg, const struct history_count *count)
+static bool ignore_count(void *arg, const struct history_count *count)
 {
     (void)arg;
     (void)count;
     return true;
 }
 
-/* The log and its checkpoint say whose streams they are. */
-static enum ctl_exit name_nodes(struct ctl *ctl, struct verified *v)
+/* Looks up the names of the nodes that wrote the two conflicting blocks. The log and its
+ * checkpoint map each stream to its node. */
+static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v)
 {
     struct history history = {.ctl = ctl};
     enum ctl_exit code = history_open(&history);
 
     if (code == CTL_FINE)
-        code = history_read(&history, go_on, NULL);
+        code = history_read(&history, ignore_count, NULL);
     for (size_t i = 0; i < 2; i++) {
         const struct history_count count = {
-            .stream = streams_find(&history.streams, &v->numbers.by[i].stream)};
+            .stream = streams_find(&history.streams, &v->duplicates.by[i].stream)};
 
         snprintf(v->node[i], sizeof v->node[i], "%s",
                  history_node(&count, (char[NODE_NAME_MAX + 1]){0}));
@@ -238,14 +244,14 @@ static enum ctl_exit name_nodes(struct ctl *ctl, struct verified *v)
 static enum ctl_exit verify_run(struct ctl *ctl)
 {
     enum { TRIES = 3 };
-    static struct verified v = {.err = ERR_NOT_FOUND};
-    uint64_t begun_us = clock_mono_us();
+    static struct verify_result v = {.err = ERR_NOT_FOUND};
+    uint64_t start_us = clock_mono_us();
     enum ctl_exit code = CTL_FINE;
 
     for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND && code == CTL_FINE; i++)
         code = verify_once(ctl, i > 0, &v);
-    if (code == CTL_FINE && v.numbers.found)
-        code = name_nodes(ctl, &v);
+    if (code == CTL_FINE && v.duplicates.found)
+        code = resolve_node_names(ctl, &v);
     if (code != CTL_FINE)
         return code;
     if (v.err != ERR_OK && v.err != ERR_CORRUPT) {
@@ -255,8 +261,8 @@ static enum ctl_exit verify_run(struct ctl *ctl)
     if (ctl->json)
         print_json(&v);
     else
-        print_report(&v, (double)(clock_mono_us() - begun_us) / 1e6);
-    if (!is_good(&v))
+        print_report(&v, (double)(clock_mono_us() - start_us) / 1e6);
+    if (!passed(&v))
         return CTL_NOT_FINE;
     return v.past == PAST_WHOLE ? CTL_FINE : CTL_INCOMPLETE;
 }

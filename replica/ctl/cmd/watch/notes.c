@@ -1,6 +1,7 @@
 #include "replica/ctl/cmd/watch/notes.h"
 
-/* Without memory, an entry is not there, and its table is NULL. */
+/* Make uthash survive a failed allocation: the entry is then not added, and its hh.tbl is
+ * NULL. */
 #define HASH_NONFATAL_OOM 1
 
 #include <errno.h>
@@ -18,23 +19,27 @@
 #include "replica/ctl/lib/interrupt.h"
 
 enum {
-    LOOK_MS = 200, /* between two looks at the notes */
-    /* A look takes the node some time, which callers need: for so many notes, the next one comes a millisecond later. */
-    NOTES_A_MS = 10,
-    WAIT_MS = 3000, /* for an answer */
-    /* After a command that failed, the next one waits for so long. That doubles each time. */
-    AGAIN_FIRST_MS = 1000,
-    AGAIN_MOST_MS = 60000,
+    POLL_MS = 200, /* base interval between polls of the notes */
+    /* Polling takes the node's time away from calls, so the interval grows by 1 ms for
+     * each NOTES_PER_MS notes. */
+    NOTES_PER_MS = 10,
+    TIMEOUT_MS = 3000, /* timeout for a response from the node */
+    /* Exponential backoff before a failed command is run again: the first delay and the
+     * maximum. */
+    RETRY_FIRST_MS = 1000,
+    RETRY_MAX_MS = 60000,
 };
 
-/* A note that is there, or that somebody still has to be told of. */
-struct seen {
-    char *of, *value; /* ""; value: nothing is stored */
-    char *told;       /* the value that was told last; NULL: none */
-    unsigned look;    /* the last one that found it */
-    uint64_t
-        again_ms; /* the command has failed: when it may run again, by clock_mono_ms() */
-    unsigned pause_ms; /* how long it waited after the last failure; 0: there was none */
+/* A note that exists, or whose deletion has not been reported yet. */
+struct watched_note {
+    /* `of` is "" for the note without a key; `value` is "" if the note does not exist */
+    char *of, *value;
+    char *reported;     /* the value reported last; NULL if none has been */
+    unsigned last_poll; /* number of the last poll that returned this note */
+    /* After a failure, the earliest clock_mono_ms() at which the command may run
+     * again. */
+    uint64_t retry_at_ms;
+    unsigned backoff_ms; /* current retry delay; 0 unless the command's last run failed */
     UT_hash_handle hh;
 };
 
@@ -42,23 +47,22 @@ struct watch {
     struct ctl *ctl;
     const char *name, *command;
     struct live live;
-    struct seen *seen;
-    unsigned look;
-    bool told_lost, memory;
-    uint64_t
-        again_ms; /* the command has failed: when it may run again, by clock_mono_ms() */
-    unsigned pause_ms; /* how long it waits after the next failure */
+    struct watched_note *notes;
+    unsigned poll_count;
+    bool reported_lost, alloc_ok;
+    uint64_t retry_at_ms; /* unused: retries are tracked per note */
+    unsigned backoff_ms;  /* unused: retries are tracked per note */
 };
 
-/* ---- what is there ---- */
+/* ---- polling ---- */
 
-static void forget(struct watch *w, struct seen *seen)
+static void remove_note(struct watch *w, struct watched_note *entry)
 {
-    HASH_DEL(w->seen, seen);
-    free(seen->of);
-    free(seen->value);
-    free(seen->told);
-    free(seen);
+    HASH_DEL(w->notes, entry);
+    free(entry->of);
+    free(entry->value);
+    free(entry->reported);
+    free(entry);
 }
 
 static bool set_text(char **text, const char *to)
@@ -72,159 +76,168 @@ static bool set_text(char **text, const char *to)
     return true;
 }
 
-/* Returns NULL without memory. */
-static struct seen *seen_of(struct watch *w, const char *of)
+/* Returns the entry for the key `of`, creating it if necessary, or NULL if out of
+ * memory. */
+static struct watched_note *find_or_add_note(struct watch *w, const char *of)
 {
-    struct seen *seen;
+    struct watched_note *entry;
 
-    HASH_FIND_STR(w->seen, of, seen);
-    if (seen != NULL)
-        return seen;
-    seen = calloc(1, sizeof *seen);
-    if (seen != NULL && set_text(&seen->of, of) && set_text(&seen->value, "")) {
-        HASH_ADD_KEYPTR(hh, w->seen, seen->of, strlen(seen->of), seen);
-        if (seen->hh.tbl != NULL)
-            return seen;
+    HASH_FIND_STR(w->notes, of, entry);
+    if (entry != NULL)
+        return entry;
+    entry = calloc(1, sizeof *entry);
+    if (entry != NULL && set_text(&entry->of, of) && set_text(&entry->value, "")) {
+        HASH_ADD_KEYPTR(hh, w->notes, entry->of, strlen(entry->of), entry);
+        if (entry->hh.tbl != NULL)
+            return entry;
     }
-    if (seen != NULL) {
-        free(seen->of);
-        free(seen->value);
+    if (entry != NULL) {
+        free(entry->of);
+        free(entry->value);
     }
-    free(seen);
+    free(entry);
     return NULL;
 }
 
-static void take_note(struct watch *w, const json_t *note)
+static void update_note(struct watch *w, const json_t *note)
 {
-    struct seen *seen = seen_of(w, json_get_text(note, "of", ""));
+    struct watched_note *entry = find_or_add_note(w, json_get_text(note, "of", ""));
 
-    w->memory = w->memory && seen != NULL &&
-                set_text(&seen->value, json_get_text(note, "value", ""));
-    if (seen != NULL)
-        seen->look = w->look;
+    w->alloc_ok = w->alloc_ok && entry != NULL &&
+                  set_text(&entry->value, json_get_text(note, "value", ""));
+    if (entry != NULL)
+        entry->last_poll = w->poll_count;
 }
 
-/* False: the node has not told all of them. */
-static bool look(struct watch *w)
+/* Fetches all watched notes, and clears the value of those that have disappeared. Returns
+ * false if the listing is incomplete. */
+static bool poll_notes(struct watch *w)
 {
-    json_t *page = NULL, *before;
+    json_t *page = NULL, *previous;
     const json_t *note;
-    struct seen *seen, *next;
+    struct watched_note *entry, *next;
     size_t i;
 
-    w->look++;
+    w->poll_count++;
     do {
-        before = page;
-        page = live_ask(&w->live, listing_request("notes", w->name, before));
-        json_decref(before);
-        json_array_foreach(json_object_get(page, "notes"), i, note) take_note(w, note);
+        previous = page;
+        page = live_ask(&w->live, listing_request("notes", w->name, previous));
+        json_decref(previous);
+        json_array_foreach(json_object_get(page, "notes"), i, note) update_note(w, note);
     } while (page != NULL && json_get_true(page, "more") && !interrupt_seen());
     json_decref(page);
     if (page == NULL || interrupt_seen())
         return false;
-    HASH_ITER(hh, w->seen, seen, next)
+    HASH_ITER(hh, w->notes, entry, next)
     {
-        if (seen->look != w->look)
-            w->memory = w->memory && set_text(&seen->value, "");
+        if (entry->last_poll != w->poll_count)
+            w->alloc_ok = w->alloc_ok && set_text(&entry->value, "");
     }
     return true;
 }
 
-/* ---- who is told ---- */
+/* ---- notification ---- */
 
-static void print_change(const struct watch *w, const struct seen *seen)
+static void print_change(const struct watch *w, const struct watched_note *entry)
 {
     char when[CTL_TIME_SIZE];
 
     if (w->ctl->json) {
         ctl_print_json_new(json_pack(
             "{s:I, s:s, s:s*, s:o}", "time_ms", (json_int_t)clock_wall_ms(), "name",
-            w->name, "of", seen->of[0] != '\0' ? seen->of : NULL, "value",
-            seen->value[0] != '\0' ? json_string(seen->value) : json_null()));
+            w->name, "of", entry->of[0] != '\0' ? entry->of : NULL, "value",
+            entry->value[0] != '\0' ? json_string(entry->value) : json_null()));
         return;
     }
     ctl_format_clock(clock_wall_ms(), when);
     printf("%s %s ", when, w->name);
-    for (int at = ctl_print_text(seen->of, strlen(seen->of)); at < 20; at++)
+    for (int at = ctl_print_text(entry->of, strlen(entry->of)); at < 20; at++)
         putchar(' ');
     putchar(' ');
-    ctl_print_text(seen->value, strlen(seen->value));
+    ctl_print_text(entry->value, strlen(entry->value));
     putchar('\n');
 }
 
-/* False: it failed, and is to run again. */
-static bool run_command(const struct watch *w, struct seen *seen)
+/* Runs the user's command for a changed note. If it fails, schedules a retry and returns
+ * false. */
+static bool run_command(const struct watch *w, struct watched_note *entry)
 {
-    char shell[] = "/bin/sh", option[] = "-c", why[COMMAND_WHY_SIZE] = "has no memory";
+    char shell[] = "/bin/sh", option[] = "-c", error[COMMAND_WHY_SIZE] = "has no memory";
     char *command = strdup(w->command);
-    char *const words[] = {shell, option, command, NULL};
-    const unsigned longer = seen->pause_ms == 0 ? AGAIN_FIRST_MS : 2 * seen->pause_ms;
-    bool good;
+    char *const argv[] = {shell, option, command, NULL};
+    const unsigned next_backoff_ms =
+        entry->backoff_ms == 0 ? RETRY_FIRST_MS : 2 * entry->backoff_ms;
+    bool ok;
 
     setenv("TALLY_NOTE", w->name, 1);
-    setenv("TALLY_OF", seen->of, 1);
-    setenv("TALLY_VALUE", seen->value, 1);
-    good = command != NULL && command_run(words, w->ctl->here, why);
+    setenv("TALLY_OF", entry->of, 1);
+    setenv("TALLY_VALUE", entry->value, 1);
+    ok = command != NULL && command_run(argv, w->ctl->here, error);
     free(command);
-    seen->pause_ms = good ? 0 : longer < AGAIN_MOST_MS ? longer : AGAIN_MOST_MS;
-    seen->again_ms = clock_mono_ms() + seen->pause_ms;
-    if (!good)
+    entry->backoff_ms = ok                               ? 0
+                        : next_backoff_ms < RETRY_MAX_MS ? next_backoff_ms
+                                                         : RETRY_MAX_MS;
+    entry->retry_at_ms = clock_mono_ms() + entry->backoff_ms;
+    if (!ok)
         ctl_complain("the command for %s%s%s %s: trying again in %u s", w->name,
-                     seen->of[0] != '\0' ? " of " : "", seen->of, why,
-                     seen->pause_ms / 1000);
-    return good;
+                     entry->of[0] != '\0' ? " of " : "", entry->of, error,
+                     entry->backoff_ms / 1000);
+    return ok;
 }
 
-static void tell(struct watch *w, struct seen *seen)
+static void report_change(struct watch *w, struct watched_note *entry)
 {
     if (w->command != NULL) {
-        if (clock_mono_ms() < seen->again_ms || !run_command(w, seen))
+        if (clock_mono_ms() < entry->retry_at_ms || !run_command(w, entry))
             return;
-    } else if (seen->told != NULL || seen->value[0] != '\0') {
-        print_change(w, seen);
+    } else if (entry->reported != NULL || entry->value[0] != '\0') {
+        print_change(w, entry);
     }
-    w->memory = w->memory && set_text(&seen->told, seen->value);
+    w->alloc_ok = w->alloc_ok && set_text(&entry->reported, entry->value);
 }
 
-static void tell_all(struct watch *w)
+static void report_changes(struct watch *w)
 {
-    struct seen *seen, *next;
+    struct watched_note *entry, *next;
 
-    HASH_ITER(hh, w->seen, seen, next)
+    HASH_ITER(hh, w->notes, entry, next)
     {
         if (interrupt_seen() || ctl_out_broken())
             return;
-        if (seen->told == NULL || strcmp(seen->told, seen->value) != 0)
-            tell(w, seen);
-        if (seen->told != NULL && seen->told[0] == '\0' && seen->value[0] == '\0' &&
-            seen->of[0] != '\0')
-            forget(w, seen);
+        if (entry->reported == NULL || strcmp(entry->reported, entry->value) != 0)
+            report_change(w, entry);
+        if (entry->reported != NULL && entry->reported[0] == '\0' &&
+            entry->value[0] == '\0' && entry->of[0] != '\0')
+            remove_note(w, entry);
     }
 }
 
-/* ---- both ---- */
+/* ---- main loop ---- */
 
-static void tell_lost(struct watch *w)
+static void report_lost_node(struct watch *w)
 {
-    if (w->live.lost && !w->told_lost)
+    if (w->live.lost && !w->reported_lost)
         ctl_complain("the node %s; waiting for it", live_why(&w->live));
-    w->told_lost = w->live.lost;
+    w->reported_lost = w->live.lost;
 }
 
-/* Returns for how long to rest. */
-static unsigned turn(struct watch *w)
+/* Polls once and reports the changes. Returns the delay until the next poll, in
+ * milliseconds. */
+static unsigned poll_and_report(struct watch *w)
 {
     json_t *status = w->live.lost ? live_status(&w->live) : NULL;
 
     json_decref(status);
-    if (!w->live.lost && look(w)) {
-        tell_all(w);
+    if (!w->live.lost && poll_notes(w)) {
+        report_changes(w);
         errno = 0;
+        /* Called for its side effect: it saves errno. */
         if (fflush(stdout) != 0)
-            (void)ctl_out_broken(); /* It notes why. */
+            (void)ctl_out_broken();
     }
-    tell_lost(w);
-    return w->live.lost ? w->live.pause_ms : LOOK_MS + HASH_COUNT(w->seen) / NOTES_A_MS;
+    report_lost_node(w);
+    return w->live.lost ? w->live.pause_ms
+                        : POLL_MS + HASH_COUNT(w->notes) / NOTES_PER_MS;
 }
 
 enum ctl_exit watch_notes(struct ctl *ctl, const char *name, const char *command)
@@ -232,19 +245,23 @@ enum ctl_exit watch_notes(struct ctl *ctl, const char *name, const char *command
     struct watch w = {.ctl = ctl,
                       .name = name,
                       .command = command,
-                      .live = {.node = &ctl->node, .wait_ms = WAIT_MS},
-                      .memory = true};
+                      .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS},
+                      .alloc_ok = true};
     struct pollfd out = {.fd = STDOUT_FILENO};
 
     interrupt_catch();
-    /* Whether it is there or not: a lamp may be on that is to be off. */
-    w.memory = seen_of(&w, "") != NULL;
-    while (w.memory && !interrupt_seen() && !ctl_out_broken())
-        if (poll(&out, 1, (int)turn(&w)) > 0 && (out.revents & (POLLERR | POLLNVAL)) != 0)
-            break; /* The output was closed. */
-    if (!w.memory)
+    /* Always track the note without a key, so that the command runs at startup even if
+     * the note does not exist. It may have stale state to reset, such as a lamp that is
+     * still on. */
+    w.alloc_ok = find_or_add_note(&w, "") != NULL;
+    /* Standard output was closed. */
+    while (w.alloc_ok && !interrupt_seen() && !ctl_out_broken())
+        if (poll(&out, 1, (int)poll_and_report(&w)) > 0 &&
+            (out.revents & (POLLERR | POLLNVAL)) != 0)
+            break;
+    if (!w.alloc_ok)
         ctl_complain("out of memory");
-    while (w.seen != NULL)
-        forget(&w, w.seen);
-    return w.memory ? CTL_FINE : CTL_NOT_FINE;
+    while (w.notes != NULL)
+        remove_note(&w, w.notes);
+    return w.alloc_ok ? CTL_FINE : CTL_NOT_FINE;
 }

@@ -5,8 +5,8 @@
 #include "replica/cluster/files.h"
 #include "replica/output/out.h"
 
-static void replace_node(struct roster *roster, const struct public_key *old,
-                         const struct public_key *new)
+static void replace_node_key(struct roster *roster, const struct public_key *old,
+                             const struct public_key *new)
 {
     const struct roster_node *known = roster_find(roster, old);
     struct roster_node before, after;
@@ -21,7 +21,7 @@ static void replace_node(struct roster *roster, const struct public_key *old,
     roster_put(roster, &after);
 }
 
-enum err backup_copy_nodes(const char *folder, const struct public_key *key,
+enum err backup_copy_nodes(const char *dir, const struct public_key *key,
                            const struct place *to)
 {
     char path[PATH_MAX + sizeof ROSTER_FILE], text[ROSTER_TEXT_MAX];
@@ -30,7 +30,7 @@ enum err backup_copy_nodes(const char *folder, const struct public_key *key,
     struct roster roster;
     enum err err;
 
-    snprintf(path, sizeof path, "%s/" ROSTER_FILE, folder);
+    snprintf(path, sizeof path, "%s/" ROSTER_FILE, dir);
     err = files_read_roster(path, &roster, &self);
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
@@ -40,7 +40,7 @@ enum err backup_copy_nodes(const char *folder, const struct public_key *key,
         return ERR_MALFORMED;
     }
     if (key != NULL)
-        replace_node(&roster, &self, key);
+        replace_node_key(&roster, &self, key);
     roster_write(&roster, key != NULL ? key : &self, &w);
     return place_put(to, ROSTER_FILE, text, w.len);
 }

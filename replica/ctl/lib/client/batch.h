@@ -1,5 +1,6 @@
-/* replica/ctl/lib/client/batch.h: asks the state process of a running node as its workers do: many questions at once, so that the node syncs its
- * disk for many writes together. What was answered is durable. */
+/* replica/ctl/lib/client/batch.h: Submits a batch of requests to a running node's state
+ * process, over the workers' protocol, so that many writes share one disk sync. A write
+ * is durable once its response has arrived. */
 #ifndef REPLICA_CTL_LIB_CLIENT_BATCH_H
 #define REPLICA_CTL_LIB_CLIENT_BATCH_H
 #include "common/request/msg.h"
@@ -8,13 +9,16 @@
 struct asked {
     struct msg_request request;
     struct msg_response response;
-    char text[TEXT_MAX_BYTES]; /* the answer's text is here */
+    char text[TEXT_MAX_BYTES]; /* storage for response.text */
     bool answered;
 };
 
-/* Ask all of them, at most MSG_ITEMS_MAX. Returns CTL_FINE when each has an answer. That may be a refusal, or STATUS_UNKNOWN if none came:
- * asked again with the same id, it is done once.
- * Errors: CTL_UNREACHABLE  nothing was done, and the reason is written to standard error */
-enum ctl_exit ctl_ask_many(struct asked *list, size_t count);
+/* Submits `count` requests, at most MSG_ITEMS_MAX, and waits for the responses. Returns
+ * CTL_OK if the requests were sent; check each response's status, which may be a
+ * rejection, or STATUS_UNKNOWN if no response arrived. Retrying with the same id is safe:
+ * the request is executed only once.
+ * Errors: CTL_UNREACHABLE  nothing was executed; the reason is printed to standard
+ *                          error */
+enum ctl_exit ctl_ask_many(struct asked *items, size_t count);
 
 #endif

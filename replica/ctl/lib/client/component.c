@@ -6,8 +6,9 @@
 
 #include "replica/block/component.h"
 
-/* tallyctl waits for CTL_REPLY_MS: the node is to have said by then that it cannot be known yet. */
-enum { WAIT_MS = CTL_REPLY_MS - 1000 };
+/* How long the node may wait before it responds with status UNKNOWN. Shorter than
+ * tallyctl's own timeout, so that this response still arrives. */
+enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
 
 static struct voter_text text_of(const char *text)
 {
@@ -15,13 +16,14 @@ static struct voter_text text_of(const char *text)
         .at = text, .len = text != NULL ? strlen(text) : 0, .from = VOTER_GIVEN};
 }
 
-/* The node refuses what makes no sense, too, but knows nothing of --of and the like. */
-enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *word,
-                            struct question *question)
+/* The node validates requests too, but its error messages cannot name command-line
+ * options such as --of. */
+enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
+                            struct question *parsed)
 {
     const struct verb_row *row = component_verb_named(verb);
-    const char *equals = row->has_value ? strchr(word, '=') : NULL;
-    const int len = (int)(equals != NULL ? (size_t)(equals - word) : strlen(word));
+    const char *equals = row->has_value ? strchr(arg, '=') : NULL;
+    const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
     char error[VERB_ERROR_SIZE];
     struct msg_request request;
 
@@ -30,21 +32,21 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
         return CTL_UNREACHABLE;
     }
     if (row->has_value && equals == NULL)
-        return ctl_usage("%.80s: expected NAME=VALUE, such as %s", word, row->example);
-    *question =
+        return ctl_usage("%.80s: expected NAME=VALUE, such as %s", arg, row->example);
+    *parsed =
         (struct question){.given.value = text_of(equals != NULL ? equals + 1 : NULL)};
-    snprintf(question->name, sizeof question->name, "%.*s", len, word);
-    question->given.name = text_of(question->name);
+    snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
+    parsed->given.name = text_of(parsed->name);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_takes(row, IN_CTL, o))
-            question->given.option[o] =
+            parsed->given.option[o] =
                 text_of(ctl_words_named(ctl->words, verb_options[o].name));
-    return verb_read(row, IN_CTL, &question->given, &request, error)
+    return verb_read(row, IN_CTL, &parsed->given, &request, error)
                ? CTL_FINE
                : ctl_usage("%s", error);
 }
 
-/* NULL: a text is no UTF-8. */
+/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
 static json_t *make_request(const struct verb_row *row, const struct verb_given *given)
 {
     json_t *request =
@@ -52,7 +54,7 @@ static json_t *make_request(const struct verb_row *row, const struct verb_given 
     int failed = 0;
 
     if (row->writes)
-        failed |= json_object_set_new(request, "wait", json_integer(WAIT_MS));
+        failed |= json_object_set_new(request, "wait", json_integer(NODE_WAIT_MS));
     if (given->value.at != NULL)
         failed |= json_object_set_new(request, "value", json_string(given->value.at));
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
@@ -71,11 +73,11 @@ static json_t *make_request(const struct verb_row *row, const struct verb_given 
 }
 
 enum ctl_exit question_ask(struct ctl *ctl, const char *verb,
-                           const struct question *question, json_t **reply)
+                           const struct question *parsed, json_t **response)
 {
-    json_t *request = make_request(component_verb_named(verb), &question->given);
+    json_t *request = make_request(component_verb_named(verb), &parsed->given);
 
-    *reply = NULL;
-    return request != NULL ? ctl_request(ctl, request, reply)
+    *response = NULL;
+    return request != NULL ? ctl_request(ctl, request, response)
                            : ctl_usage("expected texts in UTF-8");
 }

@@ -1,22 +1,27 @@
-/* replica/ctl/lib/client/component.h: ask the node a verb of a component, with the options of the command line. */
+/* replica/ctl/lib/client/component.h: Builds a request for a component's verb (such as
+ * "remember" of the notes component) from the command line, and submits it to the
+ * node. */
 #ifndef REPLICA_CTL_LIB_CLIENT_COMPONENT_H
 #define REPLICA_CTL_LIB_CLIENT_COMPONENT_H
 #include "replica/ctl/lib/ctl.h"
 
-/* It points into itself and into the command line. */
+/* A parsed request. Do not copy it: `given` points into `name` and into argv. */
 struct question {
     struct verb_given given;
-    char name[NAME_MAX_BYTES + 2]; /* one byte more shows that it is too long */
+    /* has one extra byte, so that an overlong name is detected rather than truncated */
+    char name[NAME_MAX_BYTES + 2];
 };
 
-/* Read an argument, NAME or NAME=VALUE, and the options that the verb takes. verb: its name, such as "remember".
- * Errors: CTL_USAGE        something is wrong with them
- *         CTL_UNREACHABLE  the verb writes, and the node does not run */
-enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *word,
-                            struct question *question);
-/* Ask what was read; another verb with the same options will do, too. *reply is the caller's.
+/* Parses `arg`, which is NAME or NAME=VALUE, and the command-line options that the verb
+ * accepts. `verb` is the verb's name, such as "remember".
+ * Errors: CTL_USAGE        the argument or an option is invalid
+ *         CTL_UNREACHABLE  the verb is a write and the node is not running */
+enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
+                            struct question *parsed);
+/* Submits a parsed request. `verb` may differ from the one it was parsed for, if both
+ * accept the same options. The caller owns *response.
  * Errors: as ctl_request(), and CTL_USAGE */
 enum ctl_exit question_ask(struct ctl *ctl, const char *verb,
-                           const struct question *question, json_t **reply);
+                           const struct question *parsed, json_t **response);
 
 #endif

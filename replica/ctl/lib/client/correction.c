@@ -6,8 +6,9 @@
 
 #include "replica/ctl/lib/client/batch.h"
 
-/* A correction waits so long for a FINAL number, since its total is good without one. */
-enum { NUMBER_WAIT_MS = 1000 };
+/* Maximum wait for a FINAL number. It is short because a correction changes the total
+ * whether or not it gets one. */
+enum { FINAL_WAIT_MS = 1000 };
 
 void correct_need_no_number(struct msg_request *request)
 {
@@ -20,9 +21,10 @@ struct msg_request correct_request(const char *name, int32_t amount, const char 
                                   .max = -1,
                                   .amount = amount,
                                   .waits = true,
-                                  .wait_ms = NUMBER_WAIT_MS,
-                                  .late_provisional =
-                                      true, /* whatever tally.conf has for callers */
+                                  .wait_ms = FINAL_WAIT_MS,
+                                  /* on timeout, accept a PROVISIONAL number, regardless
+                                   * of the policy for calls in tally.conf */
+                                  .late_provisional = true,
                                   .name_len = (uint8_t)strlen(name)};
 
     randombytes_buf(&request.id, sizeof request.id);
@@ -36,10 +38,10 @@ struct msg_request correct_request(const char *name, int32_t amount, const char 
 enum ctl_exit correct_ask(const struct msg_request *request,
                           struct msg_response *response)
 {
-    struct asked one = {.request = *request};
-    enum ctl_exit code = ctl_ask_many(&one, 1);
+    struct asked item = {.request = *request};
+    enum ctl_exit code = ctl_ask_many(&item, 1);
 
-    *response = one.response;
+    *response = item.response;
     response->text = (struct msg_text){.len = 0};
     return code;
 }
@@ -62,15 +64,15 @@ const char *correct_refusal(enum status status)
 
 enum ctl_exit correct_read_total(struct ctl *ctl, const char *name, int64_t *total)
 {
-    json_t *reply;
+    json_t *response;
     enum ctl_exit code = ctl_request(
         ctl, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
-        &reply);
+        &response);
 
     if (code != CTL_FINE)
         return code;
-    *total =
-        json_get_number(json_array_get(json_object_get(reply, "counters"), 0), "total");
-    json_decref(reply);
+    *total = json_get_number(json_array_get(json_object_get(response, "counters"), 0),
+                             "total");
+    json_decref(response);
     return CTL_FINE;
 }

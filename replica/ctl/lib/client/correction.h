@@ -1,24 +1,30 @@
-/* replica/ctl/lib/client/correction.h: ask a running node for a correction, as workers ask for counts. Once it is answered, it is durable,
- * signed and in the log. Asked twice with one id, it counts once. */
+/* replica/ctl/lib/client/correction.h: Submits a correction (a manual adjustment of a
+ * counter) to a running node, the same way that workers submit counts. Once acknowledged,
+ * it is signed and durable in the log. A retry with the same id is counted only once. */
 #ifndef REPLICA_CTL_LIB_CLIENT_CORRECTION_H
 #define REPLICA_CTL_LIB_CLIENT_CORRECTION_H
 #include "common/request/msg.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* Returns a request with a random id. name is a valid one. reason becomes the tag, cut if it is long. */
+/* Builds a correction with a random id. `name` must be a valid counter name. `reason`
+ * becomes the tag, truncated if necessary. */
 struct msg_request correct_request(const char *name, int32_t amount, const char *reason);
-/* Have it answered as soon as it is durable. Otherwise a node with etcd waits for a FINAL number, but for a second at most. */
+/* Makes the node respond as soon as the correction is durable. By default, a node that
+ * uses etcd waits up to one second for a FINAL number. */
 void correct_need_no_number(struct msg_request *request);
 
-/* Returns CTL_FINE when *rep is filled in. Its status may still be a refusal, or STATUS_UNKNOWN if no answer came.
- * Errors: CTL_UNREACHABLE  nothing was counted, and the reason is written to standard error */
+/* Submits the correction. Returns CTL_OK if *response is filled in; its status may still
+ * be a rejection, or STATUS_UNKNOWN if no response arrived.
+ * Errors: CTL_UNREACHABLE  nothing was counted; the reason is printed to standard
+ *                          error */
 enum ctl_exit correct_ask(const struct msg_request *request,
                           struct msg_response *response);
 
-/* Returns a sentence for people about a status without a number. Static. */
+/* Returns a static error message for a correction that failed with `status`. */
 const char *correct_refusal(enum status status);
 
-/* Read a counter's total: 0 if nothing was ever counted under the name. A node that does not run is read from its files.
+/* Reads a counter's total, which is 0 if the counter does not exist. If the node is not
+ * running, the total comes from its files.
  * Errors: as ctl_request() */
 enum ctl_exit correct_read_total(struct ctl *ctl, const char *name, int64_t *total);
 

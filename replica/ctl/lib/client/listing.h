@@ -1,15 +1,17 @@
-/* replica/ctl/lib/client/listing.h: all keys of a component, page by page. `component` is its name, such as "notes". */
+/* replica/ctl/lib/client/listing.h: Lists all entries of a component, page by page.
+ * `component` is the component's name, such as "notes". */
 #ifndef REPLICA_CTL_LIB_CLIENT_LISTING_H
 #define REPLICA_CTL_LIB_CLIENT_LISTING_H
 #include "replica/ctl/lib/ctl.h"
 
-/* Returns false to end the list. */
+/* Called for each entry. Returns false to stop the listing. */
 typedef bool listing_fn(void *arg, const json_t *item);
 
-/* Request a page: behind the page before, or the first one if that is NULL. name: only keys of this name; NULL: all. */
-json_t *listing_request(const char *component, const char *name, const json_t *before);
+/* Builds the request for the page after `previous`, or for the first page if that is
+ * NULL. Only entries called `name` are listed, or all if it is NULL. */
+json_t *listing_request(const char *component, const char *name, const json_t *previous);
 
-/* Give each key to fn.
+/* Calls fn for each entry called `name`, or for every entry if `name` is NULL.
  * Errors: as ctl_request() */
 enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *name,
                            listing_fn *fn, void *arg);

@@ -5,22 +5,26 @@
 #include "common/text/nearest.h"
 #include "replica/output/json_get.h"
 
-enum { WAIT_MS = 1000 };
+enum { TIMEOUT_MS = 1000 };
 
-/* Returns the counters of the answer, or NULL. *reply is to be freed. */
-static const json_t *ask(struct ctl_node *node, json_t *request, json_t **reply)
+/* Sends `request` and returns the "counters" array of the response, or NULL on failure.
+ * The caller frees *response. */
+static const json_t *request_counters(struct ctl_node *node, json_t *request,
+                                      json_t **response)
 {
-    if (ctl_try(node, request, WAIT_MS, reply) != ERR_OK)
-        *reply = NULL;
-    return json_object_get(*reply, "counters");
+    if (ctl_try(node, request, TIMEOUT_MS, response) != ERR_OK)
+        *response = NULL;
+    return json_object_get(*response, "counters");
 }
 
-/* Among the first thousand, which is all that the node gives at once. */
-static void find_meant(struct ctl_node *node, const char *name,
-                       struct unknown_name *found)
+/* Suggests an existing counter with a similar name. Only the first page of counters (a
+ * thousand) is searched. */
+static void find_suggestion(struct ctl_node *node, const char *name,
+                            struct unknown_name *result)
 {
-    json_t *reply;
-    const json_t *list = ask(node, json_pack("{s:s}", "do", "counters"), &reply),
+    json_t *response;
+    const json_t *list = request_counters(node, json_pack("{s:s}", "do", "counters"),
+                                          &response),
                  *counter;
     struct nearest near = nearest_to(name);
     size_t i;
@@ -28,21 +32,21 @@ static void find_meant(struct ctl_node *node, const char *name,
     json_array_foreach(list, i, counter)
         nearest_try(&near, json_get_text(counter, "name", ""));
     if (near.best != NULL)
-        snprintf(found->meant, sizeof found->meant, "%s", near.best);
-    json_decref(reply);
+        snprintf(result->meant, sizeof result->meant, "%s", near.best);
+    json_decref(response);
 }
 
 struct unknown_name unknown_name_look(struct ctl_node *node, const char *name)
 {
-    struct unknown_name found = {.is_new = false};
-    json_t *reply;
-    const json_t *list = ask(
+    struct unknown_name result = {.is_new = false};
+    json_t *response;
+    const json_t *list = request_counters(
         node, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
-        &reply);
+        &response);
 
-    found.is_new = json_is_array(list) && json_array_size(list) == 0;
-    json_decref(reply);
-    if (found.is_new)
-        find_meant(node, name, &found);
-    return found;
+    result.is_new = json_is_array(list) && json_array_size(list) == 0;
+    json_decref(response);
+    if (result.is_new)
+        find_suggestion(node, name, &result);
+    return result;
 }

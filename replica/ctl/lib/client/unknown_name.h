@@ -1,4 +1,5 @@
-/* replica/ctl/lib/client/unknown_name.h: a name under which nothing was ever counted, which may be a misspelt one. */
+/* replica/ctl/lib/client/unknown_name.h: Detects a counter name that has never been used,
+ * and may therefore be a typo, and suggests a similar existing one. */
 #ifndef REPLICA_CTL_LIB_CLIENT_UNKNOWN_NAME_H
 #define REPLICA_CTL_LIB_CLIENT_UNKNOWN_NAME_H
 #include <stdbool.h>
@@ -7,12 +8,13 @@
 #include "replica/ctl/lib/ask.h"
 
 struct unknown_name {
-    bool is_new; /* false also if the node did not answer within a second */
-    char meant[NAME_MAX_BYTES +
-               1]; /* a counter that there is, with nearly that name; "": none */
+    /* no such counter exists; false if the node did not respond within a second */
+    bool is_new;
+    /* an existing counter with a similar name; "" if there is none */
+    char meant[NAME_MAX_BYTES + 1];
 };
 
-/* Ask a running node. A counter that is retired is not new. */
+/* Looks up `name` on a running node. A retired counter counts as existing. */
 struct unknown_name unknown_name_look(struct ctl_node *node, const char *name);
 
 #endif

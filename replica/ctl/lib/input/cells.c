@@ -37,7 +37,8 @@ struct piece piece_trim(struct piece p)
     return p;
 }
 
-/* Find the first of these characters outside of quotes. Returns the line's length if there is none. */
+/* Returns the offset of the first unquoted character that is in `separators`, or line.len
+ * if there is none. */
 static size_t find_separator(struct piece line, const char *separators)
 {
     bool quoted = false;
@@ -50,8 +51,9 @@ static size_t find_separator(struct piece line, const char *separators)
     return line.len;
 }
 
-/* Blanks and quotes around a cell are no part of it. A quote inside a cell stays: no name or total has one. */
-static struct piece cell_of(const char *at, size_t len)
+/* Strips the whitespace and quotes around a cell. Inner quotes are not unescaped, because
+ * no valid name or total contains one. */
+static struct piece unquote_cell(const char *at, size_t len)
 {
     struct piece p = piece_trim((struct piece){at, len});
 
@@ -60,16 +62,16 @@ static struct piece cell_of(const char *at, size_t len)
     return p;
 }
 
-/* In "tickets:" the colon is no part of the name. */
-static struct piece without_colon(struct piece name)
+/* Strips a trailing colon from a name, as in "tickets:". */
+static struct piece strip_colon(struct piece name)
 {
     if (name.len > 1 && name.at[name.len - 1] == ':')
         name.len--;
     return piece_trim(name);
 }
 
-/* Empty cells behind the total come from spreadsheets. */
-static struct piece without_empty_cells(struct piece rest, char separator)
+/* Strips the trailing empty cells that spreadsheets write after the total. */
+static struct piece strip_empty_cells(struct piece rest, char separator)
 {
     rest = piece_trim(rest);
     while (rest.len > 0 && rest.at[rest.len - 1] == separator)
@@ -77,8 +79,9 @@ static struct piece without_empty_cells(struct piece rest, char separator)
     return rest;
 }
 
-/* Find the colon between a name and a total: a blank or the line's end follows. Other colons join the parts of a name.
- * Returns the line's length if there is none. */
+/* Returns the offset of the colon between name and total, or line.len if there is none.
+ * That colon is followed by whitespace or the end of the line; any other colon is part of
+ * the name. */
 static size_t find_colon(struct piece line)
 {
     size_t at = find_separator(line, ":");
@@ -89,7 +92,7 @@ static size_t find_colon(struct piece line)
     return at;
 }
 
-/* Returns where the last word begins, or the line's length if there is only one. */
+/* Returns the offset of the last word, or line.len if the line has only one word. */
 static size_t find_last_word(struct piece line)
 {
     size_t at = line.len;
@@ -99,25 +102,27 @@ static size_t find_last_word(struct piece line)
     return at > 0 ? at : line.len;
 }
 
-/* With only blanks between, the total is the last word. */
-static struct cells split_cells(struct piece line)
+/* Splits at the first comma, semicolon, tab or separating colon. If there is none, the
+ * last word is the total. */
+static struct cells split_delimited(struct piece line)
 {
     const size_t separator = find_separator(line, ",;\t"), colon = find_colon(line);
     size_t at = colon < separator ? colon : separator;
-    /* Behind a semicolon, a comma can only be part of the total. */
+    /* Unless the line is comma-separated, a comma belongs to the total and does not start
+     * another column. */
     const char *others = at < line.len && line.at[at] == ',' ? ",;\t" : ";\t";
     struct piece rest;
 
     if (at < line.len) {
         rest = (struct piece){line.at + at + 1, line.len - at - 1};
-        rest = without_empty_cells(rest, (char)(line.at[at] == ':' ? ',' : line.at[at]));
+        rest = strip_empty_cells(rest, (char)(line.at[at] == ':' ? ',' : line.at[at]));
     } else {
         line = piece_trim(line);
         at = find_last_word(line);
         rest = (struct piece){line.at + at, line.len - at};
     }
-    return (struct cells){.name = without_colon(cell_of(line.at, at)),
-                          .total = cell_of(rest.at, rest.len),
+    return (struct cells){.name = strip_colon(unquote_cell(line.at, at)),
+                          .total = unquote_cell(rest.at, rest.len),
                           .more = find_separator(rest, others) < rest.len};
 }
 
@@ -139,7 +144,7 @@ bool line_split_shown(struct piece line, struct cells *cells)
     return true;
 }
 
-/* Spreadsheets write an empty row with its separators. */
+/* Spreadsheets write an empty row as a line of bare separators. */
 bool line_is_empty(struct piece line)
 {
     for (size_t i = 0; i < line.len; i++)
@@ -150,17 +155,17 @@ bool line_is_empty(struct piece line)
 
 bool line_is_closing(struct piece line)
 {
-    static const char words[] = " results found.";
-    const size_t len = sizeof words - 1;
+    static const char suffix[] = " results found.";
+    const size_t len = sizeof suffix - 1;
 
     line = piece_trim(line);
     return line.len > len && is_digit(line.at[0]) &&
-           memcmp(line.at + line.len - len, words, len) == 0;
+           memcmp(line.at + line.len - len, suffix, len) == 0;
 }
 
 struct cells line_split(struct piece line)
 {
     struct cells cells;
 
-    return line_split_shown(line, &cells) ? cells : split_cells(line);
+    return line_split_shown(line, &cells) ? cells : split_delimited(line);
 }

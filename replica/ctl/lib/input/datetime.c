@@ -12,33 +12,35 @@ enum { DAY_S = 24 * 3600, TEXT_SIZE = 64 };
 #define EXPECTED                                                                           \
     "expected a time such as 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for " \
     "ten minutes ago"
-static const char unreadable[] = EXPECTED;
+static const char syntax_error[] = EXPECTED;
 
-/* What a text says of a moment. */
-struct typed {
-    bool dated, zoned;
+/* The fields of a date and time as the user typed them. */
+struct fields {
+    bool has_date, has_zone;
     int year, month, day;
-    int days; /* if not dated: so many behind today */
+    int day_offset; /* if there is no date: days after today (-1 for "yesterday") */
     int hour, minute, second;
     unsigned ms;
-    long offset_s; /* east of UTC, if zoned */
+    long offset_s; /* seconds east of UTC; valid if has_zone */
 };
 
-/* ---- its parts ---- */
+/* ---- fields ---- */
 
-/* least to most digits, and then none. */
-static bool take_number(const char **at, size_t least, size_t most, int *number)
+/* Parses a decimal number. Fails unless the run of digits is min_digits to max_digits
+ * long. */
+static bool parse_number(const char **at, size_t min_digits, size_t max_digits,
+                         int *number)
 {
     size_t len = strspn(*at, "0123456789");
 
-    if (len < least || len > most)
+    if (len < min_digits || len > max_digits)
         return false;
     for (*number = 0; len > 0; len--, ++*at)
         *number = *number * 10 + (**at - '0');
     return true;
 }
 
-static bool take_byte(const char **at, const char *any_of)
+static bool accept_char(const char **at, const char *any_of)
 {
     if (**at == '\0' || strchr(any_of, **at) == NULL)
         return false;
@@ -46,44 +48,45 @@ static bool take_byte(const char **at, const char *any_of)
     return true;
 }
 
-static void skip_blanks(const char **at)
+static void skip_spaces(const char **at)
 {
     *at += strspn(*at, " \t");
 }
 
-static bool take_year_first(const char **at, struct typed *t)
+static bool parse_year_first(const char **at, struct fields *t)
 {
     const char separator[] = {(*at)[4], '\0'};
 
-    return strchr("-/.", *separator) != NULL && take_number(at, 4, 4, &t->year) &&
-           take_byte(at, separator) && take_number(at, 1, 2, &t->month) &&
-           take_byte(at, separator) && take_number(at, 1, 2, &t->day);
+    return strchr("-/.", *separator) != NULL && parse_number(at, 4, 4, &t->year) &&
+           accept_char(at, separator) && parse_number(at, 1, 2, &t->month) &&
+           accept_char(at, separator) && parse_number(at, 1, 2, &t->day);
 }
 
-static bool take_day_first(const char **at, struct typed *t)
+static bool parse_day_first(const char **at, struct fields *t)
 {
-    return take_number(at, 1, 2, &t->day) && take_byte(at, ".") &&
-           take_number(at, 1, 2, &t->month) && take_byte(at, ".") &&
-           take_number(at, 4, 4, &t->year);
+    return parse_number(at, 1, 2, &t->day) && accept_char(at, ".") &&
+           parse_number(at, 1, 2, &t->month) && accept_char(at, ".") &&
+           parse_number(at, 4, 4, &t->year);
 }
 
-static bool take_date(const char **at, struct typed *t)
+static bool parse_date(const char **at, struct fields *t)
 {
     const char *begin = *at;
 
-    t->dated =
-        strspn(begin, "0123456789") == 4 ? take_year_first(at, t) : take_day_first(at, t);
-    if (!t->dated)
+    t->has_date = strspn(begin, "0123456789") == 4 ? parse_year_first(at, t)
+                                                   : parse_day_first(at, t);
+    if (!t->has_date)
         *at = begin;
-    return t->dated;
+    return t->has_date;
 }
 
-/* ".678" or ",678", of any length. */
-static bool take_fraction(const char **at, struct typed *t)
+/* Parses optional fractional seconds, ".678" or ",678". Digits beyond milliseconds are
+ * ignored. */
+static bool parse_fraction(const char **at, struct fields *t)
 {
     unsigned unit = 100;
 
-    if (!take_byte(at, ".,"))
+    if (!accept_char(at, ".,"))
         return true;
     if (strspn(*at, "0123456789") == 0)
         return false;
@@ -92,17 +95,17 @@ static bool take_fraction(const char **at, struct typed *t)
     return true;
 }
 
-static bool take_clock(const char **at, struct typed *t)
+static bool parse_time(const char **at, struct fields *t)
 {
-    if (!take_number(at, 1, 2, &t->hour) || !take_byte(at, ":") ||
-        !take_number(at, 2, 2, &t->minute))
+    if (!parse_number(at, 1, 2, &t->hour) || !accept_char(at, ":") ||
+        !parse_number(at, 2, 2, &t->minute))
         return false;
-    if (!take_byte(at, ":"))
+    if (!accept_char(at, ":"))
         return true;
-    return take_number(at, 2, 2, &t->second) && take_fraction(at, t);
+    return parse_number(at, 2, 2, &t->second) && parse_fraction(at, t);
 }
 
-static bool take_word(const char **at, const char *word)
+static bool accept_word(const char **at, const char *word)
 {
     size_t len = strlen(word);
 
@@ -112,37 +115,37 @@ static bool take_word(const char **at, const char *word)
     return true;
 }
 
-/* "+01:00", "+0100", "+01" */
-static bool take_offset(const char **at, struct typed *t)
+/* Parses a UTC offset: "+01:00", "+0100" or "+01". */
+static bool parse_offset(const char **at, struct fields *t)
 {
     int hours, minutes = 0, sign = **at == '-' ? -1 : 1;
 
-    if (!take_byte(at, "+-"))
+    if (!accept_char(at, "+-"))
         return false;
     if (strspn(*at, "0123456789") == 4) {
-        if (!take_number(at, 4, 4, &hours))
+        if (!parse_number(at, 4, 4, &hours))
             return false;
         minutes = hours % 100;
         hours /= 100;
-    } else if (!take_number(at, 2, 2, &hours) ||
-               (take_byte(at, ":") && !take_number(at, 2, 2, &minutes))) {
+    } else if (!parse_number(at, 2, 2, &hours) ||
+               (accept_char(at, ":") && !parse_number(at, 2, 2, &minutes))) {
         return false;
     }
     t->offset_s = sign * (hours * 3600L + minutes * 60L);
     return hours <= 14 && minutes < 60;
 }
 
-static bool take_zone(const char **at, struct typed *t)
+static bool parse_zone(const char **at, struct fields *t)
 {
-    skip_blanks(at);
-    t->zoned = **at != '\0';
-    return !t->zoned || take_word(at, "UTC") || take_word(at, "GMT") ||
-           take_word(at, "Z") || take_offset(at, t);
+    skip_spaces(at);
+    t->has_zone = **at != '\0';
+    return !t->has_zone || accept_word(at, "UTC") || accept_word(at, "GMT") ||
+           accept_word(at, "Z") || parse_offset(at, t);
 }
 
-/* ---- the whole ---- */
+/* ---- absolute times ---- */
 
-static bool day_exists(const struct typed *t)
+static bool is_valid_date(const struct fields *t)
 {
     struct tm tm = {.tm_year = t->year - 1900, .tm_mon = t->month - 1, .tm_mday = t->day};
 
@@ -150,25 +153,26 @@ static bool day_exists(const struct typed *t)
            tm.tm_mday == t->day;
 }
 
-/* A second 60 is a leap second. */
-static bool clock_exists(const struct typed *t)
+/* Accepts 24:00 as the end of the day, and second 60 as a leap second. */
+static bool is_valid_time(const struct fields *t)
 {
     if (t->hour == 24)
         return t->minute == 0 && t->second == 0 && t->ms == 0;
     return t->hour < 24 && t->minute < 60 && t->second <= 60;
 }
 
-/* Behind a date: T and a time of day, or a blank and perhaps one. */
-static bool take_clock_behind(const char **at, struct typed *t)
+/* Parses what follows a date: either "T" and a time of day, or whitespace and an optional
+ * time of day. */
+static bool parse_time_after_date(const char **at, struct fields *t)
 {
-    if (take_byte(at, "Tt"))
-        return take_clock(at, t);
-    skip_blanks(at);
-    return strspn(*at, "0123456789") == 0 || take_clock(at, t);
+    if (accept_char(at, "Tt"))
+        return parse_time(at, t);
+    skip_spaces(at);
+    return strspn(*at, "0123456789") == 0 || parse_time(at, t);
 }
 
-/* In place of a date. */
-static bool take_day(const char **at, struct typed *t)
+/* Parses "yesterday", "today" or "tomorrow", which may replace a date. */
+static bool parse_relative_day(const char **at, struct fields *t)
 {
     static const struct {
         const char *word;
@@ -181,44 +185,46 @@ static bool take_day(const char **at, struct typed *t)
         if (strncasecmp(*at, words[i].word, len) != 0)
             continue;
         *at += len;
-        t->days = words[i].days;
+        t->day_offset = words[i].days;
         return true;
     }
     return false;
 }
 
-static const char *parse(const char *at, struct typed *t)
+static const char *parse_fields(const char *at, struct fields *t)
 {
-    bool named = take_day(&at, t), dated = !named && take_date(&at, t);
+    bool named = parse_relative_day(&at, t), dated = !named && parse_date(&at, t);
 
-    /* Not a zone: 2026-11-23-09:00 can mean both, and so can 2026-11-23+09:00, which is a blank in a URL. */
+    /* Reject as ambiguous: in 2026-11-23-09:00 the suffix may be a UTC offset or a time
+     * of day. So may that of 2026-11-23+09:00, since URLs encode a space as "+". */
     if (dated && (*at == '-' || *at == '+'))
         return "put a blank or a T between the date and the time of day; " EXPECTED;
-    if (!(named || dated ? take_clock_behind(&at, t) : take_clock(&at, t)) ||
-        !take_zone(&at, t) || *at != '\0')
-        return unreadable;
-    if (dated && !day_exists(t))
+    if (!(named || dated ? parse_time_after_date(&at, t) : parse_time(&at, t)) ||
+        !parse_zone(&at, t) || *at != '\0')
+        return syntax_error;
+    if (dated && !is_valid_date(t))
         return "there is no such day; " EXPECTED;
-    return clock_exists(t) ? NULL : "there is no such time of day; " EXPECTED;
+    return is_valid_time(t) ? NULL : "there is no such time of day; " EXPECTED;
 }
 
-/* The local time at a moment, as if it were UTC. */
-static time_t local_clock(time_t moment)
+/* Returns the local wall-clock time at `instant`, encoded as if it were UTC. */
+static time_t to_local(time_t instant)
 {
     struct tm tm;
 
-    return localtime_r(&moment, &tm) != NULL ? timegm(&tm) : moment;
+    return localtime_r(&instant, &tm) != NULL ? timegm(&tm) : instant;
 }
 
-/* When local clocks begin to show `wanted`, or a later time if they leave it out. */
-static time_t put_forward(time_t wanted)
+/* Finds, by binary search, the first instant at which local clocks show `wall` or later.
+ * This resolves a time that a daylight saving change skips. */
+static time_t resolve_skipped_time(time_t wall)
 {
-    time_t low = wanted - 2 * (time_t)DAY_S, high = wanted + 2 * (time_t)DAY_S;
+    time_t low = wall - 2 * (time_t)DAY_S, high = wall + 2 * (time_t)DAY_S;
 
     while (high - low > 1) {
         time_t middle = low + (high - low) / 2;
 
-        if (local_clock(middle) < wanted)
+        if (to_local(middle) < wall)
             low = middle;
         else
             high = middle;
@@ -226,50 +232,53 @@ static time_t put_forward(time_t wanted)
     return high;
 }
 
-/* wanted: what local clocks show, as if it were UTC. */
-static time_t from_local(time_t wanted)
+/* Converts a local wall-clock time, encoded as if it were UTC, to an instant. If the time
+ * occurs twice, returns the earlier instant. */
+static time_t from_local(time_t wall)
 {
     time_t found = 0;
     bool any = false;
 
-    for (int summer = 0; summer <= 1; summer++) {
+    for (int is_dst = 0; is_dst <= 1; is_dst++) {
         struct tm tm;
-        time_t moment;
+        time_t instant;
 
-        gmtime_r(&wanted, &tm);
-        tm.tm_isdst = summer;
-        moment = mktime(&tm);
-        if (local_clock(moment) != wanted || (any && moment > found))
+        gmtime_r(&wall, &tm);
+        tm.tm_isdst = is_dst;
+        instant = mktime(&tm);
+        if (to_local(instant) != wall || (any && instant > found))
             continue;
-        found = moment;
+        found = instant;
         any = true;
     }
-    return any ? found : put_forward(wanted);
+    return any ? found : resolve_skipped_time(wall);
 }
 
-/* Midnight of the day that clocks show at `now`, as if it were UTC. */
-static time_t today_of(time_t now, const struct typed *t, bool utc)
+/* Returns the start of the current day in the time zone that applies to `t`, as a
+ * wall-clock time encoded as if it were UTC. */
+static time_t start_of_today(time_t now, const struct fields *t, bool utc)
 {
-    time_t clock = t->zoned ? now + t->offset_s : utc ? now : local_clock(now);
+    time_t clock = t->has_zone ? now + t->offset_s : utc ? now : to_local(now);
 
     return clock - clock % DAY_S;
 }
 
-static time_t datetime_of(const struct typed *t, bool utc, time_t now)
+static time_t fields_to_time(const struct fields *t, bool utc, time_t now)
 {
     struct tm tm = {.tm_year = t->year - 1900, .tm_mon = t->month - 1, .tm_mday = t->day};
-    time_t wanted =
-        t->dated ? timegm(&tm) : today_of(now, t, utc) + t->days * (time_t)DAY_S;
+    time_t wall = t->has_date
+                      ? timegm(&tm)
+                      : start_of_today(now, t, utc) + t->day_offset * (time_t)DAY_S;
 
-    wanted += t->hour * 3600L + t->minute * 60L + t->second;
-    if (t->zoned)
-        return wanted - t->offset_s;
-    return utc ? wanted : from_local(wanted);
+    wall += t->hour * 3600L + t->minute * 60L + t->second;
+    if (t->has_zone)
+        return wall - t->offset_s;
+    return utc ? wall : from_local(wall);
 }
 
-/* ---- without a date ---- */
+/* ---- relative times and Unix timestamps ---- */
 
-static bool read_ago(const char *text, uint64_t now_ms, uint64_t *ms)
+static bool parse_ago(const char *text, uint64_t now_ms, uint64_t *ms)
 {
     static const struct value_unit units[] = {
         {"w", 7 * UINT64_C(1000) * DAY_S, " week weeks "},
@@ -291,7 +300,7 @@ static bool read_ago(const char *text, uint64_t now_ms, uint64_t *ms)
     return true;
 }
 
-static bool read_seconds(const char *text, uint64_t *ms)
+static bool parse_unix_time(const char *text, uint64_t *ms)
 {
     static const struct value_unit seconds[] = {{"", 1, NULL}};
     uint64_t value;
@@ -305,26 +314,26 @@ static bool read_seconds(const char *text, uint64_t *ms)
 
 const char *datetime_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
 {
-    struct typed typed = {.dated = false};
+    struct fields fields = {.has_date = false};
     char copy[TEXT_SIZE];
-    const char *fault;
-    time_t moment;
+    const char *error;
+    time_t instant;
     size_t len;
 
-    skip_blanks(&text);
+    skip_spaces(&text);
     len = strlen(text);
     while (len > 0 && strchr(" \t", text[len - 1]) != NULL)
         len--;
     if (len >= sizeof copy)
-        return unreadable;
+        return syntax_error;
     memcpy(copy, text, len);
     copy[len] = '\0';
-    if (read_ago(copy, now_ms, ms) || read_seconds(copy, ms))
+    if (parse_ago(copy, now_ms, ms) || parse_unix_time(copy, ms))
         return NULL;
-    fault = parse(copy, &typed);
-    if (fault != NULL)
-        return fault;
-    moment = datetime_of(&typed, utc, (time_t)(now_ms / 1000));
-    *ms = moment > 0 ? (uint64_t)moment * 1000 + typed.ms : 0;
+    error = parse_fields(copy, &fields);
+    if (error != NULL)
+        return error;
+    instant = fields_to_time(&fields, utc, (time_t)(now_ms / 1000));
+    *ms = instant > 0 ? (uint64_t)instant * 1000 + fields.ms : 0;
     return NULL;
 }

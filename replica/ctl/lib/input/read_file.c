@@ -16,11 +16,11 @@ static bool read_stream(FILE *file, char **text, size_t *len)
 
     do {
         if (*len == size) {
-            char *more = realloc(*text, size = size == 0 ? 65536 : 2 * size);
+            char *grown = realloc(*text, size = size == 0 ? 65536 : 2 * size);
 
-            if (more == NULL)
+            if (grown == NULL)
                 return false;
-            *text = more;
+            *text = grown;
         }
         got = fread(*text + *len, 1, size - *len, file);
         *len += got;
@@ -28,59 +28,61 @@ static bool read_stream(FILE *file, char **text, size_t *len)
     return ferror(file) == 0;
 }
 
-/* Of a file without a byte order mark, the first character tells. */
-static const char *utf16_of(const char *text)
+/* Returns iconv's name for the encoding of UTF-16 text. Without a byte order mark, the
+ * zero byte of the first character gives the byte order. */
+static const char *utf16_encoding(const char *text)
 {
     return text[0] == '\0' ? "UTF-16BE" : text[1] == '\0' ? "UTF-16LE" : "UTF-16";
 }
 
-/* Make UTF-8 of UTF-16. */
-static bool to_utf8(char **text, size_t *len)
+/* Replaces the UTF-16 buffer *text with a UTF-8 one. */
+static bool utf16_to_utf8(char **text, size_t *len)
 {
-    const size_t size = *len / 2 * 3 + 1; /* Two bytes become three at most. */
-    iconv_t converter = iconv_open("UTF-8", utf16_of(*text));
+    /* Two bytes of UTF-16 become at most three of UTF-8. */
+    const size_t size = *len / 2 * 3 + 1;
+    iconv_t converter = iconv_open("UTF-8", utf16_encoding(*text));
     char *from = *text, *utf8 = malloc(size), *to = utf8;
-    size_t left = *len, room = size;
-    bool good = converter != (iconv_t)-1 && utf8 != NULL &&
-                iconv(converter, &from, &left, &to, &room) != (size_t)-1;
+    size_t in_left = *len, out_left = size;
+    bool ok = converter != (iconv_t)-1 && utf8 != NULL &&
+              iconv(converter, &from, &in_left, &to, &out_left) != (size_t)-1;
 
     if (converter != (iconv_t)-1)
         iconv_close(converter);
-    if (!good) {
+    if (!ok) {
         free(utf8);
         return false;
     }
     free(*text);
     *text = utf8;
-    *len = size - room;
+    *len = size - out_left;
     return true;
 }
 
-bool whole_file_read(const struct ctl *ctl, const char *word, char **text, size_t *len)
+bool whole_file_read(const struct ctl *ctl, const char *arg, char **text, size_t *len)
 {
     char path[PATH_MAX] = "standard input";
-    const bool standard = strcmp(word, "-") == 0;
+    const bool is_stdin = strcmp(arg, "-") == 0;
     FILE *file = stdin;
-    bool good;
+    bool ok;
 
     *text = NULL;
     *len = 0;
-    if (!standard && !ctl_path(ctl, word, path))
+    if (!is_stdin && !ctl_path(ctl, arg, path))
         return false;
     errno = 0;
-    if (!standard)
+    if (!is_stdin)
         file = fopen(path, "r");
-    good = file != NULL && read_stream(file, text, len);
-    if (!good)
+    ok = file != NULL && read_stream(file, text, len);
+    if (!ok)
         ctl_complain("cannot read %s: %s", path, strerror(errno));
     else if (*len > FILE_MAX)
         ctl_complain("%s has more than 64 MiB: import it in parts", path);
-    if (file != NULL && !standard)
+    if (file != NULL && !is_stdin)
         fclose(file);
-    if (!good || *len > FILE_MAX)
+    if (!ok || *len > FILE_MAX)
         return false;
-    good = !lenient_is_utf16(*text, *len) || to_utf8(text, len);
-    if (!good)
+    ok = !lenient_is_utf16(*text, *len) || utf16_to_utf8(text, len);
+    if (!ok)
         ctl_complain("%s is damaged, or UTF-16 that is cut off: save it as UTF-8", path);
-    return good;
+    return ok;
 }

@@ -1,10 +1,12 @@
-/* replica/ctl/lib/input/read_file.h: a file that somebody wants to import. */
+/* replica/ctl/lib/input/read_file.h: Reads a whole import file into memory. */
 #ifndef REPLICA_CTL_LIB_INPUT_READ_FILE_H
 #define REPLICA_CTL_LIB_INPUT_READ_FILE_H
 #include "replica/ctl/lib/ctl.h"
 
-/* Read it into *text, which is for free(), also after an error. word: as it stands on the command line; - is standard input. UTF-16, as
- * spreadsheets save it, becomes UTF-8. Returns false if it cannot be read, or has more than 64 MiB, and writes so. */
-bool whole_file_read(const struct ctl *ctl, const char *word, char **text, size_t *len);
+/* Reads the file named by the command-line argument `arg` ("-" for standard input) into
+ * *text, which the caller frees even after an error. UTF-16, as saved by spreadsheets, is
+ * converted to UTF-8. Prints an error and returns false if the file is unreadable or
+ * larger than 64 MiB. */
+bool whole_file_read(const struct ctl *ctl, const char *arg, char **text, size_t *len);
 
 #endif
