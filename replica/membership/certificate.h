@@ -1,21 +1,27 @@
-/* replica/membership/certificate.h: the certificates by which nodes and members of etcd know each other. No I/O.
+/* replica/membership/certificate.h: Generates the X.509 certificates with which nodes and
+ * etcd members authenticate each other. No I/O.
  *
- * Each node is its own authority: it signs the certificate of its TLS key with its node key. Every node makes the others' root
- * certificates from the public keys in the list. Neither Go nor OpenSSL checks the signature of a root. So no file is copied, and
- * there is no common key to steal. Names have the era in them, so members of two eras refuse each other.
- * Sources: RFC 5280 for the fields, RFC 8410 for Ed25519 in them, RFC 7468 for PEM. */
+ * Each node is its own certificate authority: it signs the certificate for its TLS key
+ * with its node key. Every node builds the root certificates of the other nodes from
+ * their public keys in the roster. These roots are unsigned, which works because neither
+ * Go nor OpenSSL verifies the signature of a root. So no file is copied between nodes,
+ * and there is no shared CA key to steal. Subject and issuer names include the era (see
+ * roster.h), so etcd members of different eras reject each other.
+ * Sources: RFC 5280 (fields), RFC 8410 (Ed25519 in X.509), RFC 7468 (PEM). */
 #ifndef REPLICA_MEMBERSHIP_CERTIFICATE_H
 #define REPLICA_MEMBERSHIP_CERTIFICATE_H
 #include "replica/membership/roster.h"
 
-enum { CERTIFICATE_MAX = 1024 }; /* bytes of one in PEM */
+enum { CERTIFICATE_MAX = 1024 }; /* maximum bytes of one PEM certificate */
 
-/* The root certificates of all live nodes. */
+/* Writes a PEM root certificate for every live node in the roster. */
 void certificate_write_roots(const struct roster *roster, struct writer *w);
-/* This node's certificate as a server and as a client. host: an address or a name. */
+/* Writes this node's PEM certificate, valid for a TLS server and a TLS client. `host` is
+ * an IP address or a DNS name. */
 void certificate_write_own(const struct key_pair *node, uint64_t era, const char *host,
                            struct writer *w);
-/* Its private key. That is derived from the node's key, and tells nothing about it. */
+/* Writes this node's private TLS key as PEM. The key is derived from the node key by a
+ * one-way hash, so it reveals nothing about the node key. */
 void certificate_write_key(const struct key_pair *node, struct writer *w);
 
 #endif

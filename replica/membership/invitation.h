@@ -1,7 +1,10 @@
-/* replica/membership/invitation.h: what lets one machine into a cluster. No I/O.
+/* replica/membership/invitation.h: Invitations, each of which admits one machine to a
+ * cluster. No I/O.
  *
- * An invitation is a secret from which a key pair is made. Its *word* is what people copy: the inviting node's address and public
- * key, the secret, and a checksum. The inviting node keeps only the public half of the pair, so its file holds no secret. */
+ * An invitation is a secret from which a key pair is derived. The operator copies it to
+ * the new machine as a *token*, which holds the inviting node's address and public key,
+ * the secret, and a checksum. The inviting node stores only the public key of the pair,
+ * so its invitations file holds no secret. */
 #ifndef REPLICA_MEMBERSHIP_INVITATION_H
 #define REPLICA_MEMBERSHIP_INVITATION_H
 #include "replica/membership/roster.h"
@@ -11,51 +14,56 @@
 enum {
     INVITATION_SECRET_BYTES = 16,
     INVITATION_GOOD_S = 3600,
-    /* The machine that used an invitation has so much longer to connect with its own key. */
+    /* Extra time after an invitation expires in which the machine that used it may still
+     * complete the join by connecting with its own key. */
     INVITATION_GRACE_S = 600,
     INVITATION_WORD_SIZE = ROSTER_ADDRESS_SIZE + 72,
-    INVITATIONS_MAX = 64, /* that are remembered, so that a refusal can say why */
-    INVITATIONS_TEXT_MAX = (INVITATIONS_MAX + 1) * 560, /* bytes */
+    INVITATIONS_MAX = 64, /* stored, even if expired, to explain a refusal */
+    INVITATIONS_TEXT_MAX = (INVITATIONS_MAX + 1) * 560, /* file size in bytes */
 };
 
-/* ---- the word ---- */
+/* ---- tokens ---- */
 
 struct invitation_word {
-    char address[ROSTER_ADDRESS_SIZE]; /* "host:port" */
+    char address[ROSTER_ADDRESS_SIZE]; /* the inviting node's "host:port" */
     struct public_key inviter;
     uint8_t secret[INVITATION_SECRET_BYTES];
 };
 
-void invitation_write_word(const struct invitation_word *word,
+void invitation_write_word(const struct invitation_word *token,
                            char text[INVITATION_WORD_SIZE]);
-/* The text may have the command before the word, quotes around it, and blanks or line breaks behind its slash. The checksum
- * leaves out the address, so people may write another address of the same node.
+/* Parses a token. The text may include the command before the token, quotes around it,
+ * and spaces or line breaks after its slash. The checksum does not cover the address, so
+ * the operator may substitute another address of the same node.
  * Errors: ERR_MALFORMED */
-enum err invitation_read_word(const char *text, struct invitation_word *word);
-void invitation_key_pair(const struct invitation_word *word, struct key_pair *pair);
+enum err invitation_read_word(const char *text, struct invitation_word *token);
+void invitation_key_pair(const struct invitation_word *token, struct key_pair *pair);
 
-/* ---- what the inviting node remembers ---- */
+/* ---- invitations stored by the inviting node ---- */
 
 struct invitation {
     struct public_key key;
-    uint64_t made_s; /* wall clock; 0: it was withdrawn */
-    /* The inviting node's own address: as it was printed, and after its use as the machine reached it. */
+    uint64_t made_s; /* wall-clock time; 0 if the invitation was revoked */
+    /* The inviting node's own address: at first the one in the token, and once the
+     * invitation is used, the one that the joining machine connected to. */
     char address[ROSTER_ADDRESS_SIZE];
-    uint64_t used_s;         /* 0: not yet */
-    struct roster_node user; /* if it was */
+    uint64_t used_s;         /* wall-clock time of use; 0 if unused */
+    struct roster_node user; /* the node that used the invitation, if any */
 };
 
 struct invitations {
     size_t count;
-    struct invitation all[INVITATIONS_MAX]; /* the oldest first */
+    struct invitation all[INVITATIONS_MAX]; /* oldest first */
 };
 
-/* True in the hour after it was made, and for more_s seconds after that. */
+/* Returns true if the invitation is not revoked and is less than INVITATION_LIFETIME_S +
+ * grace_s seconds old. */
 bool invitation_lasts(const struct invitation *invitation, uint64_t now_s,
-                      uint64_t more_s);
+                      uint64_t grace_s);
 
 void invitations_write(const struct invitations *list, struct writer *w);
-/* Errors: ERR_MALFORMED */
+/* Parses the text of the invitations file.
+ * Errors: ERR_MALFORMED */
 enum err invitations_read(const void *text, size_t len, struct invitations *list);
 
 #endif

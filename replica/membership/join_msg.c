@@ -5,13 +5,13 @@
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 
-static void write_text(struct writer *w, const char *text)
+static void write_string(struct writer *w, const char *text)
 {
     write_u8(w, (uint8_t)strlen(text));
     write_bytes(w, text, strlen(text));
 }
 
-static void read_text(struct reader *r, char *text, size_t size)
+static void read_string(struct reader *r, char *text, size_t size)
 {
     const size_t len = read_u8(r);
 
@@ -24,9 +24,10 @@ static void read_text(struct reader *r, char *text, size_t size)
         r->bad = text[i] <= ' ' || text[i] > '~';
 }
 
-/* What is signed. No block begins with these words. */
-static struct hash hash_of(const struct crypto *crypto, const uint8_t *bytes, size_t len,
-                           const struct public_key *invitation)
+/* Returns the hash that a join request's signature covers. The prefix provides domain
+ * separation: no log block, which the same key signs, starts with it. */
+static struct hash signed_hash(const struct crypto *crypto, const uint8_t *bytes,
+                               size_t len, const struct public_key *invitation)
 {
     static const char purpose[] = "tally application 1";
     struct hashing hashing;
@@ -40,7 +41,7 @@ static struct hash hash_of(const struct crypto *crypto, const uint8_t *bytes, si
     return hash;
 }
 
-void application_write(const struct application *a, const struct crypto *crypto,
+void application_write(const struct application *request, const struct crypto *crypto,
                        const struct key_pair *key, const struct public_key *invitation,
                        struct writer *w)
 {
@@ -48,62 +49,63 @@ void application_write(const struct application *a, const struct crypto *crypto,
     uint8_t signature[SIGNATURE_BYTES];
     struct hash hash;
 
-    write_bytes(w, a->key.byte, sizeof a->key.byte);
-    write_bytes(w, a->cluster.byte, sizeof a->cluster.byte);
-    write_u16(w, a->port);
-    write_text(w, a->name);
-    write_text(w, a->reached);
-    hash = hash_of(crypto, w->start + from, w->len - from, invitation);
+    write_bytes(w, request->key.byte, sizeof request->key.byte);
+    write_bytes(w, request->cluster.byte, sizeof request->cluster.byte);
+    write_u16(w, request->port);
+    write_string(w, request->name);
+    write_string(w, request->reached);
+    hash = signed_hash(crypto, w->start + from, w->len - from, invitation);
     crypto->sign(signature, &hash, key);
     write_bytes(w, signature, sizeof signature);
 }
 
 enum err application_read(const uint8_t *bytes, size_t len, const struct crypto *crypto,
-                          const struct public_key *invitation, struct application *a)
+                          const struct public_key *invitation,
+                          struct application *request)
 {
     struct reader r = reader_of(bytes, len);
     const uint8_t *signature;
     struct hash hash;
 
-    read_copy(&r, a->key.byte, sizeof a->key.byte);
-    read_copy(&r, a->cluster.byte, sizeof a->cluster.byte);
-    a->port = read_u16(&r);
-    read_text(&r, a->name, sizeof a->name);
-    read_text(&r, a->reached, sizeof a->reached);
+    read_copy(&r, request->key.byte, sizeof request->key.byte);
+    read_copy(&r, request->cluster.byte, sizeof request->cluster.byte);
+    request->port = read_u16(&r);
+    read_string(&r, request->name, sizeof request->name);
+    read_string(&r, request->reached, sizeof request->reached);
     signature = read_bytes(&r, SIGNATURE_BYTES);
-    if (!reader_done(&r) || !name_valid(a->name, strlen(a->name)) ||
-        !roster_address_valid(a->reached))
+    if (!reader_done(&r) || !name_valid(request->name, strlen(request->name)) ||
+        !roster_address_valid(request->reached))
         return ERR_MALFORMED;
-    hash = hash_of(crypto, bytes, len - SIGNATURE_BYTES, invitation);
-    return crypto->verify(signature, &hash, &a->key) || MUTANT(trust_applicant)
+    hash = signed_hash(crypto, bytes, len - SIGNATURE_BYTES, invitation);
+    return crypto->verify(signature, &hash, &request->key) || MUTANT(trust_applicant)
                ? ERR_OK
                : ERR_REFUSED;
 }
 
-void admission_write(const struct admission *a, struct writer *w)
+void admission_write(const struct admission *response, struct writer *w)
 {
-    write_u8(w, (uint8_t)a->verdict);
-    write_u64(w, a->time_s);
-    write_text(w, a->name);
-    write_text(w, a->address);
-    if (a->verdict == ADMISSION_GRANTED)
-        roster_write(&a->roster, NULL, w);
+    write_u8(w, (uint8_t)response->verdict);
+    write_u64(w, response->time_s);
+    write_string(w, response->name);
+    write_string(w, response->address);
+    if (response->verdict == ADMISSION_GRANTED)
+        roster_write(&response->roster, NULL, w);
 }
 
-enum err admission_read(const uint8_t *bytes, size_t len, struct admission *a)
+enum err admission_read(const uint8_t *bytes, size_t len, struct admission *response)
 {
     struct reader r = reader_of(bytes, len);
     const uint8_t verdict = read_u8(&r);
 
-    a->time_s = read_u64(&r);
-    read_text(&r, a->name, sizeof a->name);
-    read_text(&r, a->address, sizeof a->address);
+    response->time_s = read_u64(&r);
+    read_string(&r, response->name, sizeof response->name);
+    read_string(&r, response->address, sizeof response->address);
     if (r.bad || verdict < ADMISSION_GRANTED)
         return ERR_MALFORMED;
     if (verdict > ADMISSION_FAILED)
         return ERR_VERSION;
-    a->verdict = (enum admission_verdict)verdict;
-    if (a->verdict == ADMISSION_GRANTED)
-        return roster_read(r.at, r.left, &a->roster, NULL);
+    response->verdict = (enum admission_verdict)verdict;
+    if (response->verdict == ADMISSION_GRANTED)
+        return roster_read(r.at, r.left, &response->roster, NULL);
     return reader_done(&r) ? ERR_OK : ERR_MALFORMED;
 }

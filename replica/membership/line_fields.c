@@ -7,48 +7,48 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool row_read(struct reader *r, struct row *row)
+bool row_read(struct reader *r, struct row *line)
 {
     size_t len = 0;
 
-    memset(row, 0, sizeof *row);
+    memset(line, 0, sizeof *line);
     while (r->left > 0 && !r->bad) {
         const uint8_t byte = read_u8(r);
 
         if (byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n') {
-            row->count += len > 0;
+            line->count += len > 0;
             len = 0;
-        } else if (byte < ' ' || byte > '~' || row->count == ROW_WORDS ||
+        } else if (byte < ' ' || byte > '~' || line->count == ROW_WORDS ||
                    len == ROW_WORD_SIZE - 1) {
             r->bad = true;
         } else {
-            row->word[row->count][len++] = (char)byte;
+            line->word[line->count][len++] = (char)byte;
         }
-        if (byte == '\n' && row->count > 0)
+        if (byte == '\n' && line->count > 0)
             return true;
     }
-    r->bad = r->bad || row->count > 0 || len > 0;
+    r->bad = r->bad || line->count > 0 || len > 0;
     return false;
 }
 
-bool row_is(const struct row *row, const char *first, size_t count)
+bool row_is(const struct row *line, const char *first, size_t count)
 {
-    return row->count == count && strcmp(row->word[0], first) == 0;
+    return line->count == count && strcmp(line->word[0], first) == 0;
 }
 
-bool row_number(const char *word, uint64_t max, uint64_t *number)
+bool row_number(const char *field, uint64_t max, uint64_t *number)
 {
-    if (word[0] == '\0' || word[strspn(word, "0123456789")] != '\0')
+    if (field[0] == '\0' || field[strspn(field, "0123456789")] != '\0')
         return false;
     errno = 0;
-    *number = strtoull(word, NULL, 10);
+    *number = strtoull(field, NULL, 10);
     return errno == 0 && *number <= max;
 }
 
-bool row_key(const char *word, struct public_key *key)
+bool row_key(const char *field, struct public_key *key)
 {
-    return strlen(word) == 2 * sizeof key->byte &&
-           sodium_hex2bin(key->byte, sizeof key->byte, word, strlen(word), NULL, NULL,
+    return strlen(field) == 2 * sizeof key->byte &&
+           sodium_hex2bin(key->byte, sizeof key->byte, field, strlen(field), NULL, NULL,
                           NULL) == 0;
 }
 

@@ -1,4 +1,5 @@
-/* replica/membership/line_fields.h: the lines of the files `nodes` and `invitations`: words with blanks between them. No I/O. */
+/* replica/membership/line_fields.h: Reads and writes lines of space-separated fields, the
+ * format of the `nodes` and `invitations` files. No I/O. */
 #ifndef REPLICA_MEMBERSHIP_LINE_FIELDS_H
 #define REPLICA_MEMBERSHIP_LINE_FIELDS_H
 #include <stdbool.h>
@@ -10,26 +11,28 @@
 
 enum { ROW_WORDS = 12, ROW_WORD_SIZE = CONF_ADDRESS_MAX + 1 };
 
-/* Words behind the last one are "". */
+/* One parsed line. The fields after the first `count` are "". */
 struct row {
     char word[ROW_WORDS][ROW_WORD_SIZE];
     size_t count;
 };
 
-/* Read the next line that has a word. Returns false at the end of the text. It also does if a line has no line end, a byte that
- * is not printable ASCII, or too many or too long words; r->bad is set then. */
-bool row_read(struct reader *r, struct row *row);
-/* True if the row begins with this word, and has `count` words in all. */
-bool row_is(const struct row *row, const char *first, size_t count);
+/* Reads the next non-empty line. Returns false at the end of the text. Also returns
+ * false, and sets r->bad, if the line lacks a newline, contains a byte that is not
+ * printable ASCII, or has too many fields or one that is too long. */
+bool row_read(struct reader *r, struct row *line);
+/* Returns true if the line has exactly `count` fields and the first one is `first`. */
+bool row_is(const struct row *line, const char *first, size_t count);
 
-/* These return false if the word is no such thing. */
-bool row_number(const char *word, uint64_t max, uint64_t *number);
-bool row_key(const char *word, struct public_key *key);
+/* Parse a field as a decimal number of at most `max`, or as a public key in hex. Both
+ * return false if the field is invalid. */
+bool row_number(const char *field, uint64_t max, uint64_t *number);
+bool row_key(const char *field, struct public_key *key);
 
-/* Append text, as printf() makes it. */
+/* Appends printf()-formatted text to `w`. */
 void row_write(struct writer *w, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Append a blank and the key. */
+/* Appends a space and the key in hex to `w`. */
 void row_write_key(struct writer *w, const struct public_key *key);
 
 #endif

@@ -5,54 +5,57 @@
 #include "common/base/log.h"
 #include "replica/block/mutant.h"
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
-bool membership_is_out(const struct membership *c)
+bool membership_is_out(const struct membership *m)
 {
-    return c->dismissed ||
-           (c->roster.count > 0 && !roster_is_live(&c->roster, &c->config.own));
+    return m->dismissed ||
+           (m->roster.count > 0 && !roster_is_live(&m->roster, &m->config.own));
 }
 
-static const struct heard *find_heard(const struct membership *c,
-                                      const struct public_key *key)
+static const struct heard *find_report(const struct membership *m,
+                                       const struct public_key *key)
 {
-    for (size_t i = 0; i < c->heard_count; i++)
-        if (roster_same_key(&c->heard[i].key, key))
-            return &c->heard[i];
+    for (size_t i = 0; i < m->heard_count; i++)
+        if (roster_same_key(&m->heard[i].key, key))
+            return &m->heard[i];
     return NULL;
 }
 
-const struct heard *membership_heard(const struct membership *c,
+const struct heard *membership_heard(const struct membership *m,
                                      const struct public_key *key, uint64_t now_ms)
 {
-    const struct heard *heard = find_heard(c, key);
+    const struct heard *received = find_report(m, key);
 
-    return heard != NULL && now_ms - heard->last_ms < MEMBERSHIP_HEARD_MS ? heard : NULL;
+    return received != NULL && now_ms - received->last_ms < MEMBERSHIP_HEARD_MS ? received
+                                                                                : NULL;
 }
 
-static bool takes_part(const struct membership *c, const struct public_key *key)
+static bool is_live_or_lingering(const struct membership *m, const struct public_key *key)
 {
-    const struct heard *heard = find_heard(c, key);
+    const struct heard *received = find_report(m, key);
 
-    return roster_is_live(&c->roster, key) || (heard != NULL && heard->linger_ms != 0);
+    return roster_is_live(&m->roster, key) ||
+           (received != NULL && received->linger_ms != 0);
 }
 
-/* Joins at two nodes at the same moment can bring more live nodes than a node has room for. The last ones are left out then. */
-size_t membership_peers(const struct membership *c,
+/* Concurrent joins at different nodes can produce more live peers than the CONF_PEERS_MAX
+ * that a node supports. The last ones in the roster are then marked as gone. */
+size_t membership_peers(const struct membership *m,
                         struct conf_peer peers[CONF_MEMBERS_MAX])
 {
     size_t count = 0, live = 0;
 
-    for (size_t i = 0; i < c->roster.count; i++) {
-        const struct roster_node *node = &c->roster.node[i];
+    for (size_t i = 0; i < m->roster.count; i++) {
+        const struct roster_node *node = &m->roster.node[i];
         struct conf_peer *peer = &peers[count];
 
-        if (roster_same_key(&node->key, &c->config.own))
+        if (roster_same_key(&node->key, &m->config.own))
             continue;
-        *peer = (struct conf_peer){.gone = !takes_part(c, &node->key) ||
-                                           !takes_part(c, &c->config.own) ||
+        *peer = (struct conf_peer){.gone = !is_live_or_lingering(m, &node->key) ||
+                                           !is_live_or_lingering(m, &m->config.own) ||
                                            live == CONF_PEERS_MAX};
-        roster_name(&c->roster, node, peer->name);
+        roster_name(&m->roster, node, peer->name);
         memcpy(peer->address, node->address, sizeof peer->address);
         memcpy(peer->key, node->key.byte, sizeof peer->key);
         live += !peer->gone;
@@ -61,19 +64,19 @@ size_t membership_peers(const struct membership *c,
     return count;
 }
 
-/* ---- changes ---- */
+/* ---- roster and invitation changes ---- */
 
 static bool is_removed(const struct roster *roster, const struct public_key *key)
 {
     return roster_find(roster, key) != NULL && !roster_is_live(roster, key);
 }
 
-static void note_change(struct membership *c, const struct roster *next,
-                        const struct roster_node *node, uint64_t now_ms)
+static void on_node_merged(struct membership *m, const struct roster *next,
+                           const struct roster_node *node, uint64_t now_ms)
 {
-    const struct roster_node *known = roster_find(&c->roster, &node->key),
+    const struct roster_node *known = roster_find(&m->roster, &node->key),
                              *inviter = roster_find(next, &node->inviter);
-    const struct heard *heard = membership_heard(c, &node->key, now_ms);
+    const struct heard *received = membership_heard(m, &node->key, now_ms);
 
     if (known == NULL && !node->removed && inviter != NULL && inviter != node)
         log_info("node %s at %s has joined, invited by %s", node->name, node->address,
@@ -81,46 +84,49 @@ static void note_change(struct membership *c, const struct roster *next,
     if (known == NULL || known->removed || !node->removed)
         return;
     log_info("node %s at %s was removed from the cluster", node->name, node->address);
-    if (heard != NULL)
-        c->heard[heard - c->heard].linger_ms = now_ms + MEMBERSHIP_LINGER_MS;
+    if (received != NULL)
+        m->heard[received - m->heard].linger_ms = now_ms + MEMBERSHIP_LINGER_MS;
 }
 
-enum err membership_merge(struct membership *c, const struct roster *other,
+enum err membership_merge(struct membership *m, const struct roster *other,
                           uint64_t now_ms)
 {
-    struct roster next = c->roster;
+    struct roster next = m->roster;
     enum err err;
 
     if (!roster_merge(&next, other))
         return ERR_OK;
-    err = c->config.save_roster(c->config.arg, &next);
-    /* The others go on without it, whether or not its disk takes the news. They tell it again. */
-    if (err != ERR_OK && !membership_is_out(c) && is_removed(&next, &c->config.own) &&
+    err = m->config.save_roster(m->config.arg, &next);
+    /* If the merge removes this node, honour the removal even though it could not be
+     * saved: the other nodes continue without this one either way, and will send the
+     * removal again. */
+    if (err != ERR_OK && !membership_is_out(m) && is_removed(&next, &m->config.own) &&
         !MUTANT(stay_unsaved)) {
-        c->dismissed = true;
-        c->changes++;
+        m->dismissed = true;
+        m->changes++;
     }
     if (err != ERR_OK && !MUTANT(use_unsaved))
         return err;
     for (size_t i = 0; i < next.count; i++)
-        note_change(c, &next, &next.node[i], now_ms);
-    c->roster = next;
-    c->changes++;
-    c->tell_ms = 0;
+        on_node_merged(m, &next, &next.node[i], now_ms);
+    m->roster = next;
+    m->changes++;
+    m->tell_ms = 0;
     return ERR_OK;
 }
 
-static size_t open_invitations(const struct membership *c, uint64_t now_s)
+static size_t count_open_invitations(const struct membership *m, uint64_t now_s)
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < c->invitations.count; i++)
-        count += invitation_lasts(&c->invitations.all[i], now_s, INVITATION_GRACE_S);
+    for (size_t i = 0; i < m->invitations.count; i++)
+        count += invitation_lasts(&m->invitations.all[i], now_s, INVITATION_GRACE_S);
     return count;
 }
 
-/* The oldest invitation that has ended makes room. */
-static void make_room(struct invitations *list, uint64_t now_s)
+/* If the list is full, drops the oldest expired or revoked invitation. The caller has
+ * checked that there is one. */
+static void evict_expired(struct invitations *list, uint64_t now_s)
 {
     size_t i = 0;
 
@@ -132,120 +138,125 @@ static void make_room(struct invitations *list, uint64_t now_s)
     memmove(&list->all[i], &list->all[i + 1], (list->count - i) * sizeof *list->all);
 }
 
-enum err membership_invite(struct membership *c, const struct public_key *keys,
+enum err membership_invite(struct membership *m, const struct public_key *keys,
                            size_t count, const char *address, uint64_t now_s)
 {
-    const size_t live = c->roster.count > 0 ? roster_live_count(&c->roster) : 1;
-    struct invitations next = c->invitations;
+    const size_t live = m->roster.count > 0 ? roster_live_count(&m->roster) : 1;
+    struct invitations next = m->invitations;
     enum err err;
 
-    if (membership_is_out(c))
+    if (membership_is_out(m))
         return ERR_REFUSED;
-    if (live + count > ROSTER_LIVE_MAX || c->roster.count + count > ROSTER_MAX ||
-        open_invitations(c, now_s) + count > INVITATIONS_MAX)
+    if (live + count > ROSTER_LIVE_MAX || m->roster.count + count > ROSTER_MAX ||
+        count_open_invitations(m, now_s) + count > INVITATIONS_MAX)
         return ERR_RANGE;
     for (size_t i = 0; i < count; i++) {
-        make_room(&next, now_s);
+        evict_expired(&next, now_s);
         next.all[next.count] = (struct invitation){.key = keys[i], .made_s = now_s};
         memcpy(next.all[next.count++].address, address, strlen(address));
     }
-    err = c->config.save_invitations(c->config.arg, &next);
+    err = m->config.save_invitations(m->config.arg, &next);
     if (err != ERR_OK)
         return err;
-    c->invitations = next;
-    c->changes++;
+    m->invitations = next;
+    m->changes++;
     return ERR_OK;
 }
 
-static enum err withdraw(struct membership *c, const struct public_key *keys,
-                         size_t count)
+static enum err revoke_pending_joins(struct membership *m, const struct public_key *keys,
+                                     size_t count)
 {
-    struct invitations next = c->invitations;
+    struct invitations next = m->invitations;
     bool any = false;
     enum err err = ERR_OK;
 
     for (struct invitation *i = next.all; i < next.all + next.count; i++) {
         for (size_t k = 0; k < count; k++) {
             if (i->used_s == 0 || !roster_same_key(&i->user.key, &keys[k]) ||
-                roster_find(&c->roster, &keys[k]) != NULL)
+                roster_find(&m->roster, &keys[k]) != NULL)
                 continue;
             i->made_s = 0;
             any = true;
         }
     }
     if (any)
-        err = c->config.save_invitations(c->config.arg, &next);
+        err = m->config.save_invitations(m->config.arg, &next);
     if (err == ERR_OK)
-        c->invitations = next;
+        m->invitations = next;
     return err;
 }
 
-enum err membership_remove(struct membership *c, const struct public_key *keys,
+enum err membership_remove(struct membership *m, const struct public_key *keys,
                            size_t count, uint64_t now_ms)
 {
-    struct roster next = c->roster;
-    enum err err = withdraw(c, keys, count);
+    struct roster next = m->roster;
+    enum err err = revoke_pending_joins(m, keys, count);
 
     for (size_t i = 0; i < next.count; i++)
         for (size_t k = 0; k < count; k++)
             next.node[i].removed |= roster_same_key(&next.node[i].key, &keys[k]);
-    return err == ERR_OK ? membership_merge(c, &next, now_ms) : err;
+    return err == ERR_OK ? membership_merge(m, &next, now_ms) : err;
 }
 
-/* ---- peers ---- */
+/* ---- gossip with peers ---- */
 
-static void hear(struct membership *c, const struct public_key *key,
-                 const struct report *report, uint64_t now_ms)
+static void record_report(struct membership *m, const struct public_key *key,
+                          const struct report *report, uint64_t now_ms)
 {
-    const struct heard *known = find_heard(c, key);
-    struct heard *heard;
+    const struct heard *known = find_report(m, key);
+    struct heard *received;
 
-    if (known == NULL && c->heard_count == ROSTER_MAX)
+    if (known == NULL && m->heard_count == ROSTER_MAX)
         return;
-    heard = &c->heard[known != NULL ? (size_t)(known - c->heard) : c->heard_count++];
-    if (known == NULL || now_ms - heard->last_ms >= MEMBERSHIP_HEARD_MS) {
-        heard->since_ms = now_ms;
-        c->tell_ms = 0; /* It may not have heard this node either. */
+    received = &m->heard[known != NULL ? (size_t)(known - m->heard) : m->heard_count++];
+    if (known == NULL || now_ms - received->last_ms >= MEMBERSHIP_HEARD_MS) {
+        received->since_ms = now_ms;
+        m->tell_ms = 0; /* Gossip at once: the peer may lack our report, too. */
     }
-    heard->key = *key;
-    heard->report = *report;
-    heard->last_ms = now_ms;
+    received->key = *key;
+    received->report = *report;
+    received->last_ms = now_ms;
 }
 
-/* Two nodes have removed each other at the same moment. If neither listened, there would be two clusters. So the one with the
- * greater key takes its own removal, and nothing else. */
-static enum err settle_quarrel(struct membership *c, const struct public_key *from,
-                               const struct roster *theirs, uint64_t now_ms)
+/* Handles a roster from a node that this node has removed. If two nodes removed each
+ * other concurrently and each ignored the other, the cluster would split in two. So the
+ * node with the greater key accepts its own removal, and nothing else from that
+ * roster. */
+static enum err resolve_mutual_removal(struct membership *m,
+                                       const struct public_key *from,
+                                       const struct roster *theirs, uint64_t now_ms)
 {
-    if (!is_removed(theirs, &c->config.own) ||
-        memcmp(&c->config.own, from, sizeof *from) < 0 || MUTANT(quarrel))
+    if (!is_removed(theirs, &m->config.own) ||
+        memcmp(&m->config.own, from, sizeof *from) < 0 || MUTANT(quarrel))
         return ERR_OK;
-    return membership_remove(c, &c->config.own, 1, now_ms);
+    return membership_remove(m, &m->config.own, 1, now_ms);
 }
 
-/* A node of a cluster that was set up by hand has no list, and takes none: nobody can add a node there from outside. */
-enum err membership_take(struct membership *c, const struct public_key *from,
+/* Only senders in this node's roster are accepted. A statically configured node ([peer]
+ * sections in tally.conf) has no roster and so accepts none: nobody can add a node to its
+ * cluster remotely. */
+enum err membership_take(struct membership *m, const struct public_key *from,
                          const uint8_t *bytes, size_t len, uint64_t now_ms)
 {
     struct roster theirs;
     struct report report;
     enum err err;
 
-    if (!takes_part(c, from) && !MUTANT(hear_removed))
+    if (!is_live_or_lingering(m, from) && !MUTANT(hear_removed))
         return ERR_OK;
     err = report_read(bytes, len, &report, &theirs);
     if (err != ERR_OK)
         return err;
-    if (!roster_is_live(&c->roster, from) && !MUTANT(hear_removed))
-        return settle_quarrel(c, from, &theirs, now_ms);
-    hear(c, from, &report, now_ms);
-    return membership_merge(c, &theirs, now_ms);
+    if (!roster_is_live(&m->roster, from) && !MUTANT(hear_removed))
+        return resolve_mutual_removal(m, from, &theirs, now_ms);
+    record_report(m, from, &report, now_ms);
+    return membership_merge(m, &theirs, now_ms);
 }
 
-void membership_write_farewell(const struct membership *c, const struct public_key *to,
+void membership_write_farewell(const struct membership *m, const struct public_key *to,
                                struct writer *w)
 {
-    const struct roster only = {.count = 1, .node = {*roster_find(&c->roster, to)}};
+    const struct roster only = {.count = 1, .node = {*roster_find(&m->roster, to)}};
 
     report_write(&(struct report){.state = ETCD_UNKNOWN}, &only, w);
 }
@@ -261,39 +272,39 @@ static bool same_report(const struct report *a, const struct report *b)
     return first.len == second.len && memcmp(bytes[0], bytes[1], first.len) == 0;
 }
 
-static void tell(struct membership *c, const struct report *own, uint64_t now_ms)
+static void gossip(struct membership *m, const struct report *own, uint64_t now_ms)
 {
     uint8_t bytes[NODES_MESSAGE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    c->tell_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + MEMBERSHIP_TELL_MS;
-    if (!takes_part(c, &c->config.own))
+    m->tell_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + MEMBERSHIP_TELL_MS;
+    if (!is_live_or_lingering(m, &m->config.own))
         return;
-    report_write(own, &c->roster, &w);
-    for (size_t i = 0; i < c->roster.count; i++) {
-        const struct public_key *key = &c->roster.node[i].key;
+    report_write(own, &m->roster, &w);
+    for (size_t i = 0; i < m->roster.count; i++) {
+        const struct public_key *key = &m->roster.node[i].key;
 
-        if (takes_part(c, key) && !roster_same_key(key, &c->config.own))
-            c->config.send(c->config.arg, key, bytes, w.len);
+        if (is_live_or_lingering(m, key) && !roster_same_key(key, &m->config.own))
+            m->config.send(m->config.arg, key, bytes, w.len);
     }
 }
 
-uint64_t membership_turn(struct membership *c, const struct report *own, uint64_t now_ms)
+uint64_t membership_turn(struct membership *m, const struct report *own, uint64_t now_ms)
 {
-    const struct heard *before = find_heard(c, &c->config.own);
+    const struct heard *before = find_report(m, &m->config.own);
 
-    if (c->roster.count == 0)
+    if (m->roster.count == 0)
         return UINT64_MAX;
     if (before != NULL && !same_report(&before->report, own))
-        c->tell_ms = 0;
-    hear(c, &c->config.own, own, now_ms);
-    for (struct heard *h = c->heard; h < c->heard + c->heard_count; h++) {
-        if (h->linger_ms != 0 && now_ms >= h->linger_ms) {
-            h->linger_ms = 0;
-            c->changes++;
+        m->tell_ms = 0;
+    record_report(m, &m->config.own, own, now_ms);
+    for (struct heard *r = m->heard; r < m->heard + m->heard_count; r++) {
+        if (r->linger_ms != 0 && now_ms >= r->linger_ms) {
+            r->linger_ms = 0;
+            m->changes++;
         }
     }
-    if (now_ms >= c->tell_ms)
-        tell(c, own, now_ms);
-    return c->tell_ms;
+    if (now_ms >= m->tell_ms)
+        gossip(m, own, now_ms);
+    return m->tell_ms;
 }

@@ -1,9 +1,13 @@
-/* replica/membership/membership.h: one node's part in keeping the list of nodes: it invites, admits and removes nodes, tells the others,
- * and begins etcd anew if that is needed. No I/O: the disk, the network and the time come from outside, so that the simulator
- * can run it. A change is on disk before it is used or told.
+/* replica/membership/membership.h: One node's side of the membership protocol, which
+ * maintains the roster (the cluster's list of nodes). The node invites, admits and
+ * removes nodes, gossips the roster to its peers, and bootstraps etcd when needed. No
+ * I/O: disk, network and time are passed in, so the simulator can run this code. Every
+ * change is durable before it takes effect or is sent to a peer.
  *
- * A join has two steps. The machine uses the invitation, and gets the list with itself in it. The inviting node adds it to its own
- * list only when that machine's tallyd connects with its own key. So a join that breaks off leaves no dead node in the cluster. */
+ * A join has two steps. First the new machine uses its invitation and receives a roster
+ * that includes itself; the join is now *pending*. The inviting node adds the machine to
+ * its own roster only when the machine's tallyd connects with its own key. So an
+ * interrupted join leaves no dead node in the cluster. */
 #ifndef REPLICA_MEMBERSHIP_MEMBERSHIP_H
 #define REPLICA_MEMBERSHIP_MEMBERSHIP_H
 #include "replica/membership/invitation.h"
@@ -11,109 +15,131 @@
 #include "replica/membership/node_report.h"
 
 enum {
-    MEMBERSHIP_TELL_MS = 2000, /* between two messages to each peer, if nothing changes */
-    MEMBERSHIP_HEARD_MS =
-        5000, /* a node counts as running for so long after its last one */
-    /* A node that ran when it was removed stays a peer for so long. It hears of that, stops counting, and sends its last counts. */
+    /* Interval between messages to each peer while nothing changes. */
+    MEMBERSHIP_TELL_MS = 2000,
+    /* A node counts as running for this long after its last report. */
+    MEMBERSHIP_HEARD_MS = 5000,
+    /* A node that is running when it is removed remains a peer for this long, so that it
+     * can learn of its removal, stop counting, and send its last counts. */
     MEMBERSHIP_LINGER_MS = 5000,
 };
 
 struct membership_config {
     struct public_key own;
-    char name[ROSTER_NAME_SIZE]; /* that this node gets if it begins a cluster */
-    /* Both write durably, or leave the file as it was and return an error. */
+    char name[ROSTER_NAME_SIZE]; /* this node's name if it founds a cluster */
+    /* Each save callback either writes its file durably, or leaves the file unchanged and
+     * returns an error. */
     enum err (*save_roster)(void *arg, const struct roster *roster);
     enum err (*save_invitations)(void *arg, const struct invitations *list);
-    /* Let this node's member of etcd begin this era alone. Durable, too. */
+    /* Durably records that this node's etcd member may bootstrap `era` as its only
+     * member. */
     enum err (*found)(void *arg, uint64_t era);
-    /* Send LINK_NODES to a peer. It may be lost. */
+    /* Sends a LINK_NODES message to a peer. Delivery is not guaranteed. */
     void (*send)(void *arg, const struct public_key *to, const uint8_t *bytes,
                  size_t len);
     void (*random)(void *to, size_t len);
     void *arg;
 };
 
-/* What was last heard of a node. */
+/* The latest report from one node, and when it arrived. */
 struct heard {
     struct public_key key;
     struct report report;
-    uint64_t last_ms;   /* 0: never */
-    uint64_t since_ms;  /* it has been heard without a break since then */
-    uint64_t linger_ms; /* it is removed, and stays a peer until then; 0: it does not */
+    uint64_t last_ms;  /* arrival of the latest report; 0 if there is none */
+    uint64_t since_ms; /* reports have arrived without a timeout since then */
+    /* A removed node remains a peer until this time; 0 if it is not lingering. */
+    uint64_t linger_ms;
 };
 
-/* Zero-initialised, and then config, roster and invitations are set. Others only read it. */
+/* To initialise, zero the struct and set config, roster and invitations. After that,
+ * other modules should treat it as read-only. */
 struct membership {
     struct membership_config config;
     struct roster roster;
     struct invitations invitations;
-    bool dismissed;                 /* this node was removed, and could not save that */
-    struct heard heard[ROSTER_MAX]; /* this node's own report, too */
+    bool dismissed; /* this node was removed, but could not save that roster */
+    struct heard heard[ROSTER_MAX]; /* includes this node's own */
     size_t heard_count;
-    uint64_t changes; /* grows when membership_peers() or the list may be another */
-    uint64_t tell_ms; /* when peers are told next */
-    /* Since when etcd has needed a new era, and has not worked; 0: it does not, it does. */
+    /* Incremented whenever the roster or the result of membership_peers() may have
+     * changed. */
+    uint64_t changes;
+    uint64_t tell_ms; /* when to send to the peers next; 0 means at once */
+    /* The time since which etcd has needed a new era, and the time since which it has
+     * been down although all nodes run. Each is 0 while its condition is false. */
     uint64_t anew_ms, idle_ms;
-    uint64_t founded_ms; /* when this node last began one; 0: never */
+    /* When this node last bootstrapped etcd; 0 if it never did, or etcd has worked
+     * since. */
+    uint64_t founded_ms;
 };
 
 struct membership_time {
     uint64_t mono_ms, wall_s;
 };
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
-/* True if the node has a list, and is not a live node of it. */
-bool membership_is_out(const struct membership *c);
-/* Returns NULL if the node was not heard within MEMBERSHIP_HEARD_MS. */
-const struct heard *membership_heard(const struct membership *c,
+/* Returns true if this node has been removed from its cluster: it has a roster, but is
+ * not a live node in it. */
+bool membership_is_out(const struct membership *m);
+/* Returns the latest report of the node with this key, or NULL if none has arrived within
+ * MEMBERSHIP_TIMEOUT_MS. */
+const struct heard *membership_heard(const struct membership *m,
                                      const struct public_key *key, uint64_t now_ms);
-/* The other nodes, as [peer NAME] of tally.conf would have them. Returns how many. */
-size_t membership_peers(const struct membership *c,
+/* Fills `peers` with the other nodes of the roster, in the form of tally.conf's [peer
+ * NAME] sections. Returns their number. */
+size_t membership_peers(const struct membership *m,
                         struct conf_peer peers[CONF_MEMBERS_MAX]);
 
-/* ---- what people ask for ---- */
+/* ---- operator commands ---- */
 
-/* Remember invitations with these keys. address: this node's, as their words have it.
- * Errors: ERR_REFUSED  this node is out
- *         ERR_RANGE    the cluster would have too many nodes, or too many invitations are open
+/* Stores an invitation for each of the public keys. `address` is this node's address as
+ * it appears in the tokens.
+ * Errors: ERR_REFUSED  this node was removed from the cluster
+ *         ERR_RANGE    there would be too many nodes or too many open invitations
  *         those of save_invitations() */
-enum err membership_invite(struct membership *c, const struct public_key *keys,
+enum err membership_invite(struct membership *m, const struct public_key *keys,
                            size_t count, const char *address, uint64_t now_s);
-/* Remove these nodes, all or none. One that has used an invitation and has not connected yet can no longer.
+/* Removes the nodes with these keys from the cluster, either all or none. A node whose
+ * join is still pending has its invitation revoked.
  * Errors: those of save_roster() and save_invitations() */
-enum err membership_remove(struct membership *c, const struct public_key *keys,
+enum err membership_remove(struct membership *m, const struct public_key *keys,
                            size_t count, uint64_t now_ms);
-/* Merge a list into this node's.
+/* Merges `other` into this node's roster, and saves the result if it changed.
  * Errors: those of save_roster() */
-enum err membership_merge(struct membership *c, const struct roster *other,
+enum err membership_merge(struct membership *m, const struct roster *other,
                           uint64_t now_ms);
 
-/* ---- machines that join (admission.c) ---- */
+/* ---- admission of new nodes (admission.c) ---- */
 
-/* Answer an application that came with this invitation's key, from this host. cluster: this node's id, or all zero. */
-void membership_admit(struct membership *c, const struct public_key *invitation,
-                      const struct application *application, const char *host,
+/* Decides a join request that arrived from `host` under the key `invitation`, and fills
+ * in the response. `cluster` is this node's cluster id, or all zero if it has none
+ * yet. */
+void membership_admit(struct membership *m, const struct public_key *invitation,
+                      const struct application *request, const char *host,
                       const struct id *cluster, uint64_t now_s,
-                      struct admission *admission);
-/* True if the invitation's user has yet to connect, and still may. */
-bool membership_awaits(const struct membership *c, const struct invitation *invitation,
+                      struct admission *response);
+/* Returns true if the invitation was used, and the invitee has not yet connected with its
+ * own key but is still allowed to. */
+bool membership_awaits(const struct membership *m, const struct invitation *invitation,
                        uint64_t now_s);
-/* A node has spoken with this key. If it is awaited, it is in the list from now on.
+/* Call when a node has authenticated with `key`. If that node's join is pending, this
+ * completes the join by adding the node to the roster.
  * Errors: those of save_roster() */
-enum err membership_confirm(struct membership *c, const struct public_key *key,
+enum err membership_confirm(struct membership *m, const struct public_key *key,
                             struct membership_time now);
 
-/* ---- peers ---- */
+/* ---- gossip with peers ---- */
 
-/* Take LINK_NODES.
+/* Handles a LINK_NODES message: records the sender's report and merges its roster.
  * Errors: ERR_MALFORMED, ERR_VERSION, and those of save_roster() */
-enum err membership_take(struct membership *c, const struct public_key *from,
+enum err membership_take(struct membership *m, const struct public_key *from,
                          const uint8_t *bytes, size_t len, uint64_t now_ms);
-/* Write LINK_NODES for a removed node. It has only that node's entry. */
-void membership_write_farewell(const struct membership *c, const struct public_key *to,
+/* Writes a LINK_NODES message that notifies node `to` of its removal. The roster in the
+ * message holds only that node's entry. */
+void membership_write_farewell(const struct membership *m, const struct public_key *to,
                                struct writer *w);
-/* Tell peers what is due. own: this node's report now. Returns when to call again, at the latest. */
-uint64_t membership_turn(struct membership *c, const struct report *own, uint64_t now_ms);
+/* Records this node's current report `own`, and sends it with the roster to all peers if
+ * that is due. Returns the latest time at which to call again. */
+uint64_t membership_turn(struct membership *m, const struct report *own, uint64_t now_ms);
 
 #endif

@@ -4,13 +4,13 @@
 
 const char *report_state_name(enum etcd_state state)
 {
-#define MEMBER_WORD(name, word) word,
-    static const char *const words[] = {MEMBER_STATES(MEMBER_WORD)};
+#define MEMBER_STATE_NAME(name, text) text,
+    static const char *const names[] = {MEMBER_STATES(MEMBER_STATE_NAME)};
 
-    return words[state];
+    return names[state];
 }
 
-static size_t place_of(const struct report *report, const struct public_key *node)
+static size_t find_unreachable(const struct report *report, const struct public_key *node)
 {
     size_t i = 0;
 
@@ -23,7 +23,7 @@ static size_t place_of(const struct report *report, const struct public_key *nod
 void report_note(struct report *report, const struct public_key *node,
                  enum roster_port port, bool refused)
 {
-    const size_t i = place_of(report, node);
+    const size_t i = find_unreachable(report, node);
 
     if (i == ROSTER_LIVE_MAX)
         return;
@@ -37,7 +37,7 @@ void report_note(struct report *report, const struct public_key *node,
 
 struct knock report_knock(const struct report *report, const struct public_key *node)
 {
-    const size_t i = place_of(report, node);
+    const size_t i = find_unreachable(report, node);
 
     return i < report->knock_count ? report->knocks[i] : (struct knock){.silent = 0};
 }
@@ -46,22 +46,22 @@ void report_write(const struct report *report, const struct roster *roster,
                   struct writer *w)
 {
     uint8_t bytes[REPORT_MAX];
-    struct writer own = writer_of(bytes, sizeof bytes);
+    struct writer body = writer_of(bytes, sizeof bytes);
 
-    write_u8(&own, (uint8_t)report->state);
-    write_u8(&own, report->final);
-    write_u64(&own, report->era);
-    write_u16(&own, report->version);
-    write_u16(&own, report->needs);
-    write_u8(&own, report->voters);
-    write_u8(&own, report->knock_count);
+    write_u8(&body, (uint8_t)report->state);
+    write_u8(&body, report->final);
+    write_u64(&body, report->era);
+    write_u16(&body, report->version);
+    write_u16(&body, report->needs);
+    write_u8(&body, report->voters);
+    write_u8(&body, report->knock_count);
     for (size_t i = 0; i < report->knock_count; i++) {
-        write_bytes(&own, report->knocks[i].hint, REPORT_HINT_BYTES);
-        write_u8(&own, report->knocks[i].silent);
-        write_u8(&own, report->knocks[i].refused);
+        write_bytes(&body, report->knocks[i].hint, REPORT_HINT_BYTES);
+        write_u8(&body, report->knocks[i].silent);
+        write_u8(&body, report->knocks[i].refused);
     }
-    write_u16(w, (uint16_t)own.len);
-    write_bytes(w, bytes, own.len);
+    write_u16(w, (uint16_t)body.len);
+    write_bytes(w, bytes, body.len);
     if (roster != NULL)
         roster_write(roster, NULL, w);
 }
@@ -70,13 +70,13 @@ enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
                      struct roster *roster)
 {
     struct reader all = reader_of(bytes, len), r;
-    const size_t own_len = read_u16(&all);
-    const uint8_t *own = read_bytes(&all, own_len);
+    const size_t body_len = read_u16(&all);
+    const uint8_t *body = read_bytes(&all, body_len);
     uint8_t state;
 
     if (all.bad)
         return ERR_MALFORMED;
-    r = reader_of(own, own_len);
+    r = reader_of(body, body_len);
     state = read_u8(&r);
     *report = (struct report){.state = state < ETCD_STATES ? state : ETCD_UNKNOWN};
     report->final = read_bool(&r);

@@ -1,66 +1,75 @@
-/* replica/membership/node_report.h: what a node tells the others about its member of etcd, and about ports that it cannot reach. No I/O.
- *   LINK_NODES  u16 length of the report, the report, and the list of nodes (roster.h). Later versions may lengthen the report.
- *   report      u8 state, u8 final, u64 era, u16 version, u16 needs, u8 voters, u8 count; for each knock: hint [8], u8 silent, u8 refused */
+/* replica/membership/node_report.h: The report that each node gossips to its peers: the
+ * state of its etcd member, and the ports of other nodes that it cannot reach. No I/O.
+ *   LINK_NODES  u16 report length, the report, then the roster (roster.h). Later versions
+ *               may append fields to the report.
+ *   report      u8 state, u8 final, u64 era, u16 version, u16 min_version, u8 voters, u8
+ *               count; then `count` times: key_prefix [8], u8 timed_out, u8 refused */
 #ifndef REPLICA_MEMBERSHIP_NODE_REPORT_H
 #define REPLICA_MEMBERSHIP_NODE_REPORT_H
 #include "replica/membership/roster.h"
 
-/* Each state, and its word in tallyctl cluster and in JSON. Numbers are never given out twice. */
-#define MEMBER_STATES(X)                                                            \
-    X(UNKNOWN, "unknown") /* the node has not looked yet */                         \
-    X(OTHER, "other")     /* [etcd] of its tally.conf names an etcd */              \
-    X(NONE, "none")       /* it is not to run a member */                           \
-    X(MISSING, "missing") /* etcd is not installed */                               \
-    X(BLOCKED, "blocked") /* a port is taken, or the disk is full */                \
-    X(WAITS, "waits")     /* until the others take it in */                         \
-    X(STARTS, "starts")   /* it runs, and knows no leader */                        \
-    X(LEARNS, "learns")   /* it copies the data, and has no vote yet */             \
-    X(WORKS, "works")                                                               \
-    X(RESTARTS, "restarts") /* it works, and is about to restart (warden/plan.h) */ \
-    X(FULL, "full")         /* its database has reached its quota */                \
-    X(FAILS, "fails")       /* it ends again and again */
-#define MEMBER_STATE(name, word) ETCD_##name,
+/* The states of a node's etcd member, each with its name in `tallyctl cluster` and in
+ * JSON. A state's position is its value on the wire, so never reorder or reuse one. */
+#define MEMBER_STATES(X)                                                   \
+    X(UNKNOWN, "unknown") /* the node has not checked its member yet */    \
+    X(OTHER, "other")     /* tally.conf names an external etcd */          \
+    X(NONE, "none")       /* the node is not meant to run a member */      \
+    X(MISSING, "missing") /* etcd is not installed */                      \
+    X(BLOCKED, "blocked") /* a port is in use, or the disk is full */      \
+    X(WAITS, "waits")     /* waiting to be added to the etcd cluster */    \
+    X(STARTS, "starts")   /* running, but knows no leader */               \
+    X(LEARNS, "learns")   /* a learner: catching up, not yet a voter */    \
+    X(WORKS, "works")                                                      \
+    X(RESTARTS, "restarts") /* working; restart pending (warden/plan.h) */ \
+    X(FULL, "full")         /* the database has reached its quota */       \
+    X(FAILS, "fails")       /* the etcd process keeps exiting */
+#define MEMBER_STATE(name, text) ETCD_##name,
 enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 #undef MEMBER_STATE
 
 enum {
     REPORT_HINT_BYTES = 8,
-    REPORT_MAX = 2 + 16 + ROSTER_LIVE_MAX * (REPORT_HINT_BYTES + 2), /* bytes */
+    /* Maximum encoded size of a report, in bytes. */
+    REPORT_MAX = 2 + 16 + ROSTER_LIVE_MAX * (REPORT_HINT_BYTES + 2),
     NODES_MESSAGE_MAX = REPORT_MAX + ROSTER_TEXT_MAX,
 };
 
-/* Ports of another node that could not be reached, as bits 1 << enum roster_port. */
+/* The ports of another node that the reporting node could not connect to. The masks have
+ * one bit per port: 1 << enum roster_port. */
 struct knock {
-    uint8_t hint[REPORT_HINT_BYTES]; /* the start of that node's key */
-    uint8_t silent;                  /* nothing came back */
-    uint8_t refused;                 /* nothing listens there, or a firewall says so */
+    uint8_t hint[REPORT_HINT_BYTES]; /* first bytes of that node's key */
+    uint8_t silent;                  /* ports that did not respond */
+    uint8_t refused; /* ports that refused: no listener, or a firewall reject */
 };
 
 struct report {
     enum etcd_state state;
-    bool final;       /* its callers hear FINAL numbers */
-    uint64_t era;     /* that the rest is about */
-    uint16_t version; /* of the program etcd: 304 for 3.4.23; 0: it is not installed */
-    uint16_t needs;   /* the least version that can become a member; 0: not known */
-    /* How many members had a vote when this one last knew; 0: it has no vote, or no data. */
+    bool final;       /* the node's callers get FINAL numbers */
+    uint64_t era;     /* the etcd era that the other fields refer to */
+    uint16_t version; /* of the etcd binary: 304 for 3.4.23; 0 if not installed */
+    uint16_t needs;   /* oldest etcd version that can join; 0 if unknown */
+    /* Number of voting etcd members, as last seen by this node's member; 0 if that member
+     * is not a voter or has no data. */
     uint8_t voters;
     uint8_t knock_count;
     struct knock knocks[ROSTER_LIVE_MAX];
 };
 
-/* Static. */
+/* Returns the name of the state as a static string. */
 const char *report_state_name(enum etcd_state state);
 
-/* Note that a port of this node was not reached. */
+/* Records that `port` of `node` refused a connection or, if !refused, did not respond. */
 void report_note(struct report *report, const struct public_key *node,
                  enum roster_port port, bool refused);
-/* What was noted about this node; all zero if nothing was. */
+/* Returns the ports of `node` that the report lists as unreachable; all zero if it lists
+ * none. */
 struct knock report_knock(const struct report *report, const struct public_key *node);
 
-/* roster: NULL for the report alone. */
+/* Encodes a LINK_NODES message, or only its report if `roster` is NULL. */
 void report_write(const struct report *report, const struct roster *roster,
                   struct writer *w);
-/* Errors: ERR_MALFORMED, ERR_VERSION */
+/* Decodes a LINK_NODES message.
+ * Errors: ERR_MALFORMED, ERR_VERSION */
 enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
                      struct roster *roster);
 

@@ -5,134 +5,136 @@
 
 #include "replica/block/mutant.h"
 
-enum kind { STRANGER, INVITED, AWAITED, REMOVED };
+enum sender_kind { UNKNOWN_SENDER, INVITED, JOIN_PENDING, REMOVED };
 
-static bool is_hint_of(const struct visit *visit, const struct public_key *key)
+static bool has_key_prefix(const struct visit *msg, const struct public_key *key)
 {
-    return visit->len >= LINK_HINT_BYTES &&
-           memcmp(visit->bytes, key->byte, LINK_HINT_BYTES) == 0;
+    return msg->len >= LINK_HINT_BYTES &&
+           memcmp(msg->bytes, key->byte, LINK_HINT_BYTES) == 0;
 }
 
-/* Whose message it claims to be. */
-static enum kind find_sender(const struct membership *c, const struct visit *visit,
-                             struct public_key *key)
+/* Classifies the claimed sender of a message by the key prefix in its header, and stores
+ * the full key in *key. The claim is not authenticated yet. */
+static enum sender_kind find_sender(const struct membership *m, const struct visit *msg,
+                                    struct public_key *key)
 {
-    for (size_t i = 0; i < c->invitations.count; i++) {
-        const struct invitation *invitation = &c->invitations.all[i];
+    for (size_t i = 0; i < m->invitations.count; i++) {
+        const struct invitation *invitation = &m->invitations.all[i];
 
         *key = invitation->key;
-        if (is_hint_of(visit, key))
+        if (has_key_prefix(msg, key))
             return INVITED;
         *key = invitation->user.key;
-        if (is_hint_of(visit, key) && membership_awaits(c, invitation, visit->now.wall_s))
-            return AWAITED;
+        if (has_key_prefix(msg, key) && membership_awaits(m, invitation, msg->now.wall_s))
+            return JOIN_PENDING;
     }
-    for (size_t i = 0; i < c->roster.count; i++) {
-        *key = c->roster.node[i].key;
-        if (c->roster.node[i].removed && is_hint_of(visit, key) && !MUTANT(no_farewell))
+    for (size_t i = 0; i < m->roster.count; i++) {
+        *key = m->roster.node[i].key;
+        if (m->roster.node[i].removed && has_key_prefix(msg, key) && !MUTANT(no_farewell))
             return REMOVED;
     }
-    return STRANGER;
+    return UNKNOWN_SENDER;
 }
 
-/* NULL without memory, or if the key is none. */
-static struct link *link_to(struct non_members *g, const struct public_key *key)
+/* Returns the link for `key`, creating it (and evicting the oldest) if necessary. Returns
+ * NULL if out of memory or if the key is not a valid public key. */
+static struct link *get_link(struct non_members *nm, const struct public_key *key)
 {
-    struct link **place = &g->link[g->next];
+    struct link **entry = &nm->link[nm->next];
     struct id run, challenge;
 
     for (size_t i = 0; i < NON_MEMBERS_MAX; i++)
-        if (g->link[i] != NULL && link_is_for(g->link[i], key->byte, sizeof key->byte))
-            return g->link[i];
-    g->next = (g->next + 1) % NON_MEMBERS_MAX;
-    if (*place != NULL)
-        link_free(*place);
-    g->council->config.random(&run, sizeof run);
-    g->council->config.random(&challenge, sizeof challenge);
-    *place = link_new(g->crypto, g->key, key, &run, &challenge);
-    return *place;
+        if (nm->link[i] != NULL && link_is_for(nm->link[i], key->byte, sizeof key->byte))
+            return nm->link[i];
+    nm->next = (nm->next + 1) % NON_MEMBERS_MAX;
+    if (*entry != NULL)
+        link_free(*entry);
+    nm->council->config.random(&run, sizeof run);
+    nm->council->config.random(&challenge, sizeof challenge);
+    *entry = link_new(nm->crypto, nm->key, key, &run, &challenge);
+    return *entry;
 }
 
-static void answer(struct link *link, const struct visit *visit, uint8_t type,
-                   const struct writer *w)
+static void send_response(struct link *link, const struct visit *msg, uint8_t type,
+                          const struct writer *w)
 {
     uint8_t sealed[ADMISSION_MAX + LINK_OVERHEAD];
 
     assert(!w->full && w->len <= ADMISSION_MAX);
-    visit->answer(visit->arg, sealed, link_seal(link, type, w->start, w->len, sealed));
+    msg->answer(msg->arg, sealed, link_seal(link, type, w->start, w->len, sealed));
 }
 
-static void greet(struct link *link, const struct visit *visit)
+static void send_hello_if_needed(struct link *link, const struct visit *msg)
 {
     uint8_t sealed[LINK_OVERHEAD + LINK_HELLO_BYTES];
 
     if (link_wants_hello(link))
-        visit->answer(visit->arg, sealed, link_seal_hello(link, sealed));
+        msg->answer(msg->arg, sealed, link_seal_hello(link, sealed));
 }
 
-static bool take_application(struct non_members *g, struct link *link,
-                             const struct public_key *invitation,
-                             const struct link_message *message,
-                             const struct visit *visit)
+static bool handle_join_request(struct non_members *nm, struct link *link,
+                                const struct public_key *invitation,
+                                const struct link_message *opened,
+                                const struct visit *msg)
 {
     uint8_t bytes[ADMISSION_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct application application;
-    struct admission admission;
+    struct application request;
+    struct admission response;
 
-    if (message->type != LINK_JOIN ||
-        application_read(message->payload, message->len, g->crypto, invitation,
-                         &application) != ERR_OK)
+    if (opened->type != LINK_JOIN ||
+        application_read(opened->payload, opened->len, nm->crypto, invitation,
+                         &request) != ERR_OK)
         return false;
-    membership_admit(g->council, invitation, &application, visit->host, &visit->cluster,
-                     visit->now.wall_s, &admission);
-    admission_write(&admission, &w);
-    answer(link, visit, LINK_ANSWER, &w);
+    membership_admit(nm->council, invitation, &request, msg->host, &msg->cluster,
+                     msg->now.wall_s, &response);
+    admission_write(&response, &w);
+    send_response(link, msg, LINK_ANSWER, &w);
     return true;
 }
 
-static void say_farewell(const struct non_members *g, struct link *link,
-                         const struct public_key *key, const struct visit *visit)
+static void send_removal_notice(const struct non_members *nm, struct link *link,
+                                const struct public_key *key, const struct visit *msg)
 {
     uint8_t bytes[ADMISSION_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    membership_write_farewell(g->council, key, &w);
-    answer(link, visit, LINK_NODES, &w);
+    membership_write_farewell(nm->council, key, &w);
+    send_response(link, msg, LINK_NODES, &w);
 }
 
-bool non_members_take(struct non_members *g, const struct visit *visit)
+bool non_members_take(struct non_members *nm, const struct visit *msg)
 {
-    struct link_message message;
+    struct link_message opened;
     enum link_verdict verdict;
     struct public_key key;
     struct id fresh;
-    const enum kind kind = find_sender(g->council, visit, &key);
-    struct link *link = kind != STRANGER ? link_to(g, &key) : NULL;
+    const enum sender_kind kind = find_sender(nm->council, msg, &key);
+    struct link *link = kind != UNKNOWN_SENDER ? get_link(nm, &key) : NULL;
 
     if (link == NULL)
         return false;
-    g->council->config.random(&fresh, sizeof fresh);
-    verdict =
-        link_open(link, visit->bytes, visit->len, &fresh, visit->now.mono_ms, &message);
+    nm->council->config.random(&fresh, sizeof fresh);
+    verdict = link_open(link, msg->bytes, msg->len, &fresh, msg->now.mono_ms, &opened);
     if (verdict == LINK_FORGED)
         return false;
-    /* If the list cannot be saved, that was logged, and the node greets again. */
-    if (kind == AWAITED)
-        return membership_confirm(g->council, &key, visit->now) == ERR_OK;
-    greet(link, visit);
+    /* If the roster cannot be saved, the error has been logged, and the joining node
+     * retries with its next HELLO. */
+    if (kind == JOIN_PENDING)
+        return membership_confirm(nm->council, &key, msg->now) == ERR_OK;
+    send_hello_if_needed(link, msg);
     if (kind == REMOVED && verdict != LINK_STALE && link_up(link))
-        say_farewell(g, link, &key, visit);
+        send_removal_notice(nm, link, &key, msg);
     if (kind == INVITED && verdict == LINK_TAKEN)
-        return take_application(g, link, &key, &message, visit);
+        return handle_join_request(nm, link, &key, &opened, msg);
     return verdict != LINK_STALE;
 }
 
-void non_members_clear(struct non_members *g)
+void non_members_clear(struct non_members *nm)
 {
     for (size_t i = 0; i < NON_MEMBERS_MAX; i++) {
-        if (g->link[i] != NULL)
-            link_free(g->link[i]);
-        g->link[i] = NULL;
+        if (nm->link[i] != NULL)
+            link_free(nm->link[i]);
+        nm->link[i] = NULL;
     }
 }

@@ -1,8 +1,9 @@
-/* replica/membership/non_members.h: talks with those at the peers' port who are known and are no peers. No I/O.
- *   the key of an invitation  may apply, and is answered
- *   a node that is awaited    becomes a peer by its first message
- *   a removed node            is told so, since it may have been away at that time
- * Anybody else is a stranger, and hears nothing. */
+/* replica/membership/non_members.h: Handles messages on the peer port from senders that
+ * are known but are not peers. No I/O.
+ *   holder of an invitation  may send a join request, and gets a response
+ *   node with pending join   becomes a peer with its first authentic message
+ *   removed node             is notified of its removal, which it may have missed
+ * Any other sender gets no response. */
 #ifndef REPLICA_MEMBERSHIP_NON_MEMBERS_H
 #define REPLICA_MEMBERSHIP_NON_MEMBERS_H
 #include "replica/link/link.h"
@@ -10,29 +11,30 @@
 
 enum { NON_MEMBERS_MAX = 2 * INVITATIONS_MAX + ROSTER_MAX };
 
-/* Zero-initialised, and then the first three members are set. */
+/* To initialise, zero the struct and set membership, crypto and key. */
 struct non_members {
     struct membership *council;
     const struct crypto *crypto;
     const struct key_pair *key;
     struct link *link[NON_MEMBERS_MAX];
-    size_t next; /* the place of the next new link */
+    size_t next; /* index in link[] for the next new link; wraps around */
 };
 
-/* A message that no peer has sealed. */
+/* An encrypted message whose sender is not a peer. */
 struct visit {
-    uint8_t *bytes; /* opened in place */
+    uint8_t *bytes; /* decrypted in place */
     size_t len;
-    const char *host;  /* from where it came */
-    struct id cluster; /* this node's id, or all zero */
+    const char *host;  /* the sender's IP address */
+    struct id cluster; /* this node's cluster id; all zero if it has none yet */
     struct membership_time now;
-    /* Send a sealed message back over the same connection. */
+    /* Sends an encrypted response over the connection on which the message arrived. */
     void (*answer)(void *arg, const uint8_t *bytes, size_t len);
     void *arg;
 };
 
-/* Returns false if it is a stranger's message, or one that is played back. */
-bool non_members_take(struct non_members *g, const struct visit *visit);
-void non_members_clear(struct non_members *g);
+/* Handles one message. Returns false if the sender is unknown, or the message is forged,
+ * replayed or otherwise rejected. */
+bool non_members_take(struct non_members *nm, const struct visit *msg);
+void non_members_clear(struct non_members *nm);
 
 #endif

@@ -11,7 +11,7 @@
 #include "common/text/name.h"
 #include "replica/block/mutant.h"
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
 bool roster_same_key(const struct public_key *a, const struct public_key *b)
 {
@@ -56,9 +56,10 @@ void roster_name(const struct roster *roster, const struct roster_node *node,
                      node->name, key[0], key[1], key[2]);
 }
 
-/* Two members on one machine would fail together, and their ports may clash. */
-static bool shares_machine(const struct roster_node *node,
-                           const struct roster_node *const *others, size_t count)
+/* Returns true if `node` has the same host as one of `others`. Two etcd members on one
+ * machine would fail together, and their ports might clash. */
+static bool shares_host(const struct roster_node *node,
+                        const struct roster_node *const *others, size_t count)
 {
     char host[ROSTER_ADDRESS_SIZE], other[ROSTER_ADDRESS_SIZE];
 
@@ -77,9 +78,9 @@ size_t roster_members(const struct roster *roster,
     size_t count = 0;
 
     for (size_t i = 0; i < roster->count && count < ROSTER_MEMBERS; i++)
-        if (!roster->node[i].removed && !shares_machine(&roster->node[i], members, count))
+        if (!roster->node[i].removed && !shares_host(&roster->node[i], members, count))
             members[count++] = &roster->node[i];
-    return count == 2 ? 1 : count; /* Two members would need each other. */
+    return count == 2 ? 1 : count; /* With two, either failure loses quorum. */
 }
 
 bool roster_is_member(const struct roster *roster, const struct public_key *key)
@@ -92,7 +93,8 @@ bool roster_is_member(const struct roster *roster, const struct public_key *key)
     return false;
 }
 
-/* For a cluster that was set up by hand, this is the id that peers/peers.c makes of the same keys. */
+/* Hashes the keys of the founding nodes. For a statically configured cluster,
+ * peers/peers.c derives the same id from the same keys. */
 struct id roster_cluster_id(const struct roster *roster)
 {
     crypto_generichash_state state;
@@ -134,7 +136,8 @@ static void insert(struct roster *roster, const struct roster_node *node)
     roster->node[at] = *node;
 }
 
-/* If two lists say different things of one key, the lesser entry wins, and a removal in either holds. */
+/* If two entries for one key differ, the one that sorts first wins, so that all nodes
+ * converge. A removal in either entry is kept. */
 void roster_put(struct roster *roster, const struct roster_node *node)
 {
     const struct roster_node *known = roster_find(roster, &node->key);
@@ -182,7 +185,8 @@ unsigned roster_port(const char *address, enum roster_port port)
 
 bool roster_address_valid(const char *address)
 {
-    /* Its URL has to fit into a struct conf_endpoint, and it is one word of a row. */
+    /* The address must fit into a struct conf_endpoint as a URL, and must be a single
+     * field of a line in the roster file. */
     return strlen(address) + sizeof "https://" <= CONF_ENDPOINT_MAX &&
            strpbrk(address, " \t\r\n,=") == NULL &&
            value_endpoint_check(address) == ERR_OK &&
@@ -211,7 +215,7 @@ void roster_url(const char *address, enum roster_port port, char url[ROSTER_URL_
              (int)(strrchr(address, ':') - address), address, roster_port(address, port));
 }
 
-/* ---- as text ---- */
+/* ---- text format ---- */
 
 void roster_write_node(const struct roster_node *node, struct writer *w)
 {
@@ -221,22 +225,22 @@ void roster_write_node(const struct roster_node *node, struct writer *w)
     row_write(w, "\n");
 }
 
-bool roster_read_node(const struct row *row, struct roster_node *node)
+bool roster_read_node(const struct row *line, struct roster_node *node)
 {
-    const char(*word)[ROW_WORD_SIZE] = &row->word[row->count - ROSTER_NODE_WORDS];
-    const size_t name_len = strlen(word[1]);
+    const char(*field)[ROW_WORD_SIZE] = &line->word[line->count - ROSTER_NODE_WORDS];
+    const size_t name_len = strlen(field[1]);
     uint64_t order;
 
-    assert(row->count >= ROSTER_NODE_WORDS);
+    assert(line->count >= ROSTER_NODE_WORDS);
     *node = (struct roster_node){.removed = false};
-    if (!row_number(word[0], INT32_MAX, &order) || order == 0 ||
-        name_len >= ROSTER_NAME_SIZE || !name_valid(word[1], name_len) ||
-        !roster_address_valid(word[2]) || !row_key(word[3], &node->key) ||
-        !row_key(word[4], &node->inviter))
+    if (!row_number(field[0], INT32_MAX, &order) || order == 0 ||
+        name_len >= ROSTER_NAME_SIZE || !name_valid(field[1], name_len) ||
+        !roster_address_valid(field[2]) || !row_key(field[3], &node->key) ||
+        !row_key(field[4], &node->inviter))
         return false;
     node->order = (uint32_t)order;
-    memcpy(node->name, word[1], name_len);
-    memcpy(node->address, word[2], sizeof node->address);
+    memcpy(node->name, field[1], name_len);
+    memcpy(node->address, field[2], sizeof node->address);
     return true;
 }
 
@@ -255,18 +259,18 @@ void roster_write(const struct roster *roster, const struct public_key *self,
     }
 }
 
-static bool read_row(const struct row *row, struct roster *roster,
-                     struct public_key *self)
+static bool parse_line(const struct row *line, struct roster *roster,
+                       struct public_key *self)
 {
-    const bool removed = row_is(row, "removed", 1 + ROSTER_NODE_WORDS);
+    const bool removed = row_is(line, "removed", 1 + ROSTER_NODE_WORDS);
     struct roster_node node;
 
-    if (row_is(row, "era", 2))
-        return row_number(row->word[1], INT64_MAX, &roster->era);
-    if (row_is(row, "self", 2))
-        return row_key(row->word[1], self);
-    if ((!removed && !row_is(row, "node", 1 + ROSTER_NODE_WORDS)) ||
-        !roster_read_node(row, &node) || roster->count == ROSTER_MAX)
+    if (row_is(line, "era", 2))
+        return row_number(line->word[1], INT64_MAX, &roster->era);
+    if (row_is(line, "self", 2))
+        return row_key(line->word[1], self);
+    if ((!removed && !row_is(line, "node", 1 + ROSTER_NODE_WORDS)) ||
+        !roster_read_node(line, &node) || roster->count == ROSTER_MAX)
         return false;
     node.removed = removed;
     roster_put(roster, &node);
@@ -277,19 +281,19 @@ enum err roster_read(const void *text, size_t len, struct roster *roster,
                      struct public_key *self)
 {
     struct reader r = reader_of(text, len);
-    struct public_key named = {{0}};
-    struct row row;
+    struct public_key parsed_self = {{0}};
+    struct row line;
 
     memset(roster, 0, sizeof *roster);
-    if (!row_read(&r, &row) || !row_is(&row, "tally", 3) ||
-        strcmp(row.word[1], "nodes") != 0)
+    if (!row_read(&r, &line) || !row_is(&line, "tally", 3) ||
+        strcmp(line.word[1], "nodes") != 0)
         return ERR_MALFORMED;
-    if (strcmp(row.word[2], "1") != 0)
+    if (strcmp(line.word[2], "1") != 0)
         return ERR_VERSION;
-    while (row_read(&r, &row))
-        if (!read_row(&row, roster, &named))
+    while (row_read(&r, &line))
+        if (!parse_line(&line, roster, &parsed_self))
             return ERR_MALFORMED;
     if (self != NULL)
-        *self = named;
+        *self = parsed_self;
     return reader_done(&r) && roster->count > 0 ? ERR_OK : ERR_MALFORMED;
 }
