@@ -14,16 +14,18 @@
 #include "replica/membership/etcd_bootstrap.h"
 
 enum {
-    /* Between two looks at the warden's board, while callers get no FINAL numbers or a member is on its way. */
-    LOOK_MS = 100,
-    /* A node that doubts etcd waits so long for each node before it in the list, so that mostly one of them begins the epoch. */
-    EPOCH_TURN_MS = 300,
-    EPOCH_PAUSE_MS = 5000, /* between two epochs of one node */
+    /* Interval for polling the warden's status while callers get no FINAL numbers or this
+     * node's etcd member is not in a steady state. */
+    POLL_MS = 100,
+    /* Before starting a new epoch, a node waits this long for each live node ahead of it
+     * in the roster, so that usually only one node starts it. */
+    EPOCH_STAGGER_MS = 300,
+    EPOCH_BACKOFF_MS = 5000, /* minimum interval between two epochs by one node */
 };
 
-/* ---- what the council is given ---- */
+/* ---- callbacks for struct membership_config ---- */
 
-static enum err told_if_full(enum err err)
+static enum err log_if_disk_full(enum err err)
 {
     static struct log_limit limit;
     uint64_t suppressed;
@@ -33,7 +35,7 @@ static enum err told_if_full(enum err err)
     return err;
 }
 
-/* No link can be made with a key that is no point of the curve. */
+/* A link cannot be set up with a key that is not a point on the Ed25519 curve. */
 bool cluster_has_good_keys(const struct roster *roster)
 {
     for (size_t i = 0; i < roster->count; i++)
@@ -49,19 +51,19 @@ static enum err save_roster(void *arg, const struct roster *roster)
     if (!cluster_has_good_keys(roster))
         return ERR_MALFORMED;
     c->certified = false;
-    return told_if_full(files_put_roster(ROSTER_FILE, roster, &c->key.public));
+    return log_if_disk_full(files_put_roster(ROSTER_FILE, roster, &c->key.public));
 }
 
 static enum err save_invitations(void *arg, const struct invitations *list)
 {
     (void)arg;
-    return told_if_full(files_put_invitations(list));
+    return log_if_disk_full(files_put_invitations(list));
 }
 
-static enum err found(void *arg, uint64_t era)
+static enum err save_founder(void *arg, uint64_t era)
 {
     (void)arg;
-    return told_if_full(files_put_founder(era));
+    return log_if_disk_full(files_put_founder(era));
 }
 
 static void send_nodes(void *arg, const struct public_key *to, const uint8_t *bytes,
@@ -73,9 +75,9 @@ static void send_nodes(void *arg, const struct public_key *to, const uint8_t *by
         network_tell_nodes(c->network, to, bytes, len);
 }
 
-/* ---- the start ---- */
+/* ---- startup ---- */
 
-static enum err read_list(struct cluster *c)
+static enum err load_roster(struct cluster *c)
 {
     struct public_key self;
     enum err err = files_read_roster(ROSTER_FILE, &c->council.roster, &self);
@@ -83,7 +85,8 @@ static enum err read_list(struct cluster *c)
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
     if (err == ERR_OK && cluster_has_good_keys(&c->council.roster)) {
-        /* It was copied from another node. Only the name that workers say depends on this. */
+        /* The file was copied from another node, so correct its "self" line. Workers take
+         * this node's name from that line, and the warden its identity. */
         if (!roster_same_key(&self, &c->key.public))
             (void)save_roster(c, &c->council.roster);
         return ERR_OK;
@@ -100,16 +103,16 @@ static enum err read_list(struct cluster *c)
 }
 
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_status_shm *board)
+                      const struct warden_status_shm *warden_shm)
 {
     const enum err err = files_read_invitations(&c->council.invitations);
 
     c->key = *key;
-    c->board = board;
+    c->board = warden_shm;
     c->council.config = (struct membership_config){.own = key->public,
                                                    .save_roster = save_roster,
                                                    .save_invitations = save_invitations,
-                                                   .found = found,
+                                                   .found = save_founder,
                                                    .send = send_nodes,
                                                    .random = randombytes_buf,
                                                    .arg = c};
@@ -122,10 +125,10 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
                  "invitation that was made so far is good");
         c->council.invitations.count = 0;
     }
-    return read_list(c);
+    return load_roster(c);
 }
 
-/* ---- what is in force ---- */
+/* ---- effective settings ---- */
 
 static const struct roster_node *find_self(const struct cluster *c)
 {
@@ -163,7 +166,8 @@ bool cluster_has_changed(const struct cluster *c)
     return c->followed != c->council.changes;
 }
 
-/* Where the others reach this node, or will; NULL: it expects nobody. */
+/* Returns the address at which other nodes reach this one: from the roster, or else from
+ * the newest valid invitation. Returns NULL if there is neither. */
 static const char *own_address(const struct cluster *c)
 {
     const struct invitations *list = &c->council.invitations;
@@ -185,8 +189,10 @@ static void add_endpoint(struct conf_etcd *etcd, const struct roster_node *node)
     memcpy(etcd->endpoints[etcd->endpoint_count++].url, url, CONF_ENDPOINT_MAX);
 }
 
-/* This node's own member comes last: after a restart of the node, it is the one that is not up yet. */
-static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
+/* Fills *etcd with the client settings for the etcd that Tally runs itself. This node's
+ * own member is the last endpoint, because it is not up yet just after the node
+ * restarts. */
+static void set_managed_etcd(const struct cluster *c, struct conf_etcd *etcd)
 {
     const struct roster_node *members[ROSTER_MEMBERS];
     const size_t count = roster_members(&c->council.roster, members);
@@ -194,7 +200,7 @@ static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
     *etcd = (struct conf_etcd){.ca = ETCD_ROOTS,
                                .cert = ETCD_OWN,
                                .key = ETCD_OWN_KEY,
-                               .prefix = "/tally", /* the same on all nodes */
+                               .prefix = "/tally", /* must be the same on all nodes */
                                .wait_ms = c->written.etcd.wait_ms,
                                .late = c->written.etcd.late,
                                .is_ours = true,
@@ -206,14 +212,15 @@ static void set_own_etcd(const struct cluster *c, struct conf_etcd *etcd)
         add_endpoint(etcd, find_self(c));
 }
 
-/* If that fails, it was logged, and the next turn tries again. */
-static void certify(struct cluster *c)
+/* Writes the TLS files for etcd if they are out of date. A failure is logged, and a later
+ * cluster_tick() retries. */
+static void update_certificates(struct cluster *c)
 {
-    /* Somebody may have deleted the folder. */
+    /* Someone may have deleted the etcd directory. */
     c->certified = c->certified && access(ETCD_ROOTS, F_OK) == 0;
     if (!c->certified && cluster_runs_etcd(c) && !membership_is_out(&c->council))
-        c->certified =
-            told_if_full(files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
+        c->certified = log_if_disk_full(
+                           files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
 }
 
 void cluster_settings(struct cluster *c, struct cluster_settings *settings)
@@ -231,13 +238,13 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
     if (settings->listen[0] == '\0')
         snprintf(settings->listen, sizeof settings->listen, "0.0.0.0:%d", ROSTER_PORT);
     settings->count = membership_peers(&c->council, settings->peers);
-    certify(c);
+    update_certificates(c);
     if (cluster_runs_etcd(c))
-        set_own_etcd(c, &settings->etcd);
+        set_managed_etcd(c, &settings->etcd);
     if (!membership_is_out(&c->council))
         return;
-    /* A removed node must refuse counts, since no other node would get them. To do so, it asks for more copies than any cluster
-     * has. */
+    /* A removed node must refuse counts, because no other node would receive them.
+     * Requiring more copies than any cluster has nodes achieves that. */
     settings->copies = CONF_PEERS_MAX + 2;
     settings->etcd.endpoint_count = 0;
 }
@@ -253,7 +260,7 @@ void cluster_set_network(struct cluster *c, struct network *network)
     }
 }
 
-/* ---- messages ---- */
+/* ---- incoming messages ---- */
 
 void cluster_take_nodes(void *arg, const struct public_key *from,
                         const struct link_message *message, uint64_t now_ms)
@@ -270,23 +277,24 @@ void cluster_take_nodes(void *arg, const struct public_key *from,
                  roster_find(&c->council.roster, from)->name);
 }
 
-bool cluster_take_guest(void *arg, const struct network_guest *guest)
+bool cluster_take_guest(void *arg, const struct network_guest *incoming)
 {
     struct cluster *c = arg;
-    const struct visit visit = {.bytes = guest->bytes,
-                                .len = guest->len,
-                                .host = guest->host,
-                                .cluster = core_cluster(c->core),
-                                .now = {clock_mono_ms(), clock_wall_ms() / 1000},
-                                .answer = guest->answer,
-                                .arg = guest->arg};
+    const struct visit msg = {.bytes = incoming->bytes,
+                              .len = incoming->len,
+                              .host = incoming->host,
+                              .cluster = core_cluster(c->core),
+                              .now = {clock_mono_ms(), clock_wall_ms() / 1000},
+                              .answer = incoming->answer,
+                              .arg = incoming->arg};
 
-    return !cluster_is_by_hand(c) && !c->enters && non_members_take(&c->guests, &visit);
+    return !cluster_is_by_hand(c) && !c->enters && non_members_take(&c->guests, &msg);
 }
 
-/* ---- the turn ---- */
+/* ---- periodic work ---- */
 
-static void see_peers(struct cluster *c, struct report *report, uint64_t now_ms)
+static void check_peer_connections(struct cluster *c, struct report *report,
+                                   uint64_t now_ms)
 {
     size_t connected = 0;
 
@@ -307,7 +315,7 @@ static void see_peers(struct cluster *c, struct report *report, uint64_t now_ms)
     c->connected = connected;
 }
 
-static size_t live_before(const struct cluster *c)
+static size_t live_nodes_before_self(const struct cluster *c)
 {
     size_t count = 0;
 
@@ -317,9 +325,10 @@ static size_t live_before(const struct cluster *c)
     return count;
 }
 
-/* As tallyctl epoch does. That is safe at any time, and with Tally's own etcd there is nothing that a person has to mend first.
- * Returns true if an epoch was begun. */
-static bool renew_numbers(struct cluster *c, uint64_t now_ms)
+/* Starts a new epoch of FINAL numbers, as `tallyctl epoch` does, if this node has stopped
+ * trusting etcd's data. That is safe at any time, and when Tally runs etcd itself the
+ * operator has nothing to repair first. Returns true if an epoch was started. */
+static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
 {
     if (!giver_row(core_giver(c->core))->doubts ||
         !etcd_bootstrap_all_use_etcd(&c->council, now_ms)) {
@@ -328,8 +337,8 @@ static bool renew_numbers(struct cluster *c, uint64_t now_ms)
     }
     if (c->doubt_ms == 0)
         c->doubt_ms = now_ms;
-    if (now_ms - c->doubt_ms < live_before(c) * EPOCH_TURN_MS ||
-        (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_PAUSE_MS))
+    if (now_ms - c->doubt_ms < live_nodes_before_self(c) * EPOCH_STAGGER_MS ||
+        (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_BACKOFF_MS))
         return false;
     log_info("%s: FINAL numbers begin anew, above all that the nodes know",
              giver_row(core_giver(c->core))->why);
@@ -338,7 +347,7 @@ static bool renew_numbers(struct cluster *c, uint64_t now_ms)
     return true;
 }
 
-static bool is_at_rest(const struct cluster *c, const struct report *report)
+static bool is_steady(const struct cluster *c, const struct report *report)
 {
     return report->state == ETCD_OTHER || membership_is_out(&c->council) ||
            (core_giver(c->core) == GIVER_ETCD &&
@@ -352,23 +361,23 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
 
     if (!cluster_has_list(c) || c->network == NULL)
         return UINT64_MAX;
-    /* It is called after each commit, and so thousands of times a second. */
-    if (now_ms < c->looked_ms + LOOK_MS && now_ms < c->council.tell_ms)
-        return c->looked_ms + LOOK_MS;
+    /* Limit the rate: this function is called after every commit, up to thousands of
+     * times a second. */
+    if (now_ms < c->looked_ms + POLL_MS && now_ms < c->council.tell_ms)
+        return c->looked_ms + POLL_MS;
     c->looked_ms = now_ms;
     if (now_ms >= c->council.tell_ms)
-        certify(c);
+        update_certificates(c);
     if (cluster_runs_etcd(c)) {
         warden_status_read(c->board, &c->news);
         report = c->news.report;
     }
     report.final = core_etcd_status_response(c->core) == STATUS_FINAL;
-    see_peers(c, &report, now_ms);
+    check_peer_connections(c, &report, now_ms);
     due_ms = membership_turn(&c->council, &report, now_ms);
-    /* A failure was logged, and the steward tries again later. */
+    /* A failure has been logged, and a later call retries. */
     (void)etcd_bootstrap_turn(&c->council, now_ms);
-    if (renew_numbers(c, now_ms) || cluster_has_changed(c))
+    if (start_epoch_if_needed(c, now_ms) || cluster_has_changed(c))
         return now_ms;
-    return is_at_rest(c, &report) || due_ms < now_ms + LOOK_MS ? due_ms
-                                                               : now_ms + LOOK_MS;
+    return is_steady(c, &report) || due_ms < now_ms + POLL_MS ? due_ms : now_ms + POLL_MS;
 }

@@ -1,70 +1,84 @@
-/* replica/cluster/cluster.h: who the state process's peers are, and which etcd it asks.
+/* replica/cluster/cluster.h: Determines the state process's peers and which etcd it uses.
  *
- * If the state directory has a list of nodes, that list says it, and Tally runs etcd itself unless [etcd] names an endpoint.
- * Otherwise tally.conf says it. The rules are in membership/; this file gives them the disk, the network and the clock. */
+ * If the state directory holds a roster (the cluster's list of nodes), the peers come
+ * from the roster, and Tally runs etcd itself unless [etcd] in tally.conf names an
+ * endpoint. Without a roster, both come from tally.conf. The protocol logic is in
+ * membership/; this module connects it to the disk, the network and the clock. */
 #ifndef REPLICA_CLUSTER_CLUSTER_H
 #define REPLICA_CLUSTER_CLUSTER_H
 #include "replica/cluster/warden_status.h"
 #include "replica/membership/non_members.h"
 #include "replica/net/network.h"
 
-/* What tally.conf says, or what is in force. */
+/* Peer and etcd settings: either as written in tally.conf, or the effective ones that
+ * cluster_settings() derives from those and the roster. */
 struct cluster_settings {
-    char listen[CONF_ADDRESS_MAX + 1]; /* for peers; "": nowhere */
+    char listen[CONF_ADDRESS_MAX + 1]; /* peer address; "" to not listen */
     unsigned copies;
     struct conf_etcd etcd;
     size_t count;
     struct conf_peer peers[CONF_MEMBERS_MAX];
 };
 
-/* The state process has one. control/cluster.c and control/status_nodes.c use its members, too. */
+/* The cluster state of the state process. control/cluster.c and control/status_nodes.c
+ * also access its members. */
 struct cluster {
     struct key_pair key;
     struct membership council;
     struct non_members guests;
-    struct cluster_settings written; /* in tally.conf */
+    struct cluster_settings written; /* as written in tally.conf */
     const struct warden_status_shm *board;
     struct warden_status news;
     struct core *core;       /* NULL until the node is open */
-    struct network *network; /* NULL until it is */
-    uint64_t followed;       /* council.changes at the last cluster_settings() */
-    bool certified;          /* the files for TLS are as the list asks */
-    bool enters;             /* an entry was noted (join.h) */
-    uint64_t looked_ms;      /* when the last turn was */
-    size_t connected;        /* peers, at the last turn */
-    /* For each peer of the network: since when this node's own connection to it has been down; 0: it is up. */
+    struct network *network; /* NULL until cluster_set_network() */
+    /* The value of membership.generation at the last cluster_settings(). */
+    uint64_t followed;
+    bool certified;     /* etcd's TLS files match the roster */
+    bool enters;        /* cluster_join_stage() has succeeded (join.h) */
+    uint64_t looked_ms; /* when cluster_tick() last did its work */
+    size_t connected;   /* number of connected peers at the last tick */
+    /* For each peer, by its index in the network: the time since which this node's
+     * outgoing connection to it has been down; 0 while it is up. */
     uint64_t unreached_ms[PEERS_MAX];
-    uint64_t doubt_ms, epoch_ms; /* since when etcd is doubted; when an epoch was begun */
+    /* The time since which this node has distrusted etcd's data (0 if it does not), and
+     * the time when it last started an epoch (0 if never). */
+    uint64_t doubt_ms, epoch_ms;
 };
 
-/* Read the files. name: as tally.conf has it. *c is all zero, and stays where it is.
- * Errors: ERR_MALFORMED  the list cannot be used: logged with what to do */
+/* Initialises *c and loads the roster and invitations files. *c must be zeroed, and must
+ * not move afterwards. `name` is the node name from tally.conf.
+ * Errors: ERR_MALFORMED  the roster file is unusable; logged with advice */
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
-                      const struct warden_status_shm *board);
-/* This node's name: the list's, or else tally.conf's. */
+                      const struct warden_status_shm *warden_shm);
+/* Writes this node's name: the one in the roster, or else the one in tally.conf. */
 void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE]);
 
-/* False if a list cannot be used, though it can be read. */
+/* Returns true if every node key in the roster is a valid Ed25519 public key. A roster
+ * that parses but fails this check is unusable. */
 bool cluster_has_good_keys(const struct roster *roster);
 
 bool cluster_has_list(const struct cluster *c);
-/* True if the node has no list, and tally.conf names other nodes. */
+/* Returns true if the cluster is configured statically: this node has no roster, and
+ * tally.conf lists other nodes. */
 bool cluster_is_by_hand(const struct cluster *c);
-/* True if Tally runs etcd for this node. */
+/* Returns true if this node uses the etcd that Tally runs itself, rather than an external
+ * one or none. */
 bool cluster_runs_etcd(const struct cluster *c);
 
-/* True if the next function may say something else than the last time, though tally.conf is the same. */
+/* Returns true if a membership change may have altered the result of cluster_settings()
+ * since its last call. Changes to tally.conf are not covered. */
 bool cluster_has_changed(const struct cluster *c);
 void cluster_settings(struct cluster *c, struct cluster_settings *settings);
-/* After each network_set(). */
+/* Call after each network_set(). */
 void cluster_set_network(struct cluster *c, struct network *network);
 
-/* For network_config, with the cluster as their argument. */
+/* Message callbacks for struct network_config. `arg` is the struct cluster. */
 void cluster_take_nodes(void *arg, const struct public_key *from,
                         const struct link_message *message, uint64_t now_ms);
-bool cluster_take_guest(void *arg, const struct network_guest *guest);
+bool cluster_take_guest(void *arg, const struct network_guest *incoming);
 
-/* After network_turn(): tell peers, and begin etcd or its numbers anew if that is due. Returns when to commit and call again. */
+/* Gossips with the peers, and bootstraps etcd or starts a new epoch of FINAL numbers when
+ * due. Call after network_turn(). Returns the time at which to commit and call again. */
 uint64_t cluster_turn(struct cluster *c, uint64_t now_ms);
 
 #endif

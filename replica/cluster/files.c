@@ -25,15 +25,15 @@ enum err files_read(const char *path, void *bytes, size_t size, size_t *len)
 {
     FILE *file = fopen(path, "re");
     enum err err;
-    int cause;
+    int saved_errno;
 
     if (file == NULL)
         return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
     *len = fread(bytes, 1, size, file);
     err = ferror(file) ? ERR_IO : fgetc(file) != EOF ? ERR_TOO_LONG : ERR_OK;
-    cause = errno;
+    saved_errno = errno;
     fclose(file);
-    errno = cause;
+    errno = saved_errno;
     return err;
 }
 
@@ -75,21 +75,22 @@ enum err files_put_invitations(const struct invitations *list)
     return state_dir_put(INVITATIONS_FILE, text, w.len);
 }
 
-static enum err make_folder(const char *path)
+static enum err make_dir(const char *path)
 {
     return mkdir(path, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", path);
 }
 
-/* A start on a full disk finds the files as they have to be, and writes nothing. */
-static enum err put_if_other(const char *name, struct writer *w)
+/* Writes the contents of `w` to the file unless the file already has them, so that a node
+ * can start on a full disk. Then wipes and empties `w`, which may hold a private key. */
+static enum err write_if_changed(const char *name, struct writer *w)
 {
-    static char there[ROOTS_MAX];
+    static char on_disk[ROOTS_MAX];
     size_t len = 0;
-    const bool same = files_read(name, there, sizeof there, &len) == ERR_OK &&
-                      len == w->len && memcmp(there, w->start, len) == 0;
+    const bool same = files_read(name, on_disk, sizeof on_disk, &len) == ERR_OK &&
+                      len == w->len && memcmp(on_disk, w->start, len) == 0;
     const enum err err = same ? ERR_OK : state_dir_put(name, w->start, w->len);
 
-    sodium_memzero(there, len);
+    sodium_memzero(on_disk, len);
     sodium_memzero(w->start, w->len);
     w->len = 0;
     return err;
@@ -100,41 +101,43 @@ enum err files_put_certificates(const struct roster *roster, const struct key_pa
     static char text[ROOTS_MAX];
     struct writer w = writer_of(text, sizeof text);
     char host[ROSTER_ADDRESS_SIZE];
-    enum err err = make_folder(ETCD_FOLDER);
+    enum err err = make_dir(ETCD_FOLDER);
 
     if (err != ERR_OK)
         return err;
     certificate_write_key(key, &w);
-    err = put_if_other(ETCD_OWN_KEY, &w);
+    err = write_if_changed(ETCD_OWN_KEY, &w);
     if (err != ERR_OK)
         return err;
     roster_host(roster_find(roster, &key->public)->address, host);
     certificate_write_own(key, roster->era, host, &w);
-    err = put_if_other(ETCD_OWN, &w);
+    err = write_if_changed(ETCD_OWN, &w);
     if (err != ERR_OK)
         return err;
     certificate_write_roots(roster, &w);
-    return put_if_other(ETCD_ROOTS, &w);
+    return write_if_changed(ETCD_ROOTS, &w);
 }
 
-/* If a power cut takes the file away, no member has data, and the next era begins. */
+/* Losing the founder file in a power failure is harmless: no etcd member then has data,
+ * so another era is started. */
 enum err files_put_founder(uint64_t era)
 {
     char path[ERA_PATH_SIZE];
-    enum err err = make_folder(ETCD_FOLDER);
+    enum err err = make_dir(ETCD_FOLDER);
 
     files_era_path(era, "", path);
     if (err == ERR_OK)
-        err = make_folder(path);
+        err = make_dir(path);
     files_era_path(era, ETCD_FOUNDER, path);
     return err == ERR_OK ? state_dir_put(path, "", 0) : err;
 }
 
-static int remove_one(const char *path, const struct stat *st, int kind, struct FTW *at)
+static int remove_entry(const char *path, const struct stat *st, int kind,
+                        struct FTW *ftw)
 {
     (void)st;
     (void)kind;
-    (void)at;
+    (void)ftw;
     return remove(path);
 }
 
@@ -142,7 +145,8 @@ enum err files_remove_tree(const char *path)
 {
     enum { DESCRIPTORS = 8 };
 
-    if (nftw(path, remove_one, DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 || errno == ENOENT)
+    if (nftw(path, remove_entry, DESCRIPTORS, FTW_DEPTH | FTW_PHYS) == 0 ||
+        errno == ENOENT)
         return ERR_OK;
     return err_errno("remove", path);
 }

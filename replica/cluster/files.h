@@ -1,10 +1,16 @@
-/* replica/cluster/files.h: what a node of a cluster keeps in its state directory, which is the working directory.
- *     nodes          the list (roster.h)
- *     invitations    (invitation.h)
- *     etcd/roots.pem, etcd/own.pem, etcd/own.key   (certificate.h)
- *     etcd/log       what this node's member of etcd says
- *     etcd/ERA/data  its data. Beside that, `founder` lets it begin this era alone, and `voters` is as in membership/node_report.h
- * Only the state process writes these files, except for the member's. */
+/* replica/cluster/files.h: Reads and writes the cluster's files in the state directory,
+ * which must be the working directory.
+ *   nodes             the roster (membership/roster.h)
+ *   invitations       see membership/invitation.h
+ *   etcd/roots.pem    root certificates of all live nodes (membership/certificate.h)
+ *   etcd/own.pem      this node's TLS certificate
+ *   etcd/own.key      this node's TLS key
+ *   etcd/log          output of this node's etcd member
+ *   etcd/ERA/data     the member's data directory
+ *   etcd/ERA/founder  if present, the member may bootstrap this era alone
+ *   etcd/ERA/voters   last known number of voting members (membership/node_report.h)
+ * etcd and the warden, which supervises it, write log, data and voters. Only the state
+ * process writes the other files. */
 #ifndef REPLICA_CLUSTER_FILES_H
 #define REPLICA_CLUSTER_FILES_H
 #include "replica/membership/invitation.h"
@@ -16,28 +22,32 @@
 #define ETCD_LOG     ETCD_FOLDER "/log"
 #define ETCD_FOUNDER "founder"
 
-/* "etcd/ERA/NAME"; with "" the folder itself. */
+/* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 enum { ERA_PATH_SIZE = 56 };
 void files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
 
-/* Read a whole file of at most `size` bytes.
- * Errors: ERR_NOT_FOUND, ERR_TOO_LONG; ERR_IO, with the cause in errno. None is logged. */
+/* Reads a whole file of at most `size` bytes. Logs nothing.
+ * Errors: ERR_NOT_FOUND, ERR_TOO_LONG, ERR_IO (with the cause in errno) */
 enum err files_read(const char *path, void *bytes, size_t size, size_t *len);
-/* The same for a list of nodes, and as roster_read(). */
+/* Reads and parses a roster file. `self` is as for roster_read().
+ * Errors: those of cluster_files_read() and roster_read() */
 enum err files_read_roster(const char *path, struct roster *roster,
                            struct public_key *self);
-/* The same for the invitations, and as invitations_read(). */
+/* Reads and parses the invitations file.
+ * Errors: those of cluster_files_read() and invitations_read() */
 enum err files_read_invitations(struct invitations *list);
 
-/* All of these have the errors of state_dir_put(). */
+/* The cluster_files_write_*() functions replace their files atomically.
+ * Errors: those of state_dir_put() */
 enum err files_put_roster(const char *name, const struct roster *roster,
                           const struct public_key *self);
 enum err files_put_invitations(const struct invitations *list);
-/* Those that differ from what the list asks for. `key` is of a live node. */
+/* Writes those of etcd's TLS files that do not match the roster. `key` must belong to a
+ * live node of the roster. */
 enum err files_put_certificates(const struct roster *roster, const struct key_pair *key);
 enum err files_put_founder(uint64_t era);
 
-/* Remove a folder with all that it holds. It need not be there.
+/* Removes a file, or a directory and all its contents. A missing path is not an error.
  * Errors: ERR_IO, logged */
 enum err files_remove_tree(const char *path);
 

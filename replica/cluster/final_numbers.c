@@ -8,18 +8,19 @@
 #include "replica/core/final.h"
 #include "replica/node/node_time.h"
 
-/* Within it one member of etcd is dead, and the next one answers. A leader's election takes up to 3 s, in which repeats of the
- * request come to nothing. */
-enum { ANSWER_MS = 1000 };
+/* Timeout of an etcd request: long enough to give up on one dead member and get a
+ * response from the next. A leader election takes up to 3 s, during which retries
+ * fail. */
+enum { REQUEST_TIMEOUT_MS = 1000 };
 
 struct final_numbers {
     struct final_numbers_config config;
     struct conf_etcd settings;
     char password[CONF_PASSWORD_MAX + 1];
-    struct etcd *etcd; /* NULL: none is asked */
-    uint64_t asked_us; /* when the request under way was sent */
+    struct etcd *etcd; /* the client; NULL if etcd is not in use */
+    uint64_t sent_us;  /* when the request in flight was sent */
     uint64_t failed;
-    bool given; /* numbers were FINAL when that was last said */
+    bool logged_final; /* numbers were FINAL according to the last log message */
 };
 
 struct final_numbers *final_numbers_new(const struct final_numbers_config *config)
@@ -31,9 +32,10 @@ struct final_numbers *final_numbers_new(const struct final_numbers_config *confi
     return f;
 }
 
-/* etcd may have refused the password, and people correct its file. etcd_new() keeps a pointer to f->password, so the next
- * login has what is there. */
-static void read_password_again(struct final_numbers *f)
+/* Rereads the password file if etcd has rejected the password, since the operator may
+ * have corrected it. etcd_new() keeps a pointer to f->password, so the next login uses
+ * the new value. */
+static void reload_password(struct final_numbers *f)
 {
     char password[CONF_PASSWORD_MAX + 1];
     struct conf_error error;
@@ -48,7 +50,7 @@ static void read_password_again(struct final_numbers *f)
     explicit_bzero(password, sizeof password);
 }
 
-static const char *given(const char *text)
+static const char *null_if_empty(const char *text)
 {
     return text[0] != '\0' ? text : NULL;
 }
@@ -58,17 +60,18 @@ static enum err open_etcd(struct final_numbers *f)
     const struct conf_etcd *s = &f->settings;
     struct etcd_config config = {.loop = f->config.loop,
                                  .endpoint_count = s->endpoint_count,
-                                 .user = given(s->user),
+                                 .user = null_if_empty(s->user),
                                  .password = f->password,
-                                 .ca = given(s->ca),
-                                 .cert = given(s->cert),
-                                 .key = given(s->key),
+                                 .ca = null_if_empty(s->ca),
+                                 .cert = null_if_empty(s->cert),
+                                 .key = null_if_empty(s->key),
                                  .is_ours = s->is_ours};
     struct conf_error error;
 
     for (size_t i = 0; i < s->endpoint_count; i++)
         config.endpoints[i] = s->endpoints[i].url;
-    /* etcd refuses the empty password, and then the file is read again. */
+    /* If the password file cannot be read, continue with an empty password. etcd rejects
+     * it, which causes the file to be read again. */
     if (conf_etcd_password(f->config.conf_path, s, f->password, &error) != ERR_OK)
         log_error("%s", error.text);
     return etcd_new(&config, &f->etcd);
@@ -86,7 +89,8 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
         f->etcd = NULL;
         core_etcd_response(core, &unknown);
     }
-    /* Another era is another etcd, which has yet to say what it knows. */
+    /* A new era is a different etcd cluster, so discard what the core has learned from
+     * the old one. */
     if (settings->era != f->settings.era)
         core_set_store(core, NULL);
     f->settings = *settings;
@@ -95,32 +99,32 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
     core_set_store(core, f->etcd != NULL ? f->settings.prefix : NULL);
 }
 
-static void note_answer(struct final_numbers *f, enum kv_outcome outcome)
+static void record_outcome(struct final_numbers *f, enum kv_outcome outcome)
 {
     if (outcome == KV_ANSWERED || outcome == KV_COMPACTED)
-        times_add(f->config.answers, clock_mono_us() - f->asked_us);
+        times_add(f->config.answers, clock_mono_us() - f->sent_us);
     else
         f->failed++;
 }
 
-static void on_answer(void *arg, const struct kv_answer *answer)
+static void on_response(void *arg, const struct kv_answer *response)
 {
     struct final_numbers *f = arg;
 
-    note_answer(f, answer->outcome);
-    read_password_again(f);
+    record_outcome(f, response->outcome);
+    reload_password(f);
     f->config.taken(f->config.arg,
-                    node_etcd_response(f->config.node, answer, node_time_now()));
+                    node_etcd_response(f->config.node, response, node_time_now()));
 }
 
-static void say_change(struct final_numbers *f)
+static void log_status_change(struct final_numbers *f)
 {
-    bool given = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
+    bool is_final = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
 
-    if (given == f->given)
+    if (is_final == f->logged_final)
         return;
-    f->given = given;
-    if (given)
+    f->logged_final = is_final;
+    if (is_final)
         log_info("numbers are FINAL from now on");
     else
         log_warn("numbers are PROVISIONAL from now on: tallyctl status says why");
@@ -136,12 +140,12 @@ void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t 
     if (f->etcd == NULL)
         return;
     if (node_submit(f->config.node, now, &request)) {
-        f->asked_us = clock_mono_us();
-        if (etcd_ask(f->etcd, &request, ANSWER_MS, on_answer, f) != ERR_OK)
+        f->sent_us = clock_mono_us();
+        if (etcd_ask(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
             core_etcd_response(core, &unknown);
     }
     *next_ms = core_etcd_request_due(core);
-    say_change(f);
+    log_status_change(f);
 }
 
 bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health)

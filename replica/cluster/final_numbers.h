@@ -1,5 +1,6 @@
-/* replica/cluster/final_numbers.h: the state process asks etcd for the FINAL numbers that its node wants (replica/core/core.h), and gives it
- * the answers. */
+/* replica/cluster/final_numbers.h: Connects the node to etcd in the state process: sends
+ * the node's requests for FINAL numbers (replica/core/core.h) to etcd, and passes the
+ * responses back. */
 #ifndef REPLICA_CLUSTER_FINAL_NUMBERS_H
 #define REPLICA_CLUSTER_FINAL_NUMBERS_H
 #include <stdint.h>
@@ -13,32 +14,36 @@
 
 struct final_numbers_config {
     uv_loop_t *loop;
-    const char *conf_path; /* of tally.conf, for messages */
+    const char *conf_path; /* path of tally.conf, for error messages */
     struct node *node;
-    struct times *answers; /* how long each answer of etcd took is added here */
-    /* An answer was taken in, and what followed from it is durable; or err is not ERR_OK, and the process has to stop. */
+    struct times *answers; /* receives the latency of each etcd response */
+    /* Called after each response has been processed. With ERR_OK, its effects are
+     * durable. With any other `err`, the process must stop. */
     void (*taken)(void *arg, enum err err);
     void *arg;
 };
 
 struct final_numbers;
 
-/* Nothing is asked until final_numbers_set(). NULL without memory. */
+/* Returns NULL if out of memory. No request is sent before final_numbers_set(). */
 struct final_numbers *final_numbers_new(const struct final_numbers_config *config);
 
-/* These settings from now on; without an endpoint etcd is no longer asked. What is wrong with them is logged, and shown by
- * final_numbers_health(). */
+/* Applies new etcd settings. Settings without an endpoint stop the use of etcd. Problems
+ * with the settings are logged, and reported by final_numbers_health(). */
 void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings);
 
-/* After each commit, and at *next_ms: send what is due. UINT64_MAX: nothing will be. */
+/* Sends the next etcd request if one is due. Call after each commit, and again at
+ * *next_ms, which is set to UINT64_MAX if nothing is scheduled. */
 void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms);
 
-/* False if no etcd is configured. */
+/* Stores the health of the etcd client in *health. Returns false if etcd is not in
+ * use. */
 bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health);
 
-/* How long answers took: what final_numbers_config has. */
+/* Returns the etcd response times: the `latencies` of struct final_numbers_config. */
 const struct times *final_numbers_answers(const struct final_numbers *f);
-/* Requests that etcd did not answer or refused, since the process began. */
+/* Returns the number of etcd requests that were refused or got no response since the
+ * process started. */
 uint64_t final_numbers_failed(const struct final_numbers *f);
 
 #endif

@@ -12,60 +12,62 @@
 #include "replica/dir/dir.h"
 #include "replica/dir/key.h"
 
-static const char *const notes[ENTRY_WAYS] = {
+static const char *const stage_files[ENTRY_WAYS] = {
     [ENTRY_KEEP] = "entry.keep", [ENTRY_DROP] = "entry.drop", [ENTRY_ADD] = "entry.add"};
 
-enum { PATH_SIZE = ENTRY_MARK_SIZE, ENTRY_ASIDES_MAX = 100 };
+enum { PATH_SIZE = ENTRY_MARK_SIZE, ARCHIVES_MAX = 100 };
 
-/* An empty log has this name while it is deleted. */
-#define LOG_GOING "log.going"
+/* A log directory without blocks is renamed to this before it is deleted, so that a crash
+ * cannot leave a partly deleted log. */
+#define LOG_BEING_DELETED "log.going"
 
-/* number: from 1. */
-static void aside_name(unsigned number, char name[ENTRY_ASIDE_SIZE])
+/* Formats the name of an archive directory: "old" for number 1, then "old2", "old3",
+ * ... */
+static void archive_name(unsigned number, char name[ENTRY_ASIDE_SIZE])
 {
     snprintf(name, ENTRY_ASIDE_SIZE, "old%.0u", number > 1 ? number : 0);
 }
 
 enum err entry_note(const struct roster *roster, const struct public_key *self,
-                    enum entry_way way)
+                    enum entry_way mode)
 {
-    return files_put_roster(notes[way], roster, self);
+    return files_put_roster(stage_files[mode], roster, self);
 }
 
-/* ENTRY_WAYS: none is noted. */
-static enum entry_way noted_way(void)
+/* Returns the mode of the staged join, or CLUSTER_JOIN_MODES if none is staged. */
+static enum entry_way staged_mode(void)
 {
-    enum entry_way way = ENTRY_KEEP;
+    enum entry_way mode = ENTRY_KEEP;
 
-    while (way < ENTRY_WAYS && access(notes[way], F_OK) != 0)
-        way++;
-    return way;
+    while (mode < ENTRY_WAYS && access(stage_files[mode], F_OK) != 0)
+        mode++;
+    return mode;
 }
 
 bool entry_is_noted(void)
 {
-    return noted_way() != ENTRY_WAYS;
+    return staged_mode() != ENTRY_WAYS;
 }
 
-/* ---- the log ---- */
+/* ---- archiving or deleting the log ---- */
 
-static const char *inside(const char *folder, const char *name, char path[PATH_SIZE])
+static const char *join_path(const char *dir, const char *name, char path[PATH_SIZE])
 {
-    snprintf(path, PATH_SIZE, "%s/%s", folder, name);
+    snprintf(path, PATH_SIZE, "%s/%s", dir, name);
     return path;
 }
 
-bool entry_find_to_add(char folder[ENTRY_ASIDE_SIZE], char mark[ENTRY_MARK_SIZE])
+bool entry_find_to_add(char dir[ENTRY_ASIDE_SIZE], char marker[ENTRY_MARK_SIZE])
 {
-    for (unsigned i = 1; i < ENTRY_ASIDES_MAX; i++) {
-        aside_name(i, folder);
-        if (access(inside(folder, ENTRY_TO_ADD, mark), F_OK) == 0)
+    for (unsigned i = 1; i < ARCHIVES_MAX; i++) {
+        archive_name(i, dir);
+        if (access(join_path(dir, ENTRY_TO_ADD, marker), F_OK) == 0)
             return true;
     }
     return false;
 }
 
-/* If that fails, the log does not open, and says why. */
+/* A mkdir() failure is ignored here: opening the log then fails and reports the cause. */
 void entry_mend(void)
 {
     if (entry_is_noted())
@@ -74,28 +76,28 @@ void entry_mend(void)
 
 static enum err delete_log(void)
 {
-    enum err err = files_remove_tree(LOG_GOING);
+    enum err err = files_remove_tree(LOG_BEING_DELETED);
 
-    if (err == ERR_OK && rename("log", LOG_GOING) != 0)
+    if (err == ERR_OK && rename("log", LOG_BEING_DELETED) != 0)
         err = err_errno("rename", "log");
-    return err == ERR_OK ? files_remove_tree(LOG_GOING) : err;
+    return err == ERR_OK ? files_remove_tree(LOG_BEING_DELETED) : err;
 }
 
-/* The first one that has no log: a crash may have left one half made. */
-static enum err make_aside(char folder[ENTRY_ASIDE_SIZE])
+/* Creates the first archive directory that does not hold a log yet. It may already exist,
+ * left incomplete by a crash. */
+static enum err make_archive_dir(char dir[ENTRY_ASIDE_SIZE])
 {
     char path[PATH_SIZE];
 
-    for (unsigned i = 1; i < ENTRY_ASIDES_MAX; i++) {
-        aside_name(i, folder);
-        if (access(inside(folder, "log", path), F_OK) != 0)
+    for (unsigned i = 1; i < ARCHIVES_MAX; i++) {
+        archive_name(i, dir);
+        if (access(join_path(dir, "log", path), F_OK) != 0)
             break;
     }
-    return mkdir(folder, 0700) == 0 || errno == EEXIST ? ERR_OK
-                                                       : err_errno("make", folder);
+    return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", dir);
 }
 
-static enum err sync_folder(const char *path)
+static enum err sync_dir(const char *path)
 {
     const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const enum err err = fd >= 0 && fsync(fd) == 0 ? ERR_OK : err_errno("sync", path);
@@ -105,35 +107,37 @@ static enum err sync_folder(const char *path)
     return err;
 }
 
-static enum err set_log_aside(bool to_add)
+static enum err archive_log(bool add_totals)
 {
-    char folder[ENTRY_ASIDE_SIZE], path[PATH_SIZE];
-    enum err err = make_aside(folder);
+    char dir[ENTRY_ASIDE_SIZE], path[PATH_SIZE];
+    enum err err = make_archive_dir(dir);
 
     if (err == ERR_OK)
-        err = state_dir_put(inside(folder, "FORMAT", path), STATE_FORMAT,
+        err = state_dir_put(join_path(dir, "FORMAT", path), STATE_FORMAT,
                             sizeof STATE_FORMAT - 1);
-    if (err == ERR_OK && to_add)
-        err = state_dir_put(inside(folder, ENTRY_TO_ADD, path), "", 0);
-    if (err == ERR_OK && link(KEY_FILE, inside(folder, KEY_FILE, path)) != 0 &&
+    if (err == ERR_OK && add_totals)
+        err = state_dir_put(join_path(dir, ENTRY_TO_ADD, path), "", 0);
+    if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&
         errno != EEXIST)
         err = err_errno("make", path);
     if (err == ERR_OK)
-        err = sync_folder(folder);
-    if (err == ERR_OK && rename("log", inside(folder, "log", path)) != 0)
+        err = sync_dir(dir);
+    if (err == ERR_OK && rename("log", join_path(dir, "log", path)) != 0)
         err = err_errno("move the folder log to", path);
     if (err != ERR_OK)
         return err;
     log_info(
         "what this node has counted so far is set aside in %s of the state directory",
-        folder);
-    return sync_folder(folder);
+        dir);
+    return sync_dir(dir);
 }
 
-/* A log without a block may be another cluster's all the same, by its checkpoint. */
-static enum err empty_log(bool holds, bool to_add)
+/* Replaces the log with an empty one, and removes the etcd directory and the marker of a
+ * restored backup. Even a log without blocks must go, because its checkpoint may belong
+ * to another cluster. */
+static enum err reset_log(bool has_blocks, bool add_totals)
 {
-    enum err err = holds ? set_log_aside(to_add) : delete_log();
+    enum err err = has_blocks ? archive_log(add_totals) : delete_log();
 
     if (err == ERR_OK && mkdir("log", 0700) != 0)
         err = err_errno("make", "log");
@@ -142,47 +146,48 @@ static enum err empty_log(bool holds, bool to_add)
     return err == ERR_OK ? files_remove_tree(STATE_RESTORED) : err;
 }
 
-/* ---- the rest ---- */
+/* ---- completing the join ---- */
 
-static enum err take_next_key(const struct public_key *self)
+static enum err switch_to_next_key(const struct public_key *self)
 {
     struct key_pair next;
     enum err err = key_read_named(ENTRY_NEXT_KEY, false, &next);
-    const bool taken = err == ERR_OK && roster_same_key(&next.public, self);
+    const bool is_self = err == ERR_OK && roster_same_key(&next.public, self);
 
     sodium_memzero(&next, sizeof next);
-    if (!taken)
+    if (!is_self)
         return files_remove_tree(ENTRY_NEXT_KEY);
     log_info("this node has a new key from now on");
     return rename(ENTRY_NEXT_KEY, KEY_FILE) == 0 ? ERR_OK
                                                  : err_errno("replace", KEY_FILE);
 }
 
-enum err entry_finish(bool holds)
+enum err entry_finish(bool has_blocks)
 {
-    const enum entry_way way = noted_way();
+    const enum entry_way mode = staged_mode();
     struct public_key self;
     struct roster roster;
     enum err err;
 
-    if (way == ENTRY_WAYS)
+    if (mode == ENTRY_WAYS)
         return ERR_OK;
-    err = files_read_roster(notes[way], &roster, &self);
+    err = files_read_roster(stage_files[mode], &roster, &self);
     if (err != ERR_OK) {
         log_error("%s in the state directory cannot be read: remove it, and join again",
-                  notes[way]);
+                  stage_files[mode]);
         return ERR_MALFORMED;
     }
-    if (way != ENTRY_KEEP)
-        err = empty_log(holds, way == ENTRY_ADD);
-    /* They would let machines into a cluster that their maker did not mean. */
-    if (err == ERR_OK && way != ENTRY_KEEP)
+    if (mode != ENTRY_KEEP)
+        err = reset_log(has_blocks, mode == ENTRY_ADD);
+    /* Open invitations were meant for the previous cluster, and must not admit machines
+     * to the new one. */
+    if (err == ERR_OK && mode != ENTRY_KEEP)
         err = files_remove_tree(INVITATIONS_FILE);
     if (err == ERR_OK)
-        err = take_next_key(&self);
+        err = switch_to_next_key(&self);
     if (err == ERR_OK)
-        err = sync_folder(".");
-    if (err == ERR_OK && rename(notes[way], ROSTER_FILE) != 0)
+        err = sync_dir(".");
+    if (err == ERR_OK && rename(stage_files[mode], ROSTER_FILE) != 0)
         err = err_errno("make", ROSTER_FILE);
-    return err == ERR_OK ? sync_folder(".") : err;
+    return err == ERR_OK ? sync_dir(".") : err;
 }

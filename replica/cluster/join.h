@@ -1,38 +1,46 @@
-/* replica/cluster/join.h: how a node that was admitted enters its cluster. The working directory is the state directory.
+/* replica/cluster/join.h: Switches a node that has been admitted to a cluster over to
+ * that cluster. The working directory must be the state directory.
  *
- * It may have to set its log aside, and to take a new key. No process can do that while it counts. So the state process notes the
- * entry in one file, and ends. The next one does the steps before it serves, and ends, too. Each step can be done again, so a
- * crash in between changes nothing. */
+ * The node may have to archive its log and switch to a new key, which cannot be done
+ * while it serves counts. So the state process *stages* the join by writing one file, and
+ * exits. The next state process performs the steps instead of serving, and exits as well.
+ * Every step is idempotent, so after a crash the steps are simply repeated. */
 #ifndef REPLICA_CLUSTER_JOIN_H
 #define REPLICA_CLUSTER_JOIN_H
 #include "replica/membership/roster.h"
 
-/* The key that a copied or removed node is about to take. */
+/* File with the new key that a cloned or removed node switches to when it joins. */
 #define ENTRY_NEXT_KEY "node.key.next"
-/* The folder of what was set aside is "old", or "old2" and so on: tallyctl reads it with -d. While it has this file, its totals
- * are still to be added to the cluster's. */
+/* Marker file in an archive directory, present until the archived totals have been added
+ * to the cluster's. Archive directories hold the node's log from before a join. They are
+ * named "old", "old2" and so on, and `tallyctl -d` can read them. */
 #define ENTRY_TO_ADD   "to-add"
 enum { ENTRY_ASIDE_SIZE = 16, ENTRY_MARK_SIZE = ENTRY_ASIDE_SIZE + 32 };
-/* Returns true if there is such a folder, with its name and the file's path. */
-bool entry_find_to_add(char folder[ENTRY_ASIDE_SIZE], char mark[ENTRY_MARK_SIZE]);
+/* Looks for an archive directory whose totals have yet to be added. If there is one,
+ * returns true with its name in `dir` and the path of its marker file in `marker`. */
+bool entry_find_to_add(char dir[ENTRY_ASIDE_SIZE], char marker[ENTRY_MARK_SIZE]);
 
-/* What becomes of the node's log. */
+/* What happens to the node's log when it joins. DROP and ADD both archive the log; ADD
+ * also marks its totals for adding to the cluster's. */
 enum entry_way {
-    ENTRY_KEEP, /* it is this cluster's */
+    ENTRY_KEEP, /* the log already belongs to this cluster */
     ENTRY_DROP,
     ENTRY_ADD,
     ENTRY_WAYS
 };
 
-/* self: the node's key, or the next one.
- * Errors: as state_dir_put() */
+/* Stages a join by saving the cluster's roster in a file named after `mode`. `self` is
+ * the key that the node joins with: its current key, or the one in CLUSTER_JOIN_NEXT_KEY.
+ * Errors: those of state_dir_put() */
 enum err entry_note(const struct roster *roster, const struct public_key *self,
-                    enum entry_way way);
+                    enum entry_way mode);
 bool entry_is_noted(void);
-/* Before the log is opened: a crash may have left the node without that folder. */
+/* Recreates the log directory if a crash during a join left the node without one. Call
+ * before opening the log. */
 void entry_mend(void);
-/* Do what was noted. The log must be closed. holds: it has any block.
- * Errors: ERR_IO, ERR_FULL, ERR_MALFORMED: logged */
-enum err entry_finish(bool holds);
+/* Completes the staged join, if there is one. The log must be closed. `has_blocks` is
+ * true if the log holds any block.
+ * Errors: ERR_IO, ERR_FULL, ERR_MALFORMED; all logged */
+enum err entry_finish(bool has_blocks);
 
 #endif

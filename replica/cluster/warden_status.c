@@ -4,8 +4,8 @@
 #include <sys/mman.h>
 
 struct warden_status_shm {
-    _Atomic uint64_t sequence; /* odd while it is written */
-    struct warden_status news;
+    _Atomic uint64_t sequence; /* seqlock: odd while a write is in progress */
+    struct warden_status status;
 };
 
 struct warden_status_shm *warden_status_map(void)
@@ -16,23 +16,23 @@ struct warden_status_shm *warden_status_map(void)
     return memory != MAP_FAILED ? memory : NULL;
 }
 
-void warden_status_publish(struct warden_status_shm *board,
-                           const struct warden_status *news)
+void warden_status_publish(struct warden_status_shm *shm,
+                           const struct warden_status *status)
 {
-    const uint64_t odd = atomic_load(&board->sequence) | 1;
+    const uint64_t odd = atomic_load(&shm->sequence) | 1;
 
-    atomic_store(&board->sequence, odd);
+    atomic_store(&shm->sequence, odd);
     atomic_thread_fence(memory_order_release);
-    board->news = *news;
-    atomic_store(&board->sequence, odd + 1);
+    shm->status = *status;
+    atomic_store(&shm->sequence, odd + 1);
 }
 
-void warden_status_read(const struct warden_status_shm *board, struct warden_status *news)
+void warden_status_read(const struct warden_status_shm *shm, struct warden_status *status)
 {
-    const uint64_t before = atomic_load(&board->sequence);
-    const struct warden_status seen = board->news;
+    const uint64_t before = atomic_load(&shm->sequence);
+    const struct warden_status copy = shm->status;
 
     atomic_thread_fence(memory_order_acquire);
-    if (before % 2 == 0 && atomic_load(&board->sequence) == before)
-        *news = seen;
+    if (before % 2 == 0 && atomic_load(&shm->sequence) == before)
+        *status = copy;
 }

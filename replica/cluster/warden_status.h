@@ -1,23 +1,26 @@
-/* replica/cluster/warden_status.h: memory in which the warden (warden/warden.h) tells the state process how this node's member of etcd is.
- * The master maps it before it forks. */
+/* replica/cluster/warden_status.h: Shared memory through which the warden (the process
+ * that supervises etcd, see warden/warden.h) publishes the status of this node's etcd
+ * member to the state process. The master maps it before forking. */
 #ifndef REPLICA_CLUSTER_WARDEN_STATUS_H
 #define REPLICA_CLUSTER_WARDEN_STATUS_H
 #include "replica/membership/node_report.h"
 
 struct warden_status {
     struct report report;
-    char says[400]; /* for people: why the member does not run; "" */
+    char says[400]; /* why the member is not running, for the operator; or "" */
 };
 
 struct warden_status_shm;
 
-/* NULL without memory. */
+/* Maps the shared memory. Returns NULL if out of memory. */
 struct warden_status_shm *warden_status_map(void);
-/* One process at a time writes: the warden, or the master if none runs. */
-void warden_status_publish(struct warden_status_shm *board,
-                           const struct warden_status *news);
-/* Leaves *news as it is if the warden is writing just now. */
-void warden_status_read(const struct warden_status_shm *board,
-                        struct warden_status *news);
+/* Publishes a new status. There must be only one writer at a time: the warden, or the
+ * master while no warden is running. */
+void warden_status_publish(struct warden_status_shm *shm,
+                           const struct warden_status *status);
+/* Copies the published status into *status. Leaves *status unchanged if a write is in
+ * progress. */
+void warden_status_read(const struct warden_status_shm *shm,
+                        struct warden_status *status);
 
 #endif
