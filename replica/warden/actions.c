@@ -1,4 +1,5 @@
-/* replica/warden/actions.c: does what plan.h has decided. A step that fails is decided again in a later turn. */
+/* replica/warden/actions.c: Executes the steps that plan_next() chooses. A failed step is
+ * not retried here: a later iteration of the warden's loop plans it again. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -12,67 +13,71 @@
 #include "replica/warden/internal.h"
 
 enum {
-    TURN_S = 30, /* a node's turn ends by itself after so long */
-    /* After it has lost its place, a member lets another learner go first. */
-    REJOIN_MS = 1000,
+    RESTART_LOCK_TTL_S = 30, /* the restart lock expires after this time */
+    /* After its data is wiped, a member waits this long before rejoining, so that another
+     * learner can go first. */
+    REJOIN_DELAY_MS = 1000,
     BODY_SIZE = 2 * ROSTER_URL_SIZE,
 };
 
-#define TURN_KEY "L3RhbGx5LXR1cm4=" /* "/tally-turn" in base64 */
-#define VOTERS   "voters"
+#define RESTART_LOCK_KEY "L3RhbGx5LXR1cm4=" /* "/tally-turn" in base64 */
+#define VOTERS_FILE      "voters"
 
-static const struct member_status *sight_of(const struct warden *w,
-                                            const struct roster_node *node)
+static const struct member_status *status_of(const struct warden *w,
+                                             const struct roster_node *node)
 {
     return &w->look.of[node - w->roster.node];
 }
 
-/* Ask the leader something about a member, a lease or a revision. Returns true if it was done. */
-static bool tell_leader(struct warden *w, const char *path, const char *name, uint64_t id)
+/* Posts {"<name>":"<id>"} to `path` on the etcd leader. `id` is a member id, a lease id
+ * or a revision. Returns true on success. */
+static bool post_to_leader(struct warden *w, const char *path, const char *name,
+                           uint64_t id)
 {
     char body[BODY_SIZE];
-    json_t *answer;
+    json_t *response;
 
     snprintf(body, sizeof body, "{\"%s\":\"%" PRIu64 "\"}", name, id);
-    answer = look_ask(w->reach, w->look.leader, path, body);
-    json_decref(answer);
-    return answer != NULL;
+    response = look_ask(w->reach, w->look.leader, path, body);
+    json_decref(response);
+    return response != NULL;
 }
 
-/* ---- one node at a time ---- */
+/* ---- restart lock: one node at a time ---- */
 
 void steps_end_turn(struct warden *w)
 {
+    /* If the revocation fails, the lease expires by itself. */
     if (w->turn != 0 && w->look.leader != NULL)
-        (void)tell_leader(w, "/v3/lease/revoke", "ID", w->turn); /* Else it runs out. */
+        (void)post_to_leader(w, "/v3/lease/revoke", "ID", w->turn);
     w->turn = 0;
 }
 
-static bool take_turn(struct warden *w)
+static bool acquire_restart_lock(struct warden *w)
 {
     char body[BODY_SIZE];
-    json_t *answer;
-    bool taken;
+    json_t *response;
+    bool acquired;
 
     steps_end_turn(w);
-    snprintf(body, sizeof body, "{\"TTL\":\"%d\"}", TURN_S);
-    answer = look_ask(w->reach, w->look.leader, "/v3/lease/grant", body);
-    w->turn = member_status_number(answer, "ID");
-    json_decref(answer);
+    snprintf(body, sizeof body, "{\"TTL\":\"%d\"}", RESTART_LOCK_TTL_S);
+    response = look_ask(w->reach, w->look.leader, "/v3/lease/grant", body);
+    w->turn = member_status_number(response, "ID");
+    json_decref(response);
     if (w->turn == 0)
         return false;
     snprintf(body, sizeof body,
-             "{\"compare\":[{\"key\":\"" TURN_KEY
+             "{\"compare\":[{\"key\":\"" RESTART_LOCK_KEY
              "\",\"target\":\"VERSION\",\"version\":\"0\"}],"
-             "\"success\":[{\"requestPut\":{\"key\":\"" TURN_KEY "\",\"lease\":\"%" PRIu64
-             "\"}}]}",
+             "\"success\":[{\"requestPut\":{\"key\":\"" RESTART_LOCK_KEY
+             "\",\"lease\":\"%" PRIu64 "\"}}]}",
              w->turn);
-    answer = look_ask(w->reach, w->look.leader, "/v3/kv/txn", body);
-    taken = json_is_true(json_object_get(answer, "succeeded"));
-    json_decref(answer);
-    if (!taken)
+    response = look_ask(w->reach, w->look.leader, "/v3/kv/txn", body);
+    acquired = json_is_true(json_object_get(response, "succeeded"));
+    json_decref(response);
+    if (!acquired)
         steps_end_turn(w);
-    return taken;
+    return acquired;
 }
 
 /* ---- the member's process and data ---- */
@@ -83,9 +88,10 @@ void steps_note_voters(struct warden *w, uint8_t voters)
 
     if (voters == w->voters)
         return;
-    files_era_path(w->era, VOTERS, path);
+    files_era_path(w->era, VOTERS_FILE, path);
     w->voters = voters;
-    /* Without the file, etcd may begin anew where it need not. */
+    /* A failed write is tolerated: at worst, the missing file causes an unnecessary
+     * bootstrap of etcd. */
     (void)state_dir_put(path, text, (size_t)snprintf(text, sizeof text, "%u\n", voters));
 }
 
@@ -95,7 +101,7 @@ void steps_read_voters(struct warden *w)
     uint64_t voters = 0;
     size_t len;
 
-    files_era_path(w->era, VOTERS, path);
+    files_era_path(w->era, VOTERS_FILE, path);
     w->voters = 0;
     if (files_read(path, text, sizeof text - 1, &len) != ERR_OK)
         return;
@@ -104,8 +110,9 @@ void steps_read_voters(struct warden *w)
         w->voters = (uint8_t)voters;
 }
 
-/* False for a name, and for 0.0.0.0 and ::. */
-static bool is_one_address(const char *host)
+/* Returns true if `host` is a specific IP address, as opposed to a DNS name or a wildcard
+ * (0.0.0.0 or ::). */
+static bool is_specific_ip(const char *host)
 {
     struct in6_addr address = IN6ADDR_ANY_INIT;
 
@@ -114,38 +121,46 @@ static bool is_one_address(const char *host)
            !IN6_IS_ADDR_UNSPECIFIED(&address);
 }
 
-/* The member listens at its node's address, so it cannot start on a copy of the machine: two processes with one member's vote would
- * break etcd. Behind NAT, peer-listen names the machine's own address. bound: where the start keeps that. */
-static struct program_start describe(const struct warden *w,
-                                     char bound[ROSTER_ADDRESS_SIZE])
+/* Returns the configuration for starting this node's etcd member. The result points into
+ * `bind_host`, a buffer that the caller provides.
+ *
+ * The member binds to its node's address where possible, so that it cannot start on a
+ * clone of the machine: two processes voting as one member would corrupt etcd. Behind
+ * NAT, peer-listen supplies the machine's local address. */
+static struct program_start make_config(const struct warden *w,
+                                        char bind_host[ROSTER_ADDRESS_SIZE])
 {
     roster_host(w->conf->peer_listen[0] != '\0' ? w->conf->peer_listen : w->self->address,
-                bound);
-    if (!is_one_address(bound))
-        roster_host(w->self->address, bound);
-    if (!is_one_address(bound))
-        snprintf(bound, ROSTER_ADDRESS_SIZE, "0.0.0.0");
-    return (struct program_start){
-        .state_dir = w->conf->state_dir, .bound = bound, .self = w->self, .era = w->era};
+                bind_host);
+    if (!is_specific_ip(bind_host))
+        roster_host(w->self->address, bind_host);
+    if (!is_specific_ip(bind_host))
+        snprintf(bind_host, ROSTER_ADDRESS_SIZE, "0.0.0.0");
+    return (struct program_start){.state_dir = w->conf->state_dir,
+                                  .bound = bind_host,
+                                  .self = w->self,
+                                  .era = w->era};
 }
 
 void steps_see_way(struct warden *w)
 {
-    char bound[ROSTER_ADDRESS_SIZE];
-    const struct program_start start = describe(w, bound);
+    char bind_host[ROSTER_ADDRESS_SIZE];
+    const struct program_start config = make_config(w, bind_host);
 
-    w->blocked = w->pid == 0 && !program_may_start(&start, w->says);
+    w->blocked = w->pid == 0 && !program_may_start(&config, w->says);
 }
 
-/* others: the leader's list if the member joins it; else NULL. The names of the others do not matter. */
+/* Starts this node's etcd member. `others` is the leader's status if the member is
+ * joining an existing cluster, else NULL. etcd needs the URLs of the other members but
+ * not their real names, so they get placeholder names. */
 static void start_member(struct warden *w, const struct step *step,
                          const struct member_status *others)
 {
-    char bound[ROSTER_ADDRESS_SIZE], url[ROSTER_URL_SIZE], name[MEMBER_NAME_SIZE];
+    char bind_host[ROSTER_ADDRESS_SIZE], url[ROSTER_URL_SIZE], name[MEMBER_NAME_SIZE];
     char members[(MEMBER_STATUS_MEMBERS_MAX + 1) * (ROSTER_URL_SIZE + 24)],
-        folder[ERA_PATH_SIZE];
+        dir[ERA_PATH_SIZE];
     struct writer list = writer_of(members, sizeof members);
-    struct program_start start = describe(w, bound);
+    struct program_start config = make_config(w, bind_host);
     pid_t pid;
 
     member_status_name_of(&w->self->key, name);
@@ -157,16 +172,16 @@ static void start_member(struct warden *w, const struct step *step,
                       (int)strcspn(others->members[i].url, ",\n"),
                       others->members[i].url);
     write_u8(&list, '\0');
-    start.members = members;
-    start.founds = step->kind == STEP_FOUND;
-    files_era_path(w->era, "", folder);
-    if (mkdir(folder, 0700) != 0 && errno != EEXIST) {
-        err_errno("make", folder);
+    config.members = members;
+    config.founds = step->kind == STEP_FOUND;
+    files_era_path(w->era, "", dir);
+    if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
+        err_errno("make", dir);
         return;
     }
-    if (start.founds)
+    if (config.founds)
         steps_note_voters(w, 1);
-    pid = program_start(&w->program, &start);
+    pid = program_start(&w->program, &config);
     if (pid < 0)
         return;
     w->pid = pid;
@@ -175,15 +190,15 @@ static void start_member(struct warden *w, const struct step *step,
               "%s starts as process %d: %s", w->program.path, (int)pid, step->why);
 }
 
-static void hand_over(struct warden *w)
+static void transfer_leadership(struct warden *w)
 {
     for (size_t i = 0; i < w->roster.count; i++) {
         const struct member_status *other = &w->look.of[i];
 
         if (other->leader == 0 || other->learner || &w->roster.node[i] == w->self)
             continue;
-        (void)tell_leader(w, "/v3/maintenance/transfer-leadership", "targetID",
-                          other->id);
+        (void)post_to_leader(w, "/v3/maintenance/transfer-leadership", "targetID",
+                             other->id);
         return;
     }
 }
@@ -193,26 +208,26 @@ void steps_end_member(struct warden *w)
     if (w->pid == 0)
         return;
     if (w->self != NULL && w->look.leader == w->self)
-        hand_over(w);
+        transfer_leadership(w);
     program_end(w->pid);
     w->pid = 0;
 }
 
 static void wipe(struct warden *w, const char *why)
 {
-    char folder[ERA_PATH_SIZE];
+    char dir[ERA_PATH_SIZE];
 
     log_warn("this node's member of etcd gives up its data: %s", why);
     steps_end_member(w);
-    files_era_path(w->era, "", folder);
-    (void)files_remove_tree(folder);
+    files_era_path(w->era, "", dir);
+    (void)files_remove_tree(dir);
     w->voters = 0;
-    w->start_ms = clock_mono_ms() + REJOIN_MS;
+    w->start_ms = clock_mono_ms() + REJOIN_DELAY_MS;
 }
 
-/* ---- the list of members ---- */
+/* ---- etcd membership changes ---- */
 
-static void add_self(struct warden *w)
+static void add_self_as_learner(struct warden *w)
 {
     char url[ROSTER_URL_SIZE], body[BODY_SIZE];
 
@@ -222,15 +237,15 @@ static void add_self(struct warden *w)
 }
 
 static void change_member(struct warden *w, const struct step *step, const char *path,
-                          const char *done)
+                          const char *outcome)
 {
-    const struct member_status *leader = sight_of(w, w->look.leader);
+    const struct member_status *leader = status_of(w, w->look.leader);
 
-    if (!tell_leader(w, path, "ID", step->member))
+    if (!post_to_leader(w, path, "ID", step->member))
         return;
     for (size_t i = 0; i < leader->count; i++)
         if (leader->members[i].id == step->member)
-            log_info("the member of etcd at %s %s: %s", leader->members[i].url, done,
+            log_info("the member of etcd at %s %s: %s", leader->members[i].url, outcome,
                      step->why);
 }
 
@@ -241,30 +256,31 @@ static bool may_start(const struct warden *w)
 
 void steps_do(struct warden *w, const struct step *step)
 {
+    /* Without a usable binary, the member could not start again. */
     if (step->kind == STEP_RESTART && w->program.version == 0)
-        return; /* It would not come back. */
-    if (step->in_turn && !take_turn(w))
+        return;
+    if (step->in_turn && !acquire_restart_lock(w))
         return;
     switch (step->kind) {
     case STEP_REST:
         break;
     case STEP_ADD:
         if (may_start(w))
-            add_self(w);
+            add_self_as_learner(w);
         break;
     case STEP_FOUND:
     case STEP_JOIN:
     case STEP_RESUME:
         if (may_start(w))
             start_member(w, step,
-                         step->kind == STEP_JOIN ? sight_of(w, w->look.leader) : NULL);
+                         step->kind == STEP_JOIN ? status_of(w, w->look.leader) : NULL);
         break;
     case STEP_RESTART:
         steps_end_member(w);
         start_member(w, step, NULL);
         break;
     case STEP_LEAVE:
-        if (tell_leader(w, "/v3/cluster/member/remove", "ID", step->member))
+        if (post_to_leader(w, "/v3/cluster/member/remove", "ID", step->member))
             wipe(w, step->why);
         break;
     case STEP_WIPE:
@@ -275,9 +291,10 @@ void steps_do(struct warden *w, const struct step *step)
         break;
     case STEP_COMPACT:
         w->compacted_ms = clock_mono_ms();
-        /* It fails if etcd has compacted further by itself. */
-        (void)tell_leader(w, "/v3/kv/compaction", "revision",
-                          sight_of(w, w->look.leader)->revision - PLAN_HISTORY);
+        /* Failure is harmless: etcd may already have auto-compacted past this
+         * revision. */
+        (void)post_to_leader(w, "/v3/kv/compaction", "revision",
+                             status_of(w, w->look.leader)->revision - PLAN_HISTORY);
         break;
     case STEP_PROMOTE:
         change_member(w, step, "/v3/cluster/member/promote", "has a vote now");

@@ -7,41 +7,42 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* All rights of Landlock's first version. */
+/* All file system access rights of Landlock ABI version 1. */
 #define ALL_RIGHTS  ((LANDLOCK_ACCESS_FS_MAKE_SYM << 1) - 1)
 #define FILE_RIGHTS (LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_EXECUTE)
 
-/* A path that is not there needs no rule. */
-static bool allow(int rules, const char *path, uint64_t rights)
+/* Grants `rights` beneath `path`. A path that cannot be opened is skipped, and counts as
+ * success. */
+static bool allow(int ruleset, const char *path, uint64_t rights)
 {
     const struct landlock_path_beneath_attr rule = {
         .allowed_access = rights, .parent_fd = open(path, O_PATH | O_CLOEXEC)};
-    bool done = true;
+    bool ok = true;
 
     if (rule.parent_fd >= 0) {
-        done = syscall(SYS_landlock_add_rule, rules, LANDLOCK_RULE_PATH_BENEATH, &rule,
-                       0) == 0;
+        ok = syscall(SYS_landlock_add_rule, ruleset, LANDLOCK_RULE_PATH_BENEATH, &rule,
+                     0) == 0;
         close(rule.parent_fd);
     }
-    return done;
+    return ok;
 }
 
-bool landlock_enter(const char *program, const char *folder)
+bool landlock_enter(const char *program, const char *dir)
 {
-    /* /run may have the file that names the DNS servers. */
-    static const char *const system[] = {"/usr", "/bin",  "/lib", "/lib64",
-                                         "/etc", "/proc", "/sys", "/run"};
+    /* /run is included because /etc/resolv.conf may be a link into it. */
+    static const char *const system_dirs[] = {"/usr", "/bin",  "/lib", "/lib64",
+                                              "/etc", "/proc", "/sys", "/run"};
     const struct landlock_ruleset_attr handled = {.handled_access_fs = ALL_RIGHTS};
-    const int rules =
+    const int ruleset =
         (int)syscall(SYS_landlock_create_ruleset, &handled, sizeof handled, 0);
-    bool done;
+    bool ok;
 
-    if (rules < 0)
+    if (ruleset < 0)
         return true;
-    done = allow(rules, program, FILE_RIGHTS) && allow(rules, folder, ALL_RIGHTS);
-    for (size_t i = 0; i < sizeof system / sizeof *system && done; i++)
-        done = allow(rules, system[i], FILE_RIGHTS | LANDLOCK_ACCESS_FS_READ_DIR);
-    done = done && syscall(SYS_landlock_restrict_self, rules, 0) == 0;
-    close(rules);
-    return done;
+    ok = allow(ruleset, program, FILE_RIGHTS) && allow(ruleset, dir, ALL_RIGHTS);
+    for (size_t i = 0; i < sizeof system_dirs / sizeof *system_dirs && ok; i++)
+        ok = allow(ruleset, system_dirs[i], FILE_RIGHTS | LANDLOCK_ACCESS_FS_READ_DIR);
+    ok = ok && syscall(SYS_landlock_restrict_self, ruleset, 0) == 0;
+    close(ruleset);
+    return ok;
 }

@@ -1,10 +1,13 @@
-/* replica/warden/landlock.h: keeps etcd, which runs as the node's user, from the node's key and log. Source: landlock(7). */
+/* replica/warden/landlock.h: Sandboxes etcd, which runs as the node's user, so that it
+ * cannot access the node's key or log. Source: landlock(7). */
 #ifndef REPLICA_WARDEN_LANDLOCK_H
 #define REPLICA_WARDEN_LANDLOCK_H
 #include <stdbool.h>
 
-/* From now on this process can read only /usr, /etc, /run and the like and the program, and change only what is in `folder`. A kernel
- * without Landlock leaves it as it is. It needs no_new_privs. Returns false, with errno, if a kernel with Landlock refuses. */
-bool landlock_enter(const char *program, const char *folder);
+/* Restricts this process to reading `program` and the system directories (/usr, /etc,
+ * /run and the like), and to writing beneath `dir`. Requires no_new_privs. Does nothing
+ * on a kernel without Landlock. Returns false, with errno set, if the kernel has Landlock
+ * but rejects the rules. */
+bool landlock_enter(const char *program, const char *dir);
 
 #endif

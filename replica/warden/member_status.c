@@ -28,7 +28,7 @@ uint16_t member_status_version(const char *text)
     return major < 100 && minor < 100 ? (uint16_t)(100 * major + minor) : 0;
 }
 
-static void read_member(const json_t *json, struct member *member)
+static void parse_member(const json_t *json, struct member *member)
 {
     member->id = member_status_number(json, "ID");
     member->learner = json_is_true(json_object_get(json, "isLearner"));
@@ -38,25 +38,27 @@ static void read_member(const json_t *json, struct member *member)
              text_or_empty(json_array_get(json_object_get(json, "peerURLs"), 0)));
 }
 
-void member_status_read(const json_t *status, const json_t *members,
-                        struct member_status *sight)
+void member_status_read(const json_t *status_json, const json_t *members_json,
+                        struct member_status *status)
 {
-    const json_t *errors = json_object_get(status, "errors"),
-                 *list = json_object_get(members, "members");
+    const json_t *errors = json_object_get(status_json, "errors"),
+                 *list = json_object_get(members_json, "members");
 
-    memset(sight, 0, sizeof *sight);
-    sight->id = member_status_number(json_object_get(status, "header"), "member_id");
-    sight->revision = member_status_number(json_object_get(status, "header"), "revision");
-    sight->bytes = member_status_number(status, "dbSizeInUse");
-    sight->leader = member_status_number(status, "leader");
-    sight->learner = json_is_true(json_object_get(status, "isLearner"));
+    memset(status, 0, sizeof *status);
+    status->id =
+        member_status_number(json_object_get(status_json, "header"), "member_id");
+    status->revision =
+        member_status_number(json_object_get(status_json, "header"), "revision");
+    status->bytes = member_status_number(status_json, "dbSizeInUse");
+    status->leader = member_status_number(status_json, "leader");
+    status->learner = json_is_true(json_object_get(status_json, "isLearner"));
     for (size_t i = 0; i < json_array_size(errors); i++)
         if (strstr(text_or_empty(json_array_get(errors, i)), "NOSPACE") != NULL)
-            sight->full = true;
+            status->full = true;
     if (json_array_size(list) <= MEMBER_STATUS_MEMBERS_MAX)
-        for (; sight->count < json_array_size(list); sight->count++)
-            read_member(json_array_get(list, sight->count),
-                        &sight->members[sight->count]);
+        for (; status->count < json_array_size(list); status->count++)
+            parse_member(json_array_get(list, status->count),
+                         &status->members[status->count]);
 }
 
 void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE])
@@ -74,20 +76,20 @@ bool member_status_is_of(const struct member *member, const struct roster_node *
                                    : strcmp(member->url, url) == 0;
 }
 
-const struct member *member_status_find(const struct member_status *sight,
+const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node)
 {
-    for (size_t i = 0; i < sight->count; i++)
-        if (member_status_is_of(&sight->members[i], node))
-            return &sight->members[i];
+    for (size_t i = 0; i < status->count; i++)
+        if (member_status_is_of(&status->members[i], node))
+            return &status->members[i];
     return NULL;
 }
 
-unsigned member_status_voters(const struct member_status *sight)
+unsigned member_status_voters(const struct member_status *status)
 {
     unsigned count = 0;
 
-    for (size_t i = 0; i < sight->count; i++)
-        count += !sight->members[i].learner;
+    for (size_t i = 0; i < status->count; i++)
+        count += !status->members[i].learner;
     return count;
 }

@@ -1,6 +1,8 @@
-/* replica/warden/member_status.h: what one member of etcd says of itself and of the others. No I/O.
- * Source: etcd's api/etcdserverpb/rpc.proto, StatusResponse and MemberListResponse. Its JSON gateway writes 64-bit numbers as
- * texts, and leaves out what is zero, false or empty. */
+/* replica/warden/member_status.h: Parses an etcd member's responses about its own status
+ * and the member list. No I/O.
+ * Source: etcd's api/etcdserverpb/rpc.proto, StatusResponse and MemberListResponse.
+ * etcd's JSON gateway encodes 64-bit integers as strings, and omits fields that are zero,
+ * false or empty. */
 #ifndef REPLICA_WARDEN_MEMBER_STATUS_H
 #define REPLICA_WARDEN_MEMBER_STATUS_H
 #include <jansson.h>
@@ -11,37 +13,43 @@ enum { MEMBER_STATUS_MEMBERS_MAX = 16, MEMBER_NAME_SIZE = 17 };
 
 struct member {
     uint64_t id;
-    char name[MEMBER_NAME_SIZE]; /* "" until it has started */
-    char url[ROSTER_URL_SIZE];   /* at which the other members reach it */
-    bool learner;                /* it has no vote yet */
+    char name[MEMBER_NAME_SIZE]; /* "" until the member has first started */
+    char url[ROSTER_URL_SIZE];   /* the member's peer URL */
+    bool learner;                /* not yet a voting member */
 };
 
-/* All zero: it does not answer. */
+/* The status of one etcd member. All zero if the member did not respond. */
 struct member_status {
     uint64_t id;
-    uint64_t leader;          /* 0: it knows none */
-    uint64_t revision, bytes; /* of its database, without free pages */
+    uint64_t leader; /* the leader's id; 0 if the member knows no leader */
+    /* The database's current revision, and its size in bytes without free pages. */
+    uint64_t revision, bytes;
     bool learner;
-    bool full;    /* a member's database has reached its quota */
-    size_t count; /* 0: not told, as by a learner */
+    bool full;    /* some member's database has reached its quota (NOSPACE alarm) */
+    size_t count; /* of `members`; 0 if no list was returned, as by a learner */
     struct member members[MEMBER_STATUS_MEMBERS_MAX];
 };
 
-/* Either answer may be NULL. */
-void member_status_read(const json_t *status, const json_t *members,
-                        struct member_status *sight);
-/* A number of an answer; 0 if it is none. */
+/* Fills *status from the responses to a status request and a member list request. Either
+ * response may be NULL. */
+void member_status_read(const json_t *status_json, const json_t *members_json,
+                        struct member_status *status);
+/* Returns the 64-bit integer field `name` of an etcd response, or 0 if it is missing or
+ * invalid. */
 uint64_t member_status_number(const json_t *object, const char *name);
-/* 304 for "3.4.23"; 0 if the text does not begin with a version. */
+/* Parses a version as 100 * major + minor: 304 for "3.4.23". Returns 0 if the text does
+ * not start with a version. */
 uint16_t member_status_version(const char *text);
 
-/* What a node calls its member: the start of its key. */
+/* Writes the name of a node's etcd member: the first bytes of the node's key, in hex. */
 void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_SIZE]);
-/* True if this is the node's member. A machine that replaces another may have the same address, so a name counts more. */
+/* Returns true if `member` is the etcd member of `node`. Compares names, because a
+ * replacement machine may reuse an address. Only a member that has no name yet is matched
+ * by URL. */
 bool member_status_is_of(const struct member *member, const struct roster_node *node);
-/* Returns the node's member, or NULL. */
-const struct member *member_status_find(const struct member_status *sight,
+/* Returns the entry for `node` in the member list, or NULL. */
+const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node);
-unsigned member_status_voters(const struct member_status *sight);
+unsigned member_status_voters(const struct member_status *status);
 
 #endif

@@ -1,10 +1,12 @@
 #include "replica/warden/plan.h"
 
-static const struct step rest = {.kind = STEP_REST};
+static const struct step no_step = {.kind = STEP_REST};
 
-/* ---- at the leader ---- */
+/* ---- steps that only the leader's node takes ---- */
 
-/* A live node, else a removed one. NULL: this node's list is late. */
+/* Returns the node that an etcd member belongs to, preferring a live node to a removed
+ * one. Returns NULL if there is none, which means that this node's roster is out of
+ * date. */
 static const struct roster_node *node_of(const struct roster *roster,
                                          const struct member *member)
 {
@@ -17,7 +19,7 @@ static const struct roster_node *node_of(const struct roster *roster,
     return found;
 }
 
-static bool has_all_three(const struct plan_view *v)
+static bool has_all_wanted_voters(const struct plan_view *v)
 {
     const struct roster_node *wanted[ROSTER_MEMBERS];
     size_t count = roster_members(v->roster, wanted), voting = 0;
@@ -30,8 +32,8 @@ static bool has_all_three(const struct plan_view *v)
     return voting == ROSTER_MEMBERS;
 }
 
-/* Returns why the member is to be removed, or NULL. */
-static const char *why_remove(const struct plan_view *v, const struct member *member)
+/* Returns the reason for removing the member from etcd, or NULL if it should stay. */
+static const char *removal_reason(const struct plan_view *v, const struct member *member)
 {
     const struct roster_node *node = node_of(v->roster, member);
 
@@ -41,22 +43,23 @@ static const char *why_remove(const struct plan_view *v, const struct member *me
         (v->learner_away_ms >= PLAN_LEARNER_AWAY_MS || v->learner_ms >= PLAN_LEARNER_MS))
         return "it does not catch up, and keeps others out";
     if (node != NULL && !roster_is_member(v->roster, &node->key) && v->all_work &&
-        has_all_three(v))
+        has_all_wanted_voters(v))
         return "three others are enough";
     return NULL;
 }
 
-static struct step lead(const struct plan_view *v)
+static struct step plan_as_leader(const struct plan_view *v)
 {
     const struct member *members = v->leader->members, *end = members + v->leader->count;
 
     for (const struct member *m = members; m < end; m++) {
-        const char *why = why_remove(v, m);
+        const char *reason = removal_reason(v, m);
 
-        if (why != NULL)
-            return (struct step){.kind = STEP_REMOVE, .member = m->id, .why = why};
+        if (reason != NULL)
+            return (struct step){.kind = STEP_REMOVE, .member = m->id, .why = reason};
     }
-    /* A restart is cheapest while this member is the only one with a vote. */
+    /* A stale leader restarts before it promotes a learner, because a restart is cheapest
+     * while it is the only voter. */
     for (const struct member *m = members; m < end && !v->stale; m++)
         if (m->learner && m->name[0] != '\0')
             return (struct step){
@@ -64,40 +67,41 @@ static struct step lead(const struct plan_view *v)
     if (v->leader->bytes >= PLAN_LARGE_BYTES && v->leader->revision > PLAN_HISTORY &&
         v->compacted_ms >= PLAN_COMPACT_MS)
         return (struct step){.kind = STEP_COMPACT};
-    return rest;
+    return no_step;
 }
 
-/* ---- this node's member ---- */
+/* ---- steps for this node's own member ---- */
 
-static struct step refresh(const struct plan_view *v, const struct member *own)
+static struct step plan_restart(const struct plan_view *v, const struct member *own)
 {
     struct step step = {.kind = STEP_RESTART,
                         .why = "the nodes or the program have changed"};
 
     if (own == NULL)
-        return v->stale_ms >= PLAN_LEADERLESS_MS ? step : rest;
+        return v->stale_ms >= PLAN_LEADERLESS_MS ? step : no_step;
     step.in_turn = !own->learner && member_status_voters(v->leader) > 1;
-    return !step.in_turn || v->all_work || v->stale_ms >= PLAN_PATIENCE_MS ? step : rest;
+    return !step.in_turn || v->all_work || v->stale_ms >= PLAN_PATIENCE_MS ? step
+                                                                           : no_step;
 }
 
-static struct step while_it_runs(const struct plan_view *v, const struct member *own)
+static struct step plan_running(const struct plan_view *v, const struct member *own)
 {
-    const struct step step = v->leader != NULL && v->leads ? lead(v) : rest;
+    const struct step step = v->leader != NULL && v->leads ? plan_as_leader(v) : no_step;
 
     if (step.kind != STEP_REST)
         return step;
     if (v->stale)
-        return refresh(v, own);
+        return plan_restart(v, own);
     if (v->lower && own != NULL && v->all_work &&
         member_status_voters(v->leader) >= ROSTER_MEMBERS)
         return (struct step){.kind = STEP_LEAVE,
                              .member = own->id,
                              .in_turn = true,
                              .why = "it has lower revisions than the others"};
-    return rest;
+    return no_step;
 }
 
-static struct step without_data(const struct plan_view *v, const struct member *own)
+static struct step plan_without_data(const struct plan_view *v, const struct member *own)
 {
     if (v->founds)
         return (struct step){.kind = STEP_FOUND, .why = "as the first member"};
@@ -108,7 +112,7 @@ static struct step without_data(const struct plan_view *v, const struct member *
             .kind = STEP_LEAVE, .member = own->id, .why = "it has lost its data"};
     if (v->leader == NULL || !roster_is_member(v->roster, &v->self->key) ||
         !v->ways_open || member_status_voters(v->leader) < v->leader->count)
-        return rest;
+        return no_step;
     return (struct step){.kind = STEP_ADD};
 }
 
@@ -118,13 +122,13 @@ struct step plan_next(const struct plan_view *v)
         v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
 
     if (v->blocked)
-        return rest;
+        return no_step;
     if ((v->runs || v->has_data) && v->leader != NULL && !v->leads && own == NULL)
         return (struct step){.kind = STEP_WIPE, .why = "it is no longer a member"};
     if (v->runs)
-        return while_it_runs(v, own);
+        return plan_running(v, own);
     if (!v->has_data)
-        return without_data(v, own);
+        return plan_without_data(v, own);
     if (v->failures >= PLAN_FAILURES && own != NULL)
         return (struct step){.kind = STEP_LEAVE,
                              .member = own->id,

@@ -1,69 +1,83 @@
-/* replica/warden/plan.h: what the warden does next with its node's member of etcd. No I/O.
+/* replica/warden/plan.h: Decides what the warden does next with its node's etcd member.
+ * No I/O.
  *
- * A node adds its own member, as a learner, once it can start it. etcd takes one learner at a time, and so orders joins. The node
- * whose member leads does the rest: it gives a learner its vote, and removes members. A member is removed only when its node is, or
- * when three others have taken over. Each turn is one step, and is decided anew from what etcd says.
+ * Each node adds its own member to etcd, as a learner, once it is able to start it. etcd
+ * accepts only one learner at a time, which serialises joins. The node whose member is
+ * the leader does the rest: it promotes learners and removes members. It removes a voter
+ * only if the voter's node was removed or three other voters have taken over. Each
+ * iteration of the warden's loop takes one step, chosen from the state that etcd reports
+ * at that time.
  *
- * etcd reads the root certificates only at its start (etcd-io/etcd#11555). A member is *stale* once they or the program have
- * changed. Stale members restart one at a time. */
+ * etcd reads the root certificates only at startup (etcd-io/etcd#11555). A running member
+ * is *stale* once the certificates or the etcd binary have changed. Stale members restart
+ * one at a time. */
 #ifndef REPLICA_WARDEN_PLAN_H
 #define REPLICA_WARDEN_PLAN_H
 #include "replica/warden/member_status.h"
 
 enum {
-    PLAN_FAILURES =
-        3, /* ends in a row, after which a member's data is taken for damaged */
-    /* A stale member waits so long for a leader, and so long for another member to come back. */
+    /* After this many consecutive unexpected exits, a member's data is considered
+     * corrupt. */
+    PLAN_FAILURES = 3,
+    /* How long a stale member delays its restart while there is no leader, and while
+     * another voter is down, respectively. */
     PLAN_LEADERLESS_MS = 3000,
     PLAN_PATIENCE_MS = 10000,
-    /* A learner keeps all others out. It is removed if it cannot be reached for so long, or has not caught up in so long. */
+    /* A learner blocks all other joins, so it is removed after being unreachable for
+     * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up within PLAN_LEARNER_MS. */
     PLAN_LEARNER_AWAY_MS = 20000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
-    /* etcd keeps a day of history, in which a repeated id finds its first number. Once it has PLAN_LARGE_BYTES, it keeps only so many
-     * changes: an hour's at 100 calls a second. The ids themselves stay for a day. */
+    /* etcd keeps one day of history, in which a retried request id finds its original
+     * number. Once the database reaches PLAN_LARGE_BYTES, the history is compacted to
+     * this many revisions: one hour at 100 calls a second. The ids themselves are still
+     * kept for a day. */
     PLAN_HISTORY = 360000,
-    PLAN_COMPACT_MS = 10 * 60 * 1000, /* between two times */
+    PLAN_COMPACT_MS = 10 * 60 * 1000, /* minimum interval between compactions */
 };
 #define PLAN_LARGE_BYTES (UINT64_C(1) << 30)
 
 struct plan_view {
     const struct roster *roster;
-    const struct roster_node *self; /* a live node of it */
+    const struct roster_node *self; /* this node's roster entry; must be live */
     bool runs, has_data;
-    bool founds; /* it may begin this era */
-    bool
-        blocked; /* it cannot start: the machine may be a copy, and the member another's */
-    bool stale;  /* since stale_ms */
-    bool lower;  /* it has lower revisions than another member (etcd/revision_skew.h) */
-    bool all_work;  /* all other members with a vote answer, and know a leader */
-    bool ways_open; /* this node reaches the leader's port for members */
+    bool founds; /* this node may bootstrap the current era */
+    /* The member cannot start. This machine may be a clone, with the real member running
+     * elsewhere, so no step is taken. */
+    bool blocked;
+    bool stale; /* certificates or binary changed since the member started */
+    /* The member's revisions are lower than another member's (etcd/revision_skew.h). */
+    bool lower;
+    bool all_work;  /* all other voters respond and know a leader */
+    bool ways_open; /* this node can connect to the leader's etcd peer port */
     unsigned failures;
-    uint64_t stale_ms, learner_ms, learner_away_ms; /* how long each has lasted */
-    uint64_t compacted_ms; /* since STEP_COMPACT was done here last */
-    /* What the leader says, with its list of members; NULL: none answers. */
+    /* How long the member has been stale, how long etcd has had a learner, and how long
+     * that learner has been unreachable. */
+    uint64_t stale_ms, learner_ms, learner_away_ms;
+    uint64_t compacted_ms; /* time since this node's last STEP_COMPACT */
+    /* The leader's status, including its member list; NULL if no leader responds. */
     const struct member_status *leader;
-    bool leads; /* that is this node's member */
+    bool leads; /* this node's member is the leader */
 };
 
 struct step {
     enum {
         STEP_REST,
-        STEP_FOUND,  /* start as the only member of a new etcd */
-        STEP_ADD,    /* become a learner of the leader's etcd */
-        STEP_JOIN,   /* start as that learner */
-        STEP_RESUME, /* start with the data that is there */
+        STEP_FOUND,  /* start as the only member of a new etcd cluster */
+        STEP_ADD,    /* ask the leader to add this node's member as a learner */
+        STEP_JOIN,   /* start the member that STEP_ADD added */
+        STEP_RESUME, /* start the member with its existing data */
         STEP_RESTART,
-        STEP_WIPE,    /* end the member, and delete its data */
-        STEP_LEAVE,   /* remove `member`, which is this node's, and then wipe */
-        STEP_REMOVE,  /* `member` */
-        STEP_PROMOTE, /* `member` */
-        STEP_COMPACT, /* forget all but the last PLAN_HISTORY changes */
+        STEP_WIPE,    /* stop the member and delete its data */
+        STEP_LEAVE,   /* remove this node's own `member` from etcd, then wipe it */
+        STEP_REMOVE,  /* remove `member` from etcd */
+        STEP_PROMOTE, /* promote the learner `member` to a voter */
+        STEP_COMPACT, /* discard all but the last PLAN_HISTORY revisions */
     } kind;
     uint64_t member;
-    bool in_turn;    /* only while no other node does such a step */
-    const char *why; /* for the log; static */
+    bool in_turn;    /* run only while holding the cluster-wide restart lock */
+    const char *why; /* reason for the log; a static string */
 };
 
-struct step plan_next(const struct plan_view *view);
+struct step plan_next(const struct plan_view *v);
 
 #endif

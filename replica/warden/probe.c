@@ -2,17 +2,17 @@
 
 #include <string.h>
 
-json_t *look_ask(struct reach *reach, const struct roster_node *node, const char *path,
+json_t *look_ask(struct reach *requests, const struct roster_node *node, const char *path,
                  const char *body)
 {
-    struct question_to_member question = {node->address, path, body, NULL};
+    struct question_to_member request = {node->address, path, body, NULL};
 
-    reach_ask(reach, &question, 1);
-    return question.answer;
+    reach_ask(requests, &request, 1);
+    return request.answer;
 }
 
-void look_at_members(struct reach *reach, const struct roster *roster,
-                     struct members_look *look)
+void look_at_members(struct reach *requests, const struct roster *roster,
+                     struct members_look *probe)
 {
     struct question_to_member list[REACH_MAX];
     size_t count = 0;
@@ -27,43 +27,44 @@ void look_at_members(struct reach *reach, const struct roster *roster,
         list[count++] =
             (struct question_to_member){address, "/v3/cluster/member/list", "{}", NULL};
     }
-    reach_ask(reach, list, count);
-    memset(look, 0, sizeof *look);
+    reach_ask(requests, list, count);
+    memset(probe, 0, sizeof *probe);
     for (size_t i = 0, at = 0; i < roster->count; i++) {
-        struct member_status *sight = &look->of[i];
+        struct member_status *status = &probe->of[i];
 
         if (roster->node[i].removed)
             continue;
-        member_status_read(list[at].answer, list[at + 1].answer, sight);
+        member_status_read(list[at].answer, list[at + 1].answer, status);
         json_decref(list[at++].answer);
         json_decref(list[at++].answer);
-        if (sight->id != 0 && sight->id == sight->leader && sight->count > 0)
-            look->leader = &roster->node[i];
+        if (status->id != 0 && status->id == status->leader && status->count > 0)
+            probe->leader = &roster->node[i];
     }
 }
 
-static bool works(const struct members_look *look, const struct roster *roster,
-                  uint64_t id)
+static bool is_healthy(const struct members_look *probe, const struct roster *roster,
+                       uint64_t id)
 {
     for (size_t i = 0; i < roster->count; i++)
-        if (look->of[i].id == id && look->of[i].leader != 0)
+        if (probe->of[i].id == id && probe->of[i].leader != 0)
             return true;
     return false;
 }
 
-bool look_all_work(const struct members_look *look, const struct roster *roster,
+bool look_all_work(const struct members_look *probe, const struct roster *roster,
                    const struct roster_node *self)
 {
-    const struct member_status *leader = &look->of[look->leader - roster->node];
+    const struct member_status *leader = &probe->of[probe->leader - roster->node];
 
     for (const struct member *m = leader->members; m < leader->members + leader->count;
          m++)
-        if (!m->learner && !member_status_is_of(m, self) && !works(look, roster, m->id))
+        if (!m->learner && !member_status_is_of(m, self) &&
+            !is_healthy(probe, roster, m->id))
             return false;
     return true;
 }
 
-void look_at_ports(struct reach *reach, const struct roster *roster,
+void look_at_ports(struct reach *requests, const struct roster *roster,
                    const struct roster_node *self, struct report *report)
 {
     const struct roster_node *members[ROSTER_MEMBERS];
@@ -79,44 +80,45 @@ void look_at_ports(struct reach *reach, const struct roster *roster,
             list[count++] =
                 (struct port_try){.node = members[i - 1], .port = PORT_ETCD_MEMBERS};
     }
-    reach_try(reach, list, count);
+    reach_try(requests, list, count);
     for (size_t i = 0; i < count; i++)
         if (list[i].result != TRY_OPEN)
             report_note(report, &list[i].node->key, list[i].port,
                         list[i].result == TRY_REFUSED);
 }
 
-uint16_t look_at_version(struct reach *reach, const struct roster_node *node)
+uint16_t look_at_version(struct reach *requests, const struct roster_node *node)
 {
-    json_t *answer = look_ask(reach, node, "/version", NULL);
-    const char *text = json_string_value(json_object_get(answer, "etcdcluster"));
+    json_t *response = look_ask(requests, node, "/version", NULL);
+    const char *text = json_string_value(json_object_get(response, "etcdcluster"));
     const uint16_t version = text != NULL ? member_status_version(text) : 0;
 
-    json_decref(answer);
+    json_decref(response);
     return version;
 }
 
-/* A read sees all that was written before it began. 0 if there is no answer. */
-static uint64_t read_revision(struct reach *reach, const struct roster_node *node)
+/* Returns the revision of a node's etcd member, or 0 if it does not respond. The read is
+ * linearizable: it reflects every write that completed before it began. */
+static uint64_t read_revision(struct reach *requests, const struct roster_node *node)
 {
-    json_t *answer = look_ask(reach, node, "/v3/kv/range", "{\"key\":\"AA==\"}");
+    json_t *response = look_ask(requests, node, "/v3/kv/range", "{\"key\":\"AA==\"}");
     const uint64_t revision =
-        member_status_number(json_object_get(answer, "header"), "revision");
+        member_status_number(json_object_get(response, "header"), "revision");
 
-    json_decref(answer);
+    json_decref(response);
     return revision;
 }
 
-bool look_is_lower(struct reach *reach, const struct members_look *look,
+bool look_is_lower(struct reach *requests, const struct members_look *probe,
                    const struct roster *roster, const struct roster_node *self)
 {
     for (size_t i = 0; i < roster->count; i++) {
         uint64_t other, own;
 
-        if (&roster->node[i] == self || look->of[i].leader == 0 || look->of[i].learner)
+        if (&roster->node[i] == self || probe->of[i].leader == 0 || probe->of[i].learner)
             continue;
-        other = read_revision(reach, &roster->node[i]);
-        own = read_revision(reach, self);
+        other = read_revision(requests, &roster->node[i]);
+        own = read_revision(requests, self);
         if (own > 0 && own < other)
             return true;
     }

@@ -1,35 +1,43 @@
-/* replica/warden/probe.h: what the warden finds out about the members of etcd, and about the ways to them. */
+/* replica/warden/probe.h: The warden's probes of the etcd members: their status, version
+ * and revision, and whether their ports are reachable. */
 #ifndef REPLICA_WARDEN_PROBE_H
 #define REPLICA_WARDEN_PROBE_H
 #include "replica/membership/node_report.h"
 #include "replica/warden/member_status.h"
 #include "replica/warden/requests.h"
 
-/* Good as long as the list is the same. */
+/* The result of probing all etcd members. Valid only until the roster changes. */
 struct members_look {
-    struct member_status
-        of[ROSTER_MAX];               /* each node's member, by its place in the list */
-    const struct roster_node *leader; /* whose member leads and told its list; or NULL */
+    /* The status of each node's member, by the node's index in the roster. */
+    struct member_status of[ROSTER_MAX];
+    /* The node whose member is the leader and returned its member list; NULL if there is
+     * none. */
+    const struct roster_node *leader;
 };
 
-/* Ask the members of all live nodes. */
-void look_at_members(struct reach *reach, const struct roster *roster,
-                     struct members_look *look);
-/* True if all members with a vote answer, and know a leader; that of `self` need not. There must be a leader. */
-bool look_all_work(const struct members_look *look, const struct roster *roster,
+/* Requests the status and the member list from the etcd member of every live node. */
+void look_at_members(struct reach *requests, const struct roster *roster,
+                     struct members_look *probe);
+/* Returns true if every voting member, except that of `self`, responded and knows a
+ * leader. probe->leader must not be NULL. */
+bool look_all_work(const struct members_look *probe, const struct roster *roster,
                    const struct roster_node *self);
 
-/* Try the ports that this node needs at the nodes that are to be members. Those that fail are noted in *report. */
-void look_at_ports(struct reach *reach, const struct roster *roster,
+/* Connects to the etcd ports that this node needs on each node that should run a member,
+ * and records the unreachable ones in *report. */
+void look_at_ports(struct reach *requests, const struct roster *roster,
                    const struct roster_node *self, struct report *report);
-/* The least version of etcd that can join the member of this node; 0 if it does not tell. */
-uint16_t look_at_version(struct reach *reach, const struct roster_node *node);
-/* True if the member of `self` surely has lower revisions than another one. */
-bool look_is_lower(struct reach *reach, const struct members_look *look,
+/* Returns the etcd cluster version that the member of `node` reports, which is the oldest
+ * version that can join. Returns 0 if the member reports none. */
+uint16_t look_at_version(struct reach *requests, const struct roster_node *node);
+/* Returns true if the member of `self` definitely has lower revisions than another member
+ * (see etcd/revision_skew.h). */
+bool look_is_lower(struct reach *requests, const struct members_look *probe,
                    const struct roster *roster, const struct roster_node *self);
 
-/* Ask one member, and return its answer or NULL. body: NULL for a GET. */
-json_t *look_ask(struct reach *reach, const struct roster_node *node, const char *path,
+/* Sends one request to the etcd member of `node`: a POST of `body`, or a GET if `body` is
+ * NULL. Returns the response, which the caller must release, or NULL on failure. */
+json_t *look_ask(struct reach *requests, const struct roster_node *node, const char *path,
                  const char *body);
 
 #endif

@@ -20,25 +20,30 @@
 #include "replica/warden/member_status.h"
 
 enum {
-    VERSION_MS = 10000,
-    /* etcd loses nothing if it is killed, and callers wait while a node restarts. */
-    END_MS = 200,
-    LOG_MAX = 4 * 1024 * 1024, /* bytes */
-    ROOM_MIN =
-        160 * 1024 * 1024, /* bytes: etcd reserves two files of 64 MB for its log */
-    SETTINGS_MAX = 40,
+    VERSION_TIMEOUT_MS = 10000,
+    /* Time between SIGTERM and SIGKILL. It is short because etcd loses nothing when
+     * killed, and callers are waiting while a node restarts. */
+    STOP_TIMEOUT_MS = 200,
+    LOG_MAX = 4 * 1024 * 1024, /* bytes of etcd's log file before it is truncated */
+    /* Free disk space in bytes that etcd needs to start: it preallocates two 64 MB WAL
+     * files. */
+    FREE_SPACE_MIN = 160 * 1024 * 1024,
+    ENV_MAX = 40,
 };
 
-/* The architecture as Go names it. etcd 3.4 runs on others than amd64 only if it is told so. */
+/* etcd 3.4 runs on an architecture other than amd64 only if ETCD_UNSUPPORTED_ARCH is set
+ * to Go's name for it. */
 #if defined(__aarch64__)
-#define OTHER_ARCH "ETCD_UNSUPPORTED_ARCH=arm64\n"
+#define ARCH_ENV "ETCD_UNSUPPORTED_ARCH=arm64\n"
 #else
-#define OTHER_ARCH ""
+#define ARCH_ENV ""
 #endif
 
-/* Source: etcd's op-guide/configuration.md, of 3.4 and 3.5. */
-static const char fixed_settings[] =
-    /* Only nodes of the list get in, at both ports. Their certificates prove that, whatever address they come from. */
+/* The environment variables that every etcd member gets. Source: etcd's
+ * op-guide/configuration.md, versions 3.4 and 3.5. */
+static const char fixed_env[] =
+    /* Both ports accept only nodes of the roster, identified by their certificates
+     * regardless of source address. */
     "ETCD_CLIENT_CERT_AUTH=true\n"
     "ETCD_PEER_CLIENT_CERT_AUTH=true\n"
     "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true\n"
@@ -48,248 +53,258 @@ static const char fixed_settings[] =
     "ETCD_PEER_CERT_FILE=" ETCD_OWN "\n"
     "ETCD_KEY_FILE=" ETCD_OWN_KEY "\n"
     "ETCD_PEER_KEY_FILE=" ETCD_OWN_KEY "\n"
-    /* A repeated id finds its first number in the history of a day. 8 GiB is the most that etcd advises. */
+    /* Keep one day of history, in which a retried request id finds its original number. 8
+     * GiB is the largest quota that etcd recommends. */
     "ETCD_AUTO_COMPACTION_RETENTION=24h\n"
     "ETCD_QUOTA_BACKEND_BYTES=8589934592\n"
-    /* It keeps so many changes in memory. */
+    /* The number of Raft log entries that etcd keeps in memory between snapshots. */
     "ETCD_SNAPSHOT_COUNT=10000\n"
-    /* A new leader is chosen within 1.4 s, well before callers stop waiting. A member that comes back does not depose it. */
+    /* A new leader is elected within 1.4 s, well before callers time out. Pre-vote keeps
+     * a returning member from deposing the leader. */
     "ETCD_ELECTION_TIMEOUT=700\n"
     "ETCD_PRE_VOTE=true\n"
-    /* That check makes each change wait 5 s. A learner cannot endanger the majority, and plan.c removes no member that counts. */
+    /* The strict check delays every membership change by 5 s, and is not needed: a
+     * learner cannot endanger the quorum, and plan.c never removes a member that the
+     * quorum depends on. */
     "ETCD_STRICT_RECONFIG_CHECK=false\n"
-    /* With client certificates it warns at each request. */
+    /* Log only errors: with client certificates, etcd logs a warning for every
+     * request. */
     "ETCD_LOGGER=zap\n"
-    "ETCD_LOG_LEVEL=error\n" OTHER_ARCH;
+    "ETCD_LOG_LEVEL=error\n" ARCH_ENV;
 
-/* ---- its process ---- */
+/* ---- starting and stopping a process ---- */
 
-/* In the child. out: for all that it says. */
-_Noreturn static void become(char *const *words, char *const *settings, int out,
-                             pid_t parent)
+/* Runs in the forked child: sandboxes it and executes etcd, with stdout and stderr
+ * redirected to `out`. */
+_Noreturn static void exec_child(char *const *argv, char *const *envp, int out,
+                                 pid_t parent)
 {
     sigset_t none;
 
     sigemptyset(&none);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0 && dup2(out, STDOUT_FILENO) >= 0 &&
-        dup2(out, STDERR_FILENO) >= 0 && landlock_enter(words[0], ETCD_FOLDER))
-        execve(words[0], words, settings);
-    dprintf(out, "cannot run %s: %s\n", words[0], strerror(errno));
+        dup2(out, STDERR_FILENO) >= 0 && landlock_enter(argv[0], ETCD_FOLDER))
+        execve(argv[0], argv, envp);
+    dprintf(out, "cannot run %s: %s\n", argv[0], strerror(errno));
     _exit(EXIT_FAILURE);
 }
 
-/* settings: lines of NAME=VALUE, which are cut apart. option: NULL for none. */
-static pid_t run(const struct program *program, const char *option, char *settings,
-                 int out)
+/* Starts etcd and returns its pid, or -1. `option` is its only argument, or NULL for
+ * none. `env` holds its environment as NAME=VALUE lines, and is split in place. */
+static pid_t spawn(const struct program *binary, const char *option, char *env, int out)
 {
-    char *words[] = {(char *)program->path, (char *)option, NULL},
-         *list[SETTINGS_MAX + 1];
+    char *argv[] = {(char *)binary->path, (char *)option, NULL}, *envp[ENV_MAX + 1];
     const pid_t parent = getpid();
     size_t count = 0;
     pid_t pid;
 
-    while (count < SETTINGS_MAX && settings != NULL && *settings != '\0')
-        list[count++] = strsep(&settings, "\n");
-    list[count] = NULL;
+    while (count < ENV_MAX && env != NULL && *env != '\0')
+        envp[count++] = strsep(&env, "\n");
+    envp[count] = NULL;
     pid = fork();
     if (pid == 0)
-        become(words, list, out, parent);
+        exec_child(argv, envp, out, parent);
     if (pid < 0)
-        err_errno("fork", program->path);
+        err_errno("fork", binary->path);
     return pid;
 }
 
 void program_end(pid_t pid)
 {
-    enum { STEP_MS = 10 };
+    enum { POLL_MS = 10 };
 
     kill(pid, SIGTERM);
-    for (int ms = 0; ms < END_MS; ms += STEP_MS) {
+    for (int ms = 0; ms < STOP_TIMEOUT_MS; ms += POLL_MS) {
         if (waitpid(pid, NULL, WNOHANG) != 0)
             return;
-        poll(NULL, 0, STEP_MS);
+        poll(NULL, 0, POLL_MS);
     }
     kill(pid, SIGKILL);
     waitpid(pid, NULL, 0);
 }
 
-/* It goes into JSON and onto terminals. */
-static void take_line(const char *text, char says[PROGRAM_SAYS_SIZE])
+/* Copies the first line of `text`, replacing all but printable ASCII with '?', because
+ * the result goes into JSON and to terminals. */
+static void copy_first_line(const char *text, char line[PROGRAM_SAYS_SIZE])
 {
-    snprintf(says, PROGRAM_SAYS_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
-    for (char *c = says; *c != '\0'; c++)
+    snprintf(line, PROGRAM_SAYS_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
+    for (char *c = line; *c != '\0'; c++)
         if (*c < ' ' || *c > '~')
             *c = '?';
 }
 
-/* ---- the file ---- */
+/* ---- the etcd binary ---- */
 
-static void ask_version(struct program *program)
+static void query_version(struct program *binary)
 {
-    static const char mark[] = "etcd Version: ";
-    char settings[] = OTHER_ARCH, text[1024] = "";
-    struct pollfd said = {.events = POLLIN};
+    static const char prefix[] = "etcd Version: ";
+    char env[] = ARCH_ENV, text[1024] = "";
+    struct pollfd output = {.events = POLLIN};
     const char *version;
     size_t len = 0;
     ssize_t got = 1;
-    int ends[2];
+    int pipe_fds[2];
     pid_t pid;
 
-    if (pipe2(ends, O_CLOEXEC) != 0) {
+    if (pipe2(pipe_fds, O_CLOEXEC) != 0) {
         err_errno("make", "a pipe");
         return;
     }
-    pid = run(program, "--version", settings, ends[1]);
-    close(ends[1]);
-    said.fd = ends[0];
-    while (got > 0 && poll(&said, 1, VERSION_MS) > 0) {
-        got = read(said.fd, text + len, sizeof text - 1 - len);
+    pid = spawn(binary, "--version", env, pipe_fds[1]);
+    close(pipe_fds[1]);
+    output.fd = pipe_fds[0];
+    while (got > 0 && poll(&output, 1, VERSION_TIMEOUT_MS) > 0) {
+        got = read(output.fd, text + len, sizeof text - 1 - len);
         len += got > 0 ? (size_t)got : 0;
     }
-    close(said.fd);
+    close(output.fd);
     if (pid > 0)
         program_end(pid);
-    version = strstr(text, mark);
-    program->version =
-        version != NULL ? member_status_version(version + sizeof mark - 1) : 0;
-    take_line(text, program->says);
+    version = strstr(text, prefix);
+    binary->version =
+        version != NULL ? member_status_version(version + sizeof prefix - 1) : 0;
+    copy_first_line(text, binary->says);
 }
 
-void program_find(struct program *program)
+void program_find(struct program *binary)
 {
-    const struct stat before = program->file;
+    const struct stat before = binary->file;
 
-    if (!exists_in_path("etcd", program->path) ||
-        stat(program->path, &program->file) != 0) {
-        *program = (struct program){.found = program->found};
+    if (!exists_in_path("etcd", binary->path) || stat(binary->path, &binary->file) != 0) {
+        *binary = (struct program){.found = binary->found};
         return;
     }
-    if (program->file.st_ino == before.st_ino &&
-        program->file.st_mtime == before.st_mtime &&
-        program->file.st_size == before.st_size && program->version > 0)
+    if (binary->file.st_ino == before.st_ino &&
+        binary->file.st_mtime == before.st_mtime &&
+        binary->file.st_size == before.st_size && binary->version > 0)
         return;
-    program->found++;
-    ask_version(program);
+    binary->found++;
+    query_version(binary);
 }
 
-/* ---- a member ---- */
+/* ---- starting a member ---- */
 
-/* Returns 0, or errno. */
-static int try_port(const char *host, unsigned port)
+/* Tests whether host:port can be bound. Returns 0 if so, else an errno value. */
+static int try_bind(const char *host, unsigned port)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICHOST};
     const int on = 1;
-    struct addrinfo *at;
+    struct addrinfo *ai;
     char service[16];
     int fd, error = 0;
 
     snprintf(service, sizeof service, "%u", port);
-    if (getaddrinfo(host, service, &hints, &at) != 0)
+    if (getaddrinfo(host, service, &hints, &ai) != 0)
         return EINVAL;
-    fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) != 0 ||
-        bind(fd, at->ai_addr, at->ai_addrlen) != 0)
+        bind(fd, ai->ai_addr, ai->ai_addrlen) != 0)
         error = errno;
     if (fd >= 0)
         close(fd);
-    freeaddrinfo(at);
+    freeaddrinfo(ai);
     return error;
 }
 
-bool program_may_start(const struct program_start *start, char says[PROGRAM_SAYS_SIZE])
+bool program_may_start(const struct program_start *config, char reason[PROGRAM_SAYS_SIZE])
 {
     struct statvfs disk;
 
     for (enum roster_port port = PORT_ETCD_CLIENTS; port <= PORT_ETCD_MEMBERS; port++) {
-        const unsigned number = roster_port(start->self->address, port);
-        const int error = try_port(start->bound, number);
+        const unsigned number = roster_port(config->self->address, port);
+        const int error = try_bind(config->bound, number);
 
         if (error == 0)
             continue;
         if (error == EADDRNOTAVAIL)
             snprintf(
-                says, PROGRAM_SAYS_SIZE,
+                reason, PROGRAM_SAYS_SIZE,
                 "this machine does not have the node's address, %.46s. It may be a copy. "
                 "Behind NAT, write its own address into peer-listen of tally.conf",
-                start->bound);
+                config->bound);
         else
-            snprintf(says, PROGRAM_SAYS_SIZE, "it cannot listen on port %u: %s", number,
+            snprintf(reason, PROGRAM_SAYS_SIZE, "it cannot listen on port %u: %s", number,
                      strerror(error));
         return false;
     }
-    if (statvfs(".", &disk) != 0 || (uint64_t)disk.f_bavail * disk.f_frsize >= ROOM_MIN)
+    if (statvfs(".", &disk) != 0 ||
+        (uint64_t)disk.f_bavail * disk.f_frsize >= FREE_SPACE_MIN)
         return true;
-    snprintf(says, PROGRAM_SAYS_SIZE, "it needs %d MiB of free disk", ROOM_MIN >> 20);
+    snprintf(reason, PROGRAM_SAYS_SIZE, "it needs %d MiB of free disk",
+             FREE_SPACE_MIN >> 20);
     return false;
 }
 
-static void print_urls(FILE *to, const struct program_start *start, enum roster_port port,
-                       const char *listens, const char *is_reached)
+static void print_urls(FILE *out, const struct program_start *config,
+                       enum roster_port port, const char *listen_var,
+                       const char *advertise_var)
 {
     char url[ROSTER_URL_SIZE];
 
-    roster_url(start->self->address, port, url);
-    fprintf(to, "%s=%s\n", is_reached, url);
-    fprintf(to,
-            strchr(start->bound, ':') != NULL ? "%s=https://[%s]:%u\n"
-                                              : "%s=https://%s:%u\n",
-            listens, start->bound, roster_port(start->self->address, port));
+    roster_url(config->self->address, port, url);
+    fprintf(out, "%s=%s\n", advertise_var, url);
+    fprintf(out,
+            strchr(config->bound, ':') != NULL ? "%s=https://[%s]:%u\n"
+                                               : "%s=https://%s:%u\n",
+            listen_var, config->bound, roster_port(config->self->address, port));
 }
 
-static void print_settings(FILE *to, const struct program_start *start)
+static void print_env(FILE *out, const struct program_start *config)
 {
-    char name[MEMBER_NAME_SIZE], folder[ERA_PATH_SIZE];
+    char name[MEMBER_NAME_SIZE], dir[ERA_PATH_SIZE];
 
-    member_status_name_of(&start->self->key, name);
-    files_era_path(start->era, "data", folder);
-    fputs(fixed_settings, to);
-    fprintf(to, "ETCD_NAME=%s\nETCD_DATA_DIR=%s/%s\n", name, start->state_dir, folder);
-    print_urls(to, start, PORT_ETCD_CLIENTS, "ETCD_LISTEN_CLIENT_URLS",
+    member_status_name_of(&config->self->key, name);
+    files_era_path(config->era, "data", dir);
+    fputs(fixed_env, out);
+    fprintf(out, "ETCD_NAME=%s\nETCD_DATA_DIR=%s/%s\n", name, config->state_dir, dir);
+    print_urls(out, config, PORT_ETCD_CLIENTS, "ETCD_LISTEN_CLIENT_URLS",
                "ETCD_ADVERTISE_CLIENT_URLS");
-    print_urls(to, start, PORT_ETCD_MEMBERS, "ETCD_LISTEN_PEER_URLS",
+    print_urls(out, config, PORT_ETCD_MEMBERS, "ETCD_LISTEN_PEER_URLS",
                "ETCD_INITIAL_ADVERTISE_PEER_URLS");
-    fprintf(to,
+    fprintf(out,
             "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
             "ETCD_INITIAL_CLUSTER_TOKEN=tally-%" PRIx64 "\n",
-            start->members, start->founds ? "new" : "existing", start->era);
+            config->members, config->founds ? "new" : "existing", config->era);
 }
 
-pid_t program_start(const struct program *program, const struct program_start *start)
+pid_t program_start(const struct program *binary, const struct program_start *config)
 {
-    char *settings = NULL;
+    char *env = NULL;
     size_t len;
-    FILE *to = open_memstream(&settings, &len);
+    FILE *out = open_memstream(&env, &len);
     pid_t pid = -1;
     int log;
 
-    if (to == NULL)
+    if (out == NULL)
         return -1;
-    print_settings(to, start);
-    (void)rename(ETCD_LOG, ETCD_LOG ".before"); /* There may be none. */
+    print_env(out, config);
+    /* Keep the previous log, if there is one. */
+    (void)rename(ETCD_LOG, ETCD_LOG ".before");
     log = open(ETCD_LOG, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (log < 0)
         err_errno("make", ETCD_LOG);
-    if (fclose(to) == 0 && log >= 0)
-        pid = run(program, NULL, settings, log);
+    if (fclose(out) == 0 && log >= 0)
+        pid = spawn(binary, NULL, env, log);
     if (log >= 0)
         close(log);
-    free(settings);
+    free(env);
     return pid;
 }
 
-/* ---- its log ---- */
+/* ---- etcd's log file ---- */
 
-void program_last_words(char says[PROGRAM_SAYS_SIZE])
+void program_last_words(char reason[PROGRAM_SAYS_SIZE])
 {
-    static const char *const marks[] = {"\"level\":\"fatal\"", "\"level\":\"panic\"",
-                                        "panic: "};
+    static const char *const patterns[] = {"\"level\":\"fatal\"", "\"level\":\"panic\"",
+                                           "panic: "};
     static char text[64 * 1024];
     const int fd = open(ETCD_LOG, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0, most = sizeof text - 1;
+    const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0, max_len = sizeof text - 1;
     ssize_t len =
-        fd >= 0 ? pread(fd, text, (size_t)most, size > most ? size - most : 0) : 0;
+        fd >= 0 ? pread(fd, text, (size_t)max_len, size > max_len ? size - max_len : 0)
+                : 0;
     const char *line = NULL, *message;
 
     if (fd >= 0)
@@ -297,12 +312,12 @@ void program_last_words(char says[PROGRAM_SAYS_SIZE])
     while (len > 0 && text[len - 1] == '\n')
         len--;
     text[len > 0 ? len : 0] = '\0';
-    for (size_t i = 0; i < sizeof marks / sizeof *marks && line == NULL; i++)
-        line = strstr(text, marks[i]);
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns && line == NULL; i++)
+        line = strstr(text, patterns[i]);
     if (line == NULL)
         line = strrchr(text, '\n') != NULL ? strrchr(text, '\n') + 1 : text;
     message = strstr(line, "\"msg\":");
-    take_line(message != NULL ? message + sizeof "\"msg\":" - 1 : line, says);
+    copy_first_line(message != NULL ? message + sizeof "\"msg\":" - 1 : line, reason);
 }
 
 void program_bound_log(void)

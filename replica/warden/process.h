@@ -1,4 +1,5 @@
-/* replica/warden/process.h: the program etcd: where it is, which version it has, and its process. */
+/* replica/warden/process.h: Finds the etcd binary and its version, and starts and stops
+ * the etcd process. */
 #ifndef REPLICA_WARDEN_PROCESS_H
 #define REPLICA_WARDEN_PROCESS_H
 #include <limits.h>
@@ -8,39 +9,44 @@
 
 enum { PROGRAM_SAYS_SIZE = 240 };
 
-/* Zero-initialised. */
+/* The installed etcd binary. Zero the struct before the first warden_process_find(). */
 struct program {
-    char path[PATH_MAX]; /* "": it is not installed */
+    char path[PATH_MAX]; /* "" if etcd is not installed */
     struct stat file;
-    unsigned found; /* grows when the file is another one */
-    uint16_t
-        version; /* 304 for 3.4.23; 0: it did not tell, and `says` has what it said */
+    unsigned found; /* incremented when the binary may have changed */
+    /* 304 for 3.4.23; 0 if `etcd --version` printed no version, in which case `output`
+     * has the first line that it did print. */
+    uint16_t version;
     char says[PROGRAM_SAYS_SIZE];
 };
 
-/* Look for it in PATH. If it is another file than before, ask it for its version. */
-void program_find(struct program *program);
+/* Searches PATH for etcd. Runs `etcd --version` if the file has changed or its version is
+ * still unknown. */
+void program_find(struct program *binary);
 
 struct program_start {
-    const char *state_dir; /* absolute */
-    const char
-        *bound; /* the address of this machine at which it listens, or all of them */
+    const char *state_dir; /* an absolute path */
+    const char *bound;     /* local IP address to listen on; "0.0.0.0" for all */
     const struct roster_node *self;
     uint64_t era;
     bool founds;
-    const char *members; /* "NAME=URL,NAME=URL", its own included */
+    const char *members; /* "NAME=URL,NAME=URL", including this member */
 };
 
-/* Returns false if it could not run now, and says why. */
-bool program_may_start(const struct program_start *start, char says[PROGRAM_SAYS_SIZE]);
-/* It ends with this process, writes what it says into ETCD_LOG, and where the kernel has Landlock it can open no other file of the
- * state directory than those in ETCD_FOLDER. Returns its process id, or -1 if the fork fails, which is logged. */
-pid_t program_start(const struct program *program, const struct program_start *start);
-/* End it, and wait for that. */
+/* Checks that etcd's ports can be bound and that there is enough free disk space. If not,
+ * returns false with the cause in `reason`. */
+bool program_may_start(const struct program_start *config,
+                       char reason[PROGRAM_SAYS_SIZE]);
+/* Starts etcd as a child that is killed when this process exits. Its output goes to
+ * ETCD_LOG_PATH. If the kernel has Landlock, it can open nothing in the state directory
+ * outside ETCD_DIR. Returns the pid, or -1 if the log file cannot be opened or fork()
+ * fails; both are logged. */
+pid_t program_start(const struct program *binary, const struct program_start *config);
+/* Stops the process with SIGTERM, then SIGKILL if necessary, and reaps it. */
 void program_end(pid_t pid);
-/* The line of its log that most likely says why it ended. */
-void program_last_words(char says[PROGRAM_SAYS_SIZE]);
-/* Empty the log if it has become large. */
+/* Copies the line of etcd's log that most likely explains why it exited. */
+void program_last_words(char reason[PROGRAM_SAYS_SIZE]);
+/* Truncates etcd's log file if it has grown too large. */
 void program_bound_log(void);
 
 #endif

@@ -1,4 +1,6 @@
-/* replica/warden/warden.c: the warden's loop. One turn: read the files, look at etcd, tell the state process, do one step. */
+/* replica/warden/warden.c: The warden's main loop. Each iteration reads the cluster's
+ * files, probes etcd, executes one step, and publishes the member's status to the state
+ * process. */
 #include "replica/warden/warden.h"
 
 #include <dirent.h>
@@ -17,29 +19,35 @@
 #include "replica/warden/internal.h"
 
 enum {
-    /* Between two turns: just after something has changed, while something is amiss, and while all is well. */
-    QUICK_MS = 100,
-    AMISS_MS = 500,
-    REST_MS = 2000,
-    QUICK_FOR_MS = 15000,
-    FILES_MS = 200,      /* between two looks whether the list has changed */
-    THOROUGH_MS = 10000, /* between two looks at ports and revisions while all is well */
-    PAUSE_MAX_S = 5,     /* before a member that fails is started again */
+    /* Intervals between iterations: within FAST_PERIOD_MS of a change, while something is
+     * wrong, and while everything is healthy. */
+    FAST_MS = 100,
+    DEGRADED_MS = 500,
+    HEALTHY_MS = 2000,
+    FAST_PERIOD_MS = 15000,
+    ROSTER_POLL_MS = 200, /* interval between checks for a new roster file */
+    /* Interval between checks of ports and revisions while everything is healthy. */
+    FULL_CHECK_MS = 10000,
+    BACKOFF_MAX_S = 5, /* maximum delay before restarting a failing member */
 };
 
-/* What lasts from turn to turn, beside struct warden. */
-struct watch {
+/* The state of the main loop: struct warden, plus what only this file keeps between
+ * iterations. */
+struct loop_state {
     struct warden w;
-    struct warden_status news;
-    struct report ports; /* its knocks: those that failed at the last try */
-    uint64_t changed_ms; /* when the list or the member's state changed last */
-    uint64_t thorough_ms;
-    uint64_t stale_ms, learner_ms, learner_away_ms; /* since when; 0: it is not so */
-    bool has_data, founds, lower;
-    bool well;
+    struct warden_status status;
+    /* Result of the last port check. Only its list of unreachable ports is used. */
+    struct report ports;
+    uint64_t changed_ms; /* when the roster or the member's state last changed */
+    uint64_t next_full_check_ms;
+    /* When the member became stale, when a learner appeared, and when that learner became
+     * unreachable. Each is 0 while its condition is false. */
+    uint64_t stale_since_ms, learner_since_ms, unreachable_since_ms;
+    bool has_data, is_founder, revision_lags;
+    bool healthy;
 };
 
-/* ---- the files ---- */
+/* ---- reading the cluster's files ---- */
 
 static bool era_has(uint64_t era, const char *name)
 {
@@ -49,27 +57,28 @@ static bool era_has(uint64_t era, const char *name)
     return access(path, F_OK) == 0;
 }
 
-/* The folder of a later era may be there before the list says so. */
+/* Deletes the directories of earlier eras. Those of later eras are kept, because the
+ * state process creates an era's directory before it saves the roster with that era. */
 static void remove_eras_before(uint64_t era)
 {
-    DIR *folder = opendir(ETCD_FOLDER);
+    DIR *dir = opendir(ETCD_FOLDER);
     const struct dirent *entry;
     char path[ERA_PATH_SIZE], *end;
 
-    while (folder != NULL && (entry = readdir(folder)) != NULL) {
-        const uint64_t its = strtoull(entry->d_name, &end, 16);
+    while (dir != NULL && (entry = readdir(dir)) != NULL) {
+        const uint64_t entry_era = strtoull(entry->d_name, &end, 16);
 
-        files_era_path(its, "", path);
-        if (*end == '\0' && its < era)
+        files_era_path(entry_era, "", path);
+        if (*end == '\0' && entry_era < era)
             (void)files_remove_tree(path);
     }
-    if (folder != NULL)
-        closedir(folder);
+    if (dir != NULL)
+        closedir(dir);
 }
 
-static void enter_era(struct watch *t, uint64_t era)
+static void switch_era(struct loop_state *s, uint64_t era)
 {
-    struct warden *w = &t->w;
+    struct warden *w = &s->w;
 
     w->look.leader = NULL;
     steps_end_member(w);
@@ -79,27 +88,30 @@ static void enter_era(struct watch *t, uint64_t era)
     w->start_ms = w->turn = 0;
     w->failures = 0;
     steps_read_voters(w);
-    t->news.report.needs = 0;
-    t->lower = false;
+    s->status.report.needs = 0;
+    s->revision_lags = false;
 }
 
-/* False if the state process has yet to write the certificates for this list. */
-static bool read_roots(struct warden *w)
+/* Computes the hash of the root certificates for the current roster. Returns false if the
+ * state process has not written those certificates yet. */
+static bool check_roots(struct warden *w)
 {
-    static char there[ROSTER_MAX * CERTIFICATE_MAX], wanted[sizeof there];
+    static char on_disk[ROSTER_MAX * CERTIFICATE_MAX], wanted[sizeof on_disk];
     struct writer roots = writer_of(wanted, sizeof wanted);
     size_t len;
 
     certificate_write_roots(&w->roster, &roots);
     crypto_real.hash(&w->there.roots, wanted, roots.len);
-    return files_read(ETCD_ROOTS, there, sizeof there, &len) == ERR_OK &&
-           len == roots.len && memcmp(there, wanted, len) == 0;
+    return files_read(ETCD_ROOTS, on_disk, sizeof on_disk, &len) == ERR_OK &&
+           len == roots.len && memcmp(on_disk, wanted, len) == 0;
 }
 
-/* Returns false if there is nothing to do with them yet. The state process has told of a damaged list. */
-static bool read_files(struct watch *t)
+/* Loads the roster and inspects the etcd binary and data. Returns false if there is
+ * nothing to do yet: no readable roster, this node is not live in it, or the certificates
+ * are out of date. Reporting a corrupt roster is left to the state process. */
+static bool read_files(struct loop_state *s)
 {
-    struct warden *w = &t->w;
+    struct warden *w = &s->w;
     struct public_key self;
     struct roster roster;
 
@@ -109,19 +121,20 @@ static bool read_files(struct watch *t)
     w->look.leader = NULL;
     w->self = roster_is_live(&roster, &self) ? roster_find(&w->roster, &self) : NULL;
     if (w->self == NULL || roster.era != w->era)
-        enter_era(t, w->self != NULL ? roster.era : UINT64_MAX);
+        switch_era(s, w->self != NULL ? roster.era : UINT64_MAX);
     if (w->self == NULL)
         return false;
     program_find(&w->program);
     w->there.program = w->program.found;
-    t->has_data = era_has(w->era, "data/member/wal");
-    t->founds = era_has(w->era, ETCD_FOUNDER);
-    return read_roots(w);
+    s->has_data = era_has(w->era, "data/member/wal");
+    s->is_founder = era_has(w->era, ETCD_FOUNDER);
+    return check_roots(w);
 }
 
-/* ---- the member ---- */
+/* ---- observing the member ---- */
 
-/* A member that is killed says nothing about its data. */
+/* Reaps the etcd process if it has exited. Death by SIGKILL or SIGTERM does not count as
+ * a failure, because it is no sign of corrupt data. */
 static void reap(struct warden *w, uint64_t now_ms)
 {
     int status;
@@ -137,34 +150,35 @@ static void reap(struct warden *w, uint64_t now_ms)
         log_write(w->failures < PLAN_FAILURES ? LOG_LEVEL_WARN : LOG_LEVEL_DEBUG,
                   "etcd (pid %d) has ended: %s", (int)w->pid, w->says);
         w->failures++;
-        w->start_ms = now_ms + UINT64_C(1000) * (w->failures < PAUSE_MAX_S ? w->failures
-                                                                           : PAUSE_MAX_S);
+        w->start_ms =
+            now_ms +
+            UINT64_C(1000) * (w->failures < BACKOFF_MAX_S ? w->failures : BACKOFF_MAX_S);
     }
     w->pid = 0;
 }
 
-static const struct member_status *own_sight(const struct warden *w)
+static const struct member_status *own_status(const struct warden *w)
 {
     return &w->look.of[w->self - w->roster.node];
 }
 
-static bool takes_part(const struct watch *t)
+static bool has_or_needs_member(const struct loop_state *s)
 {
-    return t->w.pid != 0 || t->has_data || t->founds ||
-           roster_is_member(&t->w.roster, &t->w.self->key);
+    return s->w.pid != 0 || s->has_data || s->is_founder ||
+           roster_is_member(&s->w.roster, &s->w.self->key);
 }
 
-static enum etcd_state state_of(const struct watch *t)
+static enum etcd_state member_state(const struct loop_state *s)
 {
-    const struct warden *w = &t->w;
-    const struct member_status *own = own_sight(w);
+    const struct warden *w = &s->w;
+    const struct member_status *own = own_status(w);
 
-    if (!takes_part(t))
+    if (!has_or_needs_member(s))
         return ETCD_NONE;
     if (w->pid != 0 && own->leader != 0 && (own->learner || own->full))
         return own->learner ? ETCD_LEARNS : ETCD_FULL;
     if (w->pid != 0 && own->leader != 0)
-        return t->stale_ms != 0 ? ETCD_RESTARTS : ETCD_WORKS;
+        return s->stale_since_ms != 0 ? ETCD_RESTARTS : ETCD_WORKS;
     if (w->pid == 0 && w->program.path[0] == '\0')
         return ETCD_MISSING;
     if (w->pid == 0 && (w->blocked || w->program.version == 0))
@@ -174,109 +188,115 @@ static enum etcd_state state_of(const struct watch *t)
     return w->pid != 0 ? ETCD_STARTS : ETCD_WAITS;
 }
 
-/* It answers, so its data is good, and its turn is over. */
-static void see_working(struct watch *t, bool thorough)
+/* Called when this node's member is a voter and knows a leader. Its data is evidently
+ * intact and any restart is complete, so the failure count is reset and the restart lock
+ * released. */
+static void on_member_working(struct loop_state *s, bool full_check)
 {
-    struct warden *w = &t->w;
+    struct warden *w = &s->w;
     char path[ERA_PATH_SIZE];
 
     w->failures = 0;
     steps_end_turn(w);
     files_era_path(w->era, ETCD_FOUNDER, path);
-    if (t->founds)
+    if (s->is_founder)
         (void)files_remove_tree(path);
-    if (!thorough && t->well)
+    if (!full_check && s->healthy)
         return;
-    t->news.report.needs = look_at_version(w->reach, w->self);
-    if (thorough)
-        t->lower = look_is_lower(w->reach, &w->look, &w->roster, w->self);
+    s->status.report.needs = look_at_version(w->reach, w->self);
+    if (full_check)
+        s->revision_lags = look_is_lower(w->reach, &w->look, &w->roster, w->self);
 }
 
-/* A port is told of once it has failed twice in a row. */
-static void see_ports(struct watch *t)
+/* Checks the other nodes' etcd ports. A port is reported as unreachable only after it has
+ * failed twice in a row. */
+static void check_ports(struct loop_state *s)
 {
-    struct report now = {.knock_count = 0}, *told = &t->news.report;
+    struct report current = {.knock_count = 0}, *published = &s->status.report;
 
-    look_at_ports(t->w.reach, &t->w.roster, t->w.self, &now);
-    told->knock_count = 0;
-    for (const struct roster_node *n = t->w.roster.node;
-         n < t->w.roster.node + t->w.roster.count; n++) {
-        const struct knock last = report_knock(&t->ports, &n->key);
-        struct knock both = report_knock(&now, &n->key);
+    look_at_ports(s->w.reach, &s->w.roster, s->w.self, &current);
+    published->knock_count = 0;
+    for (const struct roster_node *n = s->w.roster.node;
+         n < s->w.roster.node + s->w.roster.count; n++) {
+        const struct knock last = report_knock(&s->ports, &n->key);
+        struct knock both = report_knock(&current, &n->key);
 
         both.silent &= last.silent;
         both.refused &= last.refused;
         if ((both.silent | both.refused) != 0)
-            told->knocks[told->knock_count++] = both;
+            published->knocks[published->knock_count++] = both;
     }
-    t->ports = now;
+    s->ports = current;
 }
 
-static void see_all(struct watch *t, uint64_t now_ms)
+static void observe(struct loop_state *s, uint64_t now_ms)
 {
-    struct warden *w = &t->w;
-    const bool thorough = now_ms >= t->thorough_ms;
-    const struct member_status *own = own_sight(w);
+    struct warden *w = &s->w;
+    const bool full_check = now_ms >= s->next_full_check_ms;
+    const struct member_status *own = own_status(w);
 
     memset(&w->look, 0, sizeof w->look);
-    if (w->era > 0 && takes_part(t))
+    if (w->era > 0 && has_or_needs_member(s))
         look_at_members(w->reach, &w->roster, &w->look);
-    if (thorough)
-        t->thorough_ms = now_ms + THOROUGH_MS;
-    if (w->era > 0 && (thorough || !t->well))
-        see_ports(t);
-    if (takes_part(t))
+    if (full_check)
+        s->next_full_check_ms = now_ms + FULL_CHECK_MS;
+    if (w->era > 0 && (full_check || !s->healthy))
+        check_ports(s);
+    if (has_or_needs_member(s))
         steps_see_way(w);
     if (own->count > 0 && !own->learner)
         steps_note_voters(w, (uint8_t)member_status_voters(own));
     if (w->pid != 0 && own->leader != 0 && !own->learner)
-        see_working(t, thorough);
+        on_member_working(s, full_check);
     else
-        t->lower = false;
+        s->revision_lags = false;
 }
 
-static void tell(struct watch *t, struct warden_status_shm *board, uint64_t now_ms)
+static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
+                           uint64_t now_ms)
 {
-    const struct warden *w = &t->w;
-    struct report *report = &t->news.report;
-    const enum etcd_state state = state_of(t);
+    const struct warden *w = &s->w;
+    struct report *report = &s->status.report;
+    const enum etcd_state state = member_state(s);
 
     if (state != report->state)
-        t->changed_ms = now_ms;
+        s->changed_ms = now_ms;
     report->state = state;
     report->era = w->era;
     report->version = w->program.version;
-    report->voters = t->founds ? 1 : t->has_data ? w->voters : 0;
+    report->voters = s->is_founder ? 1 : s->has_data ? w->voters : 0;
     if (state != ETCD_WORKS && state != ETCD_RESTARTS)
         report->needs = 0;
-    t->news.says[0] = '\0';
+    s->status.says[0] = '\0';
     if (state == ETCD_BLOCKED && w->program.version == 0)
-        snprintf(t->news.says, sizeof t->news.says, "%.100s --version says: %s",
+        snprintf(s->status.says, sizeof s->status.says, "%.100s --version says: %s",
                  w->program.path, w->program.says);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
-        snprintf(t->news.says, sizeof t->news.says, "%s", w->says);
-    warden_status_publish(board, &t->news);
+        snprintf(s->status.says, sizeof s->status.says, "%s", w->says);
+    warden_status_publish(shm, &s->status);
 }
 
-/* ---- deciding ---- */
+/* ---- planning ---- */
 
-/* Returns how long something has been true. *since_ms is 0 while it is not. */
-static uint64_t lasted(uint64_t *since_ms, bool holds, uint64_t now_ms)
+/* Returns how long `condition` has been true. *since_ms holds the time when it became
+ * true, or 0 while it is false. */
+static uint64_t track_duration(uint64_t *since_ms, bool condition, uint64_t now_ms)
 {
-    *since_ms = !holds ? 0 : *since_ms != 0 ? *since_ms : now_ms;
-    return holds ? now_ms - *since_ms : 0;
+    *since_ms = !condition ? 0 : *since_ms != 0 ? *since_ms : now_ms;
+    return condition ? now_ms - *since_ms : 0;
 }
 
-static bool is_unreached(const struct watch *t, const struct roster_node *node)
+static bool is_peer_port_unreachable(const struct loop_state *s,
+                                     const struct roster_node *node)
 {
-    const struct knock knock = report_knock(&t->ports, &node->key);
+    const struct knock ports = report_knock(&s->ports, &node->key);
 
-    return ((knock.silent | knock.refused) & 1U << PORT_ETCD_MEMBERS) != 0;
+    return ((ports.silent | ports.refused) & 1U << PORT_ETCD_MEMBERS) != 0;
 }
 
-static void see_learner(struct watch *t, struct plan_view *view, uint64_t now_ms)
+static void track_learner(struct loop_state *s, struct plan_view *view, uint64_t now_ms)
 {
-    const struct roster *roster = &t->w.roster;
+    const struct roster *roster = &s->w.roster;
     const bool any =
         view->leads && member_status_voters(view->leader) < view->leader->count;
     bool reached = false;
@@ -286,27 +306,28 @@ static void see_learner(struct watch *t, struct plan_view *view, uint64_t now_ms
 
         reached = reached || (member != NULL && member->learner &&
                               roster_is_member(roster, &roster->node[i].key) &&
-                              !is_unreached(t, &roster->node[i]));
+                              !is_peer_port_unreachable(s, &roster->node[i]));
     }
-    view->learner_ms = lasted(&t->learner_ms, any, now_ms);
-    view->learner_away_ms = lasted(&t->learner_away_ms, any && !reached, now_ms);
+    view->learner_ms = track_duration(&s->learner_since_ms, any, now_ms);
+    view->learner_away_ms =
+        track_duration(&s->unreachable_since_ms, any && !reached, now_ms);
 }
 
-static struct step decide(struct watch *t, uint64_t now_ms)
+static struct step choose_step(struct loop_state *s, uint64_t now_ms)
 {
-    const struct warden *w = &t->w;
+    const struct warden *w = &s->w;
     const struct roster_node *leader = w->look.leader;
     struct plan_view view = {
         .roster = &w->roster,
         .self = w->self,
         .runs = w->pid != 0,
-        .has_data = t->has_data,
-        .founds = t->founds,
+        .has_data = s->has_data,
+        .founds = s->is_founder,
         .stale = w->pid != 0 && (!hash_equal(&w->loaded.roots, &w->there.roots) ||
                                  w->loaded.program != w->there.program),
-        .lower = t->lower,
+        .lower = s->revision_lags,
         .blocked = w->blocked,
-        .compacted_ms = t->w.compacted_ms == 0 ? UINT64_MAX : now_ms - t->w.compacted_ms,
+        .compacted_ms = s->w.compacted_ms == 0 ? UINT64_MAX : now_ms - s->w.compacted_ms,
         .failures = w->failures};
     struct step step;
 
@@ -314,19 +335,19 @@ static struct step decide(struct watch *t, uint64_t now_ms)
         view.leader = &w->look.of[leader - w->roster.node];
         view.leads = leader == w->self;
         view.all_work = look_all_work(&w->look, &w->roster, w->self);
-        view.ways_open = !is_unreached(t, leader);
+        view.ways_open = !is_peer_port_unreachable(s, leader);
     }
-    view.stale_ms = lasted(&t->stale_ms, view.stale, now_ms);
-    see_learner(t, &view, now_ms);
+    view.stale_ms = track_duration(&s->stale_since_ms, view.stale, now_ms);
+    track_learner(s, &view, now_ms);
     step = plan_next(&view);
-    t->well = step.kind == STEP_REST && !view.stale && t->ports.knock_count == 0 &&
-              t->learner_ms == 0 &&
-              (t->news.report.state == ETCD_NONE ||
-               (t->news.report.state == ETCD_WORKS && view.all_work));
+    s->healthy = step.kind == STEP_REST && !view.stale && s->ports.knock_count == 0 &&
+                 s->learner_since_ms == 0 &&
+                 (s->status.report.state == ETCD_NONE ||
+                  (s->status.report.state == ETCD_WORKS && view.all_work));
     return step;
 }
 
-/* ---- the loop ---- */
+/* ---- main loop ---- */
 
 static bool is_same_file(const struct stat *a, const struct stat *b)
 {
@@ -334,59 +355,61 @@ static bool is_same_file(const struct stat *a, const struct stat *b)
            a->st_mtim.tv_nsec == b->st_mtim.tv_nsec;
 }
 
-/* Until the next turn is due, the list is another than `list`, the member ends, or SIGTERM comes. */
-static void rest(struct watch *t, const struct stat *list)
+/* Sleeps until the next iteration is due, the roster file differs from `roster_stat`, the
+ * etcd process exits, or SIGTERM arrives. */
+static void sleep_until_due(struct loop_state *s, const struct stat *roster_stat)
 {
     const uint64_t now_ms = clock_mono_ms();
-    const unsigned pause_ms = t->well                                 ? REST_MS
-                              : now_ms - t->changed_ms < QUICK_FOR_MS ? QUICK_MS
-                                                                      : AMISS_MS;
-    const struct timespec slice = {.tv_nsec = (t->well ? FILES_MS : QUICK_MS) * 1000000L};
-    struct stat now;
+    const unsigned pause_ms = s->healthy                                ? HEALTHY_MS
+                              : now_ms - s->changed_ms < FAST_PERIOD_MS ? FAST_MS
+                                                                        : DEGRADED_MS;
+    const struct timespec slice = {.tv_nsec = (s->healthy ? ROSTER_POLL_MS : FAST_MS) *
+                                              1000000L};
+    struct stat current;
     sigset_t signals;
 
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);
     sigaddset(&signals, SIGTERM);
-    while (clock_mono_ms() - now_ms < pause_ms && !reach_is_ending(t->w.reach)) {
-        const int number = sigtimedwait(&signals, NULL, &slice);
+    while (clock_mono_ms() - now_ms < pause_ms && !reach_is_ending(s->w.reach)) {
+        const int signo = sigtimedwait(&signals, NULL, &slice);
 
-        if (number == SIGTERM)
-            raise(SIGTERM); /* It stays pending for reach_is_ending(). */
-        if (number == SIGCHLD)
+        /* Keep SIGTERM pending for warden_requests_stopping(). */
+        if (signo == SIGTERM)
+            raise(SIGTERM);
+        if (signo == SIGCHLD)
             return;
-        if (stat(ROSTER_FILE, &now) == 0 && !is_same_file(list, &now)) {
-            t->changed_ms = clock_mono_ms();
-            t->well = false;
+        if (stat(ROSTER_FILE, &current) == 0 && !is_same_file(roster_stat, &current)) {
+            s->changed_ms = clock_mono_ms();
+            s->healthy = false;
             return;
         }
     }
 }
 
-static void turn(struct watch *t, struct warden_status_shm *board)
+static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
 {
     struct step step;
 
-    reap(&t->w, clock_mono_ms());
-    if (!read_files(t)) {
-        t->well = t->w.era == UINT64_MAX;
-        warden_status_publish(board,
-                              &(struct warden_status){.report.state = ETCD_UNKNOWN});
+    reap(&s->w, clock_mono_ms());
+    if (!read_files(s)) {
+        s->healthy = s->w.era == UINT64_MAX;
+        warden_status_publish(shm, &(struct warden_status){.report.state = ETCD_UNKNOWN});
         return;
     }
-    see_all(t, clock_mono_ms());
-    if (reach_is_ending(t->w.reach))
+    observe(s, clock_mono_ms());
+    if (reach_is_ending(s->w.reach))
         return;
-    step = decide(t, clock_mono_ms());
-    steps_do(&t->w, &step);
-    tell(t, board, clock_mono_ms());
+    step = choose_step(s, clock_mono_ms());
+    steps_do(&s->w, &step);
+    publish_status(s, shm, clock_mono_ms());
     program_bound_log();
 }
 
-int warden_main(const struct conf *conf, struct warden_status_shm *board)
+int warden_main(const struct conf *conf, struct warden_status_shm *shm)
 {
-    static struct watch watch; /* one per process */
-    struct warden *w = &watch.w;
+    static struct loop_state loop; /* one per process */
+    struct warden *w = &loop.w;
 
     w->conf = conf;
     w->reach = reach_new();
@@ -395,11 +418,11 @@ int warden_main(const struct conf *conf, struct warden_status_shm *board)
         return EXIT_FAILURE;
     }
     while (!reach_is_ending(w->reach)) {
-        struct stat list = {0};
+        struct stat roster_stat = {0};
 
-        (void)stat(ROSTER_FILE, &list);
-        turn(&watch, board);
-        rest(&watch, &list);
+        (void)stat(ROSTER_FILE, &roster_stat);
+        run_iteration(&loop, shm);
+        sleep_until_due(&loop, &roster_stat);
     }
     steps_end_member(w);
     return EXIT_SUCCESS;
