@@ -1,4 +1,6 @@
-/* replica/ctl/cmd/cluster/carry_totals.c: the totals of a node that has counted alone, and their way into the cluster. */
+/* replica/ctl/cmd/cluster/carry_totals.c: Sums the totals that a node counted before it
+ * joined a cluster, and adds them to the cluster's totals for `tallyctl cluster join
+ * --add`. */
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,14 +14,17 @@
 #include "replica/ctl/lib/client/correction.h"
 #include "replica/dir/dir.h"
 
-enum { TOGETHER = CONTROL_NAMES_MAX }; /* corrections that are asked for at once */
+enum { BATCH_SIZE = CONTROL_NAMES_MAX }; /* counters or corrections per request */
 
-/* last: the name of the last one. */
+/* Callback for one page of counters. `last` is the name of the last counter on the
+ * page. */
 typedef enum ctl_exit page_fn(void *arg, const json_t *counters, const char *last);
 
-/* Give the counters of a node to fn, TOGETHER at a time, and sum them up. after: it begins behind this name, and moves it on. */
-static enum ctl_exit each_page(struct ctl_node *node, char after[NAME_MAX_BYTES + 1],
-                               struct cluster_totals *totals, page_fn *fn, void *arg)
+/* Pages through a node's counters, BATCH_SIZE at a time: adds each page to *totals, and
+ * passes it to `fn` unless that is NULL. `after` is the cursor: the listing starts after
+ * this name, and it advances with each page. */
+static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BYTES + 1],
+                                   struct cluster_totals *totals, page_fn *fn, void *arg)
 {
     enum ctl_exit code = CTL_FINE;
 
@@ -30,7 +35,7 @@ static enum ctl_exit each_page(struct ctl_node *node, char after[NAME_MAX_BYTES 
 
         if (ctl_ask(node,
                     json_pack("{s:s, s:s, s:i, s:b}", "do", "counters", "after", after,
-                              "limit", (int)TOGETHER, "all", 1),
+                              "limit", (int)BATCH_SIZE, "all", 1),
                     &page) != ERR_OK)
             return CTL_NOT_FINE;
         counters = json_object_get(page, "counters");
@@ -54,26 +59,28 @@ enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals)
 {
     char after[NAME_MAX_BYTES + 1] = "";
 
-    return each_page(&ctl->node, after, totals, NULL, NULL);
+    return for_each_page(&ctl->node, after, totals, NULL, NULL);
 }
 
-/* ---- adding ---- */
+/* ---- adding archived totals to the cluster ---- */
 
-struct adding {
-    char cluster[ID_HEX + 1]; /* of what was set aside */
-    const char *joined;       /* the id of the cluster that the node is in now */
-    char mark
-        [ENTRY_MARK_SIZE]; /* the file ENTRY_TO_ADD, with the last name that was added */
-    struct asked asked[TOGETHER];
+struct carry {
+    char old_cluster[ID_HEX + 1]; /* cluster id of the archived log */
+    const char *new_cluster;      /* id of the cluster that the node has joined */
+    /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
+     * added. */
+    char marker[ENTRY_MARK_SIZE];
+    struct asked batch[BATCH_SIZE];
     size_t count;
 };
 
-static enum ctl_exit ask_gathered(struct adding *a)
+static enum ctl_exit flush_batch(struct carry *carry)
 {
-    enum ctl_exit code = a->count > 0 ? ctl_ask_many(a->asked, a->count) : CTL_FINE;
+    enum ctl_exit code =
+        carry->count > 0 ? ctl_ask_many(carry->batch, carry->count) : CTL_FINE;
 
-    for (size_t i = 0; i < a->count && code == CTL_FINE; i++) {
-        const struct asked *one = &a->asked[i];
+    for (size_t i = 0; i < carry->count && code == CTL_FINE; i++) {
+        const struct asked *one = &carry->batch[i];
 
         if (status_has_number(one->response.status))
             continue;
@@ -82,12 +89,14 @@ static enum ctl_exit ask_gathered(struct adding *a)
                      correct_refusal(one->response.status));
         code = CTL_NOT_FINE;
     }
-    a->count = 0;
+    carry->count = 0;
     return code;
 }
 
-/* A correction's id is made of what it adds, so the node counts it once, however often it is asked for. */
-static enum ctl_exit add_total(struct adding *a, const char *name, int64_t total)
+/* Queues corrections that add `total` to counter `name`, in parts that fit into 32 bits.
+ * Each request id is derived from the name, the archived cluster id and the remaining
+ * amount, so a retry is not counted twice. */
+static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t total)
 {
     enum ctl_exit code = CTL_FINE;
 
@@ -99,23 +108,25 @@ static enum ctl_exit add_total(struct adding *a, const char *name, int64_t total
             correct_request(name, (int32_t)part, "counted before the node joined");
         char text[80];
         const int len =
-            snprintf(text, sizeof text, "join\n%s\n%" PRId64, a->cluster, total);
+            snprintf(text, sizeof text, "join\n%s\n%" PRId64, carry->old_cluster, total);
 
         correct_need_no_number(&request);
         request.id = id_of_text(name, request.name_len, text, (size_t)len);
         id_mark_correction(&request.id);
-        a->asked[a->count++] = (struct asked){.request = request};
+        carry->batch[carry->count++] = (struct asked){.request = request};
         total -= part;
-        if (a->count == TOGETHER)
-            code = ask_gathered(a);
+        if (carry->count == BATCH_SIZE)
+            code = flush_batch(carry);
     }
     return code;
 }
 
-/* The node remembers ids only for a while. So a repeat goes on behind the last page that was done. */
+/* Adds one page of totals, then records the page's last name in the marker file. The node
+ * deduplicates request ids only for a limited time, so a rerun must resume after the last
+ * completed page. */
 static enum ctl_exit add_page(void *arg, const json_t *counters, const char *last)
 {
-    struct adding *a = arg;
+    struct carry *carry = arg;
     enum ctl_exit code = CTL_FINE;
 
     for (size_t i = 0; i < json_array_size(counters) && code == CTL_FINE; i++) {
@@ -125,56 +136,61 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
                          json_get_number(counter, "total"));
     }
     if (code == CTL_FINE)
-        code = ask_gathered(a);
-    if (code == CTL_FINE && state_dir_put(a->mark, last, strlen(last)) != ERR_OK) {
+        code = flush_batch(carry);
+    if (code == CTL_FINE && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
         ctl_complain(
             "%s cannot be written: is the disk full? Run this command again to go on",
-            a->mark);
+            carry->marker);
         code = CTL_NOT_FINE;
     }
     return code;
 }
 
-/* The first request reads the folder's files into memory. After it, the working directory is the running node's again. */
-static enum ctl_exit add_folder(const char *folder, struct adding *a,
-                                struct cluster_totals *added)
+/* Adds the totals of one archive directory. Opening the archive changes the working
+ * directory. The first request loads the archive into memory, after which this function
+ * changes back to the running node's directory. */
+static enum ctl_exit add_archive(const char *dir, struct carry *carry,
+                                 struct cluster_totals *added)
 {
-    const int here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const int cwd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum ctl_exit code = CTL_NOT_FINE;
     struct ctl_node old = {.running = false};
     json_t *status = NULL;
     char after[NAME_MAX_BYTES + 1] = "";
     size_t len;
-    const bool read = files_read(a->mark, after, NAME_MAX_BYTES, &len) == ERR_OK &&
-                      ctl_node_open(&old, folder, "") == ERR_OK &&
-                      ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
+    const bool loaded =
+        files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
+        ctl_node_open(&old, dir, "") == ERR_OK &&
+        ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
-    snprintf(a->cluster, sizeof a->cluster, "%s", json_get_text(status, "cluster", ""));
-    /* A node that was removed from this very cluster brings nothing that the cluster has not counted. */
-    if (fchdir(here) == 0 && read)
-        code = strcmp(a->cluster, a->joined) == 0
+    snprintf(carry->old_cluster, sizeof carry->old_cluster, "%s",
+             json_get_text(status, "cluster", ""));
+    /* A node that rejoins the cluster it was removed from has nothing to add: the cluster
+     * already has those counts. */
+    if (fchdir(cwd) == 0 && loaded)
+        code = strcmp(carry->old_cluster, carry->new_cluster) == 0
                    ? CTL_FINE
-                   : each_page(&old, after, added, add_page, a);
+                   : for_each_page(&old, after, added, add_page, carry);
     json_decref(status);
     ctl_node_close(&old);
-    close(here);
+    close(cwd);
     return code;
 }
 
 enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added)
 {
-    static struct adding a;
-    char folder[ENTRY_ASIDE_SIZE];
+    static struct carry carry;
+    char dir[ENTRY_ASIDE_SIZE];
     enum ctl_exit code = CTL_FINE;
 
-    a.joined = json_get_text(status, "cluster", "none");
-    while (code == CTL_FINE && entry_find_to_add(folder, a.mark)) {
-        code = add_folder(folder, &a, added);
-        if (code == CTL_FINE && unlink(a.mark) != 0) {
-            err_errno("remove", a.mark);
+    carry.new_cluster = json_get_text(status, "cluster", "none");
+    while (code == CTL_FINE && entry_find_to_add(dir, carry.marker)) {
+        code = add_archive(dir, &carry, added);
+        if (code == CTL_FINE && unlink(carry.marker) != 0) {
+            err_errno("remove", carry.marker);
             code = CTL_NOT_FINE;
         }
-        sync(); /* The mark must not come back after a power cut. */
+        sync(); /* The deleted marker must not reappear after a power failure. */
     }
     return code;
 }

@@ -1,4 +1,6 @@
-/* replica/ctl/cmd/cluster/cluster.c: tallyctl cluster: lists the nodes, removes some, and takes over a cluster of tally.conf. */
+/* replica/ctl/cmd/cluster/cluster.c: `tallyctl cluster`: dispatches the subcommands, and
+ * implements list, remove and adopt (which converts a cluster configured in tally.conf to
+ * a roster). */
 #include "replica/ctl/cmd/cluster/cluster.h"
 
 #include <stdio.h>
@@ -6,12 +8,12 @@
 
 #include "common/text/nearest.h"
 
-static const json_t *list_of(const json_t *status)
+static const json_t *node_list(const json_t *status)
 {
     return json_object_get(json_object_get(status, "nodes"), "list");
 }
 
-/* ---- the list ---- */
+/* ---- list ---- */
 
 static void print_node(const json_t *node, int name_width, int address_width)
 {
@@ -27,11 +29,11 @@ static void print_node(const json_t *node, int name_width, int address_width)
            json_get_text(node, "invited_by", "-"));
 }
 
-static enum ctl_exit list(struct ctl *ctl, const json_t *status)
+static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
 {
-    const json_t *nodes = list_of(status), *node;
-    const int name = json_get_width(nodes, "name"),
-              address = json_get_width(nodes, "address");
+    const json_t *nodes = node_list(status), *node;
+    const int name_width = json_get_width(nodes, "name"),
+              address_width = json_get_width(nodes, "address");
     size_t i;
 
     if (ctl->json) {
@@ -43,9 +45,9 @@ static enum ctl_exit list(struct ctl *ctl, const json_t *status)
     } else if (nodes == NULL) {
         puts("this node is in no cluster. To begin one, run: tallyctl cluster invite");
     } else {
-        printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name, "name", address, "address",
-               "state", "numbers", "etcd", "invited by");
-        json_array_foreach(nodes, i, node) print_node(node, name, address);
+        printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name_width, "name", address_width,
+               "address", "state", "numbers", "etcd", "invited by");
+        json_array_foreach(nodes, i, node) print_node(node, name_width, address_width);
     }
     if (!json_get_true(json_object_get(status, "nodes"), "removed"))
         return CTL_FINE;
@@ -55,7 +57,7 @@ static enum ctl_exit list(struct ctl *ctl, const json_t *status)
 
 /* ---- remove ---- */
 
-static bool is_named(const struct ctl *ctl, const char *name)
+static bool is_in_args(const struct ctl *ctl, const char *name)
 {
     for (int i = 1; i < ctl->words->args; i++)
         if (strcmp(ctl->words->arg[i], name) == 0)
@@ -63,7 +65,8 @@ static bool is_named(const struct ctl *ctl, const char *name)
     return false;
 }
 
-/* If a machine was stolen, its thief may have let others in. */
+/* Prints the result of a removal. Also names the remaining nodes that a removed node had
+ * invited: if the machine was stolen, the thief may have let them in. */
 static void print_removed(const struct ctl *ctl, const json_t *before)
 {
     const json_t *node;
@@ -71,23 +74,23 @@ static void print_removed(const struct ctl *ctl, const json_t *before)
 
     for (int k = 1; k < ctl->words->args; k++)
         printf("%s is no longer in the cluster.\n", ctl->words->arg[k]);
-    json_array_foreach(list_of(before), i, node)
+    json_array_foreach(node_list(before), i, node)
     {
         const char *name = json_get_text(node, "name", "?"),
                    *inviter = json_get_text(node, "invited_by", "");
 
-        if (is_named(ctl, name) && !json_get_true(node, "connected"))
+        if (is_in_args(ctl, name) && !json_get_true(node, "connected"))
             printf(
                 "%s has not heard of it. Keep it off: until it meets another node, its counts are lost, and it may say numbers that others say, too.\n",
                 name);
-        if (!is_named(ctl, name) && is_named(ctl, inviter))
+        if (!is_in_args(ctl, name) && is_in_args(ctl, inviter))
             printf("%s had invited %s, which stays.\n", inviter, name);
     }
 }
 
 static enum ctl_exit remove_nodes(struct ctl *ctl, const json_t *status)
 {
-    json_t *names, *reply;
+    json_t *names, *response;
     enum ctl_exit code;
 
     if (ctl->words->args < 2)
@@ -98,14 +101,14 @@ static enum ctl_exit remove_nodes(struct ctl *ctl, const json_t *status)
     names = json_array();
     for (int i = 1; i < ctl->words->args; i++)
         json_array_append_new(names, json_string(ctl->words->arg[i]));
-    code =
-        ctl_request(ctl, json_pack("{s:s, s:O}", "do", "remove", "names", names), &reply);
+    code = ctl_request(ctl, json_pack("{s:s, s:O}", "do", "remove", "names", names),
+                       &response);
     if (code == CTL_FINE && ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "removed", names));
     else if (code == CTL_FINE)
         print_removed(ctl, status);
     if (code == CTL_FINE)
-        json_decref(reply);
+        json_decref(response);
     json_decref(names);
     return code;
 }
@@ -116,17 +119,17 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
 {
     char address[ROSTER_ADDRESS_SIZE];
     enum ctl_exit code;
-    json_t *reply;
+    json_t *response;
 
     if (ctl->words->args > 1)
         return ctl_usage("%.64s is one word too many", ctl->words->arg[1]);
     if (!cluster_own_address(ctl, status, address))
         return CTL_NOT_FINE;
     code = ctl_request(ctl, json_pack("{s:s, s:s}", "do", "adopt", "address", address),
-                       &reply);
+                       &response);
     if (code != CTL_FINE)
         return code;
-    json_decref(reply);
+    json_decref(response);
     cluster_install_etcd(ctl);
     if (ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "node", json_object_get(status, "node")));
@@ -138,50 +141,51 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
     return CTL_FINE;
 }
 
-/* ---- the command ---- */
+/* ---- subcommand dispatch ---- */
 
 #define TAKES(option) (UINT64_C(1) << CTL_OPT_##option)
 
-static const struct task {
-    const char *word;
+static const struct subcommand {
+    const char *name;
     enum ctl_exit (*run)(struct ctl *ctl, const json_t *status);
     uint64_t options;
-} tasks[] = {
-    {"list", list, 0},
+} subcommands[] = {
+    {"list", list_nodes, 0},
     {"invite", cluster_invite, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
     {"join", cluster_join, TAKES(ADD) | TAKES(DROP) | TAKES(NO_INSTALL)},
     {"remove", remove_nodes, 0},
     {"adopt", adopt, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
 };
 
-static const struct task *find_task(const char *word)
+static const struct subcommand *find_subcommand(const char *name)
 {
-    struct nearest near = nearest_to(word);
+    struct nearest near = nearest_to(name);
 
-    for (size_t i = 0; i < sizeof tasks / sizeof *tasks; i++) {
-        if (strcmp(tasks[i].word, word) == 0)
-            return &tasks[i];
-        nearest_try(&near, tasks[i].word);
+    for (size_t i = 0; i < sizeof subcommands / sizeof *subcommands; i++) {
+        if (strcmp(subcommands[i].name, name) == 0)
+            return &subcommands[i];
+        nearest_try(&near, subcommands[i].name);
     }
     if (near.best != NULL)
-        ctl_complain("cluster has no word %.64s: did you mean %s?", word, near.best);
+        ctl_complain("cluster has no word %.64s: did you mean %s?", name, near.best);
     else
-        ctl_usage("cluster takes invite, join, remove or adopt, and not %.64s", word);
+        ctl_usage("cluster takes invite, join, remove or adopt, and not %.64s", name);
     return NULL;
 }
 
 static enum ctl_exit cluster_run(struct ctl *ctl)
 {
-    const struct task *task =
-        find_task(ctl->words->args > 0 ? ctl->words->arg[0] : "list");
+    const struct subcommand *subcommand =
+        find_subcommand(ctl->words->args > 0 ? ctl->words->arg[0] : "list");
     enum ctl_exit code;
     json_t *status;
 
-    if (task == NULL)
+    if (subcommand == NULL)
         return CTL_USAGE;
     for (enum ctl_option o = CTL_OPT_ADDRESS; o <= CTL_OPT_NO_INSTALL; o++)
-        if (ctl->words->option[o] != NULL && (task->options & UINT64_C(1) << o) == 0)
-            return ctl_usage("cluster %s does not take --%s", task->word,
+        if (ctl->words->option[o] != NULL &&
+            (subcommand->options & UINT64_C(1) << o) == 0)
+            return ctl_usage("cluster %s does not take --%s", subcommand->name,
                              ctl_option_rows[o].name);
     if (!ctl->node.running) {
         ctl_complain("the node does not run. To start it, run: systemctl start tally");
@@ -190,7 +194,7 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
     if (code != CTL_FINE)
         return code;
-    code = task->run(ctl, status);
+    code = subcommand->run(ctl, status);
     json_decref(status);
     return code;
 }

@@ -1,43 +1,51 @@
-/* replica/ctl/cmd/cluster/cluster.h: the parts of tallyctl cluster. cluster.c has the command, and those of its words that are short. */
+/* replica/ctl/cmd/cluster/cluster.h: Declarations shared by the files of `tallyctl
+ * cluster`. cluster.c holds the dispatcher and the short subcommands. */
 #ifndef REPLICA_CTL_CMD_CLUSTER_CLUSTER_H
 #define REPLICA_CTL_CMD_CLUSTER_CLUSTER_H
 #include "replica/ctl/lib/ctl.h"
 #include "replica/membership/invitation.h"
 #include "replica/membership/join_msg.h"
 
-/* status: the node's answer to that request, when the command began. */
+/* The invite and join subcommands. `status` is the node's response to a "status" request
+ * made when the command started. */
 enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status);
 enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status);
 
-/* ---- local_host.c: this machine ---- */
+/* ---- local_host.c: the local machine ---- */
 
-/* Where other nodes reach this one: as --address, the list of nodes or peer-listen says, or else the machine's first address.
- * Returns false if there is none, and writes so. */
+/* Determines the address at which other nodes reach this one. Uses the first of:
+ * --address, the roster, peer-listen, the best address of a network interface. Prints an
+ * error and returns false if there is no valid address. */
 bool cluster_own_address(const struct ctl *ctl, const json_t *status,
                          char address[ROSTER_ADDRESS_SIZE]);
-/* The host of peer-listen; "" if the node listens on all addresses. */
+/* Writes the host part of peer-listen, or "" if the node listens on all addresses. */
 void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE]);
-/* Install Debian's etcd if it is missing and needed, after a question on a terminal. If that is not done, it writes so. */
+/* Installs Debian's etcd package if etcd is needed and missing, asking first if stdin is
+ * a terminal. Prints a warning if it does not get installed, unless --no-install was
+ * given. */
 void cluster_install_etcd(const struct ctl *ctl);
 
-/* ---- handshake.c: the inviting node ---- */
+/* ---- handshake.c: the connection to the inviting node ---- */
 
-/* Connect to it, from this host unless that is "". reached: its address in numbers. own: this machine's host on that way.
- * Returns the socket, or -1 after writing why there is none. */
+/* Connects to the inviting node at `address`, from the local address `from` unless that
+ * is "". Stores the numeric remote address in `remote` and the local IP address in
+ * `local`. Returns the socket, or prints an error and returns -1. */
 int cluster_connect(const char *address, const char *from,
-                    char reached[ROSTER_ADDRESS_SIZE], char own[ROSTER_ADDRESS_SIZE]);
-/* Send an application over a new connection, and wait for the answer. Returns false if none comes, and writes so. */
-bool cluster_apply(int fd, const struct invitation_word *word, const uint8_t *application,
-                   size_t len, struct admission *admission);
+                    char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE]);
+/* Sends an encoded join request over a socket from ctl_cluster_connect(), and waits for
+ * the response. Prints an error and returns false if no usable response arrives. */
+bool cluster_apply(int fd, const struct invitation_word *token, const uint8_t *request,
+                   size_t len, struct admission *response);
 
-/* ---- carry_totals.c: what a node has counted before it joins ---- */
+/* ---- carry_totals.c: counts from before the join ---- */
 
 struct cluster_totals {
     uint64_t counters;
-    int64_t sum; /* of their totals, or INT64_MAX */
+    int64_t sum; /* sum of the counters' totals; INT64_MAX on overflow */
 };
 enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals);
-/* Add the totals of each folder that was set aside for that (cluster/join.h). It may be repeated after a break. */
+/* Adds the totals of every archived log that is marked for it (cluster/join.h) to the
+ * cluster's totals. Safe to run again after an interruption. */
 enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added);
 
 #endif

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/cluster/invite.c: tallyctl cluster invite. The secrets are made here, and the node gets only their public halves. */
+/* replica/ctl/cmd/cluster/invite.c: `tallyctl cluster invite`. The invitation secrets are
+ * generated here; the node receives only the public keys derived from them. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,7 +7,7 @@
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/dir/key.h"
 
-static bool read_count(const struct ctl *ctl, size_t *count)
+static bool parse_count(const struct ctl *ctl, size_t *count)
 {
     unsigned long long number = 1;
 
@@ -21,39 +22,40 @@ static bool read_count(const struct ctl *ctl, size_t *count)
     return true;
 }
 
-static void add_invitation(struct invitation_word *word, json_t *keys, json_t *words)
+static void add_invitation(struct invitation_word *token, json_t *keys, json_t *tokens)
 {
     char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE], text[INVITATION_WORD_SIZE];
     struct key_pair pair;
 
-    randombytes_buf(word->secret, sizeof word->secret);
-    invitation_key_pair(word, &pair);
+    randombytes_buf(token->secret, sizeof token->secret);
+    invitation_key_pair(token, &pair);
     key_format(&pair.public, hex, fingerprint);
-    invitation_write_word(word, text);
+    invitation_write_word(token, text);
     json_array_append_new(keys, json_string(hex));
-    json_array_append_new(words, json_string(text));
+    json_array_append_new(tokens, json_string(text));
 }
 
-static void print_words(const json_t *words, uint64_t ends_ms)
+static void print_tokens(const json_t *tokens, uint64_t expires_ms)
 {
-    char ends[CTL_TIME_SIZE];
+    char expires[CTL_TIME_SIZE];
 
-    ctl_format_clock(ends_ms, ends);
+    ctl_format_clock(expires_ms, expires);
     printf("%s good for one machine, until %.5s:\n",
-           json_array_size(words) == 1
+           json_array_size(tokens) == 1
                ? "On the new machine, type this line. It is"
                : "On each new machine, type one of these lines. Each is",
-           strchr(ends, ' ') + 1);
-    for (size_t i = 0; i < json_array_size(words); i++) {
-        const char *word = json_string_value(json_array_get(words, i));
-        const char *quote = word[0] == '[' ? "'" : "";
+           strchr(expires, ' ') + 1);
+    for (size_t i = 0; i < json_array_size(tokens); i++) {
+        const char *token = json_string_value(json_array_get(tokens, i));
+        const char *quote = token[0] == '[' ? "'" : "";
 
-        printf("    tallyctl cluster join %s%s%s\n", quote, word, quote);
+        printf("    tallyctl cluster join %s%s%s\n", quote, token, quote);
     }
 }
 
-/* The node opens its port for the first invitation. */
-static enum ctl_exit see_listening(struct ctl *ctl)
+/* Checks that the node is listening for peers. It opens the peer port when the first
+ * invitation is created, which can fail. */
+static enum ctl_exit check_listening(struct ctl *ctl)
 {
     json_t *status;
     enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
@@ -74,34 +76,34 @@ static enum ctl_exit see_listening(struct ctl *ctl)
 
 enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status)
 {
-    struct invitation_word word;
-    json_t *keys, *words, *reply = NULL;
+    struct invitation_word token;
+    json_t *keys, *tokens, *response = NULL;
     enum ctl_exit code;
     size_t count;
 
-    if (!read_count(ctl, &count))
+    if (!parse_count(ctl, &count))
         return CTL_USAGE;
-    if (!cluster_own_address(ctl, status, word.address) ||
-        !ctl_status_key(status, &word.inviter))
+    if (!cluster_own_address(ctl, status, token.address) ||
+        !ctl_status_key(status, &token.inviter))
         return CTL_NOT_FINE;
     keys = json_array();
-    words = json_array();
+    tokens = json_array();
     while (count-- > 0)
-        add_invitation(&word, keys, words);
+        add_invitation(&token, keys, tokens);
     code = ctl_request(ctl,
                        json_pack("{s:s, s:o, s:s}", "do", "invite", "keys", keys,
-                                 "address", word.address),
-                       &reply);
+                                 "address", token.address),
+                       &response);
     if (code == CTL_FINE)
-        code = see_listening(ctl);
+        code = check_listening(ctl);
     if (code == CTL_FINE)
         cluster_install_etcd(ctl);
     if (code == CTL_FINE && ctl->json)
-        ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", words, "ends_ms",
-                                     json_object_get(reply, "ends_ms")));
+        ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", tokens, "ends_ms",
+                                     json_object_get(response, "ends_ms")));
     else if (code == CTL_FINE)
-        print_words(words, json_get_unsigned(reply, "ends_ms"));
-    json_decref(words);
-    json_decref(reply);
+        print_tokens(tokens, json_get_unsigned(response, "ends_ms"));
+    json_decref(tokens);
+    json_decref(response);
     return code;
 }

@@ -1,5 +1,6 @@
-/* replica/ctl/cmd/cluster/join.c: tallyctl cluster join: applies at the inviting node, lets this node enter, and waits until all is
- * well. It may be broken off at any moment, and typed again. */
+/* replica/ctl/cmd/cluster/join.c: `tallyctl cluster join`: requests admission from the
+ * inviting node, switches the local node over to the cluster, and waits until the cluster
+ * is healthy. The command can be interrupted at any point and run again. */
 #include <inttypes.h>
 #include <poll.h>
 #include <sodium.h>
@@ -14,31 +15,36 @@
 #include "replica/health/verdict_nodes.h"
 
 enum {
-    LOOK_MS = 100,
-    MEET_MS = 15000,   /* for the node to be connected */
-    SETTLE_MS = 45000, /* for FINAL numbers and etcd's members, after it has caught up */
-    /* What needs a person is told once it has lasted so long. */
-    LASTING_MS = 2000,
-    SIGHT_OF_PORTS_MS = 8000, /* etcd_bootstrap_is_closed() knows all after so long */
+    POLL_MS = 100,
+    CONNECT_MS = 15000, /* timeout for the node to connect to a peer */
+    /* Timeout for FINAL numbers and working etcd members, after the node has caught
+     * up. */
+    SETTLE_MS = 45000,
+    /* A problem that needs the operator is reported once it has persisted this long. */
+    PERSISTENT_MS = 2000,
+    /* Time that etcd_bootstrap_port_blocked() needs to detect all blocked ports. */
+    PORT_CHECK_MS = 8000,
 };
 
 struct join {
     struct ctl *ctl;
-    const json_t *status; /* before */
-    struct invitation_word word;
+    const json_t *status; /* the node's status before the join */
+    struct invitation_word token;
     bool add, drop;
-    bool holds;          /* the node's log has blocks */
-    bool listed;         /* it has a list of nodes */
-    bool knows_inviter;  /* that list has the inviting node */
-    bool new_key, empty; /* how it applies */
-    char own_host[ROSTER_ADDRESS_SIZE];
-    char key[KEY_HEX_SIZE]; /* with which it has applied */
-    struct admission admission;
+    bool has_blocks;    /* the node's log holds blocks */
+    bool has_roster;    /* the node already has a roster */
+    bool knows_inviter; /* the node's roster includes the inviting node */
+    /* Whether the node applies with a new key, and whether it applies without its
+     * counts. */
+    bool new_key, without_counts;
+    char local_host[ROSTER_ADDRESS_SIZE];
+    char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
+    struct admission response;
 };
 
-/* ---- what is typed ---- */
+/* ---- reading the token ---- */
 
-static enum ctl_exit read_word(struct join *j)
+static enum ctl_exit read_token(struct join *j)
 {
     const struct ctl_words *words = j->ctl->words;
     char line[1024] = "";
@@ -47,11 +53,12 @@ static enum ctl_exit read_word(struct join *j)
         snprintf(line + strlen(line), sizeof line - strlen(line), " %s", words->arg[i]);
     if (words->args == 1 && isatty(STDIN_FILENO))
         fputs("The line that tallyctl cluster invite printed: ", stderr);
-    /* All that invite prints may be piped in: the first line with a word counts. */
+    /* The whole output of `tallyctl cluster invite` may be piped in: use the first line
+     * that contains a token. */
     while (words->args == 1 && strchr(line, '/') == NULL &&
            fgets(line, sizeof line, stdin) != NULL && !isatty(STDIN_FILENO))
         ;
-    if (invitation_read_word(line, &j->word) == ERR_OK)
+    if (invitation_read_word(line, &j->token) == ERR_OK)
         return CTL_FINE;
     ctl_complain(
         line[strspn(line, " \r\n")] == '\0'
@@ -61,27 +68,28 @@ static enum ctl_exit read_word(struct join *j)
     return CTL_USAGE;
 }
 
-/* ---- what the node is now ---- */
+/* ---- the node's state before the join ---- */
 
-static const json_t *list_of(const json_t *status)
+static const json_t *node_list(const json_t *status)
 {
     return json_object_get(json_object_get(status, "nodes"), "list");
 }
 
-/* Returns the name of another live node of its list, or NULL. */
-static const char *see_list(struct join *j)
+/* Sets j->has_roster and j->knows_inviter. Returns the name of another live node in this
+ * node's roster, or NULL if there is none or this node was removed. */
+static const char *inspect_roster(struct join *j)
 {
     const char *other = NULL;
     const json_t *node;
     size_t i;
 
-    j->listed = list_of(j->status) != NULL;
-    json_array_foreach(list_of(j->status), i, node)
+    j->has_roster = node_list(j->status) != NULL;
+    json_array_foreach(node_list(j->status), i, node)
     {
         struct public_key key;
 
         if (row_key(json_get_text(node, "key", ""), &key) &&
-            roster_same_key(&key, &j->word.inviter))
+            roster_same_key(&key, &j->token.inviter))
             j->knows_inviter = true;
         if (!json_get_true(node, "self") && other == NULL)
             other = json_get_text(node, "name", "?");
@@ -89,7 +97,7 @@ static const char *see_list(struct join *j)
     return json_get_true(json_object_get(j->status, "nodes"), "removed") ? NULL : other;
 }
 
-static enum ctl_exit ask_about_counts(struct join *j)
+static enum ctl_exit require_add_or_drop(struct join *j)
 {
     struct cluster_totals totals = {0};
 
@@ -103,17 +111,18 @@ static enum ctl_exit ask_about_counts(struct join *j)
     return CTL_NOT_FINE;
 }
 
-/* A node that changes to another cluster takes a new key, so that its old one does not take it for a member. */
-static enum ctl_exit see_node(struct join *j)
+/* Checks whether the node may join without --add or --drop. A node that moves to another
+ * cluster takes a new key, so that its old cluster no longer treats it as a member. */
+static enum ctl_exit check_local_node(struct join *j)
 {
-    const char *other = see_list(j);
+    const char *other = inspect_roster(j);
 
-    j->holds = json_get_number(j->status, "streams") > 0;
-    j->new_key = j->empty = j->listed && !j->knows_inviter;
+    j->has_blocks = json_get_number(j->status, "streams") > 0;
+    j->new_key = j->without_counts = j->has_roster && !j->knows_inviter;
     if (!j->new_key || j->add || j->drop)
         return CTL_FINE;
     if (other == NULL)
-        return j->holds ? ask_about_counts(j) : CTL_FINE;
+        return j->has_blocks ? require_add_or_drop(j) : CTL_FINE;
     ctl_complain(
         "this node is in a cluster with %s: run tallyctl cluster remove %s there first. "
         "If that cluster is gone, or this machine is a copy, use --drop",
@@ -121,66 +130,66 @@ static enum ctl_exit see_node(struct join *j)
     return CTL_NOT_FINE;
 }
 
-/* ---- the inviting node ---- */
+/* ---- requesting admission ---- */
 
-static enum ctl_exit make_application(struct join *j, const char *reached,
-                                      uint8_t bytes[APPLICATION_MAX], size_t *len)
+static enum ctl_exit make_join_request(struct join *j, const char *inviter_address,
+                                       uint8_t bytes[APPLICATION_MAX], size_t *len)
 {
     char invitation[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
     struct key_pair pair;
     enum ctl_exit code;
     const char *hex;
-    json_t *reply;
+    json_t *response;
 
-    invitation_key_pair(&j->word, &pair);
+    invitation_key_pair(&j->token, &pair);
     key_format(&pair.public, invitation, fingerprint);
     code = ctl_request(j->ctl,
                        json_pack("{s:s, s:s, s:s, s:b, s:b}", "do", "apply", "invitation",
-                                 invitation, "reached", reached, "new_key", j->new_key,
-                                 "empty", j->empty),
-                       &reply);
+                                 invitation, "reached", inviter_address, "new_key",
+                                 j->new_key, "empty", j->without_counts),
+                       &response);
     if (code != CTL_FINE)
         return code;
-    hex = json_get_text(reply, "application", "");
-    snprintf(j->key, sizeof j->key, "%s", json_get_text(reply, "key", ""));
+    hex = json_get_text(response, "application", "");
+    snprintf(j->key, sizeof j->key, "%s", json_get_text(response, "key", ""));
     if (sodium_hex2bin(bytes, APPLICATION_MAX, hex, strlen(hex), NULL, len, NULL) != 0)
         code = CTL_NOT_FINE;
-    json_decref(reply);
+    json_decref(response);
     return code;
 }
 
-static enum ctl_exit apply(struct join *j)
+static enum ctl_exit request_admission(struct join *j)
 {
-    char from[ROSTER_ADDRESS_SIZE], reached[ROSTER_ADDRESS_SIZE];
-    uint8_t application[APPLICATION_MAX];
+    char from[ROSTER_ADDRESS_SIZE], inviter_address[ROSTER_ADDRESS_SIZE];
+    uint8_t request[APPLICATION_MAX];
     enum ctl_exit code;
     size_t len;
     int fd;
 
     cluster_bound_host(j->status, from);
-    fd = cluster_connect(j->word.address, from, reached, j->own_host);
+    fd = cluster_connect(j->token.address, from, inviter_address, j->local_host);
     if (fd < 0)
         return CTL_NOT_FINE;
-    code = make_application(j, reached, application, &len);
-    if (code == CTL_FINE && !cluster_apply(fd, &j->word, application, len, &j->admission))
+    code = make_join_request(j, inviter_address, request, &len);
+    if (code == CTL_FINE && !cluster_apply(fd, &j->token, request, len, &j->response))
         code = CTL_NOT_FINE;
     close(fd);
     return code;
 }
 
-static void tell_refusal(const struct admission *a)
+static void print_refusal(const struct admission *response)
 {
     char host[ROSTER_ADDRESS_SIZE] = "?", when[CTL_TIME_SIZE];
 
-    if (roster_address_valid(a->address))
-        roster_host(a->address, host);
-    ctl_format_clock(a->time_s * 1000, when);
-    switch (a->verdict) {
+    if (roster_address_valid(response->address))
+        roster_host(response->address, host);
+    ctl_format_clock(response->time_s * 1000, when);
+    switch (response->verdict) {
     case ADMISSION_USED:
         ctl_complain(
             "this invitation was used by %s (%s) at %.5s. If that was not you, run on the "
             "inviting node: tallyctl cluster remove %s",
-            a->name, host, strchr(when, ' ') + 1, a->name);
+            response->name, host, strchr(when, ' ') + 1, response->name);
         break;
     case ADMISSION_ENDED:
         ctl_complain(
@@ -190,19 +199,19 @@ static void tell_refusal(const struct admission *a)
         ctl_complain(
             "this machine has the key of %s (%s): it is that node, or a copy of it. With "
             "--drop it joins with a new key, and without its counts",
-            a->name, host);
+            response->name, host);
         break;
     case ADMISSION_REMOVED:
         ctl_complain(
             "this machine has the key of %s, which was removed. With --drop it joins with "
             "a new key, and gets the counts from the cluster",
-            a->name);
+            response->name);
         break;
     case ADMISSION_ADDRESS:
         ctl_complain(
             "%s has this machine's address, %s. If this machine replaces it, run on "
             "another node: tallyctl cluster remove %s. Then type this line again",
-            a->name, a->address, a->name);
+            response->name, response->address, response->name);
         break;
     case ADMISSION_FULL:
         ctl_complain(
@@ -216,136 +225,147 @@ static void tell_refusal(const struct admission *a)
     }
 }
 
-/* True if another key would do. An earlier try with a new key may have used the invitation. */
+/* Returns true if the refused request could succeed with a new key. That includes
+ * ADMISSION_USED, if an earlier attempt with a new key may have used the invitation. */
 static bool needs_new_key(const struct join *j)
 {
-    const enum admission_verdict verdict = j->admission.verdict;
+    const enum admission_verdict verdict = j->response.verdict;
 
     return !j->new_key &&
            (verdict == ADMISSION_COPY || verdict == ADMISSION_REMOVED ||
             (verdict == ADMISSION_USED && access(ENTRY_NEXT_KEY, F_OK) == 0));
 }
 
-/* It applies as it is at first. The answer tells what it has to give up. */
-static enum ctl_exit get_admitted(struct join *j)
+/* Requests admission, at first with the node's current key and counts. If the refusal
+ * shows that the node has to give up either, and the options permit that, tries again. */
+static enum ctl_exit negotiate_admission(struct join *j)
 {
     for (;;) {
-        const enum ctl_exit code = apply(j);
+        const enum ctl_exit code = request_admission(j);
 
-        if (code != CTL_FINE || j->admission.verdict == ADMISSION_GRANTED)
+        if (code != CTL_FINE || j->response.verdict == ADMISSION_GRANTED)
             return code;
-        if (j->admission.verdict == ADMISSION_FOREIGN && !j->empty) {
+        if (j->response.verdict == ADMISSION_FOREIGN && !j->without_counts) {
             if (!j->add && !j->drop)
-                return ask_about_counts(j);
-            j->new_key = j->listed;
-        } else if (needs_new_key(j) && (!j->holds || j->drop)) {
-            /* Not with --add: the cluster has such a machine's counts already. */
+                return require_add_or_drop(j);
+            j->new_key = j->has_roster;
+        } else if (needs_new_key(j) && (!j->has_blocks || j->drop)) {
+            /* --add is not enough here: the cluster already has the counts of a cloned or
+             * removed node. */
             j->new_key = true;
         } else {
-            tell_refusal(&j->admission);
+            print_refusal(&j->response);
             return CTL_NOT_FINE;
         }
-        j->empty = true;
+        j->without_counts = true;
     }
 }
 
-/* ---- this node ---- */
+/* ---- switching the local node over ---- */
 
-static void warn_of_nat(const struct join *j)
+static void warn_about_nat(const struct join *j)
 {
     const struct roster_node *self;
     char host[ROSTER_ADDRESS_SIZE];
     struct public_key key;
 
-    self = row_key(j->key, &key) ? roster_find(&j->admission.roster, &key) : NULL;
+    self = row_key(j->key, &key) ? roster_find(&j->response.roster, &key) : NULL;
     if (self == NULL)
         return;
     roster_host(self->address, host);
-    if (strcmp(host, j->own_host) != 0)
+    if (strcmp(host, j->local_host) != 0)
         ctl_complain(
             "there is NAT in between: this machine has %s, and the cluster sees it as %s. "
             "Forward the ports %u, %u and %u from there to here, and write this machine's "
             "address into peer-listen of its tally.conf",
-            j->own_host, host, roster_port(self->address, PORT_PEERS),
+            j->local_host, host, roster_port(self->address, PORT_PEERS),
             roster_port(self->address, PORT_ETCD_CLIENTS),
             roster_port(self->address, PORT_ETCD_MEMBERS));
 }
 
-/* A node that has counted nothing may count a call just now. That one is added, unless it is to be dropped. */
-static enum ctl_exit enter(struct join *j)
+/* Sends the cluster's roster to the local node. A node with an empty log also uses mode
+ * "add" (unless --drop was given), because it may count a call just before it
+ * switches. */
+static enum ctl_exit send_roster_to_node(struct join *j)
 {
-    const bool keeps = !j->empty && (j->holds || j->listed);
+    const bool keep_log = !j->without_counts && (j->has_blocks || j->has_roster);
     char text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
-    json_t *reply;
+    json_t *response;
     enum ctl_exit code;
 
-    roster_write(&j->admission.roster, NULL, &w);
+    roster_write(&j->response.roster, NULL, &w);
     code = ctl_request(j->ctl,
                        json_pack("{s:s, s:s%, s:s, s:s}", "do", "enter", "nodes", text,
                                  w.len, "key", j->key, "log",
-                                 keeps     ? "keep"
+                                 keep_log  ? "keep"
                                  : j->drop ? "drop"
                                            : "add"),
-                       &reply);
+                       &response);
     if (code == CTL_FINE)
-        json_decref(reply);
+        json_decref(response);
     return code;
 }
 
-/* Replace *status by the node's present one. It stays as it is while the node is between two processes. */
-static void look_again(struct join *j, json_t **status)
+/* Waits POLL_MS, then replaces *status with the node's current status. Leaves *status
+ * unchanged if the node does not respond, as when its state process is restarting. */
+static void poll_status(struct join *j, json_t **status)
 {
-    json_t *now;
+    json_t *latest;
 
-    poll(NULL, 0, LOOK_MS);
-    if (ctl_try(&j->ctl->node, ctl_plain_request("status"), CTL_REPLY_MS, &now) != ERR_OK)
+    poll(NULL, 0, POLL_MS);
+    if (ctl_try(&j->ctl->node, ctl_plain_request("status"), CTL_REPLY_MS, &latest) !=
+        ERR_OK)
         return;
     json_decref(*status);
-    *status = now;
+    *status = latest;
 }
 
 static bool is_connected(const struct join *j, const json_t *status)
 {
-    return list_of(status) != NULL &&
+    return node_list(status) != NULL &&
            strcmp(json_get_text(status, "key", ""), j->key) == 0 &&
            json_get_number(json_object_get(status, "peers"), "connected") > 0;
 }
 
-/* A large cluster takes its time to catch up with. The node gives up on that after join-wait. */
-static enum ctl_exit wait_until_in(struct join *j, json_t **status)
+/* Waits until the node is connected to a peer and has caught up. Catching up with a large
+ * cluster takes time, so the timeout is extended meanwhile; the node itself gives up
+ * after join-wait. */
+static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
 {
-    uint64_t end_ms = clock_mono_ms() + MEET_MS;
+    uint64_t deadline_ms = clock_mono_ms() + CONNECT_MS;
 
     do {
-        look_again(j, status);
+        poll_status(j, status);
         if (is_connected(j, *status) && !json_get_true(*status, "joining"))
             return CTL_FINE;
         if (is_connected(j, *status) && json_get_true(*status, "joining"))
-            end_ms = clock_mono_ms() + MEET_MS;
+            deadline_ms = clock_mono_ms() + CONNECT_MS;
         if (ctl_node_look(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
             break;
-    } while (clock_mono_ms() < end_ms);
+    } while (clock_mono_ms() < deadline_ms);
     ctl_complain(
         "this node was admitted, but it has not met the cluster: tallyctl status says "
         "why. Then type this line again");
     return CTL_NOT_FINE;
 }
 
-static void note_problem(void *arg, enum verdict_word word, const char *what,
-                         const char *todo)
+static void collect_problem(void *arg, enum verdict_word severity, const char *what,
+                            const char *todo)
 {
-    json_array_append_new(arg, json_pack("{s:s, s:s, s:s}", "severity",
-                                         verdict_name(word), "what", what, "do", todo));
+    json_array_append_new(arg,
+                          json_pack("{s:s, s:s, s:s}", "severity", verdict_name(severity),
+                                    "what", what, "do", todo));
 }
 
-/* True if waiting will not help. */
-static bool needs_person(const json_t *status)
+/* Returns true if there is a problem that only the operator can fix: an etcd member that
+ * is missing, blocked or failing, or a blocked port. */
+static bool needs_operator(const json_t *status)
 {
     const json_t *node;
     size_t i;
 
-    json_array_foreach(list_of(status), i, node)
+    json_array_foreach(node_list(status), i, node)
     {
         const char *state = json_get_text(node, "etcd", "");
 
@@ -357,68 +377,70 @@ static bool needs_person(const json_t *status)
            0;
 }
 
-/* True if all nodes that are heard give FINAL numbers, or are not to. *all: each node is connected. */
-static bool are_final(const json_t *status, bool *all)
+/* Returns true if this node and all connected nodes issue FINAL numbers, or if etcd is
+ * not in use. Sets *all_connected to whether every node is connected. */
+static bool numbers_are_final(const json_t *status, bool *all_connected)
 {
     const bool uses_etcd = json_is_object(json_object_get(status, "etcd"));
     const json_t *node;
     bool final = true;
     size_t i;
 
-    *all = true;
-    json_array_foreach(list_of(status), i, node)
+    *all_connected = true;
+    json_array_foreach(node_list(status), i, node)
     {
-        const bool there =
+        const bool connected =
             json_get_true(node, "self") || json_get_true(node, "connected");
 
-        *all = *all && there;
-        final = final && (!there || !uses_etcd ||
+        *all_connected = *all_connected && connected;
+        final = final && (!connected || !uses_etcd ||
                           strcmp(json_get_text(node, "numbers", ""), "FINAL") == 0);
     }
     return final;
 }
 
-/* Returns the problems that are left. */
-static json_t *wait_until_well(struct join *j, json_t **status)
+/* Waits until the cluster is healthy, a problem needs the operator, or SETTLE_MS has
+ * passed. Returns a JSON array of the remaining problems. */
+static json_t *wait_until_healthy(struct join *j, json_t **status)
 {
-    const uint64_t begun_ms = clock_mono_ms();
+    const uint64_t start_ms = clock_mono_ms();
     json_t *problems = json_array();
 
-    for (uint64_t hopeful_ms = begun_ms;; look_again(j, status)) {
+    for (uint64_t unblocked_ms = start_ms;; poll_status(j, status)) {
         const uint64_t now_ms = clock_mono_ms();
-        bool all;
-        const bool final = are_final(*status, &all);
+        bool all_connected;
+        const bool final = numbers_are_final(*status, &all_connected);
 
         json_array_clear(problems);
-        verdict_nodes(*status, note_problem, problems);
-        if (!needs_person(*status))
-            hopeful_ms = now_ms;
+        verdict_nodes(*status, collect_problem, problems);
+        if (!needs_operator(*status))
+            unblocked_ms = now_ms;
         if (final && json_array_size(problems) == 0 &&
-            (all || now_ms - begun_ms >= SIGHT_OF_PORTS_MS))
+            (all_connected || now_ms - start_ms >= PORT_CHECK_MS))
             return problems;
-        if (now_ms - hopeful_ms >= LASTING_MS || now_ms - begun_ms >= SETTLE_MS)
+        if (now_ms - unblocked_ms >= PERSISTENT_MS || now_ms - start_ms >= SETTLE_MS)
             return problems;
     }
 }
 
-/* ---- what is said ---- */
+/* ---- output ---- */
 
 static void print_joined(const struct join *j, const json_t *status,
                          const struct cluster_totals *added)
 {
-    const char *between = " ";
+    const char *separator = " ";
     const json_t *node;
     size_t i;
 
     if (j->new_key)
         puts("This node has a new key.");
     printf("%s has joined", json_get_text(status, "node", "?"));
-    json_array_foreach(list_of(status), i, node)
+    json_array_foreach(node_list(status), i, node)
     {
         if (json_get_true(node, "self"))
             continue;
-        printf("%s%s", between, json_get_text(node, "name", "?"));
-        between = ", ";
+        printf("%s%s", separator, json_get_text(node, "name", "?"));
+        separator = ", ";
     }
     puts(".");
     if (added->counters > 0)
@@ -436,20 +458,20 @@ static void print_outcome(const json_t *status, const json_t *problems)
     json_array_foreach(problems, i, problem) ctl_print_problem(problem);
 }
 
-static enum ctl_exit settle(struct join *j, json_t **status)
+static enum ctl_exit finish_join(struct join *j, json_t **status)
 {
     struct cluster_totals added = {0};
-    enum ctl_exit code = wait_until_in(j, status);
+    enum ctl_exit code = wait_until_caught_up(j, status);
     json_t *problems;
 
     if (code == CTL_FINE)
         code = cluster_add_totals(*status, &added);
     if (code != CTL_FINE)
         return code;
-    look_again(j, status);
+    poll_status(j, status);
     if (!j->ctl->json)
         print_joined(j, *status, &added);
-    problems = wait_until_well(j, status);
+    problems = wait_until_healthy(j, status);
     if (j->ctl->json)
         ctl_print_json_new(json_pack(
             "{s:O, s:O, s:b, s:I, s:O}", "node", json_object_get(*status, "node"),
@@ -465,7 +487,7 @@ static enum ctl_exit settle(struct join *j, json_t **status)
 enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status)
 {
     static struct join j;
-    json_t *now = NULL;
+    json_t *latest = NULL;
     enum ctl_exit code;
 
     j.ctl = ctl;
@@ -474,18 +496,18 @@ enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status)
     j.drop = ctl->words->option[CTL_OPT_DROP] != NULL;
     if (j.add && j.drop)
         return ctl_usage("--add and --drop contradict each other: give one");
-    code = read_word(&j);
+    code = read_token(&j);
     if (code == CTL_FINE)
-        code = see_node(&j);
+        code = check_local_node(&j);
     if (code == CTL_FINE)
-        code = get_admitted(&j);
+        code = negotiate_admission(&j);
     if (code != CTL_FINE)
         return code;
-    warn_of_nat(&j);
+    warn_about_nat(&j);
     cluster_install_etcd(ctl);
-    code = enter(&j);
+    code = send_roster_to_node(&j);
     if (code == CTL_FINE)
-        code = settle(&j, &now);
-    json_decref(now);
+        code = finish_join(&j, &latest);
+    json_decref(latest);
     return code;
 }

@@ -1,4 +1,5 @@
-/* replica/ctl/cmd/cluster/local_host.c: what tallyctl cluster needs of this machine: its address, and the program etcd. */
+/* replica/ctl/cmd/cluster/local_host.c: Finds the local machine's address and installs
+ * etcd on it, for `tallyctl cluster`. */
 #include <arpa/inet.h>
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -13,39 +14,41 @@
 #include "replica/ctl/cmd/cluster/cluster.h"
 #include "replica/health/verdict_nodes.h"
 
-/* ---- its address ---- */
+/* ---- local address ---- */
 
-/* The device of the default route of IPv4; "" if there is none. Source: proc(5). */
-static void find_route(char device[IF_NAMESIZE])
+/* Finds the interface of the IPv4 default route; "" if there is none. Source: proc(5). */
+static void find_default_route(char device[IF_NAMESIZE])
 {
     FILE *routes = fopen("/proc/net/route", "re");
-    char line[256], to[16];
+    char line[256], destination[16];
     bool found = false;
 
     while (routes != NULL && !found && fgets(line, sizeof line, routes) != NULL)
-        found = sscanf(line, "%15s %15s", device, to) == 2 && strcmp(to, "00000000") == 0;
+        found = sscanf(line, "%15s %15s", device, destination) == 2 &&
+                strcmp(destination, "00000000") == 0;
     if (!found)
         device[0] = '\0';
     if (routes != NULL)
         fclose(routes);
 }
 
-/* How likely other machines reach this one there; 0: they do not. */
-static int rank(const struct ifaddrs *at, const char *route)
+/* Ranks an interface address by how likely other machines can reach it: higher is better,
+ * and 0 is unusable. `route` is the interface of the default route. */
+static int rank_address(const struct ifaddrs *ifa, const char *route)
 {
-    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)at->ifa_addr;
+    const struct sockaddr_in6 *in6 = (const struct sockaddr_in6 *)ifa->ifa_addr;
 
-    if (at->ifa_addr == NULL || (at->ifa_flags & IFF_LOOPBACK) != 0 ||
-        (at->ifa_flags & IFF_UP) == 0)
+    if (ifa->ifa_addr == NULL || (ifa->ifa_flags & IFF_LOOPBACK) != 0 ||
+        (ifa->ifa_flags & IFF_UP) == 0)
         return 0;
-    if (at->ifa_addr->sa_family == AF_INET6)
+    if (ifa->ifa_addr->sa_family == AF_INET6)
         return IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr) ? 0 : 1;
-    if (at->ifa_addr->sa_family != AF_INET)
+    if (ifa->ifa_addr->sa_family != AF_INET)
         return 0;
-    return strcmp(at->ifa_name, route) == 0 ? 3 : 2;
+    return strcmp(ifa->ifa_name, route) == 0 ? 3 : 2;
 }
 
-static bool find_host(char host[ROSTER_ADDRESS_SIZE])
+static bool find_best_address(char host[ROSTER_ADDRESS_SIZE])
 {
     const struct ifaddrs *best = NULL;
     char route[IF_NAMESIZE];
@@ -53,10 +56,10 @@ static bool find_host(char host[ROSTER_ADDRESS_SIZE])
 
     if (getifaddrs(&all) != 0)
         return false;
-    find_route(route);
-    for (const struct ifaddrs *at = all; at != NULL; at = at->ifa_next)
-        if (rank(at, route) > (best != NULL ? rank(best, route) : 0))
-            best = at;
+    find_default_route(route);
+    for (const struct ifaddrs *ifa = all; ifa != NULL; ifa = ifa->ifa_next)
+        if (rank_address(ifa, route) > (best != NULL ? rank_address(best, route) : 0))
+            best = ifa;
     if (best != NULL && best->ifa_addr->sa_family == AF_INET)
         inet_ntop(AF_INET, &((struct sockaddr_in *)best->ifa_addr)->sin_addr, host,
                   ROSTER_ADDRESS_SIZE);
@@ -74,7 +77,7 @@ void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
         host[0] = '\0';
 }
 
-static const char *listed_address(const json_t *status)
+static const char *address_in_roster(const json_t *status)
 {
     const json_t *node;
     size_t i;
@@ -96,13 +99,13 @@ bool cluster_own_address(const struct ctl *ctl, const json_t *status,
     char host[ROSTER_ADDRESS_SIZE];
 
     if (given == NULL)
-        given = listed_address(status);
+        given = address_in_roster(status);
     if (given != NULL && roster_address_valid(given)) {
         memcpy(address, given, strlen(given) + 1);
         return true;
     }
     cluster_bound_host(status, host);
-    if (given == NULL && host[0] == '\0' && !find_host(host)) {
+    if (given == NULL && host[0] == '\0' && !find_best_address(host)) {
         ctl_complain(
             "this machine has no address but loopback: connect it to a network, or "
             "name one with --address");
@@ -117,7 +120,7 @@ bool cluster_own_address(const struct ctl *ctl, const json_t *status,
     return false;
 }
 
-/* ---- etcd ---- */
+/* ---- installing etcd ---- */
 
 static bool is_in_path(const char *program)
 {
@@ -126,8 +129,9 @@ static bool is_in_path(const char *program)
     return exists_in_path(program, path);
 }
 
-/* What it says goes to standard error, so that standard output has only what tallyctl says. */
-static bool run(char *const *words)
+/* Runs a command and returns true if it succeeds. Its stdout is redirected to stderr, so
+ * that stdout carries only tallyctl's own output. */
+static bool run_command(char *const *argv)
 {
     posix_spawn_file_actions_t actions;
     int status = -1;
@@ -136,14 +140,15 @@ static bool run(char *const *words)
     posix_spawn_file_actions_init(&actions);
     posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO, STDOUT_FILENO);
     posix_spawn_file_actions_addchdir_np(&actions, "/");
-    if (posix_spawnp(&pid, words[0], &actions, NULL, words, environ) == 0)
+    if (posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ) == 0)
         waitpid(pid, &status, 0);
     posix_spawn_file_actions_destroy(&actions);
     return status == 0;
 }
 
-/* In a script there is nobody to ask, and a cluster needs it. */
-static bool is_agreed(void)
+/* Asks the user whether to install etcd. Without a terminal the answer is yes: there is
+ * nobody to ask, and a cluster needs etcd. */
+static bool confirm_install(void)
 {
     char answer[16];
 
@@ -156,7 +161,7 @@ static bool is_agreed(void)
            strchr("\nyY", answer[strspn(answer, " \t")]) != NULL;
 }
 
-static bool install(void)
+static bool install_package(void)
 {
     static char *const mask[] = {"systemctl", "--quiet", "mask", "etcd.service", NULL},
                        *const get[] = {"apt-get",
@@ -168,23 +173,25 @@ static bool install(void)
                                        NULL},
                        *const update[] = {"apt-get", "update", "-qq", NULL};
 
-    /* Without systemd there is no service to keep from starting. */
+    /* Mask etcd.service so that the package does not start an etcd of its own. Without
+     * systemd there is no service to mask. */
     if (is_in_path("systemctl"))
-        (void)run(mask);
-    return run(get) || (run(update) && run(get));
+        (void)run_command(mask);
+    return run_command(get) || (run_command(update) && run_command(get));
 }
 
-/* With -d nothing is known of tally.conf. */
-static bool names_etcd(const struct ctl *ctl)
+/* Returns true if tally.conf names an external etcd. Returns false with -d, because the
+ * location of tally.conf is then unknown. */
+static bool has_external_etcd(const struct ctl *ctl)
 {
-    const char *word = ctl->words->option[CTL_OPT_CONF];
+    const char *option = ctl->words->option[CTL_OPT_CONF];
     struct conf_error error;
     char path[PATH_MAX];
     struct conf *conf;
     bool named;
 
     if (ctl->words->option[CTL_OPT_DIR] != NULL ||
-        !ctl_path(ctl, word != NULL ? word : ctl_default_conf, path) ||
+        !ctl_path(ctl, option != NULL ? option : ctl_default_conf, path) ||
         conf_read_lenient(path, &conf, &error) != ERR_OK)
         return false;
     named = conf->etcd.named;
@@ -195,9 +202,9 @@ static bool names_etcd(const struct ctl *ctl)
 void cluster_install_etcd(const struct ctl *ctl)
 {
     if (ctl->words->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
-        names_etcd(ctl))
+        has_external_etcd(ctl))
         return;
-    if (geteuid() == 0 && is_in_path("apt-get") && is_agreed() && install())
+    if (geteuid() == 0 && is_in_path("apt-get") && confirm_install() && install_package())
         return;
     ctl_complain(
         "numbers are PROVISIONAL until etcd is installed. On Debian, run as root: %s",
