@@ -5,36 +5,37 @@
 
 #include "replica/log/with_archive.h"
 
-/* A disk that sleeps needs some seconds to wake up. */
-enum { ANSWER_S = 10 };
+/* Timeout for each archive operation, long enough for a sleeping disk to spin up. */
+enum { ARCHIVE_TIMEOUT_S = 10 };
 
-/* The folder that a running node uses, or else that of tally.conf. "": there is none, or nobody knows. */
-static void find_archive(struct ctl *ctl, char folder[PATH_MAX])
+/* Stores the archive path that the running node uses, or else the one in tally.conf.
+ * Stores "" if there is no archive or its path is unknown. */
+static void find_archive(struct ctl *ctl, char dir[PATH_MAX])
 {
     json_t *status = NULL;
 
-    snprintf(folder, PATH_MAX, "%s", ctl->archive);
+    snprintf(dir, PATH_MAX, "%s", ctl->archive);
     if (!ctl->node.running ||
         ctl_request(ctl, ctl_plain_request("status"), &status) != CTL_FINE)
         return;
-    snprintf(folder, PATH_MAX, "%s",
+    snprintf(dir, PATH_MAX, "%s",
              json_get_text(json_object_get(status, "archive"), "folder", ""));
     json_decref(status);
 }
 
 enum past past_add(struct ctl *ctl, struct disk *disk, bool quiet)
 {
-    char folder[PATH_MAX];
+    char dir[PATH_MAX];
     const char *damaged;
     int error;
 
-    find_archive(ctl, folder);
-    error = disk_past_add(disk, folder[0] != '\0' ? folder : NULL, ANSWER_S);
+    find_archive(ctl, dir);
+    error = disk_past_add(disk, dir[0] != '\0' ? dir : NULL, ARCHIVE_TIMEOUT_S);
     damaged = disk_past_damaged(disk);
     if (error != 0 && !quiet)
         ctl_complain("%s%s: %s: the old log in there cannot be read",
-                     folder[0] != '\0' ? "archive = " : "log",
-                     folder[0] != '\0' ? folder : "", strerror(error));
+                     dir[0] != '\0' ? "archive = " : "log", dir[0] != '\0' ? dir : "",
+                     strerror(error));
     else if (damaged != NULL && !quiet)
         ctl_complain("%s is damaged: it and the log before it cannot be read", damaged);
     if (error != 0)

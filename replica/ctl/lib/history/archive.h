@@ -1,4 +1,5 @@
-/* replica/ctl/lib/history/archive.h: the archive of a node's log, for commands that read what was counted long ago. */
+/* replica/ctl/lib/history/archive.h: Gives tallyctl commands access to old log segments,
+ * retained or archived. */
 #ifndef REPLICA_CTL_LIB_HISTORY_ARCHIVE_H
 #define REPLICA_CTL_LIB_HISTORY_ARCHIVE_H
 #include <stdbool.h>
@@ -7,12 +8,15 @@
 #include "replica/disk/disk.h"
 
 enum past {
-    PAST_WHOLE,   /* all that the archive has is there; or there is no archive */
-    PAST_AWAY,    /* the archive cannot be read */
-    PAST_DAMAGED, /* a segment in there is damaged, and so that one and all before it are missing: disk_past_damaged() names it */
+    PAST_WHOLE, /* Every archived segment was added, or there is no archive. */
+    PAST_AWAY,  /* The archive cannot be read. */
+    /* A damaged segment and all older ones are missing. with_archive_damaged() names the
+     * file. */
+    PAST_DAMAGED,
 };
 
-/* Add old segments that were set aside, and the archive's, to a disk of disk_past_open(). What is wrong is told, unless `quiet`. */
+/* Adds the retained and archived segments to a disk opened by with_archive_open(). Prints
+ * any problem unless `quiet` is set. */
 enum past past_add(struct ctl *ctl, struct disk *disk, bool quiet);
 
 #endif

@@ -7,30 +7,30 @@
 #include "replica/ctl/lib/history/record.h"
 #include "replica/ctl/lib/input/datetime.h"
 
-static bool read_moment(const struct ctl *ctl, enum ctl_option option, bool *given,
-                        uint64_t *ms)
+static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
+                              uint64_t *ms)
 {
-    const char *text = ctl->words->option[option], *fault;
+    const char *text = ctl->words->option[option], *error;
 
     *given = text != NULL;
     if (text == NULL)
         return true;
-    fault =
+    error =
         datetime_read(text, ctl->words->option[CTL_OPT_UTC] != NULL, clock_wall_ms(), ms);
-    if (fault != NULL)
-        ctl_usage("--%s %.64s: %s", ctl_option_rows[option].name, text, fault);
-    return fault == NULL;
+    if (error != NULL)
+        ctl_usage("--%s %.64s: %s", ctl_option_rows[option].name, text, error);
+    return error == NULL;
 }
 
 bool history_filter_read(const struct ctl *ctl, struct history_filter *f)
 {
-    const struct ctl_words *words = ctl->words;
+    const struct ctl_words *args = ctl->words;
 
-    f->counter = words->option[CTL_OPT_COUNTER];
-    f->node = words->option[CTL_OPT_NODE];
-    f->tag = words->option[CTL_OPT_TAG];
-    if (!read_moment(ctl, CTL_OPT_SINCE, &f->from, &f->since_ms) ||
-        !read_moment(ctl, CTL_OPT_UNTIL, &f->to, &f->until_ms))
+    f->counter = args->option[CTL_OPT_COUNTER];
+    f->node = args->option[CTL_OPT_NODE];
+    f->tag = args->option[CTL_OPT_TAG];
+    if (!parse_time_option(ctl, CTL_OPT_SINCE, &f->from, &f->since_ms) ||
+        !parse_time_option(ctl, CTL_OPT_UNTIL, &f->to, &f->until_ms))
         return false;
     if (f->from && f->to && f->since_ms > f->until_ms)
         ctl_complain("--since is later than --until, so there is nothing in between");
@@ -57,10 +57,12 @@ bool history_op_meant(const struct history_filter *f, const struct op *op)
 {
     char name[NAME_MAX_BYTES + 1];
 
+    /* These ops only assign numbers to earlier counts. */
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
-        return false; /* It says something of earlier counts. */
+        return false;
+    /* These ops do not change a total by themselves. */
     if (op->kind > OP_VOTE || (op->kind == OP_REPEATED && op->value == 0))
-        return false; /* It changes no total by itself. */
+        return false;
     if (f->tag != NULL && memmem(op->text, op->text_len, f->tag, strlen(f->tag)) == NULL)
         return false;
     if (f->counter == NULL)

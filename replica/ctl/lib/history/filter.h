@@ -1,4 +1,5 @@
-/* replica/ctl/lib/history/filter.h: which counts of a log a command is about. */
+/* replica/ctl/lib/history/filter.h: Selects the counts in the log that a tallyctl command
+ * reports on. */
 #ifndef REPLICA_CTL_LIB_HISTORY_FILTER_H
 #define REPLICA_CTL_LIB_HISTORY_FILTER_H
 #include <stdbool.h>
@@ -8,23 +9,26 @@
 #include "replica/block/streams.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* Zero-initialised: all counts. */
+/* A zero-initialised filter matches all counts. */
 struct history_filter {
-    const char *counter, *node;  /* patterns as in a shell; NULL: any */
-    const char *tag;             /* a part of the tag; NULL: any */
-    bool from, to;               /* since_ms, until_ms are given */
-    uint64_t since_ms, until_ms; /* the blocks' stamps: [since, until) */
+    const char *counter, *node;  /* shell patterns; NULL matches any name */
+    const char *tag;             /* substring of the tag; NULL matches any tag */
+    bool from, to;               /* whether since_ms and until_ms are set */
+    uint64_t since_ms, until_ms; /* range of block timestamps: [since, until) */
 };
 
-/* Read --counter, --node, --tag, --since and --until. Returns false if one of them makes no sense, and writes so. */
-bool history_filter_read(const struct ctl *ctl, struct history_filter *filter);
+/* Parses --counter, --node, --tag, --since and --until. Prints a usage error and returns
+ * false if a value is invalid. */
+bool history_filter_read(const struct ctl *ctl, struct history_filter *f);
 
-/* True if counts of this time are meant. */
+/* Returns true if the timestamp is within the filter's time range. */
 bool history_time_meant(const struct history_filter *f, uint64_t ms);
-/* True if counts of this block are meant. stream: NULL if its beginning is not known. */
+/* Returns true if the block's timestamp and node match the filter. `stream` is NULL if
+ * the block's stream is unknown. */
 bool history_block_meant(const struct history_filter *f, const struct block *block,
                          const struct stream *stream);
-/* True if this op is a count, a correction or a retirement, and is meant. */
+/* Returns true if the op is a count, a correction or a retirement, and matches the
+ * filter's counter and tag. */
 bool history_op_meant(const struct history_filter *f, const struct op *op);
 
 #endif

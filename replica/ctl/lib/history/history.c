@@ -18,14 +18,18 @@
 #include "replica/node/checkpoint.h"
 #include "replica/node/look.h"
 
-/* ---- whose streams they are ---- */
+/* ---- stream metadata ---- */
 
-/* The part of a checkpoint's state that says so stands ahead of the counters. It is believed unchecked: a name
- * that rotted is told wrong, and `verify` is for that. */
+/* Decodes the stream table, which precedes the counters in a checkpoint's state. The hash
+ * and signature are not verified, so corruption may show up as a wrong node name.
+ * `tallyctl verify` detects that. */
 static enum err read_streams(const struct checkpoint_source *source, struct streams *to)
 {
-    enum { MOST = 64 << 20 }; /* bytes: some 300,000 streams */
-    size_t len = source->bytes < MOST ? (size_t)source->bytes : MOST;
+    enum {
+        STREAMS_BYTES_MAX = 64 << 20
+    }; /* Bytes read at most: enough for about 300,000 streams. */
+    size_t len =
+        source->bytes < STREAMS_BYTES_MAX ? (size_t)source->bytes : STREAMS_BYTES_MAX;
     uint8_t *bytes = malloc(len);
     struct reader r = reader_of(bytes, len);
     enum err err = bytes == NULL ? ERR_MEMORY : ERR_OK;
@@ -33,15 +37,15 @@ static enum err read_streams(const struct checkpoint_source *source, struct stre
     if (err == ERR_OK)
         err = checkpoint_source_read(source, 0, bytes, len);
     if (err == ERR_OK) {
-        read_bytes(&r, ID_BYTES); /* the cluster's */
+        read_bytes(&r, ID_BYTES); /* Skip the cluster id. */
         err = streams_decode(to, &r);
     }
     free(bytes);
     return err;
 }
 
-static enum err load_from(struct disk *disk, uint64_t number, struct streams *to,
-                          uint64_t *lsn)
+static enum err load_streams_from(struct disk *disk, uint64_t number, struct streams *to,
+                                  uint64_t *lsn)
 {
     struct checkpoint_source source;
     enum err err = checkpoint_source_open(disk, number, &source);
@@ -55,7 +59,8 @@ static enum err load_from(struct disk *disk, uint64_t number, struct streams *to
     return err;
 }
 
-/* Streams that began since an older checkpoint are in the log. */
+/* Loads the stream table from the newest checkpoint that gives no I/O error. An older
+ * checkpoint will do, because the streams that started after it are found in the log. */
 static enum err load_streams(struct disk *disk, struct streams *to, uint64_t *lsn)
 {
     uint64_t numbers[CHECKPOINT_KEPT + 1];
@@ -66,12 +71,13 @@ static enum err load_streams(struct disk *disk, struct streams *to, uint64_t *ls
         return err;
     err = ERR_IO;
     for (size_t i = 0; i < count && i < CHECKPOINT_KEPT + 1 && err == ERR_IO; i++)
-        err = load_from(disk, numbers[i], to, lsn);
+        err = load_streams_from(disk, numbers[i], to, lsn);
     return err;
 }
 
-/* What a stream's first block says. */
-static bool see_stream(struct history *h, const struct block *block)
+/* If this is the first block of an unknown stream, adds the stream to h->streams. Returns
+ * false if out of memory. */
+static bool register_stream(struct history *h, const struct block *block)
 {
     return block->number != 1 || streams_find(&h->streams, &block->stream) != NULL ||
            streams_add(&h->streams, &block->stream, &block->origin, false) != NULL;
@@ -92,7 +98,8 @@ enum ctl_exit history_open(struct history *h)
         ctl_complain("no checkpoint can be read: %s", err_name(err));
         return CTL_NOT_FINE;
     }
-    /* The log may say all the same; what it does not is left out. */
+    /* Continue without the checkpoint: the log may still contain the first block of each
+     * stream, which names its node. */
     ctl_complain("the newest checkpoint is damaged: some nodes' names may be missing; "
                  "tallyctl verify tells more");
     streams_clear(&h->streams);
@@ -126,147 +133,162 @@ enum ctl_exit history_end(const struct history *h, enum ctl_exit code)
 /* ---- reading ---- */
 
 enum {
-    NOTE_MS = 3000, /* a count may get its FINAL number for so long, like its caller */
-    NOTE_LOOK_MS = 100, /* between two looks whether it has */
+    /* How long to wait for a count's FINAL number, measured from its block's timestamp.
+     * The caller waits as long. */
+    FINAL_WAIT_MS = 3000,
+    FINAL_POLL_MS = 100, /* Polling interval while waiting for FINAL numbers. */
 };
 
-struct reading {
+struct history_scan {
     struct history *history;
     history_fn *fn;
     void *arg;
-    uint64_t limit;           /* read up to this LSN */
-    uint64_t last;            /* give on the blocks up to this one */
-    bool patient;             /* leave a fresh block that lacks numbers */
-    struct wal_mark read;     /* up to here; blocks before it may still be held */
-    struct numbered numbered; /* with history->finals only */
-    bool over;                /* fn has had enough */
-    bool midway;              /* and there are more counts in the block */
+    uint64_t limit;         /* LSN at which reading stops */
+    uint64_t deliver_limit; /* Blocks that end after this LSN are not passed to fn. */
+    /* Hold back recent blocks whose counts still lack FINAL numbers. */
+    bool wait_for_finals;
+    /* Position read so far. Earlier blocks may still be buffered in `lookup`. */
+    struct wal_mark read;
+    struct numbered lookup; /* used only if history->finals is set */
+    bool stopped;           /* fn returned false */
+    bool mid_block;         /* fn stopped before the block's last matching count */
 };
 
-static const int64_t *final_of(const struct numbered_count *numbers, size_t place)
+static const int64_t *final_of(const struct numbered_count *numbers, size_t op_index)
 {
-    return numbers != NULL && numbers[place].known ? &numbers[place].number : NULL;
+    return numbers != NULL && numbers[op_index].known ? &numbers[op_index].number : NULL;
 }
 
-/* The counts of a block that are meant. Each is given away when the next is known, or none: the last one is told
- * apart. numbers: of each op, or NULL. */
-static bool give_counts(struct reading *r, struct history_count *count,
-                        const struct numbered_count *numbers)
+/* Passes each count of the block that matches the filter to r->fn, and returns false if
+ * r->fn does. Delivery lags one count behind the scan so that the final count can be
+ * marked `last`. `numbers` has one entry per op, or is NULL. */
+static bool deliver_counts(struct history_scan *r, struct history_count *count,
+                           const struct numbered_count *numbers)
 {
     struct block_cursor cursor = block_ops(count->block);
-    struct op op, held;
+    struct op op, previous;
     uint64_t found = 0;
 
-    for (size_t place = 0; block_next_op(&cursor, &op); place++) {
+    for (size_t op_index = 0; block_next_op(&cursor, &op); op_index++) {
         if (!history_op_meant(&r->history->filter, &op))
             continue;
         if (found > 0) {
-            count->op = &held;
+            count->op = &previous;
             count->index = found - 1;
             if (!r->fn(r->arg, count))
                 return false;
         }
-        held = op;
+        previous = op;
+        /* This op's text holds a number, not a tag. */
         if (op.kind == OP_REPEATED)
-            held.text_len = 0; /* It is no tag. */
-        count->final = final_of(numbers, place);
+            previous.text_len = 0;
+        count->final = final_of(numbers, op_index);
         found++;
     }
     if (found == 0)
         return true;
-    count->op = &held;
+    count->op = &previous;
     count->index = found - 1;
     count->last = true;
     return r->fn(r->arg, count);
 }
 
-static void go_on_behind(struct history *h, const struct wal_mark *place)
+static void set_position(struct history *h, const struct wal_mark *mark)
 {
-    h->at = *place;
+    h->at = *mark;
     h->begun = true;
 }
 
-static void give_block(struct reading *r, struct history_count *count,
-                       const struct numbered_count *numbers)
+static void deliver_block(struct history_scan *r, struct history_count *count,
+                          const struct numbered_count *numbers)
 {
     struct history *h = r->history;
 
     count->stream = streams_find(&h->streams, &count->block->stream);
     if (history_block_meant(&h->filter, count->block, count->stream) &&
-        !give_counts(r, count, numbers)) {
-        r->over = true;
-        r->midway = !count->last;
+        !deliver_counts(r, count, numbers)) {
+        r->stopped = true;
+        r->mid_block = !count->last;
     }
-    if (!r->midway)
-        go_on_behind(h, &count->after);
+    if (!r->mid_block)
+        set_position(h, &count->after);
 }
 
-static enum err read_block(struct reading *r, const struct wal_frame *frame,
+static enum err read_block(struct history_scan *r, const struct wal_frame *frame,
                            const struct wal_mark *after)
 {
     struct block block;
     struct history_count count = {.block = &block, .before = r->read, .after = *after};
     enum err err = block_decode(frame->bytes, frame->len, &crypto_real, &block);
 
-    if (err == ERR_OK && !see_stream(r->history, &block))
+    if (err == ERR_OK && !register_stream(r->history, &block))
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        give_block(r, &count, NULL);
+        deliver_block(r, &count, NULL);
     return err;
 }
 
-/* True if the node may still get numbers for the block's counts, because their callers wait, too. */
-static bool is_fresh(const struct block *block)
+/* Returns true if the block is so recent that the node may still obtain FINAL numbers for
+ * its counts. */
+static bool is_recent(const struct block *block)
 {
     uint64_t now_ms = clock_wall_ms();
 
-    return block->stamp_ms + NOTE_MS > now_ms && block->stamp_ms < now_ms + NOTE_MS;
+    return block->stamp_ms + FINAL_WAIT_MS > now_ms &&
+           block->stamp_ms < now_ms + FINAL_WAIT_MS;
 }
 
-/* Returns the oldest block that is held, if it can be given on. At the end of the log, only a fresh one waits. */
-static const struct numbered_block *next_held(const struct reading *r, bool end)
+/* Returns the oldest buffered block if it can be delivered, otherwise NULL. At the end of
+ * the log (`end`), blocks are delivered without their FINAL numbers, except recent ones
+ * if r->wait_for_finals is set. */
+static const struct numbered_block *next_deliverable(const struct history_scan *r,
+                                                     bool end)
 {
-    const struct numbered_block *held = r->numbered.first;
+    const struct numbered_block *buffered = r->lookup.first;
 
-    if (r->over || held == NULL || held->after.lsn > r->last)
+    if (r->stopped || buffered == NULL || buffered->after.lsn > r->deliver_limit)
         return NULL;
-    if (numbered_ready(&r->numbered) != NULL)
-        return held;
-    return end && !(r->patient && is_fresh(&held->block)) ? held : NULL;
+    if (numbered_ready(&r->lookup) != NULL)
+        return buffered;
+    return end && !(r->wait_for_finals && is_recent(&buffered->block)) ? buffered : NULL;
 }
 
-static void give_held(struct reading *r, bool end)
+static void deliver_buffered(struct history_scan *r, bool end)
 {
-    const struct numbered_block *held;
+    const struct numbered_block *buffered;
 
-    while ((held = next_held(r, end)) != NULL) {
-        struct history_count count = {
-            .block = &held->block, .before = held->before, .after = held->after};
+    while ((buffered = next_deliverable(r, end)) != NULL) {
+        struct history_count count = {.block = &buffered->block,
+                                      .before = buffered->before,
+                                      .after = buffered->after};
 
-        give_block(r, &count, held->numbers);
-        numbered_drop(&r->numbered);
+        deliver_block(r, &count, buffered->numbers);
+        numbered_drop(&r->lookup);
     }
 }
 
-static enum err hold_block(struct reading *r, const struct wal_frame *frame,
-                           const struct wal_mark *after)
+static enum err buffer_block(struct history_scan *r, const struct wal_frame *frame,
+                             const struct wal_mark *after)
 {
     struct history *h = r->history;
-    struct numbered_block *held;
-    enum err err = numbered_take(&r->numbered, frame->bytes, frame->len, &held);
+    struct numbered_block *buffered;
+    enum err err = numbered_take(&r->lookup, frame->bytes, frame->len, &buffered);
 
     if (err != ERR_OK)
         return err;
-    held->before = r->read;
-    held->after = *after;
-    if (!see_stream(h, &held->block) || !numbered_read(&r->numbered, held, &h->streams))
+    buffered->before = r->read;
+    buffered->after = *after;
+    if (!register_stream(h, &buffered->block) ||
+        !numbered_read(&r->lookup, buffered, &h->streams))
         return ERR_MEMORY;
-    give_held(r, false);
+    deliver_buffered(r, false);
     return ERR_OK;
 }
 
-/* True if nothing in the block is meant, nor says anything about other blocks. To see that takes a tenth of the time that reading it does. */
-static bool is_skipped(const struct reading *r, const struct wal_frame *frame)
+/* Returns true if the block is outside the filter's time range and carries nothing that
+ * other blocks need (stream metadata or number assignments). Peeking at the header takes
+ * a tenth of the time of decoding the block. */
+static bool can_skip(const struct history_scan *r, const struct wal_frame *frame)
 {
     const struct history_filter *f = &r->history->filter;
     struct block_head head;
@@ -278,14 +300,14 @@ static bool is_skipped(const struct reading *r, const struct wal_frame *frame)
 
 static enum err read_frame(void *arg, const struct wal_frame *frame)
 {
-    struct reading *r = arg;
+    struct history_scan *r = arg;
     struct wal_mark after = {.lsn = frame->lsn + WAL_FRAME_HEADER + frame->len,
                              .check = frame->check};
     bool block = frame->len == 0 || frame->bytes[0] < BLOCK_OTHER_RECORDS;
     enum err err = ERR_OK;
 
-    if (block && !is_skipped(r, frame))
-        err = r->history->finals ? hold_block(r, frame, &after)
+    if (block && !can_skip(r, frame))
+        err = r->history->finals ? buffer_block(r, frame, &after)
                                  : read_block(r, frame, &after);
     if (err != ERR_OK) {
         if (err != ERR_MEMORY)
@@ -294,8 +316,9 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
         return err;
     }
     r->read = after;
-    /* Behind the limit a frame may be half written, which must not look like damage. */
-    return r->over || after.lsn >= r->limit ? ERR_AGAIN : ERR_OK;
+    /* Stop at the limit: a running node may have half written the next frame, which would
+     * look like corruption. */
+    return r->stopped || after.lsn >= r->limit ? ERR_AGAIN : ERR_OK;
 }
 
 void history_limit_of(const json_t *status, uint64_t *first, uint64_t *limit)
@@ -325,173 +348,183 @@ enum ctl_exit history_limit(struct ctl *ctl, uint64_t *first, uint64_t *limit)
     return CTL_FINE;
 }
 
-static enum ctl_exit tell_unread(enum err err)
+static enum ctl_exit report_read_error(enum err err)
 {
     ctl_complain("the log cannot be read to its end: %s; tallyctl fsck tells more",
                  err_name(err));
     return CTL_NOT_FINE;
 }
 
-/* In the files that are open. */
+/* Runs wal_scan() on the files that are already open, and prints any error. */
 static enum ctl_exit scan(struct history *h, const struct wal_mark *from,
                           wal_frame_fn *fn, void *arg)
 {
     struct wal_end end;
     enum err err = wal_scan(h->disk, from, fn, arg, &end);
 
-    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : tell_unread(err);
+    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : report_read_error(err);
 }
 
-/* What goes before the place where reading is to begin. */
-struct learning {
+/* State of the scan that validates a resume position (history->at) and collects the
+ * streams that start before it. */
+struct validation {
     struct history *history;
-    bool any;      /* there is something before it */
-    bool found;    /* a frame ends there, or the first one kept begins */
-    bool released; /* what began there is no more */
+    bool seen_earlier; /* a frame before the position was seen */
+    /* A frame ends at the position, or the oldest remaining frame starts there. */
+    bool found;
+    bool released; /* The log starts after the position: that part was released. */
 };
 
-static enum err learn_frame(void *arg, const struct wal_frame *frame)
+static enum err validate_frame(void *arg, const struct wal_frame *frame)
 {
-    struct learning *l = arg;
-    const struct wal_mark *at = &l->history->at;
+    struct validation *v = arg;
+    const struct wal_mark *at = &v->history->at;
     uint64_t after = frame->lsn + WAL_FRAME_HEADER + frame->len;
     struct position position;
     struct block block;
     enum err err = ERR_OK;
 
     if (after > at->lsn) {
-        l->found = l->found || (!l->any && frame->lsn == at->lsn);
-        l->released = !l->any && frame->lsn > at->lsn;
+        v->found = v->found || (!v->seen_earlier && frame->lsn == at->lsn);
+        v->released = !v->seen_earlier && frame->lsn > at->lsn;
         return ERR_AGAIN;
     }
-    l->any = true;
-    l->found = after == at->lsn && frame->check == at->check;
+    v->seen_earlier = true;
+    v->found = after == at->lsn && frame->check == at->check;
     if (block_peek(frame->bytes, frame->len, &position) && position.number == 1) {
         err = block_decode(frame->bytes, frame->len, &crypto_real, &block);
-        if (err == ERR_OK && !see_stream(l->history, &block))
+        if (err == ERR_OK && !register_stream(v->history, &block))
             err = ERR_MEMORY;
     }
     return err == ERR_OK && after == at->lsn ? ERR_AGAIN : err;
 }
 
-/* When what stands before the segment was written, at the latest. A node that counts nothing itself can only guess it. */
-static uint64_t written_ms(const struct history_begin *begin)
+/* Returns the latest time at which the log before this segment can have been written. On
+ * a node that writes no blocks of its own, this is an estimate from its peers'
+ * timestamps. */
+static uint64_t written_ms(const struct history_begin *segment)
 {
-    return begin->ms != UINT64_MAX ? begin->ms : begin->seen_ms;
+    return segment->ms != UINT64_MAX ? segment->ms : segment->seen_ms;
 }
 
-/* Returns CTL_NOT_FINE after telling why. */
-static enum ctl_exit look_at_begins(const struct history *h, struct history_begins *b)
+/* Builds the segment index. On failure, prints the error and returns CTL_NOT_FINE. */
+static enum ctl_exit read_index(const struct history *h, struct history_begins *index)
 {
     struct key_pair own = {0};
     bool known = key_read(false, &own) == ERR_OK;
     enum err err;
 
     sodium_memzero(own.secret, sizeof own.secret);
-    err = history_begins_read(b, h->disk, &h->streams, known ? &own.public : NULL);
-    return err == ERR_OK ? CTL_FINE : tell_unread(err);
+    err = history_begins_read(index, h->disk, &h->streams, known ? &own.public : NULL);
+    return err == ERR_OK ? CTL_FINE : report_read_error(err);
 }
 
-/* The last segment from which on the log says of all streams how they began, unless the checkpoint does. */
-static size_t last_known(const struct history *h, const struct history_begins *b,
-                         uint64_t lsn)
+/* Returns the index of the last segment that starts at or before both `lsn` and the
+ * checkpoint. Reading can start there without missing a stream, because the checkpoint
+ * lists all streams that started earlier. */
+static size_t last_safe_start(const struct history *h, const struct history_begins *index,
+                              uint64_t lsn)
 {
-    return history_begins_at(b, lsn < h->streams_lsn ? lsn : h->streams_lsn);
+    return history_begins_at(index, lsn < h->streams_lsn ? lsn : h->streams_lsn);
 }
 
-/* A place that somebody names: whose streams began before it, and whether it is one of this log. */
-static enum history_place learn(struct history *h)
+/* Checks that h->at, which may come from the user, is a position in this log, and
+ * collects the streams that start before it. */
+static enum history_place validate_position(struct history *h)
 {
-    struct learning l = {.history = h};
-    struct history_begins b = {0};
+    struct validation v = {.history = h};
+    struct history_begins index = {0};
     struct wal_mark from = {0};
-    enum ctl_exit code = look_at_begins(h, &b);
-    size_t i = last_known(h, &b, h->at.lsn);
+    enum ctl_exit code = read_index(h, &index);
+    size_t i = last_safe_start(h, &index, h->at.lsn);
 
     if (i > 0)
-        from = b.list[i].mark;
-    history_begins_clear(&b);
+        from = index.list[i].mark;
+    history_begins_clear(&index);
     if (i > 0 && from.lsn == h->at.lsn)
         return from.check == h->at.check ? HISTORY_HERE : HISTORY_ELSEWHERE;
-    if (code != CTL_FINE || scan(h, i > 0 ? &from : NULL, learn_frame, &l) != CTL_FINE)
+    if (code != CTL_FINE || scan(h, i > 0 ? &from : NULL, validate_frame, &v) != CTL_FINE)
         return HISTORY_UNREAD;
-    if (l.found)
+    if (v.found)
         return HISTORY_HERE;
-    return l.released ? HISTORY_RELEASED : HISTORY_ELSEWHERE;
+    return v.released ? HISTORY_RELEASED : HISTORY_ELSEWHERE;
 }
 
-static enum err stop(void *arg, const struct wal_frame *frame)
+static enum err stop_scan(void *arg, const struct wal_frame *frame)
 {
     (void)arg;
     (void)frame;
     return ERR_AGAIN;
 }
 
-/* The files that are open may begin later than the node has said. */
-static uint64_t first_of_files(const struct history *h)
+/* Returns the first LSN in the open files. It can be higher than the first LSN that the
+ * node reported, if the node has released a segment since. */
+static uint64_t first_open_lsn(const struct history *h)
 {
     struct wal_end end;
 
-    wal_scan(h->disk, NULL, stop, NULL, &end);
+    wal_scan(h->disk, NULL, stop_scan, NULL, &end);
     return end.first;
 }
 
-/* As history_where(), in the files that are open. */
-static enum history_place where(struct history *h, uint64_t first, uint64_t limit)
+/* Implements history_where() on files that are already open. */
+static enum history_place locate_position(struct history *h, uint64_t first,
+                                          uint64_t limit)
 {
-    enum history_place place = HISTORY_HERE;
+    enum history_place result = HISTORY_HERE;
 
     if (!h->begun)
         return HISTORY_HERE;
-    if (h->past && h->at.lsn < first_of_files(h))
+    if (h->past && h->at.lsn < first_open_lsn(h))
         past_add(h->ctl, h->disk, false);
-    if ((!h->past && h->at.lsn < first) || h->at.lsn < first_of_files(h))
+    if ((!h->past && h->at.lsn < first) || h->at.lsn < first_open_lsn(h))
         return HISTORY_RELEASED;
     if (limit != UINT64_MAX && h->at.lsn > limit)
         return HISTORY_ELSEWHERE;
     if (!h->learned)
-        place = learn(h);
-    h->learned = h->learned || place == HISTORY_HERE;
-    return place;
+        result = validate_position(h);
+    h->learned = h->learned || result == HISTORY_HERE;
+    return result;
 }
 
 enum history_place history_where(struct history *h, uint64_t first, uint64_t limit)
 {
-    enum history_place place;
+    enum history_place result;
 
     if (open_files(h) != CTL_FINE)
         return HISTORY_UNREAD;
-    place = where(h, first, limit);
+    result = locate_position(h, first, limit);
     close_files(h);
-    return place;
+    return result;
 }
 
-static void tell_released(const struct history *h)
+static void report_released(const struct history *h)
 {
     char when[CTL_TIME_SIZE] = "later";
-    struct history_begins b = {0};
+    struct history_begins index = {0};
 
-    if (look_at_begins(h, &b) == CTL_FINE && b.count > 0)
-        ctl_format_clock(written_ms(&b.list[0]) + 1, when);
-    history_begins_clear(&b);
+    if (read_index(h, &index) == CTL_FINE && index.count > 0)
+        ctl_format_clock(written_ms(&index.list[0]) + 1, when);
+    history_begins_clear(&index);
     ctl_complain("the log no longer has this position: it was released, and the log is "
                  "complete from %s on",
                  when);
 }
 
-static enum ctl_exit tell_where(const struct history *h, enum history_place place)
+static enum ctl_exit report_position(const struct history *h, enum history_place result)
 {
-    if (place == HISTORY_RELEASED)
-        tell_released(h);
-    if (place == HISTORY_ELSEWHERE)
+    if (result == HISTORY_RELEASED)
+        report_released(h);
+    if (result == HISTORY_ELSEWHERE)
         ctl_complain("this position belongs to another log, not to that of this node");
-    return place == HISTORY_HERE ? CTL_FINE : CTL_NOT_FINE;
+    return result == HISTORY_HERE ? CTL_FINE : CTL_NOT_FINE;
 }
 
-/* ---- where to begin ---- */
+/* ---- start position ---- */
 
-/* Tell from when on the log has all that was asked for. */
-static void tell_missing(struct history *h, const struct history_begin *first)
+/* If the requested range may reach back before the oldest segment, prints the time from
+ * which the output is complete. */
+static void report_missing(struct history *h, const struct history_begin *first)
 {
     char when[CTL_TIME_SIZE];
     uint64_t ms = written_ms(first);
@@ -505,78 +538,82 @@ static void tell_missing(struct history *h, const struct history_begin *first)
     h->lacks = h->lacks || h->filter.from;
 }
 
-/* Add the archive if the log's own folder does not reach back to what was asked for. */
-static enum ctl_exit reach_back(struct history *h, struct history_begins *b)
+/* Builds the segment index, adding retained and archived segments if the live log does
+ * not reach back far enough for the query. */
+static enum ctl_exit index_for_query(struct history *h, struct history_begins *index)
 {
-    enum ctl_exit code = look_at_begins(h, b);
+    enum ctl_exit code = read_index(h, index);
 
-    if (code != CTL_FINE || !h->past || (h->recent > 0 && h->recent < b->count) ||
-        history_begins_reach(b, h->filter.from ? h->filter.since_ms : 0))
+    if (code != CTL_FINE || !h->past || (h->recent > 0 && h->recent < index->count) ||
+        history_begins_reach(index, h->filter.from ? h->filter.since_ms : 0))
         return code;
     if (past_add(h->ctl, h->disk, h->told) != PAST_WHOLE)
         h->lacks = true;
-    code = look_at_begins(h, b);
-    if (code == CTL_FINE && b->count > 0 && !h->told &&
+    code = read_index(h, index);
+    if (code == CTL_FINE && index->count > 0 && !h->told &&
         (h->filter.from || h->recent == 0))
-        tell_missing(h, &b->list[0]);
+        report_missing(h, &index->list[0]);
     h->told = true;
     return code;
 }
 
-/* Stand where the first count may be that was asked for. */
-static enum ctl_exit begin(struct history *h, uint64_t limit)
+/* Sets h->at to the first segment that can hold a matching count, and h->until_lsn to
+ * where matching counts end, if that is known. */
+static enum ctl_exit seek_start(struct history *h, uint64_t limit)
 {
-    struct history_begins b = {0};
-    enum ctl_exit code = reach_back(h, &b);
+    struct history_begins index = {0};
+    enum ctl_exit code = index_for_query(h, &index);
     size_t first, last, end, i;
 
     h->cut = false;
-    if (code == CTL_FINE && b.count > 0) {
-        first = h->filter.from ? history_begins_since(&b, h->filter.since_ms) : 0;
-        last = last_known(h, &b, limit - 1);
-        i = h->recent > 0 && h->recent < b.count ? b.count - h->recent : 0;
+    if (code == CTL_FINE && index.count > 0) {
+        first = h->filter.from ? history_begins_since(&index, h->filter.since_ms) : 0;
+        last = last_safe_start(h, &index, limit - 1);
+        i = h->recent > 0 && h->recent < index.count ? index.count - h->recent : 0;
         if (i < first)
             i = first;
         if (i > last)
             i = last;
         h->cut = i > first;
-        end = h->filter.to ? history_begins_until(&b, h->filter.until_ms) : b.count;
-        h->until_lsn = end < b.count && end > i ? b.list[end].mark.lsn : 0;
+        end =
+            h->filter.to ? history_begins_until(&index, h->filter.until_ms) : index.count;
+        h->until_lsn = end < index.count && end > i ? index.list[end].mark.lsn : 0;
         if (i > 0) {
-            h->at = b.list[i].mark;
+            h->at = index.list[i].mark;
             h->begun = h->learned = true;
         }
     }
-    history_begins_clear(&b);
+    history_begins_clear(&index);
     return code;
 }
 
-/* The archive has a file that cannot be read from here on. Returns true if the log goes on behind it, at *from. */
-static bool pass_damage(struct reading *r, const struct wal_end *end,
-                        struct wal_mark *from)
+/* Recovers from a read error in a retained or archived segment by skipping the rest of
+ * that segment. Returns true if reading can continue at *from. */
+static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *end,
+                                 struct wal_mark *from)
 {
     struct history *h = r->history;
     char file[DISK_NAME_MAX + 1];
-    const char *folder =
-        h->past && !r->over ? disk_past_find(h->disk, end->file, file) : NULL;
-    struct history_begins b = {0};
+    const char *dir =
+        h->past && !r->stopped ? disk_past_find(h->disk, end->file, file) : NULL;
+    struct history_begins index = {0};
     size_t next = 0;
 
-    if (folder != NULL && look_at_begins(h, &b) == CTL_FINE)
-        next = history_begins_at(&b, r->read.lsn) + 1;
-    if (next > 0 && next < b.count) {
+    if (dir != NULL && read_index(h, &index) == CTL_FINE)
+        next = history_begins_at(&index, r->read.lsn) + 1;
+    if (next > 0 && next < index.count) {
         ctl_complain("%s/%s cannot be read from byte %" PRIu64
                      " on: the counts behind it in this file are missing",
-                     folder, file, end->offset);
+                     dir, file, end->offset);
         h->lacks = true;
-        r->read = *from = b.list[next].mark;
+        r->read = *from = index.list[next].mark;
     }
-    next = next < b.count ? next : 0;
-    history_begins_clear(&b);
+    next = next < index.count ? next : 0;
+    history_begins_clear(&index);
     return next > 0;
 }
 
-static enum ctl_exit scan_all(struct reading *r, const struct wal_mark *from)
+static enum ctl_exit scan_all(struct history_scan *r, const struct wal_mark *from)
 {
     struct wal_mark next;
     struct wal_end end;
@@ -584,40 +621,42 @@ static enum ctl_exit scan_all(struct reading *r, const struct wal_mark *from)
 
     while ((err = wal_scan(r->history->disk, from, read_frame, r, &end)) == ERR_CORRUPT ||
            err == ERR_IO) {
-        if (!pass_damage(r, &end, &next))
+        if (!skip_damaged_segment(r, &end, &next))
             break;
         from = &next;
     }
-    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : tell_unread(err);
+    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : report_read_error(err);
 }
 
-static enum ctl_exit read_files(struct reading *r, uint64_t first)
+static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
 {
     struct history *h = r->history;
     struct wal_mark from;
-    enum ctl_exit code = h->begun ? CTL_FINE : begin(h, r->limit);
+    enum ctl_exit code = h->begun ? CTL_FINE : seek_start(h, r->limit);
 
     if (code == CTL_FINE)
-        code = tell_where(h, where(h, first, r->limit));
+        code = report_position(h, locate_position(h, first, r->limit));
     if (h->until_lsn > 0 && h->until_lsn < r->limit)
         r->limit = h->until_lsn;
     r->read = from = h->at;
     if (code != CTL_FINE || (h->begun && h->at.lsn == r->limit))
         return code;
-    /* What is read from its beginning teaches all there is to know. */
+    /* The scan below sees the first block of every stream that is still unknown, so the
+     * position need not be validated again. */
     h->learned = true;
     code = scan_all(r, h->begun ? &from : NULL);
-    give_held(r, true);
-    h->awaits =
-        !r->over && r->numbered.first != NULL && r->numbered.first->after.lsn <= r->last;
-    /* Behind the last block there may be other records. */
-    if (!r->over && r->numbered.first == NULL && r->read.lsn > h->at.lsn)
-        go_on_behind(h, &r->read);
-    numbered_clear(&r->numbered);
+    deliver_buffered(r, true);
+    h->awaits = !r->stopped && r->lookup.first != NULL &&
+                r->lookup.first->after.lsn <= r->deliver_limit;
+    /* Advance past any skipped blocks and non-block records after the last delivered
+     * block. */
+    if (!r->stopped && r->lookup.first == NULL && r->read.lsn > h->at.lsn)
+        set_position(h, &r->read);
+    numbered_clear(&r->lookup);
     return code;
 }
 
-static enum ctl_exit read_log(struct reading *r, uint64_t first)
+static enum ctl_exit read_log(struct history_scan *r, uint64_t first)
 {
     struct history *h = r->history;
     enum ctl_exit code;
@@ -637,37 +676,38 @@ static enum ctl_exit read_log(struct reading *r, uint64_t first)
 enum ctl_exit history_read_to(struct history *h, uint64_t first, uint64_t limit,
                               history_fn *fn, void *arg)
 {
-    struct reading r = {
-        .history = h, .fn = fn, .arg = arg, .limit = limit, .last = limit};
+    struct history_scan r = {
+        .history = h, .fn = fn, .arg = arg, .limit = limit, .deliver_limit = limit};
 
     return read_log(&r, first);
 }
 
-/* The notes about the last counts may stand behind the end of now. */
+/* The FINAL numbers of the newest counts may be logged after the current end of the log,
+ * so this polls for more log while they are missing. */
 enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
 {
-    uint64_t first, limit, last;
+    uint64_t first, limit, deliver_limit;
     enum ctl_exit code = history_limit(h->ctl, &first, &limit);
 
-    last = limit;
+    deliver_limit = limit;
     while (code == CTL_FINE) {
-        struct reading r = {.history = h,
-                            .fn = fn,
-                            .arg = arg,
-                            .limit = limit,
-                            .last = last,
-                            .patient = h->ctl->node.running};
+        struct history_scan r = {.history = h,
+                                 .fn = fn,
+                                 .arg = arg,
+                                 .limit = limit,
+                                 .deliver_limit = deliver_limit,
+                                 .wait_for_finals = h->ctl->node.running};
 
         code = read_log(&r, first);
         if (code != CTL_FINE || !h->awaits || interrupt_seen())
             return code;
-        poll(NULL, 0, NOTE_LOOK_MS);
+        poll(NULL, 0, FINAL_POLL_MS);
         code = history_limit(h->ctl, &first, &limit);
     }
     return code;
 }
 
-/* ---- for people and programs ---- */
+/* ---- text form of log positions ---- */
 
 void history_place_format(const struct wal_mark *mark, char out[HISTORY_PLACE_SIZE])
 {
@@ -689,8 +729,8 @@ bool history_place_read(const char *text, struct wal_mark *mark)
 
 void history_place_tell(const struct wal_mark *mark)
 {
-    char place[HISTORY_PLACE_SIZE];
+    char text[HISTORY_PLACE_SIZE];
 
-    history_place_format(mark, place);
-    ctl_complain("to go on from here: --from %s", place);
+    history_place_format(mark, text);
+    ctl_complain("to go on from here: --from %s", text);
 }

@@ -7,16 +7,19 @@
 #include "replica/block/op_text.h"
 
 enum {
-    HELD_MAX = 64 << 20, /* bytes */
-    /* A note can be about counts from before the node's last restarts. It is followed through so many streams. */
+    BUFFER_BYTES_MAX = 64 << 20, /* memory limit for buffered blocks */
+    /* An assignment can cover counts from before the node restarted, and so from earlier
+     * streams. At most this many streams are searched. */
     STREAMS_MAX = 16,
 };
 
-/* The counts of one counter in one stream that no note was about, the oldest first. */
+/* The counts of one counter in one stream that no assignment has covered yet, oldest
+ * first. */
 struct numbered_list {
     struct list_key {
         struct id stream;
-        char name[NAME_MAX_BYTES + 1]; /* filled up with zeros */
+        /* zero-padded, because the whole struct is hashed */
+        char name[NAME_MAX_BYTES + 1];
     } key;
     struct numbered_count *counts;
     UT_hash_handle hh;
@@ -55,8 +58,8 @@ static struct numbered_list *list_new(struct numbered *n, const struct id *strea
     return NULL;
 }
 
-static bool wait_for_note(struct numbered *n, struct numbered_block *block,
-                          const struct op *op, struct numbered_count *count)
+static bool add_unresolved(struct numbered *n, struct numbered_block *block,
+                           const struct op *op, struct numbered_count *count)
 {
     struct numbered_list *list = list_find(n, &block->block.stream, op);
 
@@ -73,7 +76,7 @@ static bool wait_for_note(struct numbered *n, struct numbered_block *block,
     return true;
 }
 
-static void wait_no_more(struct numbered *n, struct numbered_count *count)
+static void remove_unresolved(struct numbered *n, struct numbered_count *count)
 {
     struct numbered_list *list = count->list;
 
@@ -86,37 +89,39 @@ static void wait_no_more(struct numbered *n, struct numbered_count *count)
     free(list);
 }
 
-/* ---- notes ---- */
+/* ---- assignments ---- */
 
-/* How far a note was followed, from its last count back to its first. */
-struct following {
-    bool final;     /* it says numbers */
-    uint64_t epoch; /* of its counts; 0: none was found yet */
-    int64_t number; /* of the next count */
-    int64_t left;   /* amount of the counts that are still to come */
+/* Progress in applying one assignment, from the last count that it covers back to the
+ * first. */
+struct assignment_walk {
+    bool final;        /* true for OP_NUMBERED; OP_UNNUMBERED gives no numbers */
+    uint64_t epoch;    /* epoch of the covered counts; 0 until one is found */
+    int64_t number;    /* number for the next count to be visited */
+    int64_t remaining; /* total amount of the counts not visited yet */
 };
 
-/* Sums are unsigned, as in numbering.c. */
-static int64_t less(int64_t a, int64_t b)
+/* Returns a - b, wrapping on overflow as numbering.c does. */
+static int64_t wrapping_sub(int64_t a, int64_t b)
 {
     return (int64_t)((uint64_t)a - (uint64_t)b);
 }
 
-/* Counts of an earlier epoch get no number any more. */
-static void follow_count(struct following *f, struct numbered_count *count)
+/* Gives the count its number and steps back by its amount. Counts from an earlier epoch
+ * than the assignment's are left without a number. */
+static void assign_count(struct assignment_walk *walk, struct numbered_count *count)
 {
-    if (f->epoch == 0)
-        f->epoch = count->block->block.epoch;
-    if (count->block->block.epoch != f->epoch)
+    if (walk->epoch == 0)
+        walk->epoch = count->block->block.epoch;
+    if (count->block->block.epoch != walk->epoch)
         return;
-    count->known = f->final;
-    count->number = f->number;
-    f->number = less(f->number, count->amount);
-    f->left = less(f->left, count->amount);
+    count->known = walk->final;
+    count->number = walk->number;
+    walk->number = wrapping_sub(walk->number, count->amount);
+    walk->remaining = wrapping_sub(walk->remaining, count->amount);
 }
 
-static void follow_stream(struct numbered *n, struct following *f, const struct op *op,
-                          const struct position *until)
+static void assign_stream(struct numbered *n, struct assignment_walk *walk,
+                          const struct op *op, const struct position *until)
 {
     struct numbered_list *list = list_find(n, &until->stream, op);
     struct numbered_count *count = list == NULL ? NULL : list->counts->prev, *older;
@@ -125,33 +130,34 @@ static void follow_stream(struct numbered *n, struct following *f, const struct 
         older = count == list->counts ? NULL : count->prev;
         if (count->block->block.number > until->number)
             continue;
-        follow_count(f, count);
-        wait_no_more(n, count); /* With the last one, the list is gone. */
+        assign_count(walk, count);
+        remove_unresolved(n, count); /* Frees `list` when this is its last count. */
     }
 }
 
-static void take_note(struct numbered *n, const struct op *op,
-                      const struct streams *streams)
+static void apply_assignment(struct numbered *n, const struct op *op,
+                             const struct streams *streams)
 {
     const struct stream *stream;
-    struct following f = {.final = op->kind == OP_NUMBERED};
-    struct note note;
+    struct assignment_walk walk = {.final = op->kind == OP_NUMBERED};
+    struct note assignment;
 
-    if (note_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
+    if (note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
         return;
-    f.number = note.last;
-    f.left = note.amount;
-    follow_stream(n, &f, op, &note.until);
-    for (int i = 1; i < STREAMS_MAX && f.left != 0; i++) {
-        stream = streams_find(streams, &note.until.stream);
+    walk.number = assignment.last;
+    walk.remaining = assignment.amount;
+    assign_stream(n, &walk, op, &assignment.until);
+    for (int i = 1; i < STREAMS_MAX && walk.remaining != 0; i++) {
+        stream = streams_find(streams, &assignment.until.stream);
         if (stream == NULL)
             return;
-        note.until = stream->before.position;
-        follow_stream(n, &f, op, &note.until);
+        assignment.until = stream->before.position;
+        assign_stream(n, &walk, op, &assignment.until);
     }
 }
 
-/* The last count with this id; NULL: none waits for a note. */
+/* Returns the stream's newest unresolved count with the op's counter and request id, or
+ * NULL. */
 static struct numbered_count *find_count(const struct numbered *n,
                                          const struct id *stream, const struct op *op)
 {
@@ -163,9 +169,10 @@ static struct numbered_count *find_count(const struct numbered *n,
     return count;
 }
 
-/* The count of a request that was counted elsewhere first has that number, and no note is about it. */
-static void take_repeat(struct numbered *n, const struct op *op, const struct id *stream,
-                        const struct streams *streams)
+/* Handles OP_REPEATED and OP_OUTVOTED. The request was counted on another node first, so
+ * the local count takes the number given there, and no assignment will cover it. */
+static void apply_duplicate(struct numbered *n, const struct op *op,
+                            const struct id *stream, const struct streams *streams)
 {
     struct numbered_count *count = find_count(n, stream, op);
     const struct stream *later = streams_find(streams, stream);
@@ -179,7 +186,7 @@ static void take_repeat(struct numbered *n, const struct op *op, const struct id
         return;
     count->known = first.known;
     count->number = first.number;
-    wait_no_more(n, count);
+    remove_unresolved(n, count);
 }
 
 /* ---- blocks ---- */
@@ -225,7 +232,7 @@ bool numbered_read(struct numbered *n, struct numbered_block *block,
 {
     struct block_cursor cursor = block_ops(&block->block);
     size_t ops = block->block.epoch == 0 ? 0 : count_ops(&block->block);
-    size_t more = ops * (sizeof *block->numbers + sizeof *n->lists);
+    size_t extra_bytes = ops * (sizeof *block->numbers + sizeof *n->lists);
     struct op op;
 
     if (ops == 0)
@@ -233,14 +240,14 @@ bool numbered_read(struct numbered *n, struct numbered_block *block,
     block->numbers = calloc(ops, sizeof *block->numbers);
     if (block->numbers == NULL)
         return false;
-    block->size += more;
-    n->size += more;
+    block->size += extra_bytes;
+    n->size += extra_bytes;
     for (size_t i = 0; block_next_op(&cursor, &op); i++) {
         if (op.kind == OP_NUMBERED || op.kind == OP_UNNUMBERED)
-            take_note(n, &op, streams);
+            apply_assignment(n, &op, streams);
         else if (op.kind == OP_REPEATED || op.kind == OP_OUTVOTED)
-            take_repeat(n, &op, &block->block.stream, streams);
-        else if (op_counts(&op) && !wait_for_note(n, block, &op, &block->numbers[i]))
+            apply_duplicate(n, &op, &block->block.stream, streams);
+        else if (op_counts(&op) && !add_unresolved(n, block, &op, &block->numbers[i]))
             return false;
     }
     return true;
@@ -248,8 +255,9 @@ bool numbered_read(struct numbered *n, struct numbered_block *block,
 
 const struct numbered_block *numbered_ready(const struct numbered *n)
 {
-    return n->first != NULL && (n->first->waiting == 0 || n->size > HELD_MAX) ? n->first
-                                                                              : NULL;
+    return n->first != NULL && (n->first->waiting == 0 || n->size > BUFFER_BYTES_MAX)
+               ? n->first
+               : NULL;
 }
 
 void numbered_drop(struct numbered *n)
@@ -258,7 +266,7 @@ void numbered_drop(struct numbered *n)
 
     for (size_t i = 0; block->waiting > 0; i++)
         if (block->numbers[i].list != NULL)
-            wait_no_more(n, &block->numbers[i]);
+            remove_unresolved(n, &block->numbers[i]);
     n->first = block->next;
     if (n->first == NULL)
         n->last = NULL;

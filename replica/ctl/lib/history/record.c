@@ -12,15 +12,16 @@ const char *history_node(const struct history_count *count, char out[NODE_NAME_M
     return out;
 }
 
-/* What the node's own numbers were when it counted. */
-static const char *own_status(const struct history_count *count)
+/* Returns the status of the node's locally computed numbers in the count's stream, or ""
+ * if the stream is unknown. */
+static const char *local_status(const struct history_count *count)
 {
     if (count->stream == NULL)
         return "";
     return count->stream->provisional ? "PROVISIONAL" : "FINAL";
 }
 
-static int64_t own_number(const struct op *op)
+static int64_t local_number(const struct op *op)
 {
     return op->before + op_amount(op);
 }
@@ -29,7 +30,7 @@ struct history_number history_number(const struct history_count *count)
 {
     if (count->final != NULL)
         return (struct history_number){*count->final, "FINAL"};
-    return (struct history_number){own_number(count->op), own_status(count)};
+    return (struct history_number){local_number(count->op), local_status(count)};
 }
 
 const char *history_op(const struct op *op)
@@ -51,7 +52,8 @@ bool history_is_correction(const struct op *op)
     return (op->kind == OP_ADD || op->kind == OP_ADD_SHARED) && id_is_correction(&op->id);
 }
 
-/* Texts in JSON are UTF-8; a tag that is not goes as hexadecimal digits. */
+/* JSON strings must be UTF-8, so a tag that is not valid UTF-8 is emitted as
+ * "tag_hex". */
 static void set_tag(json_t *json, const struct op *op)
 {
     char hex[2 * TAG_MAX_BYTES + 1];
@@ -74,13 +76,14 @@ json_t *history_json(const struct history_count *count)
 
     id_format(&block->stream, stream);
     id_format(&op->id, id);
-    json = json_pack(
-        "{s:s, s:s*, s:I, s:I, s:s%, s:I, s:I, s:s*, s:s, s:s*}", "stream", stream,
-        "node", count->stream != NULL ? history_node(count, node) : NULL, "block",
-        (json_int_t)block->number, "time_ms", (json_int_t)block->stamp_ms, "counter",
-        op->key, (size_t)op->key_len, "amount", (json_int_t)op_amount(op), "number",
-        (json_int_t)own_number(op), "numbers",
-        count->stream != NULL ? own_status(count) : NULL, "id", id, "op", history_op(op));
+    json = json_pack("{s:s, s:s*, s:I, s:I, s:s%, s:I, s:I, s:s*, s:s, s:s*}", "stream",
+                     stream, "node",
+                     count->stream != NULL ? history_node(count, node) : NULL, "block",
+                     (json_int_t)block->number, "time_ms", (json_int_t)block->stamp_ms,
+                     "counter", op->key, (size_t)op->key_len, "amount",
+                     (json_int_t)op_amount(op), "number", (json_int_t)local_number(op),
+                     "numbers", count->stream != NULL ? local_status(count) : NULL, "id",
+                     id, "op", history_op(op));
     if (json != NULL)
         set_tag(json, op);
     if (json != NULL && history_is_correction(op))

@@ -1,4 +1,5 @@
-/* replica/ctl/lib/history/record.h: one count of a log, for people and for programs. */
+/* replica/ctl/lib/history/record.h: One count read from the log, and its text and JSON
+ * representations. */
 #ifndef REPLICA_CTL_LIB_HISTORY_RECORD_H
 #define REPLICA_CTL_LIB_HISTORY_RECORD_H
 #include <jansson.h>
@@ -9,31 +10,38 @@
 #include "replica/block/streams.h"
 #include "replica/log/wal.h"
 
-/* Its pointers are good only during the call that hands it over. */
+/* A count as passed to a history_fn callback. The pointers are valid only during that
+ * call. */
 struct history_count {
     const struct block *block;
     const struct op *op;
-    const int64_t *final; /* its FINAL number, if a later block notes that; else NULL */
-    const struct stream *stream; /* NULL: neither log nor checkpoint know its beginning */
-    uint64_t index;              /* of those in its block that the filter lets through */
-    bool last;                   /* of those */
-    struct wal_mark before, after; /* the places around its block */
+    /* FINAL number that a later block assigns to the count, or NULL */
+    const int64_t *final;
+    /* NULL if the stream's start is in neither the log nor the checkpoint */
+    const struct stream *stream;
+    uint64_t index; /* position among the block's counts that match the filter */
+    bool last;      /* true for the block's last count that matches the filter */
+    struct wal_mark before, after; /* log positions before and after the block */
 };
 
-/* The count's number as far as the log knows it: the one from etcd, or else the node's own. */
+/* A count's number according to the log: the FINAL number from etcd if one was logged,
+ * otherwise the number that the node computed locally. */
 struct history_number {
     int64_t value;
-    const char *status; /* "FINAL", "PROVISIONAL", or "" if it is not known. Static */
+    const char *status; /* static string: "FINAL", "PROVISIONAL", or "" if unknown */
 };
 struct history_number history_number(const struct history_count *count);
 
-/* Returns one JSON object, as deploy/man/tallyctl-json.5 has it. The caller's; NULL without memory. */
+/* Returns the count as a JSON object (see deploy/man/tallyctl-json.5), or NULL if out of
+ * memory. The caller owns the reference. */
 json_t *history_json(const struct history_count *count);
-/* "retire", "show", or "repeat" for what takes a count back; NULL of a count. */
+/* Returns "retire", "show", or "repeat" (which takes back a duplicate count). Returns
+ * NULL for an ordinary count. */
 const char *history_op(const struct op *op);
-/* True of a correction or an import. Those of the first versions cannot be told from other counts. */
+/* Returns true if the op is a correction or an import. Those written by the earliest
+ * versions are indistinguishable from ordinary counts. */
 bool history_is_correction(const struct op *op);
-/* The node's name; "?" if it is not known. */
+/* Returns the name of the node that made the count, or "?" if unknown. */
 const char *history_node(const struct history_count *count, char out[NODE_NAME_MAX + 1]);
 
 #endif

@@ -1,5 +1,6 @@
-/* replica/ctl/lib/history/seek.h: where the segments of a log begin, and when that was, so that nobody has to read a whole log to find a
- * time or its last counts. Reads only. */
+/* replica/ctl/lib/history/seek.h: An index of where and when each log segment starts,
+ * used to find a point in time or the most recent counts without reading the whole log.
+ * Read-only. */
 #ifndef REPLICA_CTL_LIB_HISTORY_SEEK_H
 #define REPLICA_CTL_LIB_HISTORY_SEEK_H
 #include <stdbool.h>
@@ -12,39 +13,46 @@
 #include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 
-/* Clocks of a cluster's nodes may differ by so much. One that was set back by a restart without a battery may, too. */
+/* Tolerated clock error: skew between nodes, or a clock that went back after a reboot
+ * without an RTC battery. */
 enum { HISTORY_SKEW_MS = 2 * 3600 * 1000 };
 
 struct history_begin {
-    struct wal_mark mark; /* the place of the segment's first frame */
-    /* All that stands before the segment was written at this time at the latest, by this node's clock: one of its own blocks stands behind that,
-     * and blocks of peers may come late. UINT64_MAX: not known. */
+    struct wal_mark mark; /* position of the segment's first frame */
+    /* Everything before this segment was written no later than this time, by the local
+     * clock. It is the timestamp of a later block of this node's own, because peers'
+     * blocks can arrive late. UINT64_MAX if unknown. */
     uint64_t ms;
-    /* The latest time in the blocks at the segment's beginning, of all nodes. */
+    /* Newest timestamp among the segment's first blocks, from any node. */
     uint64_t seen_ms;
 };
 
-/* Zero-initialised is empty. */
+/* A zero-initialised index is empty. */
 struct history_begins {
     struct history_begin *list; /* oldest first */
     size_t count, size;
-    bool alone; /* all streams are the node's own */
+    bool alone; /* All streams belong to this node, so no block arrives late. */
 };
 
-/* own: the node's key; NULL: not known. streams: whose key each stream has.
+/* Builds the index from the start of each segment. `own` is this node's public key, or
+ * NULL if unknown; `streams` maps each stream to its key.
  * Errors: those of wal_scan(); ERR_MEMORY */
-enum err history_begins_read(struct history_begins *b, struct disk *disk,
+enum err history_begins_read(struct history_begins *index, struct disk *disk,
                              const struct streams *streams, const struct public_key *own);
-void history_begins_clear(struct history_begins *b);
+void history_begins_clear(struct history_begins *index);
 
-/* True if all that was counted from this time on is in these segments. */
-bool history_begins_reach(const struct history_begins *b, uint64_t since_ms);
-/* The last segment before which nothing stands that was counted from this time on. 0: the first one, whatever is before it. */
-size_t history_begins_since(const struct history_begins *b, uint64_t since_ms);
-/* The first segment from which on nothing stands that was counted before this time, if the node has no peers, whose blocks may come late.
- * Returns b->count if there is none. */
-size_t history_begins_until(const struct history_begins *b, uint64_t until_ms);
-/* The last segment that begins at this place or before; 0: none does. */
-size_t history_begins_at(const struct history_begins *b, uint64_t lsn);
+/* Returns true if the indexed segments contain every count made at or after since_ms. */
+bool history_begins_reach(const struct history_begins *index, uint64_t since_ms);
+/* Returns the index of the segment at which to start reading in order to see every count
+ * made at or after since_ms. 0 may also mean that the log does not reach back that
+ * far. */
+size_t history_begins_since(const struct history_begins *index, uint64_t since_ms);
+/* Returns the index of the first segment from which on there is no count older than
+ * until_ms. Returns index->count if there is no such segment, or if the node has peers,
+ * whose blocks can arrive late. */
+size_t history_begins_until(const struct history_begins *index, uint64_t until_ms);
+/* Returns the index of the last segment that starts at or before `lsn`, or 0 if none
+ * does. */
+size_t history_begins_at(const struct history_begins *index, uint64_t lsn);
 
 #endif
