@@ -14,27 +14,28 @@
 #include "common/base/log.h"
 #include "replica/disk/copy.h"
 
-enum { PIECE = 64 * 1024 };
+enum { CHUNK_BYTES = 64 * 1024 };
 
-static const char own_link[] = ".archive";
+static const char subdir_link[] = ".archive";
 
-/* ---- one file ---- */
+/* ---- copying one file ---- */
 
-/* One file on its way from the log's folder into the archive. */
-struct archiving {
-    int log, archive; /* descriptors of the folders */
+/* One file being copied from the log directory to the archive. */
+struct archive_job {
+    int log, archive; /* directory descriptors */
     const char *name;
-    struct disk_copy_watch *watch;
+    struct disk_copy_watch *progress;
 };
 
-/* Up to PIECE bytes; fewer only at the file's end. -1: an error. */
-static ssize_t read_piece(int fd, uint8_t *to)
+/* Reads CHUNK_BYTES bytes, or fewer at end of file. Returns the length, or -1 on
+ * error. */
+static ssize_t read_chunk(int fd, uint8_t *to)
 {
     size_t got = 0;
     ssize_t n = 1;
 
-    while (got < PIECE && n != 0) {
-        n = read(fd, to + got, PIECE - got);
+    while (got < CHUNK_BYTES && n != 0) {
+        n = read(fd, to + got, CHUNK_BYTES - got);
         if (n < 0 && errno != EINTR)
             return -1;
         got += n > 0 ? (size_t)n : 0;
@@ -44,23 +45,24 @@ static ssize_t read_piece(int fd, uint8_t *to)
 
 static bool same_bytes(int a, int b)
 {
-    uint8_t piece[2][PIECE];
+    uint8_t chunk[2][CHUNK_BYTES];
     ssize_t len;
 
     do {
-        len = read_piece(a, piece[0]);
-        if (len < 0 || read_piece(b, piece[1]) != len ||
-            memcmp(piece[0], piece[1], (size_t)len) != 0)
+        len = read_chunk(a, chunk[0]);
+        if (len < 0 || read_chunk(b, chunk[1]) != len ||
+            memcmp(chunk[0], chunk[1], (size_t)len) != 0)
             return false;
     } while (len > 0);
     return true;
 }
 
-/* O_NONBLOCK: what has the name may be anything, and nobody may wait for it. */
-static int open_file(int folder, const char *name)
+/* Opens a regular file for reading, or returns -1. O_NONBLOCK keeps the open from
+ * blocking if the name turns out to be a FIFO or a device. */
+static int open_file(int dir, const char *name)
 {
     struct stat st;
-    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int fd = openat(dir, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0 || (fstat(fd, &st) == 0 && S_ISREG(st.st_mode)))
         return fd;
@@ -68,33 +70,36 @@ static int open_file(int folder, const char *name)
     return -1;
 }
 
-/* True if the archive has the same file already, durably. */
-static bool has_same(int log, int to, const char *name)
+/* Returns true if directory `to` already has an identical copy of the file, and that copy
+ * was synced successfully. */
+static bool has_identical_copy(int log, int to, const char *name)
 {
-    int here = open_file(log, name), there = open_file(to, name);
-    bool same = here >= 0 && there >= 0 && same_bytes(here, there) && fsync(there) == 0;
+    int original = open_file(log, name), copy = open_file(to, name);
+    bool same =
+        original >= 0 && copy >= 0 && same_bytes(original, copy) && fsync(copy) == 0;
 
-    if (here >= 0)
-        close(here);
-    if (there >= 0)
-        close(there);
+    if (original >= 0)
+        close(original);
+    if (copy >= 0)
+        close(copy);
     return same;
 }
 
-/* Returns 0, or -1 with errno: EEXIST only if the name is taken by another content. */
-static int put(const struct archiving *a, int to)
+/* Copies the file into directory `to`, unless an identical copy is there. Returns 0, or
+ * -1 with errno set; EEXIST means that a different file has the name. */
+static int copy_into(const struct archive_job *a, int to)
 {
-    if (disk_copy(a->log, to, a->name, a->watch) == 0)
+    if (disk_copy(a->log, to, a->name, a->progress) == 0)
         return 0;
     if (errno != EEXIST)
         return -1;
-    if (has_same(a->log, to, a->name))
+    if (has_identical_copy(a->log, to, a->name))
         return 0;
     errno = EEXIST;
     return -1;
 }
 
-/* ---- which folder ---- */
+/* ---- choice of target directory ---- */
 
 bool disk_archive_is_own(const char *name)
 {
@@ -102,60 +107,60 @@ bool disk_archive_is_own(const char *name)
            strspn(name, "0123456789abcdef") == DISK_ARCHIVE_OWN;
 }
 
-bool disk_archive_own(int log, char own[DISK_ARCHIVE_OWN + 1])
+bool disk_archive_own(int log, char subdir[DISK_ARCHIVE_OWN + 1])
 {
     char target[DISK_ARCHIVE_OWN + 1];
-    ssize_t len = readlinkat(log, own_link, target, sizeof target);
+    ssize_t len = readlinkat(log, subdir_link, target, sizeof target);
 
     if (len != DISK_ARCHIVE_OWN)
         return false;
     target[DISK_ARCHIVE_OWN] = '\0';
-    memcpy(own, target, sizeof target);
-    return disk_archive_is_own(own);
+    memcpy(subdir, target, sizeof target);
+    return disk_archive_is_own(subdir);
 }
 
-static int draw_own(int log, char own[DISK_ARCHIVE_OWN + 1])
+static int choose_subdir(int log, char subdir[DISK_ARCHIVE_OWN + 1])
 {
-    uint64_t drawn;
+    uint64_t random_id;
 
-    randombytes_buf(&drawn, sizeof drawn);
-    snprintf(own, DISK_ARCHIVE_OWN + 1, "%016" PRIx64, drawn);
-    if (unlinkat(log, own_link, 0) != 0 && errno != ENOENT)
+    randombytes_buf(&random_id, sizeof random_id);
+    snprintf(subdir, DISK_ARCHIVE_OWN + 1, "%016" PRIx64, random_id);
+    if (unlinkat(log, subdir_link, 0) != 0 && errno != ENOENT)
         return -1;
-    return symlinkat(own, log, own_link) == 0 ? fsync(log) : -1;
+    return symlinkat(subdir, log, subdir_link) == 0 ? fsync(log) : -1;
 }
 
-static int put_own(const struct archiving *a, const char *own)
+static int copy_into_subdir(const struct archive_job *a, const char *subdir)
 {
-    int folder, result, error;
+    int dir, result, error;
 
-    if (mkdirat(a->archive, own, 0700) != 0 && errno != EEXIST)
+    if (mkdirat(a->archive, subdir, 0700) != 0 && errno != EEXIST)
         return -1;
-    folder = openat(a->archive, own, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-    if (folder < 0)
+    dir = openat(a->archive, subdir, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+    if (dir < 0)
         return -1;
-    result = put(a, folder);
+    result = copy_into(a, dir);
     if (result == 0)
-        result = fsync(folder);
+        result = fsync(dir);
     error = errno;
-    close(folder);
+    close(dir);
     errno = error;
     return result;
 }
 
-static int put_anew(const struct archiving *a)
+static int copy_into_new_subdir(const struct archive_job *a)
 {
-    char own[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_OWN + 1];
 
-    if (draw_own(a->log, own) != 0 || put_own(a, own) != 0)
+    if (choose_subdir(a->log, subdir) != 0 || copy_into_subdir(a, subdir) != 0)
         return -1;
     log_warn("the archive has another log's %s already, which stays as it is: this log's "
              "old segments go into the folder %s there from now on",
-             a->name, own);
+             a->name, subdir);
     return 0;
 }
 
-static enum err refused(const struct archiving *a)
+static enum err report_failure(const struct archive_job *a)
 {
     const int error = errno;
     bool gone;
@@ -169,8 +174,9 @@ static enum err refused(const struct archiving *a)
     return gone ? ERR_NOT_FOUND : ERR_REFUSED;
 }
 
-/* To put a file there would be to remove it: it has the same already. */
-static bool is_the_log(const struct archiving *a)
+/* Returns true if the archive is the log directory itself. Archiving would then destroy
+ * the segment: it would be taken for its own copy, and removed. */
+static bool archive_is_log_dir(const struct archive_job *a)
 {
     struct stat log, archive;
 
@@ -178,27 +184,28 @@ static bool is_the_log(const struct archiving *a)
            log.st_dev == archive.st_dev && log.st_ino == archive.st_ino;
 }
 
-static enum err take(const struct archiving *a)
+static enum err archive_file(const struct archive_job *a)
 {
-    char own[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_OWN + 1];
     int result;
 
-    if (is_the_log(a)) {
+    if (archive_is_log_dir(a)) {
         log_error("the archive is the log's own folder: %s stays there", a->name);
         errno = EINVAL;
         return ERR_REFUSED;
     }
-    result = disk_archive_own(a->log, own) ? put_own(a, own) : put(a, a->archive);
+    result = disk_archive_own(a->log, subdir) ? copy_into_subdir(a, subdir)
+                                              : copy_into(a, a->archive);
     if (result != 0 && errno == EEXIST)
-        result = put_anew(a);
+        result = copy_into_new_subdir(a);
     if (result == 0)
         result = fsync(a->archive);
-    return result == 0 ? ERR_OK : refused(a);
+    return result == 0 ? ERR_OK : report_failure(a);
 }
 
 enum err disk_archive_put(int log, int archive, const char *name,
-                          struct disk_copy_watch *watch)
+                          struct disk_copy_watch *progress)
 {
-    return take(&(struct archiving){
-        .log = log, .archive = archive, .name = name, .watch = watch});
+    return archive_file(&(struct archive_job){
+        .log = log, .archive = archive, .name = name, .progress = progress});
 }

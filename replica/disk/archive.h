@@ -1,9 +1,12 @@
-/* replica/disk/archive.h: the folder for old segments of the log. Several logs may go into one: each new state directory
- * begins with segment 1 again, and so does a restored backup or a witness with the same tally.conf.
+/* replica/disk/archive.h: The archive, a directory for old log segments. Several logs can
+ * share one, and their segment names can collide: every new state directory starts at
+ * segment 1, and so does a restored backup or a witness with the same tally.conf.
  *
- * Nothing there is ever replaced. The first log's segments stand in the folder itself. Once a log finds another content
- * under a segment's name, that segment and all later ones go into a folder in there that is this log's alone. Its name is
- * the target of the symbolic link `.archive` beside the log's files, so it goes with the log, and not with a backup. */
+ * No file in the archive is ever replaced. The first log stores its segments at the top
+ * level. When a log finds a different file under a segment's name, it stores that segment
+ * and all later ones in a private subdirectory. The symbolic link `.archive` in the log
+ * directory records the subdirectory's name, so the name stays with the log and is not
+ * part of a backup. */
 #ifndef REPLICA_DISK_ARCHIVE_H
 #define REPLICA_DISK_ARCHIVE_H
 #include <stdbool.h>
@@ -11,19 +14,23 @@
 #include "common/base/err.h"
 #include "replica/disk/copy.h"
 
-enum { DISK_ARCHIVE_OWN = 16 }; /* hexadecimal digits in the name of a log's own folder */
+/* hex digits in the name of a log's private subdirectory */
+enum { DISK_ARCHIVE_OWN = 16 };
 
-/* Read the name of the log's own folder in the archive. log: descriptor of the log's folder. Returns false if it has none. */
-bool disk_archive_own(int log, char own[DISK_ARCHIVE_OWN + 1]);
-/* True if a log's own folder may have this name. */
+/* Reads the name of the log's private subdirectory in the archive. `log` is a descriptor
+ * of the log directory. Returns false if the log has no such subdirectory. */
+bool disk_archive_own(int log, char subdir[DISK_ARCHIVE_OWN + 1]);
+/* Returns true if `name` has the form of a private subdirectory's name. */
 bool disk_archive_is_own(const char *name);
 
-/* Put a file of the log's folder into the archive, too; the folders are given as descriptors. That takes as long as the disks need, or
- * for ever: meant for a thread of its own. What the archive has is durable on ERR_OK, and all may be repeated after a crash at any moment.
- * A file that the archive has already, byte for byte, is not stored again.
- * Errors: ERR_NOT_FOUND  it is not in the log's folder
- *         ERR_REFUSED    the archive does not take it: errno says why. All are logged, but for a copy that watch->stop has ended */
+/* Copies a file from the log directory to the archive; `log` and `archive` are directory
+ * descriptors. This can block indefinitely, so call it from a dedicated thread. On ERR_OK
+ * the copy is durable. The call is idempotent and safe to repeat after a crash: an
+ * identical file in the archive is not stored again.
+ * Errors: ERR_NOT_FOUND  the file is not in the log directory
+ *         ERR_REFUSED    the copy failed; errno has the cause
+ * Errors are logged, except for a copy cancelled through progress->cancel. */
 enum err disk_archive_put(int log, int archive, const char *name,
-                          struct disk_copy_watch *watch);
+                          struct disk_copy_watch *progress);
 
 #endif

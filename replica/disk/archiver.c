@@ -14,15 +14,17 @@
 #include "replica/disk/remove.h"
 
 enum {
-    LOOK_S = 2,           /* a single look at the archive may take so long */
-    LOOK_AGAIN_MS = 5000, /* between two looks at an archive that is away */
-    /* An archive that has taken no piece of a file for so long is in trouble. The sync of a large file takes seconds. */
-    HANGS_MS = 10000,
+    PROBE_TIMEOUT_S = 2,      /* timeout of archiver_probe() */
+    PROBE_INTERVAL_MS = 5000, /* interval between probes of an unavailable archive */
+    /* A copy that makes no progress for this long is reported as stalled. Syncing a large
+     * file can legitimately take seconds. */
+    STALL_MS = 10000,
 };
 
-/* ---- one file at a time ---- */
+/* ---- the archiver thread ---- */
 
-/* Returns a descriptor, or -1 with errno. */
+/* Opens the archive directory and checks that it is writable. Returns a descriptor, or -1
+ * with errno set. */
 static int open_archive(const char *path)
 {
     int error, fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -35,8 +37,9 @@ static int open_archive(const char *path)
     return -1;
 }
 
-/* All that touches the archive is in here, for each of it may wait for ever. The folder is opened anew each time: a descriptor would
- * keep the mount from being taken away, and miss the one that comes back. */
+/* Every access to the archive happens in this thread, because any of them can block
+ * forever. The directory is reopened each time: a long-lived descriptor would prevent
+ * unmounting, and would miss a remount. */
 static void *archive_thread(void *arg)
 {
     struct archiver *a = arg;
@@ -95,56 +98,59 @@ bool archiver_close(struct archiver *a)
     return !a->busy;
 }
 
-static void notify_nobody(void *arg)
+static void notify_noop(void *arg)
 {
     (void)arg;
 }
 
 int archiver_look(const char *path)
 {
-    static char folder[PATH_MAX];
-    static struct archiver archiver = {.folder = folder, .notify = notify_nobody};
+    static char dir[PATH_MAX];
+    static struct archiver archiver = {.folder = dir, .notify = notify_noop};
     struct timespec until;
 
-    snprintf(folder, sizeof folder, "%s", path);
+    snprintf(dir, sizeof dir, "%s", path);
     if (!archiver_begin(&archiver, ""))
         return errno;
     clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_sec += LOOK_S;
+    until.tv_sec += PROBE_TIMEOUT_S;
     if (pthread_timedjoin_np(archiver.thread, NULL, &until) != 0)
         return ETIMEDOUT;
     return archiver.away ? archiver.error : 0;
 }
 
-/* ---- a log that has an archive ---- */
+/* ---- disk wrapper ---- */
 
 struct archived_disk {
-    struct disk disk; /* first */
+    struct disk disk; /* must be first */
     struct disk_ops ops;
     struct disk *inner;
     struct archiver archiver;
-    uint64_t look_ms; /* of the next look at the folder; 0: at once */
-    bool away;        /* the last time it could not be used */
-    int trouble;      /* errno of why it takes no files; 0: it does */
-    bool refused;     /* a file stayed in the log */
-    /* Since when the thread has got no further, and how far it was then. */
-    uint64_t still_ms;
-    unsigned pieces;
+    /* time of the next probe; 0 before the first probe, which is due at once */
+    uint64_t probe_ms;
+    bool unavailable; /* The last probe or copy could not open the archive for writing. */
+    int error;        /* errno explaining why archiving fails, or 0 if it works */
+    /* The last attempt to archive a segment failed, so it is still in the log. */
+    bool segment_waiting;
+    /* For stall detection: when the copy last made progress (0 if not sampled yet), and
+     * its chunk count at that time. */
+    uint64_t progress_ms;
+    unsigned chunks;
 };
 
-/* The last one that was opened; NULL: it is closed. */
-static const struct archived_disk *in_use;
+/* This process's open wrapper, for archiver_disk_status(); NULL if there is none. */
+static const struct archived_disk *current;
 
 static struct archived_disk *archived(struct disk *disk)
 {
     return (struct archived_disk *)disk;
 }
 
-static void note(struct archived_disk *a, int error)
+static void set_error(struct archived_disk *a, int error)
 {
-    if (error == a->trouble)
+    if (error == a->error)
         return;
-    a->trouble = error;
+    a->error = error;
     if (error != 0)
         log_error(
             "archive = %s in [log] of tally.conf: %s: old files of the log stay in the "
@@ -154,27 +160,31 @@ static void note(struct archived_disk *a, int error)
         log_info("archive = %s takes old files of the log again", a->archiver.folder);
 }
 
-static bool begin(struct archived_disk *a, const char *name)
+static bool start_job(struct archived_disk *a, const char *name)
 {
-    a->still_ms = 0;
+    a->progress_ms = 0;
     return archiver_begin(&a->archiver, name);
 }
 
-/* What the thread did has ended: a look at the folder, or a file. That the folder is there is no proof that it takes files. */
-static enum err end(struct archived_disk *a)
+/* Collects the result of a finished probe or copy and updates a->error. A successful
+ * probe clears the error only if the archive was unavailable or stalled: being able to
+ * open the directory does not prove that a copy will succeed. */
+static enum err finish_job(struct archived_disk *a)
 {
-    bool look = a->archiver.name[0] == '\0', was_away = a->away;
+    bool was_probe = a->archiver.name[0] == '\0', was_unavailable = a->unavailable;
     enum err err = archiver_end(&a->archiver);
 
-    a->away = a->archiver.away;
+    a->unavailable = a->archiver.away;
     if (err == ERR_REFUSED)
-        note(a, errno);
-    else if (!look || was_away || a->trouble == ETIMEDOUT)
-        note(a, 0);
+        set_error(a, errno);
+    else if (!was_probe || was_unavailable || a->error == ETIMEDOUT)
+        set_error(a, 0);
     return err;
 }
 
-static enum err take_old(struct archived_disk *a, const char *name)
+/* Advances the archiving of one segment: collects a finished thread, and starts the copy
+ * if it is still needed. Returns ERR_AGAIN while a thread is running. */
+static enum err archive_segment(struct archived_disk *a, const char *name)
 {
     struct archiver *archiver = &a->archiver;
     bool same = strcmp(archiver->name, name) == 0;
@@ -183,14 +193,14 @@ static enum err take_old(struct archived_disk *a, const char *name)
     if (archiver->busy && !archiver_has_ended(archiver))
         return ERR_AGAIN;
     if (archiver->busy) {
-        err = end(a);
-        if (same || a->away)
+        err = finish_job(a);
+        if (same || a->unavailable)
             return err;
     }
-    return begin(a, name) ? ERR_AGAIN : ERR_REFUSED;
+    return start_job(a, name) ? ERR_AGAIN : ERR_REFUSED;
 }
 
-/* ---- the disk ---- */
+/* ---- disk operations ---- */
 
 static enum err archived_open(struct disk *disk, const char *name,
                               struct disk_file **file)
@@ -215,7 +225,7 @@ static enum err archived_make(struct disk *disk, const struct disk_make *make)
     return inner->ops->make(inner, make);
 }
 
-static uint64_t archived_room(struct disk *disk)
+static uint64_t archived_free_space(struct disk *disk)
 {
     struct disk *inner = archived(disk)->inner;
 
@@ -236,12 +246,12 @@ static enum err archived_remove(struct disk *disk, const char *name, bool archiv
 
     if (!archive)
         return a->inner->ops->remove(a->inner, name, false);
-    err = take_old(a, name);
-    a->refused = err == ERR_REFUSED;
+    err = archive_segment(a, name);
+    a->segment_waiting = err == ERR_REFUSED;
     return err;
 }
 
-enum err archived_disk_open(struct disk *disk, const char *log, const char *folder,
+enum err archived_disk_open(struct disk *disk, const char *log, const char *dir,
                             void (*notify)(void *arg), void *arg,
                             struct archived_disk **archived)
 {
@@ -254,19 +264,19 @@ enum err archived_disk_open(struct disk *disk, const char *log, const char *fold
     a->ops.list = archived_list;
     a->ops.make = archived_make;
     a->ops.made = archived_made;
-    a->ops.room = archived_room;
+    a->ops.room = archived_free_space;
     a->ops.remove = archived_remove;
     a->disk.ops = &a->ops;
     a->inner = disk;
     a->archiver = (struct archiver){.log = open(log, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
-                                    .folder = folder,
+                                    .folder = dir,
                                     .notify = notify,
                                     .arg = arg};
     if (a->archiver.log < 0) {
         free(a);
         return err_errno("open", log);
     }
-    in_use = *archived = a;
+    current = *archived = a;
     return ERR_OK;
 }
 
@@ -275,51 +285,54 @@ struct disk *archived_disk(struct archived_disk *a)
     return &a->disk;
 }
 
-/* Notice a thread that gets no further. Returns when to look again. */
-static uint64_t see_progress(struct archived_disk *a, uint64_t now_ms)
+/* Reports ETIMEDOUT if the thread has made no progress for STALL_MS. Returns the time of
+ * the next check, or UINT64_MAX if none is needed. */
+static uint64_t check_stall(struct archived_disk *a, uint64_t now_ms)
 {
-    unsigned pieces = atomic_load(&a->archiver.watch.pieces);
+    unsigned chunks = atomic_load(&a->archiver.watch.pieces);
 
-    if (!a->archiver.busy || archiver_has_ended(&a->archiver) || a->trouble == ETIMEDOUT)
+    if (!a->archiver.busy || archiver_has_ended(&a->archiver) || a->error == ETIMEDOUT)
         return UINT64_MAX;
-    if (a->still_ms == 0 || pieces != a->pieces)
-        a->still_ms = now_ms;
-    a->pieces = pieces;
-    if (now_ms - a->still_ms < HANGS_MS)
-        return a->still_ms + HANGS_MS;
-    note(a, ETIMEDOUT);
+    if (a->progress_ms == 0 || chunks != a->chunks)
+        a->progress_ms = now_ms;
+    a->chunks = chunks;
+    if (now_ms - a->progress_ms < STALL_MS)
+        return a->progress_ms + STALL_MS;
+    set_error(a, ETIMEDOUT);
     return UINT64_MAX;
 }
 
 bool archived_disk_turn(struct archived_disk *a, uint64_t now_ms, uint64_t *next_ms)
 {
-    bool was_away = a->away;
+    bool was_unavailable = a->unavailable;
 
-    /* A file is for remove() to end. */
+    /* Collect only finished probes here. A finished copy is collected by
+     * archived_remove(). */
     if (archiver_has_ended(&a->archiver) && a->archiver.name[0] == '\0')
-        end(a);
-    if (!a->archiver.busy && now_ms >= a->look_ms && (a->away || a->look_ms == 0)) {
-        a->look_ms = now_ms + LOOK_AGAIN_MS;
-        begin(a, "");
+        finish_job(a);
+    if (!a->archiver.busy && now_ms >= a->probe_ms &&
+        (a->unavailable || a->probe_ms == 0)) {
+        a->probe_ms = now_ms + PROBE_INTERVAL_MS;
+        start_job(a, "");
     }
-    *next_ms = see_progress(a, now_ms);
-    if (a->away && !a->archiver.busy && a->look_ms < *next_ms)
-        *next_ms = a->look_ms;
-    return was_away && !a->away && a->refused;
+    *next_ms = check_stall(a, now_ms);
+    if (a->unavailable && !a->archiver.busy && a->probe_ms < *next_ms)
+        *next_ms = a->probe_ms;
+    return was_unavailable && !a->unavailable && a->segment_waiting;
 }
 
-bool archived_disk_look(const char **folder, int *trouble)
+bool archived_disk_look(const char **dir, int *error)
 {
-    if (in_use == NULL)
+    if (current == NULL)
         return false;
-    *folder = in_use->archiver.folder;
-    *trouble = in_use->trouble;
+    *dir = current->archiver.folder;
+    *error = current->error;
     return true;
 }
 
 void archived_disk_close(struct archived_disk *a)
 {
-    in_use = NULL;
+    current = NULL;
     if (!archiver_close(&a->archiver))
         return;
     close(a->archiver.log);

@@ -1,7 +1,9 @@
-/* replica/disk/archiver.h: takes old files out of the log's folder and into the archive, a file at a time.
+/* replica/disk/archiver.h: Moves old segments from the log directory to the archive, one
+ * at a time.
  *
- * The archive may be missing, full, or on a mount that is away or hangs. None of that keeps a node from counting or from ending: only
- * a thread touches the archive, and nobody waits for that thread. */
+ * The archive may be missing, full, unmounted or on a hung mount. None of this stops the
+ * node from counting or from shutting down, because only a background thread accesses the
+ * archive and the node never blocks on that thread. */
 #ifndef REPLICA_DISK_ARCHIVER_H
 #define REPLICA_DISK_ARCHIVER_H
 #include <pthread.h>
@@ -14,65 +16,72 @@
 #include "replica/disk/disk.h"
 
 struct archiver {
-    int log;            /* descriptor of the log's folder: the caller's */
-    const char *folder; /* path of the archive: the caller's */
-    /* Called from the thread when it has ended. */
+    int log;            /* descriptor of the log directory; owned by the caller */
+    const char *folder; /* path of the archive; owned by the caller */
+    /* Called from the background thread when it has finished. */
     void (*notify)(void *arg);
     void *arg;
 
-    /* The rest belongs to archiver.c: zero at first. */
+    /* The remaining members are private to archiver.c and must start out zero. */
     bool busy;
-    char name
-        [DISK_NAME_MAX +
-         1]; /* of the file; "": the thread only looks whether the archive can be used */
+    char name[DISK_NAME_MAX + 1]; /* file being copied; "" for a probe */
     pthread_t thread;
     struct disk_copy_watch watch;
     atomic_bool done;
-    /* Of the thread, once `done` is true. */
+    /* The thread's result, valid once `done` is true. */
     enum err result;
-    int error; /* errno with it */
-    bool away; /* the archive cannot be opened, or not be written to */
+    int error; /* errno that goes with `result` */
+    bool away; /* the archive cannot be opened or is not writable */
 };
 
-/* Begin to put a file into the archive, or with "" to look at the folder, while nothing else is under way. Returns false if there can
- * be no thread: logged. */
+/* Starts a thread that copies the file to the archive or, if `name` is "", only probes
+ * whether the archive is usable. The archiver must be idle. Logs an error and returns
+ * false if the thread cannot be created. */
 bool archiver_begin(struct archiver *a, const char *name);
-/* True if archiver_end() is to be called. */
+/* Returns true if the thread has finished and archiver_finish() should be called. */
 bool archiver_has_ended(const struct archiver *a);
-/* How it ended. What the archive has is then removed from the log's folder.
- * Errors: ERR_REFUSED  the archive does not take it: errno says why
- *         ERR_EXISTS   the archive has it, and it cannot be removed from the log's folder
+/* Joins the thread and returns its result. After a successful copy, removes the file from
+ * the log directory.
+ * Errors: ERR_REFUSED  the archive is unusable or the copy failed; errno has the cause
+ *         ERR_EXISTS   the file was archived but cannot be removed from the log directory
  *         others       as disk_archive_put() */
 enum err archiver_end(struct archiver *a);
-/* Gives up what is under way. Returns false if the thread does not end within a second: then it still needs *a and what that points
- * to, and ends with the process. */
+/* Cancels any copy in progress. Returns false if the thread does not exit within a
+ * second. In that case *a and everything it points to must stay valid until the process
+ * exits. */
 bool archiver_close(struct archiver *a);
-/* Returns 0 if the archive at this path can be used, or errno; ETIMEDOUT if it has not answered for 2 s. One process calls this
- * once: a thread that waits for the archive ends with the process. */
+/* Returns 0 if the archive at `path` is usable, otherwise an errno value: ETIMEDOUT if
+ * there is no response within 2 s. Call this only once per process, because a thread that
+ * timed out keeps using static state. */
 int archiver_look(const char *path);
 
-/* ---- a log that has an archive ---- */
+/* ---- disk wrapper ---- */
 
-/* A disk whose old files go into the archive. As long as the folder cannot be used, they stay in the log. */
+/* Wraps the log's disk so that remove() moves old segments to the archive. While the
+ * archive is unusable, the segments stay in the log. */
 struct archived_disk;
 
-/* disk: the log's, without an archive. log: the path of its folder. folder: the path of the archive. All of them must outlive
- * *archived. notify(arg) is called from another thread: archived_disk_turn() and remove() of the disk then have news.
- * Errors: ERR_IO      the log's folder cannot be opened: logged
+/* Wraps `disk`, the log directory at path `log`, to archive into the directory at path
+ * `dir`. All three must outlive *archived. notify(arg) is called from another thread when
+ * archiver_disk_poll() or the disk's remove() has a result to collect.
+ * Errors: ERR_IO      the log directory cannot be opened; logged
  *         ERR_MEMORY */
-enum err archived_disk_open(struct disk *disk, const char *log, const char *folder,
+enum err archived_disk_open(struct disk *disk, const char *log, const char *dir,
                             void (*notify)(void *arg), void *arg,
                             struct archived_disk **archived);
-/* The disk for the node to use in the place of the log's own. */
+/* Returns the disk that the node should use instead of the wrapped one. */
 struct disk *archived_disk(struct archived_disk *a);
-/* Call this after each turn of the node, and at *next_ms: looks at an archive that was away again, and notices one that hangs. Returns
- * true if it is back and old files are waiting for it. Each change is logged once, with the name of the setting. */
+/* Probes an unavailable archive and detects a stalled copy. Call this after each event
+ * loop iteration, and at *next_ms. Returns true if the archive has become available again
+ * and old segments are waiting for it. Each change of status is logged once, with the
+ * name of the setting. */
 bool archived_disk_turn(struct archived_disk *a, uint64_t now_ms, uint64_t *next_ms);
-/* Gives up the copy under way. */
+/* Cancels any copy in progress and frees the wrapper, unless its thread hangs. */
 void archived_disk_close(struct archived_disk *a);
 
-/* For the status of this process, which has one such disk at most. Returns false if it has none. *folder: the path of the archive.
- * *trouble: why it takes no files, as errno has it, ETIMEDOUT if it does not answer; 0: it takes them, as far as is known. */
-bool archived_disk_look(const char **folder, int *trouble);
+/* Reports the status of this process's archive (there is at most one), or returns false
+ * if it has none. Sets *dir to its path and *error to an errno value: 0 if no problem is
+ * known, ETIMEDOUT if the archive does not respond. */
+bool archived_disk_look(const char **dir, int *error);
 
 #endif

@@ -15,27 +15,28 @@
 #include "replica/disk/disk.h"
 
 enum {
-    PIECE = 64 * 1024,
+    CHUNK_BYTES = 64 * 1024,
     DIGITS = 16,
-    UNFINISHED_SIZE = DISK_NAME_MAX + 1 + DIGITS + 4 + 1, /* NAME.DIGITS.new */
+    TEMP_NAME_SIZE = DISK_NAME_MAX + 1 + DIGITS + 4 + 1, /* NAME.DIGITS.new */
 };
 
-/* Nothing is replaced: EEXIST. */
-static int rename_new(int folder, const char *old, const char *name)
+/* Renames a file within a directory. Fails with EEXIST if the new name is taken. */
+static int rename_noreplace(int dir, const char *old, const char *name)
 {
-    if (renameat2(folder, old, folder, name, RENAME_NOREPLACE) == 0)
+    if (renameat2(dir, old, dir, name, RENAME_NOREPLACE) == 0)
         return 0;
     if (errno != EINVAL && errno != ENOSYS)
         return -1;
-    /* rename(2): this file system, or the kernel, does not know the flag. link() replaces nothing either. */
-    if (linkat(folder, old, folder, name, 0) != 0 || fsync(folder) != 0)
+    /* The file system or kernel does not support RENAME_NOREPLACE (see rename(2)). Fall
+     * back to link(), which never replaces a file either. */
+    if (linkat(dir, old, dir, name, 0) != 0 || fsync(dir) != 0)
         return -1;
-    return unlinkat(folder, old, 0);
+    return unlinkat(dir, old, 0);
 }
 
-/* ---- what a crash left ---- */
+/* ---- temporary files left by a crash ---- */
 
-static bool is_unfinished(const char *entry, const char *name)
+static bool is_temp_name(const char *entry, const char *name)
 {
     size_t len = strlen(name);
 
@@ -44,21 +45,22 @@ static bool is_unfinished(const char *entry, const char *name)
            strcmp(entry + len + 1 + DIGITS, ".new") == 0;
 }
 
-/* Another log may be copying its file of the same name at this moment: then it holds the lock. */
-static void remove_if_left(int folder, const char *entry)
+/* Removes a temporary file unless it is locked. A lock means that another log is copying
+ * a segment of the same name right now. */
+static void remove_if_stale(int dir, const char *entry)
 {
-    int fd = openat(folder, entry, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int fd = openat(dir, entry, O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0)
         return;
     if (flock(fd, LOCK_EX | LOCK_NB) == 0)
-        unlinkat(folder, entry, 0);
+        unlinkat(dir, entry, 0);
     close(fd);
 }
 
-static void remove_left(int folder, const char *name)
+static void remove_stale_temps(int dir, const char *name)
 {
-    int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *stream = fd < 0 ? NULL : fdopendir(fd);
     const struct dirent *entry;
 
@@ -68,12 +70,12 @@ static void remove_left(int folder, const char *name)
         return;
     }
     while ((entry = readdir(stream)) != NULL)
-        if (is_unfinished(entry->d_name, name))
-            remove_if_left(folder, entry->d_name);
+        if (is_temp_name(entry->d_name, name))
+            remove_if_stale(dir, entry->d_name);
     closedir(stream);
 }
 
-/* ---- the copy ---- */
+/* ---- copying ---- */
 
 static int write_all(int fd, const uint8_t *from, size_t len)
 {
@@ -88,50 +90,51 @@ static int write_all(int fd, const uint8_t *from, size_t len)
     return 0;
 }
 
-static int copy_bytes(int from, int to, struct disk_copy_watch *watch)
+static int copy_bytes(int from, int to, struct disk_copy_watch *progress)
 {
-    uint8_t piece[PIECE];
+    uint8_t chunk[CHUNK_BYTES];
     ssize_t n;
 
-    while ((n = read(from, piece, sizeof piece)) != 0) {
-        atomic_fetch_add(&watch->pieces, 1);
-        if (atomic_load(&watch->stop)) {
+    while ((n = read(from, chunk, sizeof chunk)) != 0) {
+        atomic_fetch_add(&progress->pieces, 1);
+        if (atomic_load(&progress->stop)) {
             errno = ECANCELED;
             return -1;
         }
-        if ((n < 0 && errno != EINTR) || (n > 0 && write_all(to, piece, (size_t)n) != 0))
+        if ((n < 0 && errno != EINTR) || (n > 0 && write_all(to, chunk, (size_t)n) != 0))
             return -1;
     }
     return fsync(to);
 }
 
-/* The lock tells other logs that this file is no leftover. It is of no use on a file system without locks, where
- * remove_if_left() gets none either. */
-static int make_copy(int from, int to, const char *name, const char *unfinished,
-                     struct disk_copy_watch *watch)
+/* Copies to a temporary file and renames that to `name`. The flock() keeps other logs
+ * from removing the temporary file as stale. A failure to lock is ignored: on a file
+ * system without locks, remove_if_stale() cannot get the lock either. */
+static int make_copy(int from, int to, const char *name, const char *temp_name,
+                     struct disk_copy_watch *progress)
 {
-    int fd = openat(to, unfinished, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW,
-                    0600);
+    int fd =
+        openat(to, temp_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
     int result, error;
 
     if (fd < 0)
         return -1;
     (void)flock(fd, LOCK_EX | LOCK_NB);
-    result = copy_bytes(from, fd, watch);
+    result = copy_bytes(from, fd, progress);
     if (result == 0)
-        result = rename_new(to, unfinished, name);
+        result = rename_noreplace(to, temp_name, name);
     error = errno;
     if (result != 0)
-        unlinkat(to, unfinished, 0);
+        unlinkat(to, temp_name, 0);
     close(fd);
     errno = error;
     return result;
 }
 
-int disk_copy(int from, int to, const char *name, struct disk_copy_watch *watch)
+int disk_copy(int from, int to, const char *name, struct disk_copy_watch *progress)
 {
-    char unfinished[UNFINISHED_SIZE];
-    uint64_t drawn;
+    char temp_name[TEMP_NAME_SIZE];
+    uint64_t random_id;
     int fd, result, error;
 
     if (linkat(from, name, to, name, 0) == 0)
@@ -145,10 +148,10 @@ int disk_copy(int from, int to, const char *name, struct disk_copy_watch *watch)
     fd = openat(from, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0)
         return -1;
-    remove_left(to, name);
-    randombytes_buf(&drawn, sizeof drawn);
-    snprintf(unfinished, sizeof unfinished, "%s.%016" PRIx64 ".new", name, drawn);
-    result = make_copy(fd, to, name, unfinished, watch);
+    remove_stale_temps(to, name);
+    randombytes_buf(&random_id, sizeof random_id);
+    snprintf(temp_name, sizeof temp_name, "%s.%016" PRIx64 ".new", name, random_id);
+    result = make_copy(fd, to, name, temp_name, progress);
     error = errno;
     close(fd);
     errno = error;

@@ -1,21 +1,24 @@
-/* replica/disk/copy.h: give one file a second place, in another folder, whole or not at all.
- * Where both folders are on one mount, that is a link. Otherwise the copy is made as NAME.DIGITS.new, synced, and then gets its name. So
- * a crash leaves such a file at most, and the next copy of NAME removes it. */
+/* replica/disk/copy.h: Copies a file to another directory atomically.
+ * Within one mount, the copy is a hard link. Otherwise it is written as NAME.DIGITS.new,
+ * synced and renamed. A crash leaves at most that temporary file, which the next copy of
+ * NAME removes. */
 #ifndef REPLICA_DISK_COPY_H
 #define REPLICA_DISK_COPY_H
 #include <stdatomic.h>
 
-/* What another thread says and sees of a copy under way. */
+/* Lets another thread monitor and cancel a running copy. */
 struct disk_copy_watch {
-    atomic_bool stop;   /* the copy is to be given up */
-    atomic_uint pieces; /* grows as long as the copy goes on */
+    atomic_bool stop;   /* set to abort the copy */
+    atomic_uint pieces; /* incremented for each chunk read */
 };
 
-/* Copy `name` from folder `from` to folder `to`, both given as descriptors. Nothing is replaced. The copy is durable when this returns 0;
- * the folder's entry is durable once the caller has synced the folder. Reads watch->stop between two pieces.
- * Returns 0, or -1 with errno: EEXIST     the name is taken
- *                              ECANCELED  watch->stop was true
- *                              others     as of open(), read(), write(), fsync() */
-int disk_copy(int from, int to, const char *name, struct disk_copy_watch *watch);
+/* Copies `name` from directory descriptor `from` to directory descriptor `to`, never
+ * replacing a file. On success the data is durable, but the caller must sync `to` to make
+ * the directory entry durable. progress->cancel is checked between chunks.
+ * Returns 0, or -1 with errno set:
+ *   EEXIST     the name is taken
+ *   ECANCELED  progress->cancel was set
+ *   others     from open(), read(), write() or fsync() */
+int disk_copy(int from, int to, const char *name, struct disk_copy_watch *progress);
 
 #endif

@@ -10,32 +10,34 @@
 
 #include "common/base/log.h"
 
-/* Not in linux/magic.h, since they are no part of Linux. */
+/* File system magic numbers that linux/magic.h lacks, because ZFS and bcachefs are out of
+ * tree. */
 enum { ZFS_MAGIC = 0x2fc12fc1 };
 static const unsigned bcachefs_magic = 0xca451a4e;
 
-/* New files inherit the flag; those that are there already keep what they have until the log has left them behind. */
-static bool write_in_place(int folder)
+/* Sets FS_NOCOW_FL on the directory, and returns false on failure. Only new files inherit
+ * the flag: existing segments stay copy-on-write until the log moves past them. */
+static bool set_nocow(int dir)
 {
     int flags;
 
-    if (ioctl(folder, FS_IOC_GETFLAGS, &flags) != 0)
+    if (ioctl(dir, FS_IOC_GETFLAGS, &flags) != 0)
         return false;
     if ((flags & FS_NOCOW_FL) != 0)
         return true;
     flags |= FS_NOCOW_FL;
-    return ioctl(folder, FS_IOC_SETFLAGS, &flags) == 0;
+    return ioctl(dir, FS_IOC_SETFLAGS, &flags) == 0;
 }
 
-void disk_place_prepare(int folder)
+void disk_place_prepare(int dir)
 {
     struct statfs fs;
     unsigned type;
 
-    if (fstatfs(folder, &fs) != 0)
+    if (fstatfs(dir, &fs) != 0)
         return;
     type = (unsigned)fs.f_type;
-    if (type == BTRFS_SUPER_MAGIC && !write_in_place(folder))
+    if (type == BTRFS_SUPER_MAGIC && !set_nocow(dir))
         log_warn(
             "the log is on btrfs, and cannot be written in place (chattr +C): %s. When that file system is full, counting "
             "stops at once",

@@ -1,10 +1,12 @@
-/* replica/disk/nocow.h: what the file system is like that holds a log. The log is written over zeros that are already
- * there, so that a full disk stops no write. A file system that copies on write needs new room for that all the same. */
+/* replica/disk/nocow.h: Disables copy-on-write for the log where possible. The log
+ * overwrites preallocated zeros so that a full disk cannot fail a write, but a
+ * copy-on-write file system needs new space even for an overwrite. */
 #ifndef REPLICA_DISK_NOCOW_H
 #define REPLICA_DISK_NOCOW_H
 
-/* Look at the folder, given as a descriptor, before files are made in it. On btrfs, new files are from now on written in
- * place, as `chattr +C` does it. If that is not possible, a warning says what it means. */
-void disk_place_prepare(int folder);
+/* Call this with a descriptor of the log directory before creating files in it. On btrfs,
+ * it disables copy-on-write for new files, like `chattr +C`. It logs a warning if that
+ * fails, and on ZFS and bcachefs. */
+void disk_place_prepare(int dir);
 
 #endif

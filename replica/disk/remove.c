@@ -7,7 +7,7 @@
 
 #include "common/base/log.h"
 
-static enum err stays(const char *name)
+static enum err report_failure(const char *name)
 {
     if (errno == ENOENT)
         return err_errno("remove", name);
@@ -17,17 +17,19 @@ static enum err stays(const char *name)
     return ERR_EXISTS;
 }
 
-enum err disk_remove(int folder, const char *name, const char *path)
+enum err disk_remove(int dir, const char *name, const char *path)
 {
-    if (unlinkat(folder, name, 0) != 0)
-        return stays(name);
-    /* Files go one after the other. After a crash a later one must not be gone while this one is back. */
-    return fsync(folder) == 0 ? ERR_OK : err_errno("sync", path);
+    if (unlinkat(dir, name, 0) != 0)
+        return report_failure(name);
+    /* Sync after each removal, so that removals persist in order. Otherwise a crash could
+     * bring this segment back while a later one stays deleted, leaving a gap in the
+     * log. */
+    return fsync(dir) == 0 ? ERR_OK : err_errno("sync", path);
 }
 
-enum err disk_rename(int folder, const char *name, const char *to, const char *path)
+enum err disk_rename(int dir, const char *name, const char *to, const char *path)
 {
-    if (renameat(folder, name, folder, to) != 0)
-        return stays(name);
-    return fsync(folder) == 0 ? ERR_OK : err_errno("sync", path);
+    if (renameat(dir, name, dir, to) != 0)
+        return report_failure(name);
+    return fsync(dir) == 0 ? ERR_OK : err_errno("sync", path);
 }

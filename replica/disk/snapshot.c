@@ -7,32 +7,35 @@
 
 #include "common/base/log.h"
 
-/* A node makes or removes a file every few seconds at most. */
+/* Attempts to get a consistent listing. A node creates or removes a file at most every
+ * few seconds, so a retry almost always succeeds. */
 enum { TRIES = 20 };
 
-struct view_file {
+struct snapshot_file {
     char name[DISK_NAME_MAX + 1];
-    struct disk_file *file; /* the inner disk's; NULL: opened when it is asked for */
+    /* open file on the inner disk, or NULL to open it on demand */
+    struct disk_file *file;
 };
 
-struct view {
-    struct disk disk; /* first */
+struct dir_snapshot {
+    struct disk disk; /* must be first */
     struct disk *inner;
-    struct view_file *files; /* in the order of their names: old ones first */
-    size_t count, size;
+    struct snapshot_file *files; /* sorted by name, which puts older files first */
+    size_t count, capacity;
     bool no_memory;
 };
 
-/* What open() gives. */
+/* The disk_file that snapshot_open() returns. */
 struct handle {
     struct disk *inner;
     struct disk_file *file;
-    bool own; /* it is closed with the handle; otherwise with the view */
+    /* If true, `file` is closed with the handle, otherwise with the snapshot. */
+    bool owns_file;
 };
 
-static struct view *view_of(struct disk *disk)
+static struct dir_snapshot *snapshot_of(struct disk *disk)
 {
-    return (struct view *)disk;
+    return (struct dir_snapshot *)disk;
 }
 
 static struct handle *handle_of(struct disk_file *file)
@@ -40,36 +43,38 @@ static struct handle *handle_of(struct disk_file *file)
     return (struct handle *)file;
 }
 
-/* ---- the operations ---- */
+/* ---- disk operations ---- */
 
-static int name_order(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
-    return strcmp(((const struct view_file *)a)->name,
-                  ((const struct view_file *)b)->name);
+    return strcmp(((const struct snapshot_file *)a)->name,
+                  ((const struct snapshot_file *)b)->name);
 }
 
-static struct view_file *find(const struct view *v, const char *name)
+static struct snapshot_file *find(const struct dir_snapshot *s, const char *name)
 {
-    struct view_file key;
+    struct snapshot_file key;
 
     snprintf(key.name, sizeof key.name, "%s", name);
-    return v->count > 0 ? bsearch(&key, v->files, v->count, sizeof *v->files, name_order)
-                        : NULL;
+    return s->count > 0
+               ? bsearch(&key, s->files, s->count, sizeof *s->files, compare_names)
+               : NULL;
 }
 
-static enum err view_open(struct disk *disk, const char *name, struct disk_file **file)
+static enum err snapshot_open(struct disk *disk, const char *name,
+                              struct disk_file **file)
 {
-    struct view *v = view_of(disk);
-    const struct view_file *known = find(v, name);
+    struct dir_snapshot *s = snapshot_of(disk);
+    const struct snapshot_file *known = find(s, name);
     struct handle *h = malloc(sizeof *h);
     enum err err = h == NULL ? ERR_MEMORY : ERR_OK;
 
     if (err == ERR_OK)
-        *h = (struct handle){.inner = v->inner,
+        *h = (struct handle){.inner = s->inner,
                              .file = known != NULL ? known->file : NULL};
     if (err == ERR_OK && h->file == NULL) {
-        h->own = true;
-        err = v->inner->ops->open(v->inner, name, &h->file);
+        h->owns_file = true;
+        err = s->inner->ops->open(s->inner, name, &h->file);
     }
     if (err == ERR_OK)
         *file = (struct disk_file *)h;
@@ -78,128 +83,133 @@ static enum err view_open(struct disk *disk, const char *name, struct disk_file 
     return err;
 }
 
-static void view_close(struct disk_file *file)
+static void snapshot_close(struct disk_file *file)
 {
     struct handle *h = handle_of(file);
 
-    if (h->own)
+    if (h->owns_file)
         h->inner->ops->close(h->file);
     free(h);
 }
 
-static enum err view_size(struct disk_file *file, uint64_t *size)
+static enum err snapshot_size(struct disk_file *file, uint64_t *size)
 {
     return handle_of(file)->inner->ops->size(handle_of(file)->file, size);
 }
 
-static enum err view_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
-                          size_t *got)
+static enum err snapshot_read(struct disk_file *file, uint64_t offset, void *to,
+                              size_t len, size_t *got)
 {
     return handle_of(file)->inner->ops->read(handle_of(file)->file, offset, to, len, got);
 }
 
-static enum err view_list(struct disk *disk, void (*each)(void *arg, const char *name),
-                          void *arg)
+static enum err snapshot_list(struct disk *disk,
+                              void (*each)(void *arg, const char *name), void *arg)
 {
-    const struct view *v = view_of(disk);
+    const struct dir_snapshot *s = snapshot_of(disk);
 
-    for (size_t i = 0; i < v->count; i++)
-        each(arg, v->files[i].name);
+    for (size_t i = 0; i < s->count; i++)
+        each(arg, s->files[i].name);
     return ERR_OK;
 }
 
-static const struct disk_ops view_ops = {
-    .open = view_open,
-    .close = view_close,
-    .size = view_size,
-    .read = view_read,
-    .list = view_list,
+static const struct disk_ops snapshot_ops = {
+    .open = snapshot_open,
+    .close = snapshot_close,
+    .size = snapshot_size,
+    .read = snapshot_read,
+    .list = snapshot_list,
 };
 
-/* ---- the moment ---- */
+/* ---- taking the snapshot ---- */
 
 static void add_file(void *arg, const char *name)
 {
-    struct view *v = arg;
+    struct dir_snapshot *s = arg;
 
-    if (v->count == v->size) {
-        size_t size = v->size == 0 ? 64 : 2 * v->size;
-        struct view_file *files = reallocarray(v->files, size, sizeof *files);
+    if (s->count == s->capacity) {
+        size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
+        struct snapshot_file *files = reallocarray(s->files, capacity, sizeof *files);
 
-        v->no_memory = v->no_memory || files == NULL;
+        s->no_memory = s->no_memory || files == NULL;
         if (files == NULL)
             return;
-        v->files = files;
-        v->size = size;
+        s->files = files;
+        s->capacity = capacity;
     }
-    v->files[v->count] = (struct view_file){.file = NULL};
-    snprintf(v->files[v->count++].name, sizeof v->files->name, "%s", name);
+    s->files[s->count] = (struct snapshot_file){.file = NULL};
+    snprintf(s->files[s->count++].name, sizeof s->files->name, "%s", name);
 }
 
-static enum err list_files(struct view *v)
+static enum err list_files(struct dir_snapshot *s)
 {
-    enum err err = v->inner->ops->list(v->inner, add_file, v);
+    enum err err = s->inner->ops->list(s->inner, add_file, s);
 
-    if (err == ERR_OK && v->no_memory)
+    if (err == ERR_OK && s->no_memory)
         err = ERR_MEMORY;
-    if (v->count > 0)
-        qsort(v->files, v->count, sizeof *v->files, name_order);
+    if (s->count > 0)
+        qsort(s->files, s->count, sizeof *s->files, compare_names);
     return err;
 }
 
-static bool ends_in(const char *name, const char *end)
+static bool has_suffix(const char *name, const char *suffix)
 {
-    size_t len = strlen(name), end_len = strlen(end);
+    size_t len = strlen(name), suffix_len = strlen(suffix);
 
-    return len > end_len && strcmp(name + len - end_len, end) == 0;
+    return len > suffix_len && strcmp(name + len - suffix_len, suffix) == 0;
 }
 
-/* True for what a node keeps. A file that is being made gets another name soon, and nobody reads it. */
-static bool is_kept(const char *name)
+/* Returns true for segments, checkpoints and retained segments. Temporary files are
+ * excluded: they are about to be renamed, and nothing reads them. */
+static bool is_log_file(const char *name)
 {
-    return ends_in(name, ".log") || ends_in(name, ".checkpoint") || ends_in(name, ".old");
+    return has_suffix(name, ".log") || has_suffix(name, ".checkpoint") ||
+           has_suffix(name, ".old");
 }
 
-/* How many files may be open here; others need descriptors, too. */
-static size_t most_open(void)
+/* Returns how many files the snapshot may hold open: half the descriptor limit, leaving
+ * the rest to the process. */
+static size_t max_open_files(void)
 {
     struct rlimit limit;
 
     return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? (size_t)limit.rlim_cur / 2 : 0;
 }
 
-/* ERR_AGAIN: one has gone since they were listed. Other errors are left to whoever reads the file. */
-static enum err open_files(struct view *v)
+/* Opens the listed files. Returns ERR_AGAIN if one has been removed since the listing.
+ * Other errors are ignored here and surface when the file is used. */
+static enum err open_files(struct dir_snapshot *s)
 {
-    size_t most = most_open();
+    size_t max = max_open_files();
 
-    for (size_t i = 0; i < v->count && i < most; i++)
-        if (is_kept(v->files[i].name) &&
-            v->inner->ops->open(v->inner, v->files[i].name, &v->files[i].file) ==
+    for (size_t i = 0; i < s->count && i < max; i++)
+        if (is_log_file(s->files[i].name) &&
+            s->inner->ops->open(s->inner, s->files[i].name, &s->files[i].file) ==
                 ERR_NOT_FOUND)
             return ERR_AGAIN;
     return ERR_OK;
 }
 
-static void drop_files(struct view *v)
+static void close_files(struct dir_snapshot *s)
 {
-    for (size_t i = 0; i < v->count; i++)
-        if (v->files[i].file != NULL)
-            v->inner->ops->close(v->files[i].file);
-    free(v->files);
-    v->files = NULL;
-    v->count = v->size = 0;
+    for (size_t i = 0; i < s->count; i++)
+        if (s->files[i].file != NULL)
+            s->inner->ops->close(s->files[i].file);
+    free(s->files);
+    s->files = NULL;
+    s->count = s->capacity = 0;
 }
 
-/* True if both have the same files. No name is used twice, so all of them stood there in between. */
-static bool same_files(const struct view *a, const struct view *b)
+/* Returns true if both listings have the same files, ignoring temporary ones. Names are
+ * never reused, so all those files existed throughout the time between the listings. */
+static bool same_files(const struct dir_snapshot *a, const struct dir_snapshot *b)
 {
     size_t i = 0, j = 0;
 
     for (;; i++, j++) {
-        while (i < a->count && !is_kept(a->files[i].name))
+        while (i < a->count && !is_log_file(a->files[i].name))
             i++;
-        while (j < b->count && !is_kept(b->files[j].name))
+        while (j < b->count && !is_log_file(b->files[j].name))
             j++;
         if (i == a->count || j == b->count)
             return i == a->count && j == b->count;
@@ -208,57 +218,58 @@ static bool same_files(const struct view *a, const struct view *b)
     }
 }
 
-/* A folder is not listed at one moment: one file may be there that was made meanwhile, and an older one not. ERR_AGAIN: they have
- * changed. */
-static enum err take_files(struct view *v)
+/* Lists and opens the files, then lists them again, and returns ERR_AGAIN if they
+ * changed. A single listing is not atomic: it can include a file created during the
+ * listing and yet miss an older one. */
+static enum err try_snapshot(struct dir_snapshot *s)
 {
-    struct view later = {.inner = v->inner};
-    enum err err = list_files(v);
+    struct dir_snapshot later = {.inner = s->inner};
+    enum err err = list_files(s);
 
     if (err == ERR_OK)
-        err = open_files(v);
+        err = open_files(s);
     if (err == ERR_OK)
         err = list_files(&later);
-    if (err == ERR_OK && !same_files(v, &later))
+    if (err == ERR_OK && !same_files(s, &later))
         err = ERR_AGAIN;
-    drop_files(&later);
+    close_files(&later);
     if (err != ERR_OK)
-        drop_files(v);
+        close_files(s);
     return err;
 }
 
 enum err disk_view_open(const char *path, struct disk **disk)
 {
-    struct view *v = calloc(1, sizeof *v);
+    struct dir_snapshot *s = calloc(1, sizeof *s);
     enum err err;
 
-    if (v == NULL)
+    if (s == NULL)
         return ERR_MEMORY;
-    v->disk.ops = &view_ops;
-    err = disk_posix_open_read_only(path, &v->inner);
+    s->disk.ops = &snapshot_ops;
+    err = disk_posix_open_read_only(path, &s->inner);
     if (err != ERR_OK) {
-        free(v);
+        free(s);
         return err;
     }
     err = ERR_AGAIN;
     for (int i = 0; i < TRIES && err == ERR_AGAIN; i++)
-        err = take_files(v);
+        err = try_snapshot(s);
     if (err == ERR_OK) {
-        *disk = &v->disk;
+        *disk = &s->disk;
         return ERR_OK;
     }
     if (err == ERR_AGAIN)
         log_error("the files of %s change faster than they can be opened: try again",
                   path);
-    disk_view_close(&v->disk);
+    disk_view_close(&s->disk);
     return err == ERR_AGAIN ? ERR_IO : err;
 }
 
 void disk_view_close(struct disk *disk)
 {
-    struct view *v = view_of(disk);
+    struct dir_snapshot *s = snapshot_of(disk);
 
-    drop_files(v);
-    disk_posix_close(v->inner);
-    free(v);
+    close_files(s);
+    disk_posix_close(s->inner);
+    free(s);
 }

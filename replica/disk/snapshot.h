@@ -1,17 +1,19 @@
-/* replica/disk/snapshot.h: the files of a log's folder as they stand at one moment, for reading only.
+/* replica/disk/snapshot.h: A read-only, point-in-time view of the files in a log
+ * directory.
  *
- * A node that runs meanwhile removes old checkpoints and old log. Whoever lists the files now and opens them later may miss what
- * belongs together, and take a good log for damaged. So all files are open here from the beginning: they can be read to the end,
- * and take up their room on the disk until then. */
+ * A running node removes old checkpoints and segments. A reader that lists the files
+ * first and opens them later could miss some, and mistake a healthy log for a corrupt
+ * one. The snapshot therefore opens all files up front. They stay readable, and keep
+ * their disk space, until it is closed. */
 #ifndef REPLICA_DISK_SNAPSHOT_H
 #define REPLICA_DISK_SNAPSHOT_H
 #include "common/base/err.h"
 #include "replica/disk/disk.h"
 
-/* Of the operations there are open, close, size, read and list. If the process may open fewer files than there are, only the
- * oldest ones, which go first, are open from the beginning.
- * Errors: ERR_NOT_FOUND, ERR_IO: logged
- *         ERR_MEMORY */
+/* Takes a snapshot of the directory at `path`. The disk supports open, close, size, read
+ * and list. If the descriptor limit is too low for all files, only the oldest are opened
+ * up front, because the node removes those first.
+ * Errors: ERR_NOT_FOUND, ERR_IO (both logged); ERR_MEMORY */
 enum err disk_view_open(const char *path, struct disk **disk);
 void disk_view_close(struct disk *disk);
 

@@ -7,33 +7,35 @@
 
 #include "common/base/timed_call.h"
 
-struct patient {
-    struct disk disk; /* first */
+struct timeout_disk {
+    struct disk disk; /* must be first */
     struct disk *inner;
     unsigned seconds;
-    bool hangs; /* a thread may need `inner` for ever */
+    bool timed_out; /* An operation timed out, and its thread may use `inner` forever. */
 };
 
-struct patient_file {
-    struct patient *patient;
+struct timeout_file {
+    struct timeout_disk *disk;
     struct disk_file *inner;
 };
 
-/* What a thread does, and what comes of it. If it does not end, nobody frees this: the thread may still write to it. */
+/* The arguments and results of one operation that runs in a thread. A job that times out
+ * is never freed, because its thread may still write to it. */
 struct job {
     void (*run)(struct job *job);
     enum err err;
     struct disk *disk;
     struct disk_file *file;
-    uint64_t number; /* an offset, or a size */
+    uint64_t offset_or_size; /* input offset of read, or result of size */
     size_t len, got;
     int error;
-    char *bytes; /* a name, or what is read; freed with the job */
-    struct job *before;
+    char *bytes; /* a file name, a listing or a read buffer; freed with the job */
+    struct job *next;
 };
 
-/* The last one that does not end. All of them stay reachable, so that no tool takes them for forgotten memory. */
-static struct job *hanging;
+/* List of the jobs that timed out. It keeps them reachable, so that leak checkers do not
+ * report them. */
+static struct job *hung_jobs;
 
 /* ---- jobs ---- */
 
@@ -45,7 +47,8 @@ static void *run_job(void *arg)
     return NULL;
 }
 
-/* Takes over bytes. NULL without memory. */
+/* Takes ownership of `bytes`, even on failure. Returns NULL if `bytes` is NULL or memory
+ * runs out. */
 static struct job *job_new(void (*run)(struct job *job), struct disk *disk,
                            struct disk_file *file, char *bytes)
 {
@@ -65,45 +68,48 @@ static void job_free(struct job *job)
     free(job);
 }
 
-/* ERR_IO: it does not end, and the job is the thread's. */
-static enum err do_job(struct patient *p, struct job *job)
+/* Runs the job in a thread and waits for it. Returns ERR_IO if it times out or no thread
+ * can be created; the caller must then neither use nor free the job. */
+static enum err run_with_timeout(struct timeout_disk *t, struct job *job)
 {
     void *result;
-    bool begun;
+    bool started;
 
-    if (timed_call(p->seconds, run_job, job, &result, &begun))
+    if (timed_call(t->seconds, run_job, job, &result, &started))
         return ERR_OK;
-    p->hangs = begun;
-    if (begun) {
-        job->before = hanging;
-        hanging = job;
+    t->timed_out = started;
+    if (started) {
+        job->next = hung_jobs;
+        hung_jobs = job;
     } else {
         job_free(job);
     }
     return ERR_IO;
 }
 
-/* As do_job(), for a disk that does not hang yet. */
-static enum err work(struct patient *p, struct job *job)
+/* Calls run_with_timeout(), but fails at once if the job could not be allocated
+ * (ERR_MEMORY) or an earlier operation has hung (ERR_IO). The caller frees the job only
+ * on ERR_OK. */
+static enum err submit_job(struct timeout_disk *t, struct job *job)
 {
     if (job == NULL)
         return ERR_MEMORY;
-    if (!p->hangs)
-        return do_job(p, job);
+    if (!t->timed_out)
+        return run_with_timeout(t, job);
     job_free(job);
     return ERR_IO;
 }
 
-/* ---- the operations ---- */
+/* ---- disk operations ---- */
 
-static struct patient *patient_of(struct disk *disk)
+static struct timeout_disk *timeout_disk_of(struct disk *disk)
 {
-    return (struct patient *)disk;
+    return (struct timeout_disk *)disk;
 }
 
-static struct patient_file *file_of(struct disk_file *file)
+static struct timeout_file *file_of(struct disk_file *file)
 {
-    return (struct patient_file *)file;
+    return (struct timeout_file *)file;
 }
 
 static void run_open(struct job *job)
@@ -111,19 +117,19 @@ static void run_open(struct job *job)
     job->err = job->disk->ops->open(job->disk, job->bytes, &job->file);
 }
 
-static enum err patient_open(struct disk *disk, const char *name, struct disk_file **file)
+static enum err timeout_open(struct disk *disk, const char *name, struct disk_file **file)
 {
-    struct patient *p = patient_of(disk);
-    struct patient_file *f = malloc(sizeof *f);
-    struct job *job = job_new(run_open, p->inner, NULL, strdup(name));
-    enum err err = work(p, job);
+    struct timeout_disk *t = timeout_disk_of(disk);
+    struct timeout_file *f = malloc(sizeof *f);
+    struct job *job = job_new(run_open, t->inner, NULL, strdup(name));
+    enum err err = submit_job(t, job);
 
     if (err == ERR_OK) {
         err = job->err;
         if (f != NULL)
-            *f = (struct patient_file){.patient = p, .inner = job->file};
+            *f = (struct timeout_file){.disk = t, .inner = job->file};
         else if (err == ERR_OK)
-            p->inner->ops->close(job->file);
+            t->inner->ops->close(job->file);
         job_free(job);
     }
     if (err == ERR_OK && f == NULL)
@@ -140,54 +146,54 @@ static void run_close(struct job *job)
     job->disk->ops->close(job->file);
 }
 
-static void patient_close(struct disk_file *file)
+static void timeout_close(struct disk_file *file)
 {
-    struct patient_file *f = file_of(file);
-    struct job *job = job_new(run_close, f->patient->inner, f->inner, strdup(""));
+    struct timeout_file *f = file_of(file);
+    struct job *job = job_new(run_close, f->disk->inner, f->inner, strdup(""));
 
-    if (work(f->patient, job) == ERR_OK)
+    if (submit_job(f->disk, job) == ERR_OK)
         job_free(job);
     free(f);
 }
 
 static void run_size(struct job *job)
 {
-    job->err = job->disk->ops->size(job->file, &job->number);
+    job->err = job->disk->ops->size(job->file, &job->offset_or_size);
 }
 
-static enum err patient_size(struct disk_file *file, uint64_t *size)
+static enum err timeout_size(struct disk_file *file, uint64_t *size)
 {
-    struct patient_file *f = file_of(file);
-    struct job *job = job_new(run_size, f->patient->inner, f->inner, strdup(""));
-    enum err err = work(f->patient, job);
+    struct timeout_file *f = file_of(file);
+    struct job *job = job_new(run_size, f->disk->inner, f->inner, strdup(""));
+    enum err err = submit_job(f->disk, job);
 
     if (err != ERR_OK)
         return err;
     err = job->err;
-    *size = job->number;
+    *size = job->offset_or_size;
     job_free(job);
     return err;
 }
 
 static void run_read(struct job *job)
 {
-    job->err =
-        job->disk->ops->read(job->file, job->number, job->bytes, job->len, &job->got);
+    job->err = job->disk->ops->read(job->file, job->offset_or_size, job->bytes, job->len,
+                                    &job->got);
 }
 
-static enum err patient_read(struct disk_file *file, uint64_t offset, void *to,
+static enum err timeout_read(struct disk_file *file, uint64_t offset, void *to,
                              size_t len, size_t *got)
 {
-    struct patient_file *f = file_of(file);
-    struct job *job = job_new(run_read, f->patient->inner, f->inner, malloc(len + 1));
+    struct timeout_file *f = file_of(file);
+    struct job *job = job_new(run_read, f->disk->inner, f->inner, malloc(len + 1));
     enum err err;
 
     *got = 0;
     if (job != NULL) {
-        job->number = offset;
+        job->offset_or_size = offset;
         job->len = len;
     }
-    err = work(f->patient, job);
+    err = submit_job(f->disk, job);
     if (err != ERR_OK)
         return err;
     err = job->err;
@@ -199,7 +205,8 @@ static enum err patient_read(struct disk_file *file, uint64_t offset, void *to,
     return err;
 }
 
-/* Names, one after another, each with its zero byte. An empty one is the last. */
+/* Appends a name to job->bytes, a sequence of NUL-terminated names that ends with an
+ * empty one. */
 static void add_name(void *arg, const char *name)
 {
     struct job *job = arg;
@@ -223,12 +230,12 @@ static void run_list(struct job *job)
         job->err = ERR_MEMORY;
 }
 
-static enum err patient_list(struct disk *disk, void (*each)(void *arg, const char *name),
+static enum err timeout_list(struct disk *disk, void (*each)(void *arg, const char *name),
                              void *arg)
 {
-    struct patient *p = patient_of(disk);
-    struct job *job = job_new(run_list, p->inner, NULL, strdup(""));
-    enum err err = work(p, job);
+    struct timeout_disk *t = timeout_disk_of(disk);
+    struct job *job = job_new(run_list, t->inner, NULL, strdup(""));
+    enum err err = submit_job(t, job);
 
     if (err != ERR_OK)
         return err;
@@ -240,17 +247,17 @@ static enum err patient_list(struct disk *disk, void (*each)(void *arg, const ch
     return err;
 }
 
-static const struct disk_ops patient_ops = {
-    .open = patient_open,
-    .close = patient_close,
-    .size = patient_size,
-    .read = patient_read,
-    .list = patient_list,
+static const struct disk_ops timeout_ops = {
+    .open = timeout_open,
+    .close = timeout_close,
+    .size = timeout_size,
+    .read = timeout_read,
+    .list = timeout_list,
 };
 
-/* ---- the folder ---- */
+/* ---- open and close ---- */
 
-static void run_folder(struct job *job)
+static void run_open_dir(struct job *job)
 {
     job->error = access(job->bytes, R_OK | X_OK) == 0 ? 0 : errno;
     if (job->error == 0 && disk_posix_open_read_only(job->bytes, &job->disk) != ERR_OK)
@@ -259,39 +266,39 @@ static void run_folder(struct job *job)
 
 int disk_timeout_open(const char *path, unsigned seconds, struct disk **disk)
 {
-    struct patient *p = calloc(1, sizeof *p);
-    struct job *job = job_new(run_folder, NULL, NULL, strdup(path));
+    struct timeout_disk *t = calloc(1, sizeof *t);
+    struct job *job = job_new(run_open_dir, NULL, NULL, strdup(path));
     int error = ENOMEM;
 
-    if (p != NULL && job != NULL) {
-        p->seconds = seconds;
-        error = do_job(p, job) == ERR_OK ? job->error : ETIMEDOUT;
+    if (t != NULL && job != NULL) {
+        t->seconds = seconds;
+        error = run_with_timeout(t, job) == ERR_OK ? job->error : ETIMEDOUT;
         if (error == 0)
-            p->inner = job->disk;
+            t->inner = job->disk;
         if (error != ETIMEDOUT)
             job_free(job);
     } else if (job != NULL) {
         job_free(job);
     }
     if (error != 0) {
-        free(p);
+        free(t);
         return error;
     }
-    p->disk.ops = &patient_ops;
-    *disk = &p->disk;
+    t->disk.ops = &timeout_ops;
+    *disk = &t->disk;
     return 0;
 }
 
 bool disk_timeout_hangs(const struct disk *disk)
 {
-    return ((const struct patient *)disk)->hangs;
+    return ((const struct timeout_disk *)disk)->timed_out;
 }
 
 void disk_timeout_close(struct disk *disk)
 {
-    struct patient *p = patient_of(disk);
+    struct timeout_disk *t = timeout_disk_of(disk);
 
-    if (!p->hangs)
-        disk_posix_close(p->inner);
-    free(p);
+    if (!t->timed_out)
+        disk_posix_close(t->inner);
+    free(t);
 }

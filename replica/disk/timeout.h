@@ -1,13 +1,14 @@
-/* replica/disk/timeout.h: a folder on a mount that may be away or hang, for reading only. A read that hangs ends
- * with an error. */
+/* replica/disk/timeout.h: A read-only disk whose operations time out, for a directory on
+ * a mount that may be unavailable or hang. */
 #ifndef REPLICA_DISK_TIMEOUT_H
 #define REPLICA_DISK_TIMEOUT_H
 #include "replica/disk/disk.h"
 
-/* Of the operations there are open, close, size, read and list. Once one of them has taken so many seconds, it and all later ones are ERR_IO.
- * Returns 0, or errno: ETIMEDOUT if the folder does not answer. */
+/* Opens the directory at `path`. The disk supports open, close, size, read and list. Once
+ * an operation takes longer than `seconds`, it and all later ones fail with ERR_IO.
+ * Returns 0 or an errno value: ETIMEDOUT if the directory does not respond. */
 int disk_timeout_open(const char *path, unsigned seconds, struct disk **disk);
-/* True if an operation has not ended in time. */
+/* Returns true if an operation on this disk has timed out. */
 bool disk_timeout_hangs(const struct disk *disk);
 void disk_timeout_close(struct disk *disk);
 

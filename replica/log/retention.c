@@ -9,26 +9,27 @@
 #include "replica/log/wal.h"
 
 enum {
-    LOOK_MS = 1000, /* between two looks at the limits */
-    /* One file an hour goes because of its age: so a clock that is wrong for a while costs few of them. */
-    AGED_MS = 3600 * 1000,
+    CHECK_INTERVAL_MS = 1000, /* interval between checks of the limits */
+    /* At most one segment per hour is removed for its age, so a temporarily wrong clock
+     * destroys little history. */
+    EXPIRY_INTERVAL_MS = 3600 * 1000,
 };
 
-struct old {
+struct retained {
     uint64_t number, seconds, size;
 };
 
 struct retention {
-    struct disk disk; /* first */
+    struct disk disk; /* must be first */
     struct disk_ops ops;
     struct disk *inner;
     struct retention_limits limits;
-    struct old *list; /* the oldest first */
-    size_t count, room;
-    uint64_t bytes; /* of all */
-    uint64_t now_ms, looked_ms, aged_ms;
-    struct disk_make make; /* the last one */
-    bool ends;
+    struct retained *list; /* retained segments, oldest first */
+    size_t count, capacity;
+    uint64_t bytes; /* total size of the retained segments */
+    uint64_t now_ms, checked_ms, expired_ms;
+    struct disk_make make; /* the last make() request, saved for a retry */
+    bool closing;
 };
 
 static struct retention *retention_of(struct disk *disk)
@@ -36,7 +37,7 @@ static struct retention *retention_of(struct disk *disk)
     return (struct retention *)disk;
 }
 
-/* ---- names ---- */
+/* ---- file names ---- */
 
 void retention_name_format(uint64_t number, uint64_t seconds,
                            char name[DISK_NAME_MAX + 1])
@@ -45,69 +46,71 @@ void retention_name_format(uint64_t number, uint64_t seconds,
              seconds);
 }
 
-static void format_name(const struct old *old, char name[DISK_NAME_MAX + 1])
+static void format_name(const struct retained *segment, char name[DISK_NAME_MAX + 1])
 {
-    retention_name_format(old->number, old->seconds, name);
+    retention_name_format(segment->number, segment->seconds, name);
 }
 
 bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds)
 {
     char expected[DISK_NAME_MAX + 1];
-    struct old old;
+    struct retained segment;
 
-    if (sscanf(name, "%16" SCNu64 "-%10" SCNu64, &old.number, &old.seconds) != 2)
+    if (sscanf(name, "%16" SCNu64 "-%10" SCNu64, &segment.number, &segment.seconds) != 2)
         return false;
-    format_name(&old, expected);
-    *number = old.number;
-    *seconds = old.seconds;
+    format_name(&segment, expected);
+    *number = segment.number;
+    *seconds = segment.seconds;
     return strcmp(name, expected) == 0;
 }
 
-/* ---- the list ---- */
+/* ---- retained segments ---- */
 
-static bool add(struct retention *k, const struct old *old)
+static bool add_segment(struct retention *r, const struct retained *segment)
 {
-    if (k->count == k->room) {
-        size_t room = k->room == 0 ? 64 : 2 * k->room;
-        struct old *list = reallocarray(k->list, room, sizeof *list);
+    if (r->count == r->capacity) {
+        size_t capacity = r->capacity == 0 ? 64 : 2 * r->capacity;
+        struct retained *list = reallocarray(r->list, capacity, sizeof *list);
 
         if (list == NULL)
             return false;
-        k->list = list;
-        k->room = room;
+        r->list = list;
+        r->capacity = capacity;
     }
-    k->list[k->count++] = *old;
-    k->bytes += old->size;
+    r->list[r->count++] = *segment;
+    r->bytes += segment->size;
     return true;
 }
 
-/* What cannot be removed is left alone until the next start. */
-static enum err remove_oldest(struct retention *k)
+/* Removes the oldest retained segment. If the file cannot be deleted, it is dropped from
+ * the list anyway and ignored until the next start. */
+static enum err remove_oldest(struct retention *r)
 {
-    struct old oldest = k->list[0];
+    struct retained oldest = r->list[0];
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
     format_name(&oldest, name);
-    k->count--;
-    k->bytes -= oldest.size;
-    memmove(k->list, k->list + 1, k->count * sizeof *k->list);
-    err = k->inner->ops->remove(k->inner, name, false);
+    r->count--;
+    r->bytes -= oldest.size;
+    memmove(r->list, r->list + 1, r->count * sizeof *r->list);
+    err = r->inner->ops->remove(r->inner, name, false);
     return err == ERR_NOT_FOUND || err == ERR_EXISTS ? ERR_OK : err;
 }
 
-/* Remove old files until so many bytes are free, or until there is none left. */
-static enum err make_room(struct retention *k, uint64_t bytes)
+/* Removes retained segments until the disk has `bytes` free or no retained segment is
+ * left. */
+static enum err reclaim_space(struct retention *r, uint64_t bytes)
 {
     enum err err = ERR_OK;
 
-    while (err == ERR_OK && k->count > 0 && !MUTANT(keep_old) &&
-           k->inner->ops->room(k->inner) < bytes)
-        err = remove_oldest(k);
+    while (err == ERR_OK && r->count > 0 && !MUTANT(keep_old) &&
+           r->inner->ops->room(r->inner) < bytes)
+        err = remove_oldest(r);
     return err;
 }
 
-/* ---- the disk ---- */
+/* ---- disk operations ---- */
 
 static enum err retention_open_file(struct disk *disk, const char *name,
                                     struct disk_file **file)
@@ -140,55 +143,57 @@ static uint64_t size_of(struct disk *disk, const char *name)
 
 static enum err retention_remove(struct disk *disk, const char *name, bool archive)
 {
-    struct retention *k = retention_of(disk);
-    struct old old = {.seconds = k->now_ms / 1000};
+    struct retention *r = retention_of(disk);
+    struct retained segment = {.seconds = r->now_ms / 1000};
     char to[DISK_NAME_MAX + 1];
     enum err err;
 
-    if (!archive || k->limits.bytes == 0 || !wal_segment_number(name, &old.number))
-        return k->inner->ops->remove(k->inner, name, archive);
-    old.size = size_of(k->inner, name);
-    format_name(&old, to);
-    err = k->inner->ops->rename(k->inner, name, to);
-    return err == ERR_OK && !add(k, &old) ? ERR_MEMORY : err;
+    if (!archive || r->limits.bytes == 0 || !wal_segment_number(name, &segment.number))
+        return r->inner->ops->remove(r->inner, name, archive);
+    segment.size = size_of(r->inner, name);
+    format_name(&segment, to);
+    err = r->inner->ops->rename(r->inner, name, to);
+    return err == ERR_OK && !add_segment(r, &segment) ? ERR_MEMORY : err;
 }
 
 static enum err retention_make(struct disk *disk, const struct disk_make *make)
 {
-    struct retention *k = retention_of(disk);
-    enum err err = make_room(k, make->size + make->spare);
+    struct retention *r = retention_of(disk);
+    enum err err = reclaim_space(r, make->size + make->spare);
 
-    k->make = *make;
-    k->make.complete = NULL; /* That is done once, whatever becomes of the file. */
-    return err == ERR_OK ? k->inner->ops->make(k->inner, make) : err;
+    r->make = *make;
+    r->make.complete = NULL; /* complete() must run only once, so a retry omits it. */
+    return err == ERR_OK ? r->inner->ops->make(r->inner, make) : err;
 }
 
-/* A file system may have less room than it says, as with quotas. So old files go until the make succeeds. */
+/* A file system can have less space than it reports, for example under a quota. After
+ * ERR_FULL, this removes retained segments and retries, until the file is created or none
+ * are left. */
 static enum err retention_made(struct disk *disk)
 {
-    struct retention *k = retention_of(disk);
-    enum err err = k->inner->ops->made(k->inner);
-    uint64_t wanted = k->make.size + k->make.spare, before = k->bytes;
+    struct retention *r = retention_of(disk);
+    enum err err = r->inner->ops->made(r->inner);
+    uint64_t wanted = r->make.size + r->make.spare, before = r->bytes;
 
-    if (err != ERR_FULL || k->count == 0 || k->ends || MUTANT(keep_old))
+    if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
         return err;
     err = ERR_OK;
-    while (err == ERR_OK && k->count > 0 && before - k->bytes < wanted)
-        err = remove_oldest(k);
+    while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
+        err = remove_oldest(r);
     if (err == ERR_OK)
-        err = k->inner->ops->make(k->inner, &k->make);
+        err = r->inner->ops->make(r->inner, &r->make);
     return err == ERR_OK ? ERR_AGAIN : err;
 }
 
-static uint64_t retention_room(struct disk *disk)
+static uint64_t retention_free_space(struct disk *disk)
 {
-    const struct retention *k = retention_of(disk);
-    uint64_t room = k->inner->ops->room(k->inner);
+    const struct retention *r = retention_of(disk);
+    uint64_t space = r->inner->ops->room(r->inner);
 
-    return room < UINT64_MAX - k->bytes ? room + k->bytes : UINT64_MAX;
+    return space < UINT64_MAX - r->bytes ? space + r->bytes : UINT64_MAX;
 }
 
-/* ---- all of it ---- */
+/* ---- setup and periodic checks ---- */
 
 struct listing {
     struct retention *retention;
@@ -198,34 +203,35 @@ struct listing {
 static void list_one(void *arg, const char *name)
 {
     struct listing *l = arg;
-    struct old old = {.size = 0};
+    struct retained segment = {.size = 0};
 
-    if (retention_name_read(name, &old.number, &old.seconds) && !add(l->retention, &old))
+    if (retention_name_read(name, &segment.number, &segment.seconds) &&
+        !add_segment(l->retention, &segment))
         l->no_memory = true;
 }
 
-static int compare(const void *a, const void *b)
+static int compare_numbers(const void *a, const void *b)
 {
-    const struct old *x = a, *y = b;
+    const struct retained *x = a, *y = b;
 
     return (x->number > y->number) - (x->number < y->number);
 }
 
-static enum err read_list(struct retention *k)
+static enum err read_list(struct retention *r)
 {
-    struct listing l = {.retention = k};
+    struct listing l = {.retention = r};
     char name[DISK_NAME_MAX + 1];
-    enum err err = k->inner->ops->list(k->inner, list_one, &l);
+    enum err err = r->inner->ops->list(r->inner, list_one, &l);
 
     if (err == ERR_OK && l.no_memory)
         err = ERR_MEMORY;
-    if (err != ERR_OK || k->count == 0)
+    if (err != ERR_OK || r->count == 0)
         return err;
-    qsort(k->list, k->count, sizeof *k->list, compare);
-    for (size_t i = 0; i < k->count; i++) {
-        format_name(&k->list[i], name);
-        k->list[i].size = size_of(k->inner, name);
-        k->bytes += k->list[i].size;
+    qsort(r->list, r->count, sizeof *r->list, compare_numbers);
+    for (size_t i = 0; i < r->count; i++) {
+        format_name(&r->list[i], name);
+        r->list[i].size = size_of(r->inner, name);
+        r->bytes += r->list[i].size;
     }
     return ERR_OK;
 }
@@ -233,78 +239,81 @@ static enum err read_list(struct retention *k)
 enum err retention_open(struct disk *disk, const struct retention_limits *limits,
                         uint64_t wall_ms, struct retention **retention)
 {
-    struct retention *k = calloc(1, sizeof *k);
+    struct retention *r = calloc(1, sizeof *r);
     enum err err;
 
-    if (k == NULL)
+    if (r == NULL)
         return ERR_MEMORY;
-    k->ops = *disk->ops;
-    k->ops.open = retention_open_file;
-    k->ops.list = retention_list;
-    k->ops.remove = retention_remove;
-    k->ops.make = retention_make;
-    k->ops.made = retention_made;
-    k->ops.room = retention_room;
-    k->ops.rename = NULL;
-    k->disk.ops = &k->ops;
-    k->inner = disk;
-    k->limits = *limits;
-    k->now_ms = wall_ms;
-    err = limits->bytes > 0 || limits->free > 0 ? read_list(k) : ERR_OK;
+    r->ops = *disk->ops;
+    r->ops.open = retention_open_file;
+    r->ops.list = retention_list;
+    r->ops.remove = retention_remove;
+    r->ops.make = retention_make;
+    r->ops.made = retention_made;
+    r->ops.room = retention_free_space;
+    r->ops.rename = NULL;
+    r->disk.ops = &r->ops;
+    r->inner = disk;
+    r->limits = *limits;
+    r->now_ms = wall_ms;
+    err = limits->bytes > 0 || limits->free > 0 ? read_list(r) : ERR_OK;
     if (err != ERR_OK)
-        retention_close(k);
+        retention_close(r);
     else
-        *retention = k;
+        *retention = r;
     return err;
 }
 
-struct disk *retention_disk(struct retention *k)
+struct disk *retention_disk(struct retention *r)
 {
-    return &k->disk;
+    return &r->disk;
 }
 
-void retention_set_limits(struct retention *k, const struct retention_limits *limits)
+void retention_set_limits(struct retention *r, const struct retention_limits *limits)
 {
-    k->limits = *limits;
-    k->looked_ms = 0;
+    r->limits = *limits;
+    r->checked_ms = 0;
 }
 
-/* A clock may be put back. */
-static bool is_past(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
+/* Returns true if wait_ms have elapsed since then_ms, if then_ms is 0 (never), or if the
+ * clock has gone backwards. */
+static bool has_elapsed(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
 {
     return then_ms == 0 || now_ms < then_ms || now_ms - then_ms >= wait_ms;
 }
 
-static bool is_aged(struct retention *k)
+/* Returns true if the oldest segment is past the age limit and may be removed now. A true
+ * result starts the next EXPIRY_INTERVAL_MS. */
+static bool expiry_due(struct retention *r)
 {
-    if (k->now_ms / 1000 < k->list[0].seconds ||
-        k->now_ms - k->list[0].seconds * 1000 < k->limits.ms ||
-        !is_past(k->aged_ms, AGED_MS, k->now_ms))
+    if (r->now_ms / 1000 < r->list[0].seconds ||
+        r->now_ms - r->list[0].seconds * 1000 < r->limits.ms ||
+        !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms))
         return false;
-    k->aged_ms = k->now_ms;
+    r->expired_ms = r->now_ms;
     return true;
 }
 
-enum err retention_turn(struct retention *k, uint64_t wall_ms)
+enum err retention_turn(struct retention *r, uint64_t wall_ms)
 {
-    k->now_ms = wall_ms;
-    if (k->count == 0 || !is_past(k->looked_ms, LOOK_MS, wall_ms))
+    r->now_ms = wall_ms;
+    if (r->count == 0 || !has_elapsed(r->checked_ms, CHECK_INTERVAL_MS, wall_ms))
         return ERR_OK;
-    k->looked_ms = wall_ms;
-    if (k->bytes <= k->limits.bytes && !is_aged(k) &&
-        (k->inner->ops->room(k->inner) >= k->limits.free || MUTANT(keep_old)))
+    r->checked_ms = wall_ms;
+    if (r->bytes <= r->limits.bytes && !expiry_due(r) &&
+        (r->inner->ops->room(r->inner) >= r->limits.free || MUTANT(keep_old)))
         return ERR_OK;
-    k->looked_ms = 0; /* There may be more to remove. */
-    return remove_oldest(k);
+    r->checked_ms = 0; /* More may need removing, so check again on the next call. */
+    return remove_oldest(r);
 }
 
-void retention_end(struct retention *k)
+void retention_end(struct retention *r)
 {
-    k->ends = true;
+    r->closing = true;
 }
 
-void retention_close(struct retention *k)
+void retention_close(struct retention *r)
 {
-    free(k->list);
-    free(k);
+    free(r->list);
+    free(r);
 }

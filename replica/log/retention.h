@@ -1,8 +1,11 @@
-/* replica/log/retention.h: keeps old segments of the log that no node needs any longer, for people who ask later who called.
+/* replica/log/retention.h: Retains log segments that no node needs any more, so that the
+ * call history can still be queried.
  *
- * A disk for the node, around the log's own. When the node removes a segment, it is set aside under the name NUMBER-SECONDS.old: the seconds since
- * 1970 at that time. For the node it is gone, so a start reads none of them. All that they take counts as free room, and
- * the oldest ones go as soon as it is needed: the node never lacks room because of them. */
+ * This module wraps the log's disk. When the node removes a segment, the file is renamed
+ * to NUMBER-SECONDS.old instead, SECONDS being the current Unix time. The node treats it
+ * as deleted, and recovery never reads it. Retained segments count as free space and are
+ * deleted, oldest first, when the space is needed, so they never cause the node to run
+ * out. */
 #ifndef REPLICA_LOG_RETENTION_H
 #define REPLICA_LOG_RETENTION_H
 #include <stdbool.h>
@@ -11,29 +14,34 @@
 #include "common/base/err.h"
 #include "replica/disk/disk.h"
 
-/* All zero: nothing is kept, nor looked for. */
+/* If all limits are zero, nothing is retained and existing .old files are ignored. */
 struct retention_limits {
-    uint64_t
-        bytes; /* that all of them may have. 0: none is set aside, and those there are go */
-    uint64_t ms;   /* how long one is kept */
-    uint64_t free; /* bytes that stay free for others on this file system */
+    /* Maximum total size. If 0, nothing is retained and existing .old files are
+     * deleted. */
+    uint64_t bytes;
+    uint64_t ms;   /* maximum time that a segment is retained */
+    uint64_t free; /* bytes to leave free for other users of the disk */
 };
 
 struct retention;
 
-/* disk must outlive *keeper. wall_ms: since 1970.
+/* Wraps `disk`, which must outlive *retention. wall_ms is the Unix time in milliseconds.
  * Errors: ERR_IO, ERR_MEMORY */
 enum err retention_open(struct disk *disk, const struct retention_limits *limits,
                         uint64_t wall_ms, struct retention **retention);
-struct disk *retention_disk(struct retention *k);
-void retention_set_limits(struct retention *k, const struct retention_limits *limits);
-/* Call this again and again. It removes one file at most, since that takes some milliseconds. ERR_IO: as of remove() of the inner disk. */
-enum err retention_turn(struct retention *k, uint64_t wall_ms);
-/* The next make that ends is not tried again: for a node that is about to be closed. */
-void retention_end(struct retention *k);
-void retention_close(struct retention *k);
+struct disk *retention_disk(struct retention *r);
+void retention_set_limits(struct retention *r, const struct retention_limits *limits);
+/* Enforces the limits; call it regularly. Each call removes at most one file, because a
+ * removal takes milliseconds.
+ * Errors: ERR_IO from the wrapped disk's remove() */
+enum err retention_turn(struct retention *r, uint64_t wall_ms);
+/* Stops retrying file creations that fail for lack of space. Call this before closing the
+ * node, so that no new creation is started. */
+void retention_end(struct retention *r);
+void retention_close(struct retention *r);
 
-/* The name of a file that was set aside. Reading returns false if it is no such name. */
+/* Format and parse the file name of a retained segment. retention_name_parse() returns
+ * false if `name` is not of that form. */
 void retention_name_format(uint64_t number, uint64_t seconds,
                            char name[DISK_NAME_MAX + 1]);
 bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds);

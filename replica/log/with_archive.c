@@ -16,37 +16,40 @@
 #include "replica/log/retention.h"
 #include "replica/log/wal.h"
 
-/* A folder of the archive, or the log's own with what was set aside there. */
-struct folder {
+/* A directory that may hold old segments: one in the archive, or the log directory with
+ * its retained segments. */
+struct segment_dir {
     char path[PATH_MAX];
-    struct disk *disk; /* NULL: it was not opened yet, or cannot be */
-    bool tried;        /* to open it */
-    bool own;          /* it is this log's alone */
-    bool aside;        /* it is the log's own folder: its disk is the log's */
+    struct disk *disk; /* NULL if not opened yet, or if opening failed */
+    bool tried;        /* opening has been attempted */
+    bool exclusive;    /* no other log stores segments here */
+    /* This is the log directory, and `disk` is borrowed from merged_disk.log. */
+    bool is_log_dir;
 };
 
-struct past {
-    struct disk disk; /* first */
+struct merged_disk {
+    struct disk disk; /* must be first */
     struct disk *log;
     char *log_path;
-    unsigned seconds; /* the archive may take so long for each thing */
-    struct folder *folders;
-    size_t count, size;
-    /* Numbers of the archived segments: [first, log_first). folder_of[i] is that of segment log_first - 1 - i. */
+    unsigned timeout_s; /* timeout for each archive operation */
+    struct segment_dir *dirs;
+    size_t count, capacity;
+    /* The added segments have the numbers [first, log_first); the live log starts at
+     * log_first. Segment log_first - 1 - i is in dirs[dir_of[i]]. */
     uint64_t first, log_first;
-    size_t *folder_of, room;
-    /* What was set aside. */
-    struct aside {
+    size_t *dir_of, dir_of_capacity;
+    /* The retained segments (.old files) in the log directory. */
+    struct retained {
         uint64_t number, seconds;
-    } * aside;
-    size_t aside_count, aside_size;
+    } * retained;
+    size_t retained_count, retained_capacity;
     bool no_memory;
     char damaged[PATH_MAX + DISK_NAME_MAX + 2];
 };
 
-static struct past *past_of(const struct disk *disk)
+static struct merged_disk *merged_of(const struct disk *disk)
 {
-    return (struct past *)disk;
+    return (struct merged_disk *)disk;
 }
 
 static void segment_name(uint64_t number, char name[DISK_NAME_MAX + 1])
@@ -54,61 +57,64 @@ static void segment_name(uint64_t number, char name[DISK_NAME_MAX + 1])
     snprintf(name, DISK_NAME_MAX + 1, "%016" PRIu64 ".log", number);
 }
 
-/* The name of a segment's file in this folder. False: it was not set aside. */
-static bool name_in(const struct past *p, const struct folder *folder, uint64_t number,
-                    char name[DISK_NAME_MAX + 1])
+/* Stores the file name that the segment would have in `dir`. Returns false if `dir` is
+ * the log directory and the segment is not retained there. */
+static bool file_name_in(const struct merged_disk *m, const struct segment_dir *dir,
+                         uint64_t number, char name[DISK_NAME_MAX + 1])
 {
     segment_name(number, name);
-    if (!folder->aside)
+    if (!dir->is_log_dir)
         return true;
-    for (size_t i = 0; i < p->aside_count; i++)
-        if (p->aside[i].number == number) {
-            retention_name_format(number, p->aside[i].seconds, name);
+    for (size_t i = 0; i < m->retained_count; i++)
+        if (m->retained[i].number == number) {
+            retention_name_format(number, m->retained[i].seconds, name);
             return true;
         }
     return false;
 }
 
-/* ---- the operations ---- */
+/* ---- disk operations ---- */
 
-/* The folder with this segment, and the file's name there. NULL: it was not added. */
-static const struct folder *folder_with(const struct past *p, const char *name,
-                                        char file[DISK_NAME_MAX + 1])
+/* Returns the directory that holds an added segment, and stores its file name there in
+ * `file`. For any other file, returns NULL and stores `name` unchanged. */
+static const struct segment_dir *locate_segment(const struct merged_disk *m,
+                                                const char *name,
+                                                char file[DISK_NAME_MAX + 1])
 {
-    const struct folder *folder;
+    const struct segment_dir *dir;
     uint64_t number;
 
     snprintf(file, DISK_NAME_MAX + 1, "%s", name);
-    if (!wal_segment_number(name, &number) || number < p->first || number >= p->log_first)
+    if (!wal_segment_number(name, &number) || number < m->first || number >= m->log_first)
         return NULL;
-    folder = &p->folders[p->folder_of[p->log_first - 1 - number]];
-    name_in(p, folder, number, file);
-    return folder;
+    dir = &m->dirs[m->dir_of[m->log_first - 1 - number]];
+    file_name_in(m, dir, number, file);
+    return dir;
 }
 
-/* A file of either disk. */
-struct past_file {
+/* An open file, with the underlying disk (log or archive) that it belongs to. */
+struct merged_file {
     struct disk *disk;
     struct disk_file *file;
 };
 
-static struct past_file *file_of(struct disk_file *file)
+static struct merged_file *file_of(struct disk_file *file)
 {
-    return (struct past_file *)file;
+    return (struct merged_file *)file;
 }
 
-static enum err past_open(struct disk *disk, const char *name, struct disk_file **file)
+static enum err merged_open(struct disk *disk, const char *name, struct disk_file **file)
 {
-    const struct past *p = past_of(disk);
-    char own[DISK_NAME_MAX + 1];
-    const struct folder *folder = folder_with(p, name, own);
-    struct past_file *f = malloc(sizeof *f);
+    const struct merged_disk *m = merged_of(disk);
+    char stored_name[DISK_NAME_MAX + 1];
+    const struct segment_dir *dir = locate_segment(m, name, stored_name);
+    struct merged_file *f = malloc(sizeof *f);
     enum err err;
 
     if (f == NULL)
         return ERR_MEMORY;
-    f->disk = folder != NULL ? folder->disk : p->log;
-    err = f->disk->ops->open(f->disk, own, &f->file);
+    f->disk = dir != NULL ? dir->disk : m->log;
+    err = f->disk->ops->open(f->disk, stored_name, &f->file);
     if (err == ERR_OK)
         *file = (struct disk_file *)f;
     else
@@ -116,127 +122,129 @@ static enum err past_open(struct disk *disk, const char *name, struct disk_file 
     return err;
 }
 
-static void past_close(struct disk_file *file)
+static void merged_close(struct disk_file *file)
 {
-    struct past_file *f = file_of(file);
+    struct merged_file *f = file_of(file);
 
     f->disk->ops->close(f->file);
     free(f);
 }
 
-static enum err past_size(struct disk_file *file, uint64_t *size)
+static enum err merged_size(struct disk_file *file, uint64_t *size)
 {
     return file_of(file)->disk->ops->size(file_of(file)->file, size);
 }
 
-static enum err past_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
-                          size_t *got)
+static enum err merged_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                            size_t *got)
 {
     return file_of(file)->disk->ops->read(file_of(file)->file, offset, to, len, got);
 }
 
-static enum err past_list(struct disk *disk, void (*each)(void *arg, const char *name),
-                          void *arg)
+static enum err merged_list(struct disk *disk, void (*each)(void *arg, const char *name),
+                            void *arg)
 {
-    const struct past *p = past_of(disk);
+    const struct merged_disk *m = merged_of(disk);
     char name[DISK_NAME_MAX + 1];
 
-    for (uint64_t number = p->first; number < p->log_first; number++) {
+    for (uint64_t number = m->first; number < m->log_first; number++) {
         segment_name(number, name);
         each(arg, name);
     }
-    return p->log->ops->list(p->log, each, arg);
+    return m->log->ops->list(m->log, each, arg);
 }
 
-static const struct disk_ops past_ops = {
-    .open = past_open,
-    .close = past_close,
-    .size = past_size,
-    .read = past_read,
-    .list = past_list,
+static const struct disk_ops merged_ops = {
+    .open = merged_open,
+    .close = merged_close,
+    .size = merged_size,
+    .read = merged_read,
+    .list = merged_list,
 };
 
-/* ---- the archive's folders ---- */
+/* ---- archive directories ---- */
 
-static struct folder *add_folder(struct past *p, const char *archive, const char *name,
-                                 bool own)
+static struct segment_dir *add_dir(struct merged_disk *m, const char *archive,
+                                   const char *name, bool exclusive)
 {
-    struct folder *folder;
+    struct segment_dir *dir;
 
-    if (p->count == p->size) {
-        size_t size = p->size == 0 ? 4 : 2 * p->size;
-        struct folder *folders = reallocarray(p->folders, size, sizeof *folders);
+    if (m->count == m->capacity) {
+        size_t capacity = m->capacity == 0 ? 4 : 2 * m->capacity;
+        struct segment_dir *dirs = reallocarray(m->dirs, capacity, sizeof *dirs);
 
-        if (folders == NULL) {
-            p->no_memory = true;
+        if (dirs == NULL) {
+            m->no_memory = true;
             return NULL;
         }
-        p->folders = folders;
-        p->size = size;
+        m->dirs = dirs;
+        m->capacity = capacity;
     }
-    folder = &p->folders[p->count++];
-    *folder = (struct folder){.own = own};
-    snprintf(folder->path, sizeof folder->path, "%s%s%s", archive,
-             name[0] != '\0' ? "/" : "", name);
-    return folder;
+    dir = &m->dirs[m->count++];
+    *dir = (struct segment_dir){.exclusive = exclusive};
+    snprintf(dir->path, sizeof dir->path, "%s%s%s", archive, name[0] != '\0' ? "/" : "",
+             name);
+    return dir;
 }
 
 struct listing {
-    struct past *past;
+    struct merged_disk *merged;
     const char *archive;
-    char own[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_OWN + 1];
 };
 
-static void add_other(void *arg, const char *name)
+static void add_other_subdir(void *arg, const char *name)
 {
     struct listing *l = arg;
 
-    if (disk_archive_is_own(name) && strcmp(name, l->own) != 0)
-        add_folder(l->past, l->archive, name, false);
+    if (disk_archive_is_own(name) && strcmp(name, l->subdir) != 0)
+        add_dir(l->merged, l->archive, name, false);
 }
 
-/* This log's own folder goes first, then the archive itself. The others are for a log whose link was lost, as in a restored node. */
-static int find_folders(struct past *p, const char *archive)
+/* Lists the archive's directories in search order: this log's private subdirectory, the
+ * top level, then all other subdirectories. The others matter if the log has lost its
+ * .archive link, as after a restore. Returns 0 or an errno value. */
+static int find_archive_dirs(struct merged_disk *m, const char *archive)
 {
-    struct listing l = {.past = p, .archive = archive};
-    int log = open(p->log_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct folder *top;
+    struct listing l = {.merged = m, .archive = archive};
+    int log = open(m->log_path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct segment_dir *top;
     struct disk *disk;
     int error;
 
-    if (log >= 0 && disk_archive_own(log, l.own))
-        add_folder(p, archive, l.own, true);
+    if (log >= 0 && disk_archive_own(log, l.subdir))
+        add_dir(m, archive, l.subdir, true);
     else
-        l.own[0] = '\0';
+        l.subdir[0] = '\0';
     if (log >= 0)
         close(log);
-    top = add_folder(p, archive, "", false);
+    top = add_dir(m, archive, "", false);
     if (top == NULL)
         return ENOMEM;
     top->tried = true;
-    error = disk_timeout_open(archive, p->seconds, &disk);
+    error = disk_timeout_open(archive, m->timeout_s, &disk);
     if (error != 0)
         return error;
     top->disk = disk;
-    if (disk->ops->list(disk, add_other, &l) != ERR_OK)
+    if (disk->ops->list(disk, add_other_subdir, &l) != ERR_OK)
         error = disk_timeout_hangs(disk) ? ETIMEDOUT : EIO;
-    return p->no_memory ? ENOMEM : error;
+    return m->no_memory ? ENOMEM : error;
 }
 
-static struct disk *folder_disk(const struct past *p, struct folder *f)
+static struct disk *open_dir(const struct merged_disk *m, struct segment_dir *f)
 {
-    if (!f->tried && disk_timeout_open(f->path, p->seconds, &f->disk) != 0)
+    if (!f->tried && disk_timeout_open(f->path, m->timeout_s, &f->disk) != 0)
         f->disk = NULL;
     f->tried = true;
     return f->disk;
 }
 
-/* ---- the segment before ---- */
+/* ---- finding a segment's predecessor ---- */
 
-/* The oldest segment so far. */
-struct oldest {
+/* The start of a segment: what is needed to identify its predecessor. */
+struct segment_start {
     struct wal_segment segment;
-    uint64_t previous; /* check of the frame before its first one */
+    uint64_t previous_check; /* checksum of the last frame of the preceding segment */
 };
 
 static enum err read_at(struct disk *disk, struct disk_file *file, uint64_t offset,
@@ -248,9 +256,10 @@ static enum err read_at(struct disk *disk, struct disk_file *file, uint64_t offs
     return err == ERR_OK && got < len ? ERR_CORRUPT : err;
 }
 
-/* ERR_AGAIN: no frame begins it. */
-static enum err read_begin(struct disk *disk, struct disk_file *file, uint64_t number,
-                           struct oldest *segment)
+/* Reads a segment's header and the checksum that links it to its predecessor. Returns
+ * ERR_AGAIN if the segment has no first frame. */
+static enum err read_start(struct disk *disk, struct disk_file *file, uint64_t number,
+                           struct segment_start *segment)
 {
     uint8_t bytes[WAL_SEGMENT_BEGIN];
     uint64_t size;
@@ -262,14 +271,16 @@ static enum err read_begin(struct disk *disk, struct disk_file *file, uint64_t n
         err = wal_segment_parse(bytes, number, &segment->segment);
     if (err == ERR_OK && segment->segment.size != size)
         err = ERR_CORRUPT;
-    if (err == ERR_OK && !wal_segment_follows(bytes, &segment->previous))
+    if (err == ERR_OK && !wal_segment_follows(bytes, &segment->previous_check))
         err = ERR_AGAIN;
     return err;
 }
 
-/* ERR_NOT_FOUND: its last frame is not the one before `next`. Mostly a few kilobytes at its end are enough to see it. */
+/* Checks that the segment's last frame is the one that `next` links to, and returns
+ * ERR_NOT_FOUND if not. Reads the last 4 KiB first, which usually contain that frame. */
 static enum err check_end(struct disk *disk, struct disk_file *file,
-                          const struct wal_segment *segment, const struct oldest *next)
+                          const struct wal_segment *segment,
+                          const struct segment_start *next)
 {
     static const size_t sizes[] = {4096, WAL_SEGMENT_END};
     uint8_t *bytes = malloc(WAL_SEGMENT_END);
@@ -284,87 +295,94 @@ static enum err check_end(struct disk *disk, struct disk_file *file,
             err = wal_segment_end(bytes, sizes[i], segment->base + offset, &check);
     }
     free(bytes);
+    /* A completed segment must have a last frame. */
     if (err == ERR_NOT_FOUND)
-        return ERR_CORRUPT; /* A full segment has a last frame. */
-    return err == ERR_OK && check != next->previous ? ERR_NOT_FOUND : err;
+        return ERR_CORRUPT;
+    return err == ERR_OK && check != next->previous_check ? ERR_NOT_FOUND : err;
 }
 
 static enum err check_file(struct disk *disk, struct disk_file *file,
-                           const struct oldest *next, struct oldest *found)
+                           const struct segment_start *next, struct segment_start *found)
 {
-    enum err err = read_begin(disk, file, next->segment.number - 1, found);
+    enum err err = read_start(disk, file, next->segment.number - 1, found);
 
     if (err == ERR_OK && found->segment.base + found->segment.size != next->segment.base)
         err = ERR_NOT_FOUND;
     return err == ERR_OK ? check_end(disk, file, &found->segment, next) : err;
 }
 
-/* ERR_NOT_FOUND: the folder has no segment that goes before `next`. */
-static enum err look_in(struct past *p, struct folder *folder, const struct oldest *next,
-                        struct oldest *found)
+/* Searches one directory for the predecessor of `next`. Returns ERR_NOT_FOUND if it is
+ * not there. */
+static enum err find_predecessor(struct merged_disk *m, struct segment_dir *dir,
+                                 const struct segment_start *next,
+                                 struct segment_start *found)
 {
-    struct disk *disk = folder_disk(p, folder);
+    struct disk *disk = open_dir(m, dir);
     char name[DISK_NAME_MAX + 1];
     struct disk_file *file;
     enum err err;
 
     if (disk == NULL)
         return ERR_NOT_FOUND;
-    if (!name_in(p, folder, next->segment.number - 1, name))
+    if (!file_name_in(m, dir, next->segment.number - 1, name))
         return ERR_NOT_FOUND;
     err = disk->ops->open(disk, name, &file);
     if (err != ERR_OK)
         return err;
     err = check_file(disk, file, next, found);
     disk->ops->close(file);
-    /* In the other folders it may be another log's. */
-    if (err == ERR_CORRUPT || (err == ERR_NOT_FOUND && folder->own))
-        snprintf(p->damaged, sizeof p->damaged, "%s/%s", folder->path, name);
+    /* A segment that does not link up counts as damaged only in this log's private
+     * directories. Elsewhere it may belong to another log. */
+    if (err == ERR_CORRUPT || (err == ERR_NOT_FOUND && dir->exclusive))
+        snprintf(m->damaged, sizeof m->damaged, "%s/%s", dir->path, name);
     return err;
 }
 
-static bool keep(struct past *p, size_t folder)
+static bool record_segment(struct merged_disk *m, size_t dir)
 {
-    size_t count = (size_t)(p->log_first - p->first);
+    size_t count = (size_t)(m->log_first - m->first);
 
-    if (count == p->room) {
-        size_t room = p->room == 0 ? 64 : 2 * p->room;
-        size_t *all = reallocarray(p->folder_of, room, sizeof *all);
+    if (count == m->dir_of_capacity) {
+        size_t capacity = m->dir_of_capacity == 0 ? 64 : 2 * m->dir_of_capacity;
+        size_t *all = reallocarray(m->dir_of, capacity, sizeof *all);
 
         if (all == NULL)
             return false;
-        p->folder_of = all;
-        p->room = room;
+        m->dir_of = all;
+        m->dir_of_capacity = capacity;
     }
-    p->folder_of[count] = folder;
-    p->first--;
+    m->dir_of[count] = dir;
+    m->first--;
     return true;
 }
 
-/* Add the segment before `oldest`, which is mostly in the same folder as that one. Returns false if there is none. */
-static bool add_before(struct past *p, struct oldest *oldest, size_t *folder)
+/* Adds the predecessor of *oldest and makes it the new *oldest. The search starts in
+ * directory *dir, because consecutive segments are usually stored together. Returns false
+ * if no predecessor is found. */
+static bool add_predecessor(struct merged_disk *m, struct segment_start *oldest,
+                            size_t *dir)
 {
-    struct oldest found;
-    size_t i = *folder;
+    struct segment_start found;
+    size_t i = *dir;
 
     if (oldest->segment.number <= 1 || oldest->segment.base == 0)
         return false;
-    for (size_t tried = 0; tried < p->count; tried++, i = (i + 1) % p->count) {
-        enum err err = look_in(p, &p->folders[i], oldest, &found);
+    for (size_t tried = 0; tried < m->count; tried++, i = (i + 1) % m->count) {
+        enum err err = find_predecessor(m, &m->dirs[i], oldest, &found);
 
         if (err != ERR_OK)
             continue;
-        p->damaged[0] = '\0'; /* That one was another log's. */
+        m->damaged[0] = '\0'; /* Any damaged file seen so far belonged to another log. */
         *oldest = found;
-        *folder = i;
-        return keep(p, i);
+        *dir = i;
+        return record_segment(m, i);
     }
     return false;
 }
 
-/* ---- all of it ---- */
+/* ---- setup ---- */
 
-static void see_number(void *arg, const char *name)
+static void track_lowest_number(void *arg, const char *name)
 {
     uint64_t number, *first = arg;
 
@@ -372,134 +390,136 @@ static void see_number(void *arg, const char *name)
         *first = number;
 }
 
-static void see_aside(void *arg, const char *name)
+static void add_retained(void *arg, const char *name)
 {
-    struct past *p = arg;
-    struct aside aside;
+    struct merged_disk *m = arg;
+    struct retained retained;
 
-    if (!retention_name_read(name, &aside.number, &aside.seconds))
+    if (!retention_name_read(name, &retained.number, &retained.seconds))
         return;
-    if (p->aside_count == p->aside_size) {
-        size_t size = p->aside_size == 0 ? 64 : 2 * p->aside_size;
-        struct aside *all = reallocarray(p->aside, size, sizeof *all);
+    if (m->retained_count == m->retained_capacity) {
+        size_t capacity = m->retained_capacity == 0 ? 64 : 2 * m->retained_capacity;
+        struct retained *all = reallocarray(m->retained, capacity, sizeof *all);
 
-        p->no_memory = p->no_memory || all == NULL;
+        m->no_memory = m->no_memory || all == NULL;
         if (all == NULL)
             return;
-        p->aside = all;
-        p->aside_size = size;
+        m->retained = all;
+        m->retained_capacity = capacity;
     }
-    p->aside[p->aside_count++] = aside;
+    m->retained[m->retained_count++] = retained;
 }
 
-/* What was set aside goes first: it needs no archive. */
-static int find_aside(struct past *p)
+/* Registers the log directory and lists its retained segments. They are searched first,
+ * because that needs no access to the archive. Returns 0 or an errno value. */
+static int find_retained(struct merged_disk *m)
 {
-    struct folder *folder = add_folder(p, p->log_path, "", true);
+    struct segment_dir *dir = add_dir(m, m->log_path, "", true);
 
-    if (folder != NULL) {
-        folder->aside = folder->tried = true;
-        folder->disk = p->log;
+    if (dir != NULL) {
+        dir->is_log_dir = dir->tried = true;
+        dir->disk = m->log;
     }
-    return p->log->ops->list(p->log, see_aside, p) != ERR_OK ? EIO
-           : p->no_memory                                    ? ENOMEM
-                                                             : 0;
+    return m->log->ops->list(m->log, add_retained, m) != ERR_OK ? EIO
+           : m->no_memory                                       ? ENOMEM
+                                                                : 0;
 }
 
-/* Where the log's own folder begins. False: no frame stands there. */
-static bool log_begin(struct past *p, struct oldest *oldest)
+/* Reads the start of the oldest live segment. Returns false if there is no such segment,
+ * or its first frame cannot be read. */
+static bool read_log_start(struct merged_disk *m, struct segment_start *oldest)
 {
     uint64_t first = UINT64_MAX;
     char name[DISK_NAME_MAX + 1];
     struct disk_file *file;
-    enum err err = p->log->ops->list(p->log, see_number, &first);
+    enum err err = m->log->ops->list(m->log, track_lowest_number, &first);
 
     if (err != ERR_OK || first == UINT64_MAX)
         return false;
     segment_name(first, name);
-    if (p->log->ops->open(p->log, name, &file) != ERR_OK)
+    if (m->log->ops->open(m->log, name, &file) != ERR_OK)
         return false;
-    err = read_begin(p->log, file, first, oldest);
-    p->log->ops->close(file);
-    p->first = p->log_first = first;
+    err = read_start(m->log, file, first, oldest);
+    m->log->ops->close(file);
+    m->first = m->log_first = first;
     return err == ERR_OK;
 }
 
-static bool one_hangs(const struct past *p)
+static bool any_dir_timed_out(const struct merged_disk *m)
 {
-    for (size_t i = 0; i < p->count; i++)
-        if (!p->folders[i].aside && p->folders[i].disk != NULL &&
-            disk_timeout_hangs(p->folders[i].disk))
+    for (size_t i = 0; i < m->count; i++)
+        if (!m->dirs[i].is_log_dir && m->dirs[i].disk != NULL &&
+            disk_timeout_hangs(m->dirs[i].disk))
             return true;
     return false;
 }
 
 int disk_past_add(struct disk *disk, const char *archive, unsigned seconds)
 {
-    struct past *p = past_of(disk);
-    struct oldest oldest;
-    size_t folder = 0;
+    struct merged_disk *m = merged_of(disk);
+    struct segment_start oldest;
+    size_t dir = 0;
     int error;
 
-    if (!log_begin(p, &oldest))
+    if (!read_log_start(m, &oldest))
         return 0;
-    p->seconds = seconds;
-    error = find_aside(p);
-    while (error == 0 && add_before(p, &oldest, &folder))
+    m->timeout_s = seconds;
+    error = find_retained(m);
+    while (error == 0 && add_predecessor(m, &oldest, &dir))
         ;
     if (error == 0 && archive != NULL)
-        error = find_folders(p, archive);
-    while (error == 0 && archive != NULL && add_before(p, &oldest, &folder))
+        error = find_archive_dirs(m, archive);
+    while (error == 0 && archive != NULL && add_predecessor(m, &oldest, &dir))
         ;
-    return error == 0 && one_hangs(p) ? ETIMEDOUT : error;
+    return error == 0 && any_dir_timed_out(m) ? ETIMEDOUT : error;
 }
 
 const char *disk_past_damaged(const struct disk *disk)
 {
-    const struct past *p = past_of(disk);
+    const struct merged_disk *m = merged_of(disk);
 
-    return p->damaged[0] != '\0' ? p->damaged : NULL;
+    return m->damaged[0] != '\0' ? m->damaged : NULL;
 }
 
 const char *disk_past_find(const struct disk *disk, const char *name,
                            char file[DISK_NAME_MAX + 1])
 {
-    const struct folder *folder = folder_with(past_of(disk), name, file);
+    const struct segment_dir *dir = locate_segment(merged_of(disk), name, file);
 
-    return folder != NULL ? folder->path : NULL;
+    return dir != NULL ? dir->path : NULL;
 }
 
 enum err disk_past_open(const char *log, struct disk **disk)
 {
-    struct past *p = calloc(1, sizeof *p);
-    enum err err = p != NULL ? ERR_OK : ERR_MEMORY;
+    struct merged_disk *m = calloc(1, sizeof *m);
+    enum err err = m != NULL ? ERR_OK : ERR_MEMORY;
 
-    if (err == ERR_OK && (p->log_path = strdup(log)) == NULL)
+    if (err == ERR_OK && (m->log_path = strdup(log)) == NULL)
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        err = disk_view_open(log, &p->log);
+        err = disk_view_open(log, &m->log);
     if (err != ERR_OK) {
-        if (p != NULL)
-            free(p->log_path);
-        free(p);
+        if (m != NULL)
+            free(m->log_path);
+        free(m);
         return err;
     }
-    p->disk.ops = &past_ops;
-    *disk = &p->disk;
+    m->disk.ops = &merged_ops;
+    *disk = &m->disk;
     return ERR_OK;
 }
 
 void disk_past_close(struct disk *disk)
 {
-    struct past *p = past_of(disk);
+    struct merged_disk *m = merged_of(disk);
 
-    for (size_t i = 0; i < p->count; i++)
-        if (!p->folders[i].aside && p->folders[i].disk != NULL)
-            disk_timeout_close(p->folders[i].disk);
-    disk_view_close(p->log);
-    free(p->folder_of);
-    free(p->aside);
-    free(p->folders);
-    free(p->log_path);
-    free(p);
+    for (size_t i = 0; i < m->count; i++)
+        if (!m->dirs[i].is_log_dir && m->dirs[i].disk != NULL)
+            disk_timeout_close(m->dirs[i].disk);
+    disk_view_close(m->log);
+    free(m->dir_of);
+    free(m->retained);
+    free(m->dirs);
+    free(m->log_path);
+    free(m);
 }
