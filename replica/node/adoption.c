@@ -6,7 +6,8 @@
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 
-/* Bytes of the log that cost as much as an item: most of a block is ids and hashes. */
+/* Replaying this many bytes of log costs about as much as processing one item. Most of a
+ * block is ids and hashes. */
 enum { ITEM_BYTES = 32 };
 
 enum err adoption_begin(struct adoption *a, const struct core_config *config,
@@ -30,8 +31,9 @@ enum err adoption_begin(struct adoption *a, const struct core_config *config,
     return ERR_OK;
 }
 
-/* The core is of no use any more. */
-static void clear_away(struct adoption *a, struct core *core)
+/* Frees the install's buffers and enters ADOPTION_FREEING, in which `core` is freed
+ * incrementally. */
+static void start_freeing(struct adoption *a, struct core *core)
 {
     wal_reader_free(a->log);
     free(a->state);
@@ -42,58 +44,62 @@ void adoption_close(struct adoption *a)
 {
     if (a->phase == ADOPTION_NONE)
         return;
-    clear_away(a, a->core);
+    start_freeing(a, a->core);
     core_free(a->core);
 }
 
-/* ---- the log ---- */
+/* ---- log replay ---- */
 
-static uint64_t end_of(const struct wal *wal)
+static uint64_t log_end(const struct wal *wal)
 {
     return wal_mark(wal).lsn;
 }
 
-static bool follows(const struct adoption *a)
+static bool is_following(const struct adoption *a)
 {
     return a->phase == ADOPTION_FOLLOWS || a->phase == ADOPTION_STANDS;
 }
 
 static bool at_end(const struct adoption *a)
 {
-    return a->end_lsn == end_of(a->wal);
+    return a->end_lsn == log_end(a->wal);
 }
 
-/* Is all read that there is, by now? */
-static bool rests(const struct adoption *a)
+/* Returns true if the current phase reads the log and has reached its end, so there is
+ * nothing to do. */
+static bool is_idle(const struct adoption *a)
 {
-    return (a->phase == ADOPTION_READS || follows(a)) && at_end(a);
+    return (a->phase == ADOPTION_READS || is_following(a)) && at_end(a);
 }
 
-/* What was written since the last slice, twice: it shall come to an end. */
+/* Returns how many bytes of log to replay in this slice. That is at least twice what was
+ * appended since the previous slice, so that replay always catches up. */
 static uint64_t slice_bytes(struct adoption *a, size_t items)
 {
-    const uint64_t slice = (uint64_t)items * ITEM_BYTES, end = end_of(a->wal),
+    const uint64_t slice = (uint64_t)items * ITEM_BYTES, end = log_end(a->wal),
                    grown = 2 * (end - a->seen_lsn);
 
     a->seen_lsn = end;
     return grown > slice ? grown : slice;
 }
 
-/* What this node has counted since it was level must not be left out. */
+/* Reads the next frame. Unreadable parts of the log may be skipped (holes.h) only before
+ * ADOPTION_FOLLOWING. From then on, the log holds new local counts that the new core must
+ * not miss. */
 static enum err read_frame(struct adoption *a, struct wal_frame *frame)
 {
     enum err err;
 
-    if (follows(a))
+    if (is_following(a))
         return wal_reader_next(a->log, frame);
     err = holes_next(a->holes, a->log, frame);
     a->phase = err == ERR_IO ? ADOPTION_WAITS : ADOPTION_READS;
     return err;
 }
 
-static enum err read_log(struct adoption *a, size_t items,
-                         enum err (*take)(struct core *core, const uint8_t *bytes,
-                                          size_t len))
+static enum err replay_slice(struct adoption *a, size_t items,
+                             enum err (*apply)(struct core *core, const uint8_t *bytes,
+                                               size_t len))
 {
     uint64_t from, bytes = slice_bytes(a, items);
     struct wal_frame frame;
@@ -102,17 +108,17 @@ static enum err read_log(struct adoption *a, size_t items,
     from = wal_reader_lsn(a->log);
     while (err == ERR_OK && wal_reader_lsn(a->log) - from < bytes) {
         err = read_frame(a, &frame);
-        if (err == ERR_OK && (!follows(a) || !MUTANT(forget_followed)))
-            err = take(a->core, frame.bytes, frame.len);
+        if (err == ERR_OK && (!is_following(a) || !MUTANT(forget_followed)))
+            err = apply(a->core, frame.bytes, frame.len);
     }
     if (err == ERR_AGAIN)
-        a->end_lsn = end_of(a->wal);
+        a->end_lsn = log_end(a->wal);
     return err == ERR_AGAIN || a->phase == ADOPTION_WAITS ? ERR_OK : err;
 }
 
-/* ---- the state ---- */
+/* ---- steps ---- */
 
-static enum err decode(struct adoption *a, struct core *old, size_t items)
+static enum err decode_slice(struct adoption *a, struct core *old, size_t items)
 {
     enum err err = core_adopt(a->core, old, &a->undecoded, items);
 
@@ -120,13 +126,14 @@ static enum err decode(struct adoption *a, struct core *old, size_t items)
         return err == ERR_AGAIN ? ERR_OK : err;
     free(a->state);
     a->state = NULL;
-    a->seen_lsn = end_of(a->wal);
+    a->seen_lsn = log_end(a->wal);
     a->log = wal_reader_new(a->wal, MUTANT(adopt_bare) ? a->seen_lsn : 0);
     a->phase = ADOPTION_READS;
     return a->log != NULL ? ERR_OK : ERR_MEMORY;
 }
 
-static enum err move(struct adoption *a, const struct core *old, size_t items)
+static enum err copy_requests_slice(struct adoption *a, const struct core *old,
+                                    size_t items)
 {
     enum err err = core_adopt_requests(a->core, old, items);
 
@@ -135,7 +142,7 @@ static enum err move(struct adoption *a, const struct core *old, size_t items)
     return err == ERR_AGAIN ? ERR_OK : err;
 }
 
-static void clear(struct adoption *a, size_t items)
+static void free_slice(struct adoption *a, size_t items)
 {
     if (!core_clear(a->core, items))
         return;
@@ -145,29 +152,29 @@ static void clear(struct adoption *a, size_t items)
 
 enum err adoption_step(struct adoption *a, struct core *old, size_t items)
 {
-    if (rests(a))
+    if (is_idle(a))
         return ERR_OK;
     switch (a->phase) {
     case ADOPTION_NONE:
         break;
     case ADOPTION_DECODES:
-        return decode(a, old, items);
+        return decode_slice(a, old, items);
     case ADOPTION_READS:
     case ADOPTION_WAITS:
-        return read_log(a, items, core_adopt_record);
+        return replay_slice(a, items, core_adopt_record);
     case ADOPTION_MOVES:
-        return move(a, old, items);
+        return copy_requests_slice(a, old, items);
     case ADOPTION_FOLLOWS:
     case ADOPTION_STANDS:
-        return read_log(a, items, core_replay);
+        return replay_slice(a, items, core_replay);
     case ADOPTION_CLEARS:
-        clear(a, items);
+        free_slice(a, items);
         break;
     }
     return ERR_OK;
 }
 
-/* ---- what leads on ---- */
+/* ---- phase transitions ---- */
 
 bool adoption_has_arrived(const struct adoption *a)
 {
@@ -211,17 +218,17 @@ struct core *adoption_take_over(struct adoption *a, struct core *old)
 
     assert(a->phase == ADOPTION_STANDS);
     core_take_over(core, old);
-    clear_away(a, old);
+    start_freeing(a, old);
     return core;
 }
 
 void adoption_refuse(struct adoption *a)
 {
-    assert(adoption_is_under_way(a) && !follows(a));
-    clear_away(a, a->core);
+    assert(adoption_is_under_way(a) && !is_following(a));
+    start_freeing(a, a->core);
 }
 
-/* ---- looking ---- */
+/* ---- status ---- */
 
 bool adoption_is_under_way(const struct adoption *a)
 {
@@ -230,17 +237,17 @@ bool adoption_is_under_way(const struct adoption *a)
 
 bool adoption_is_settled(const struct adoption *a)
 {
-    return a->phase == ADOPTION_MOVES || follows(a);
+    return a->phase == ADOPTION_MOVES || is_following(a);
 }
 
 bool adoption_is_level(const struct adoption *a)
 {
-    return follows(a) && at_end(a);
+    return is_following(a) && at_end(a);
 }
 
 bool adoption_has_slice(const struct adoption *a)
 {
-    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_WAITS && !rests(a);
+    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_WAITS && !is_idle(a);
 }
 
 uint64_t adoption_needs(const struct adoption *a)

@@ -1,13 +1,16 @@
-/* replica/node/adoption.h: going over to the state that another node has put into a checkpoint, in slices between two turns, so
- * that a million counters keep nobody waiting.
+/* replica/node/adoption.h: Installs a peer's snapshot (the state in its checkpoint). The
+ * work is done in slices between event loop iterations, so that even a million counters
+ * do not delay callers.
  *
- * A new core is put together beside the old one, which goes on: it counts, and is asked. The new one gets the offered state,
- * and what this node holds above that, out of the log. Then it follows the log, while a checkpoint of this node's own is
- * made of it, and takes over once that stands. A crash before that leaves the old state, and after it the new one, which is
- * what recovery makes of the same file and log. Until then all this can be dropped at any time, and nothing has happened.
+ * A new core is built while the old one keeps serving requests. The new core loads the
+ * snapshot, and then the blocks in the local log that the snapshot lacks. It then follows
+ * the log while a local checkpoint of it is written, and replaces the old core once that
+ * checkpoint is durable. A crash before that point recovers the old state. A crash after
+ * it recovers the new state, from that checkpoint and the log. Until that point,
+ * abandoning the install has no effect.
  *
- * Rejected: to stop, and to leave it all to recovery. That would end the conversation with every peer, and need a way to
- * tell the master. */
+ * Rejected alternative: exit and let recovery load the snapshot. That would drop every
+ * peer connection, and would need a way to notify the master. */
 #ifndef REPLICA_NODE_ADOPTION_H
 #define REPLICA_NODE_ADOPTION_H
 #include <stdbool.h>
@@ -22,87 +25,109 @@
 #include "replica/node/checkpoint.h"
 
 enum adoption_phase {
-    /* Nothing is offered. adoption_begin() leads to ADOPTION_DECODES. */
+    /* No install is in progress. adoption_begin() moves to ADOPTION_DECODING. */
     ADOPTION_NONE,
-    /* The offered state is decoded into the new core. When that is done: ADOPTION_READS. */
+    /* The snapshot is being decoded into the new core. ADOPTION_REPLAYING follows. */
     ADOPTION_DECODES,
-    /* The log is read into the new core, from the oldest record kept. Once this has come to the log's end, the new core holds
-     * all that the old one does, and adoption_settle() leads to ADOPTION_MOVES. */
+    /* The log is being replayed into the new core, from its oldest record. At the end of
+     * the log the new core holds everything that the old one does, and adoption_freeze()
+     * moves to ADOPTION_COPYING. */
     ADOPTION_READS,
-    /* The same, at a place of the log that cannot be read now. Once somebody has looked at it (holes.h): ADOPTION_READS,
-     * without what is lost there. If the node held some of it that the state lacks, core_adopt_own() says so. */
+    /* Replay is blocked at an unreadable part of the log. It returns to
+     * ADOPTION_REPLAYING once that part can be read or has been declared a hole
+     * (holes.h), which is skipped. core_adopt_own() fails if the hole had blocks that the
+     * snapshot lacks. */
     ADOPTION_WAITS,
-    /* The remembered requests are copied. From here on the log takes only what this node counts, because the new core may
-     * hold a peer's block already. When that is done: ADOPTION_FOLLOWS. */
+    /* The deduplication table is being copied to the new core. From here on the log
+     * accepts only local blocks, because the new core may already hold a block that a
+     * peer sends. ADOPTION_FOLLOWING follows. */
     ADOPTION_MOVES,
-    /* The new core follows the log, and can no longer be refused. The log is told of it, and a checkpoint is made.
-     * adoption_stand() leads to ADOPTION_STANDS. */
+    /* The new core applies blocks as they are logged, and the snapshot can no longer be
+     * rejected. The install is recorded in the log, and a checkpoint of the new core is
+     * written. adoption_checkpointed() then moves to ADOPTION_CHECKPOINTED. */
     ADOPTION_FOLLOWS,
-    /* That checkpoint stands, and the new core still follows. adoption_take_over() leads to ADOPTION_CLEARS. */
+    /* The new core's checkpoint is durable, and the new core still follows the log.
+     * adoption_take_over() moves to ADOPTION_FREEING. */
     ADOPTION_STANDS,
-    /* A core is of no use any more, and is freed: the old one, or the new one after adoption_refuse(). Then: ADOPTION_NONE. */
+    /* The unused core is being freed incrementally: the old one, or the new one after
+     * adoption_reject(). ADOPTION_NONE follows. */
     ADOPTION_CLEARS,
 };
 
-/* Zero-initialised: ADOPTION_NONE. */
+/* One snapshot install. A zero-initialised struct is in ADOPTION_NONE. */
 struct adoption {
     enum adoption_phase phase;
-    /* The new one; with ADOPTION_CLEARS the one to be freed. */
+    /* The new core or, in ADOPTION_FREEING, the core being freed. */
     struct core *core;
-    /* What is offered, by the hash of its encoding, and who says so. */
+    /* Hash of the encoded snapshot, and the peer's signature over that hash. */
     struct hash hash;
     struct checkpoint_seal seal;
-    /* ADOPTION_DECODES: the state's encoding. */
+    /* The encoded snapshot; valid only in ADOPTION_DECODING. */
     uint8_t *state;
     struct reader undecoded;
     const struct wal *wal;
     struct holes *holes;
-    /* From ADOPTION_READS on. */
+    /* Replay position; NULL before ADOPTION_REPLAYING. */
     struct wal_reader *log;
-    /* The log's end at the last slice, and when there was nothing behind what had been read. */
+    /* The end of the log at the previous slice, and when replay last caught up with
+     * it. */
     uint64_t seen_lsn, end_lsn;
-    /* ADOPTION_FOLLOWS: LSN behind the log's record of it; 0: there is none yet. */
+    /* LSN just after the BLOCK_ADOPTED record, or 0 if adoption_log() has not written it
+     * yet. */
     uint64_t told_lsn;
 };
 
-/* The state's encoding is from malloc(), and goes to the adoption; its seal was checked. config is copied; wal and holes must
- * outlive it. Without memory (ERR_MEMORY) nothing begins, and the encoding stays the caller's. */
+/* Starts installing the snapshot in state[0..len), whose seal the caller has verified.
+ * Takes ownership of `state`, which must come from malloc(). `config` is copied; `wal`
+ * and `holes` must outlive the install.
+ * Errors: ERR_MEMORY  nothing was started, and the caller still owns `state` */
 enum err adoption_begin(struct adoption *a, const struct core_config *config,
                         const struct wal *wal, struct holes *holes, uint8_t *state,
                         size_t len, const struct checkpoint_seal *seal,
                         const struct hash *hash);
-/* Free all of it. */
+/* Abandons any install in progress and frees its memory. */
 void adoption_close(struct adoption *a);
 
-/* True from ADOPTION_DECODES to ADOPTION_STANDS. */
+/* Returns true in the phases from ADOPTION_DECODING to ADOPTION_CHECKPOINTED. */
 bool adoption_is_under_way(const struct adoption *a);
-/* True if the log must take no blocks from peers. */
+/* Returns true if the log must not accept blocks from peers (ADOPTION_COPYING to
+ * ADOPTION_CHECKPOINTED). */
 bool adoption_is_settled(const struct adoption *a);
-/* True if the new core is as of the log's end, which it follows. */
+/* Returns true if the new core is following the log and has applied all of it. */
 bool adoption_is_level(const struct adoption *a);
-/* True if adoption_step() has something to do now. */
+/* Returns true if adoption_step() has work to do now. */
 bool adoption_has_slice(const struct adoption *a);
-/* LSN from which on the log is still to be read; UINT64_MAX: it is not. */
+/* Returns the oldest LSN that the install still has to read, or UINT64_MAX if no install
+ * is in progress. */
 uint64_t adoption_needs(const struct adoption *a);
 
-/* One slice of what can be done now, at the price of so many items. As much of the log is read as was written since the last
- * slice, and as much again, so that this comes to the log's end however much is counted.
- * Errors: as core_adopt(), core_adopt_record(), core_adopt_requests() without ERR_AGAIN, core_replay(), and holes_next() or
- *         wal_reader_next(). Before ADOPTION_FOLLOWS they say that the state cannot be gone over to, but for ERR_MEMORY and
- *         ERR_IO: call adoption_refuse(). From there on the process has to stop, and to recover. */
+/* Does one slice of work, about the cost of processing `items` items. Replay reads at
+ * least twice as much log as was appended since the previous slice, so it catches up
+ * under any load.
+ * Errors: those of core_adopt(), core_adopt_record(), core_adopt_requests(),
+ *         core_replay(), holes_next() and wal_reader_next(), except ERR_AGAIN. Before
+ *         ADOPTION_FOLLOWING, any error other than ERR_MEMORY and ERR_IO means that the
+ *         snapshot cannot be installed: call adoption_reject(). After any other error,
+ *         the process must exit and recover. */
 enum err adoption_step(struct adoption *a, struct core *old, size_t items);
-/* True if the log is read to its end. Then call adoption_settle(), with nothing gathered or unwritten, which copies what is
- * this node's own. Errors: as core_adopt_own(), to be taken like those of adoption_step(). */
+/* adoption_is_replayed() returns true once ADOPTION_REPLAYING has reached the end of the
+ * log. Then call adoption_freeze(), which copies the node-local state from the old core.
+ * The old core must have no pending or unsynced block.
+ * Errors: those of core_adopt_own(); handle them like those of adoption_step() */
 bool adoption_has_arrived(const struct adoption *a);
 enum err adoption_settle(struct adoption *a, const struct core *old);
-/* ADOPTION_FOLLOWS: the log is to say what the new core goes back to, between the last checkpoint and the new core's. Does
- * nothing if the log has no room now. Errors: as wal_append(), wal_sync(). */
+/* Appends and syncs a BLOCK_ADOPTED record, which identifies the snapshot that the new
+ * core is based on. Call this in ADOPTION_FOLLOWING: the record must lie between the
+ * previous checkpoint and the new core's. Does nothing if the log has no space.
+ * Errors: those of wal_append() and wal_sync() */
 enum err adoption_tell(struct adoption *a, struct wal *wal);
-/* The new core's checkpoint stands. */
+/* Records that the new core's checkpoint is durable. */
 void adoption_stand(struct adoption *a);
-/* ADOPTION_STANDS, and the new core is as of the log's end: returns it, in the old one's place. */
+/* Returns the new core, which replaces `old`. Later steps free `old`. Requires
+ * ADOPTION_CHECKPOINTED and adoption_is_caught_up(). */
 struct core *adoption_take_over(struct adoption *a, struct core *old);
-/* Give the new core up, before ADOPTION_FOLLOWS. */
+/* Abandons the install and discards the new core. Allowed only before
+ * ADOPTION_FOLLOWING. */
 void adoption_refuse(struct adoption *a);
 
 #endif

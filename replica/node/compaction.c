@@ -16,8 +16,11 @@ enum err compaction_list(const struct compaction *compaction, uint64_t *numbers,
     return err;
 }
 
-/* An old file was removed, or not: what to pass up. Nobody needs it, so it ends no node if it stays or has gone already. */
-static enum err removed(struct compaction *compaction, const char *name, enum err err)
+/* Maps the result of removing an obsolete file to the error to return. A file that is
+ * already gone or cannot be removed must not stop the node; the name of an unremovable
+ * one is saved for the status report. */
+static enum err removal_result(struct compaction *compaction, const char *name,
+                               enum err err)
 {
     if (err == ERR_EXISTS)
         snprintf(compaction->stays, sizeof compaction->stays, "%s", name);
@@ -38,8 +41,9 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below)
             (numbers[i] == compaction->before.number && !MUTANT(keep_one)))
             continue;
         checkpoint_name(numbers[i], name);
-        err = removed(compaction, name,
-                      compaction->disk->ops->remove(compaction->disk, name, false));
+        err =
+            removal_result(compaction, name,
+                           compaction->disk->ops->remove(compaction->disk, name, false));
     }
     return err;
 }
@@ -60,8 +64,8 @@ void compaction_lose_last(struct compaction *compaction)
     compaction->alone = true;
 }
 
-/* Bytes of a checkpoint's file; 0: it cannot be opened. */
-static uint64_t size_of(const struct compaction *compaction, uint64_t number)
+/* Returns the size of a checkpoint file in bytes, or 0 if it cannot be opened. */
+static uint64_t checkpoint_size(const struct compaction *compaction, uint64_t number)
 {
     const struct disk_ops *ops = compaction->disk->ops;
     char name[DISK_NAME_MAX + 1];
@@ -77,8 +81,8 @@ static uint64_t size_of(const struct compaction *compaction, uint64_t number)
     return size;
 }
 
-/* Bytes of the whole segments below this LSN. */
-static uint64_t log_below(const struct wal *wal, uint64_t lsn)
+/* Returns the total size in bytes of the segments that lie entirely below `lsn`. */
+static uint64_t log_bytes_below(const struct wal *wal, uint64_t lsn)
 {
     char name[DISK_NAME_MAX + 1];
     uint64_t offset;
@@ -89,32 +93,35 @@ static uint64_t log_below(const struct wal *wal, uint64_t lsn)
     return lsn - offset - wal_first(wal);
 }
 
-static uint64_t lower(uint64_t a, uint64_t b)
+static uint64_t min_lsn(uint64_t a, uint64_t b)
 {
     return a < b ? a : b;
 }
 
-/* True if there is room for so many bytes once the older checkpoint is gone. */
-static bool room_without_older(const struct compaction *compaction, const struct wal *wal,
-                               uint64_t reading, uint64_t bytes)
+/* Returns true if `bytes` would be free after removing the older checkpoint and the
+ * segments that only it needs. */
+static bool fits_without_older(const struct compaction *compaction, const struct wal *wal,
+                               uint64_t reader_lsn, uint64_t bytes)
 {
-    uint64_t lsn = lower(lower(compaction->last.mark.lsn, compaction->needed), reading);
-    uint64_t gain = size_of(compaction, compaction->before.number) +
-                    (compaction->log == COMPACTION_RELEASES ? log_below(wal, lsn) : 0);
+    uint64_t lsn =
+        min_lsn(min_lsn(compaction->last.mark.lsn, compaction->needed), reader_lsn);
+    uint64_t gain =
+        checkpoint_size(compaction, compaction->before.number) +
+        (compaction->log == COMPACTION_RELEASES ? log_bytes_below(wal, lsn) : 0);
 
     return gain >= bytes || compaction->disk->ops->room(compaction->disk) >= bytes - gain;
 }
 
 enum err compaction_make_room(struct compaction *compaction, const struct wal *wal,
-                              uint64_t reading, const struct crypto *crypto,
-                              uint64_t bytes, bool *made_room)
+                              uint64_t reader_lsn, const struct crypto *crypto,
+                              uint64_t bytes, bool *freed)
 {
     struct checkpoint last;
     enum err err;
 
-    *made_room = compaction->last.number != 0 && !compaction->alone &&
-                 room_without_older(compaction, wal, reading, bytes);
-    if (!*made_room)
+    *freed = compaction->last.number != 0 && !compaction->alone &&
+             fits_without_older(compaction, wal, reader_lsn, bytes);
+    if (!*freed)
         return ERR_OK;
     err = checkpoint_load(compaction->disk, compaction->last.number, crypto, NULL, &last);
     if (err != ERR_OK && !checkpoint_is_bad(err))
@@ -128,7 +135,7 @@ enum err compaction_make_room(struct compaction *compaction, const struct wal *w
     return compaction_remove(compaction, UINT64_MAX);
 }
 
-/* ---- the log ---- */
+/* ---- log segments ---- */
 
 void compaction_need(struct compaction *compaction, uint64_t lsn)
 {
@@ -137,51 +144,53 @@ void compaction_need(struct compaction *compaction, uint64_t lsn)
         compaction->log = COMPACTION_RELEASES;
 }
 
-/* Up to where nobody needs the log. */
-static uint64_t needless(const struct compaction *compaction, uint64_t reading)
+/* Returns the LSN below which the log is obsolete: neither the older checkpoint, nor
+ * peers, nor the local reader need it. */
+static uint64_t obsolete_below(const struct compaction *compaction, uint64_t reader_lsn)
 {
     uint64_t lsn =
         MUTANT(release_newer) ? compaction->last.mark.lsn : compaction->before.mark.lsn;
 
     if (lsn > compaction->needed && !MUTANT(release_needed))
         lsn = compaction->needed;
-    return lsn < reading ? lsn : reading;
+    return lsn < reader_lsn ? lsn : reader_lsn;
 }
 
 bool compaction_has_needless(const struct compaction *compaction, const struct wal *wal,
-                             uint64_t reading)
+                             uint64_t reader_lsn)
 {
     return compaction->log == COMPACTION_RELEASES &&
-           wal_releases(wal, needless(compaction, reading));
+           wal_releases(wal, obsolete_below(compaction, reader_lsn));
 }
 
-/* Two checkpoints are kept, so it takes two new ones at most until only peers need what is before the log's present end. */
+/* Two checkpoints are kept, so after at most two new ones, only peers can still need the
+ * log before its current end. */
 bool compaction_wants_relief(struct compaction *compaction, const struct wal *wal,
-                             uint64_t reading)
+                             uint64_t reader_lsn)
 {
     if (compaction->log == COMPACTION_WHOLE)
         return wal_has_old(wal);
-    if (!wal_releases(wal, lower(compaction->before.mark.lsn, reading)))
-        return wal_releases(wal, lower(wal_mark(wal).lsn, reading));
+    if (!wal_releases(wal, min_lsn(compaction->before.mark.lsn, reader_lsn)))
+        return wal_releases(wal, min_lsn(wal_mark(wal).lsn, reader_lsn));
     if (compaction->log == COMPACTION_REFUSED)
         compaction->log = COMPACTION_RELEASES;
     return false;
 }
 
 uint64_t compaction_for_peers(const struct compaction *compaction, const struct wal *wal,
-                              uint64_t reading)
+                              uint64_t reader_lsn)
 {
-    uint64_t lsn = lower(compaction->before.mark.lsn, reading);
+    uint64_t lsn = min_lsn(compaction->before.mark.lsn, reader_lsn);
 
     return compaction->log == COMPACTION_RELEASES &&
-                   !wal_releases(wal, lower(lsn, compaction->needed)) &&
+                   !wal_releases(wal, min_lsn(lsn, compaction->needed)) &&
                    wal_releases(wal, lsn)
                ? lsn
                : 0;
 }
 
 enum err compaction_release(struct compaction *compaction, struct wal *wal,
-                            uint64_t reading)
+                            uint64_t reader_lsn)
 {
     uint64_t first = wal_first(wal), offset;
     char name[DISK_NAME_MAX + 1];
@@ -189,11 +198,11 @@ enum err compaction_release(struct compaction *compaction, struct wal *wal,
 
     if (compaction->log == COMPACTION_COPIES)
         compaction->log = COMPACTION_RELEASES;
-    if (!compaction_has_needless(compaction, wal, reading))
+    if (!compaction_has_needless(compaction, wal, reader_lsn))
         return ERR_OK;
     wal_place(wal, first, name, &offset);
-    err = wal_release(wal, needless(compaction, reading));
+    err = wal_release(wal, obsolete_below(compaction, reader_lsn));
     if (wal_first(wal) == first)
         compaction->log = err == ERR_AGAIN ? COMPACTION_COPIES : COMPACTION_REFUSED;
-    return err == ERR_AGAIN ? ERR_OK : removed(compaction, name, err);
+    return err == ERR_AGAIN ? ERR_OK : removal_result(compaction, name, err);
 }

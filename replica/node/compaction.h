@@ -1,5 +1,6 @@
-/* replica/node/compaction.h: what a node keeps on its disk for its next start, and for peers: the two newest checkpoints, and the log from
- * the older one on. It removes what nobody needs any more. */
+/* replica/node/compaction.h: Removes obsolete checkpoints and log segments. A node keeps
+ * its two newest checkpoints and the log from the older one on, for recovery, and any log
+ * that its peers still need. */
 #ifndef REPLICA_NODE_COMPACTION_H
 #define REPLICA_NODE_COMPACTION_H
 #include <stdbool.h>
@@ -12,76 +13,92 @@
 #include "replica/node/checkpoint.h"
 
 enum {
-    /* Checkpoints looked at. A crash between making one and removing the oldest leaves one too many, and damaged ones may stand
-     * before them. */
+    /* Maximum number of checkpoints that recovery considers. There can be more than two:
+     * a crash between writing one and removing the oldest leaves an extra one, and newer
+     * ones may be corrupt. */
     COMPACTION_SEEN = 8,
-    /* The same when old ones are removed: there are many if for some time none could be removed. */
+    /* Maximum number of checkpoints considered for removal. Many can pile up if removal
+     * fails for a while. */
     COMPACTION_REMOVED = 1024,
 };
 
-/* What becomes of log that neither the two checkpoints nor peers need. */
+/* Whether obsolete segments, which neither the two checkpoints nor peers need, are being
+ * removed. */
 enum compaction_log {
-    /* It stays, because peers have not said yet what they need. compaction_need() leads to COMPACTION_RELEASES, and so does a
-     * checkpoint of this run. */
+    /* All segments are kept, because peers have not yet reported what they need.
+     * compaction_set_needed() or the first checkpoint of this run moves to
+     * COMPACTION_RELEASING. */
     COMPACTION_WHOLE,
-    /* It goes, a segment at a time. If the archive does not take one, this leads to COMPACTION_REFUSED. */
+    /* Obsolete segments are removed one at a time. A failure to archive or remove one
+     * moves to COMPACTION_BLOCKED. */
     COMPACTION_RELEASES,
-    /* It stays, because the archive did not take a segment, or a segment could not be removed. The next checkpoint leads back to
-     * COMPACTION_RELEASES, and so does compaction_wants_relief(). */
+    /* Obsolete segments are kept, because one could not be archived or removed. The next
+     * checkpoint or compaction_wants_checkpoint() moves back to COMPACTION_RELEASING. */
     COMPACTION_REFUSED,
-    /* As COMPACTION_RELEASES, but there is nothing to do until the disk notifies, because a segment is being copied to the archive. */
+    /* A segment is being copied to the archive. Removal continues when the disk calls its
+     * notify callback. */
     COMPACTION_COPIES,
 };
 
 struct compaction {
     struct disk *disk;
-    /* The two checkpoints; number 0: none. */
+    /* The newest checkpoint and the one before it. Number 0 means that there is none. */
     struct checkpoint last, before;
-    /* The highest number of any checkpoint, a damaged one's included. */
+    /* Highest checkpoint number in use, including corrupt checkpoints. */
     uint64_t newest;
-    /* True if a start could only begin with `last`: another one is bad, or the log does not lead from `before` to `last`.
-     * A new checkpoint has to stand beside it. */
+    /* True if recovery has no fallback for `last`: another checkpoint is bad, or the log
+     * does not lead from `previous` to `last`. A new checkpoint is then due. */
     bool alone;
     enum compaction_log log;
-    /* LSN from which on peers need the log; UINT64_MAX: none needs any. */
+    /* Oldest LSN that a peer still needs, or UINT64_MAX if no peer needs any. */
     uint64_t needed;
-    /* An old file that could not be removed the last time; "": none. */
+    /* Name of an obsolete file that the last attempt failed to remove, or "". */
     char stays[DISK_NAME_MAX + 1];
 };
 
-/* The numbers of the checkpoints there are, newest first: COMPACTION_SEEN at most. ERR_IO. */
+/* Lists the numbers of the checkpoints on disk, newest first, up to COMPACTION_LIST_MAX
+ * of them. Errors: ERR_IO. */
 enum err compaction_list(const struct compaction *compaction, uint64_t *numbers,
                          size_t *count);
-/* Remove all checkpoints below this number but the two. What cannot be removed stays. ERR_IO. */
+/* Removes the checkpoints numbered less than `below`, except `last` and `previous`. A
+ * file that cannot be removed is skipped. Errors: ERR_IO. */
 enum err compaction_remove(struct compaction *compaction, uint64_t below);
 
-/* The checkpoint after `newest` stands, and has everything before this place in the log: keep it and the one before it.
+/* Records that checkpoint number `highest` + 1, which covers the log up to `mark`, is
+ * durable. Keeps it and its predecessor, and removes all other checkpoints. Errors:
  * ERR_IO. */
 enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark);
-/* The last checkpoint cannot be read any more: do without it. */
+/* Falls back to the previous checkpoint, because the newest one has become unreadable. */
 void compaction_lose_last(struct compaction *compaction);
-/* The disk has no room for a third checkpoint, of so many bytes. Remove the older one of the two, if with it and the log that only
- * that one needs there is room. Until the next one stands, a start can only begin with the last. So the last is read first: if it
- * is damaged, it goes instead. *made_room: whether one was removed. ERR_IO, ERR_MEMORY. */
+/* Frees space when a third checkpoint of `bytes` bytes does not fit. Removes the older
+ * checkpoint if that, together with the log that only it needs, frees enough. Recovery
+ * then depends on the newest checkpoint alone, so that one is verified first, and is
+ * removed instead if it is corrupt. Sets *freed if a checkpoint was given up.
+ * Errors: ERR_IO, ERR_MEMORY */
 enum err compaction_make_room(struct compaction *compaction, const struct wal *wal,
-                              uint64_t reading, const struct crypto *crypto,
-                              uint64_t bytes, bool *made_room);
+                              uint64_t reader_lsn, const struct crypto *crypto,
+                              uint64_t bytes, bool *freed);
 
-/* Peers need the log from this LSN on. */
+/* Records that peers need the log from `lsn` on. */
 void compaction_need(struct compaction *compaction, uint64_t lsn);
-/* True if compaction_release() has something to do. The caller reads the log itself from `reading` on; UINT64_MAX: it does not. */
+/* Returns true if compaction_release() has a segment to remove. In all functions of this
+ * module, `reader_lsn` is the oldest LSN that the caller itself still has to read, or
+ * UINT64_MAX. */
 bool compaction_has_needless(const struct compaction *compaction, const struct wal *wal,
-                             uint64_t reading);
-/* The disk has no room, and compaction_has_needless() is false. Returns true if a new checkpoint would let old log go. Log that the
- * archive did not take, or that could not be removed, is tried again instead. */
+                             uint64_t reader_lsn);
+/* Returns true if a new checkpoint would allow old segments to be removed. Call this when
+ * the disk is full and compaction_has_obsolete() is false. If segments remain only
+ * because archiving or removal failed, this schedules a retry and returns false. */
 bool compaction_wants_relief(struct compaction *compaction, const struct wal *wal,
-                             uint64_t reading);
-/* The LSN up to which the log stays for peers alone. 0: there is no whole segment of that kind, or it could not be removed. */
+                             uint64_t reader_lsn);
+/* Returns the LSN up to which the log is kept only because peers need it. Returns 0 if
+ * that is less than a whole segment, or if segments cannot be removed at present. */
 uint64_t compaction_for_peers(const struct compaction *compaction, const struct wal *wal,
-                              uint64_t reading);
-/* Remove one segment, if there is a needless one: there may be hundreds, when a peer that was away has caught up. Also to be
- * called when the disk has notified. ERR_IO. */
+                              uint64_t reader_lsn);
+/* Removes at most one obsolete segment per call, because hundreds can become obsolete at
+ * once when a lagging peer catches up. Also call this after the disk's notify callback.
+ * Errors: ERR_IO. */
 enum err compaction_release(struct compaction *compaction, struct wal *wal,
-                            uint64_t reading);
+                            uint64_t reader_lsn);
 
 #endif

@@ -6,173 +6,177 @@
 #include "common/base/log.h"
 
 enum {
-    MAKE_RETRY_MS = 1000,
-    MAKE_SOON_MS = 50,             /* while callers would soon wait for the log */
-    MAKE_SHORT = 64 << 20,         /* With less room, in bytes, a checkpoint has */
-    MAKE_REQUESTS_SHORT = 1 << 16, /* the last so many requests. */
-    SPARE = 4,                     /* A segment leaves this part of its size free. */
+    RETRY_MS = 1000,
+    URGENT_RETRY_MS = 50, /* retry interval when the log is about to run out */
+    /* With fewer free bytes than this, the disk is low on space. */
+    LOW_SPACE_BYTES = 64 << 20,
+    /* Maximum deduplication entries in a checkpoint when the disk is low on space. */
+    LOW_SPACE_REQUESTS = 1 << 16,
+    SPARE_DIVISOR = 4, /* A new segment must leave 1/SPARE_DIVISOR of its size free. */
 };
 
-/* ---- the draft ---- */
+/* ---- checkpoint draft ---- */
 
-/* On a small disk, or one that is nearly full, repeats have to leave room for new counts. */
-static size_t requests_for(uint64_t room)
+/* Returns how many deduplication entries a checkpoint may include. On a small or nearly
+ * full disk, they must leave space for new counts. */
+static size_t max_requests(uint64_t free_bytes)
 {
-    return room < MAKE_SHORT ? MAKE_REQUESTS_SHORT : SIZE_MAX;
+    return free_bytes < LOW_SPACE_BYTES ? LOW_SPACE_REQUESTS : SIZE_MAX;
 }
 
-enum err preallocation_draft(struct preallocation *m, enum preallocation_state as,
+enum err preallocation_draft(struct preallocation *p, enum preallocation_state kind,
                              struct core *core, const struct wal_mark *end,
                              uint64_t number, const struct core_config *config)
 {
-    assert(m->draft == NULL);
-    m->draft_as = as;
-    m->mark = *end;
-    m->wanted = false;
-    return checkpoint_draft_new(core, requests_for(m->disk->ops->room(m->disk)), end,
-                                number, config->crypto, &config->key, &m->draft);
+    assert(p->draft == NULL);
+    p->draft_as = kind;
+    p->mark = *end;
+    p->wanted = false;
+    return checkpoint_draft_new(core, max_requests(p->disk->ops->room(p->disk)), end,
+                                number, config->crypto, &config->key, &p->draft);
 }
 
-bool preallocation_encodes(const struct preallocation *m)
+bool preallocation_encodes(const struct preallocation *p)
 {
-    return m->draft != NULL && checkpoint_draft_file(m->draft) == NULL;
+    return p->draft != NULL && checkpoint_draft_file(p->draft) == NULL;
 }
 
-enum err preallocation_encode(struct preallocation *m, size_t items)
+enum err preallocation_encode(struct preallocation *p, size_t items)
 {
     enum err err =
-        preallocation_encodes(m) ? checkpoint_draft_step(m->draft, items) : ERR_OK;
+        preallocation_encodes(p) ? checkpoint_draft_step(p->draft, items) : ERR_OK;
 
     return err == ERR_AGAIN ? ERR_OK : err;
 }
 
-static void drop_draft(struct preallocation *m)
+static void drop_draft(struct preallocation *p)
 {
-    if (m->draft != NULL)
-        checkpoint_draft_free(m->draft);
-    m->draft = NULL;
+    if (p->draft != NULL)
+        checkpoint_draft_free(p->draft);
+    p->draft = NULL;
 }
 
-/* ---- the disk ---- */
+/* ---- file creation ---- */
 
-bool preallocation_is_under_way(const struct preallocation *m)
+bool preallocation_is_under_way(const struct preallocation *p)
 {
-    return m->state >= PREALLOCATION_SEGMENT;
+    return p->state >= PREALLOCATION_SEGMENT;
 }
 
-uint64_t preallocation_retry_ms(const struct preallocation *m, const struct wal *wal)
+uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal *wal)
 {
-    bool soon =
-        (m->lacks_segment || m->missed > 0) && !m->takes_last && wal_nears_end(wal);
+    bool urgent =
+        (p->lacks_segment || p->missed > 0) && !p->takes_last && wal_nears_end(wal);
 
-    return m->retry_ms - (soon ? MAKE_RETRY_MS - MAKE_SOON_MS : 0);
+    return p->retry_ms - (urgent ? RETRY_MS - URGENT_RETRY_MS : 0);
 }
 
-bool preallocation_may_start(const struct preallocation *m, const struct wal *wal,
+bool preallocation_may_start(const struct preallocation *p, const struct wal *wal,
                              uint64_t now_ms)
 {
-    return m->state == PREALLOCATION_NOTHING ||
-           (!preallocation_is_under_way(m) && now_ms >= preallocation_retry_ms(m, wal));
+    return p->state == PREALLOCATION_NOTHING ||
+           (!preallocation_is_under_way(p) && now_ms >= preallocation_retry_ms(p, wal));
 }
 
-void preallocation_hurry(struct preallocation *m, uint64_t now_ms)
+void preallocation_hurry(struct preallocation *p, uint64_t now_ms)
 {
-    if (m->lacks_segment)
-        m->retry_ms = now_ms;
+    if (p->lacks_segment)
+        p->retry_ms = now_ms;
 }
 
-bool preallocation_lacks_room(struct preallocation *m, uint64_t now_ms)
+bool preallocation_lacks_room(struct preallocation *p, uint64_t now_ms)
 {
-    if (m->missed == 0 || m->disk->ops->room(m->disk) >= m->missed)
+    if (p->missed == 0 || p->disk->ops->room(p->disk) >= p->missed)
         return false;
-    m->retry_ms = now_ms + MAKE_RETRY_MS;
+    p->retry_ms = now_ms + RETRY_MS;
     return true;
 }
 
-void preallocation_waive_relief(struct preallocation *m)
+void preallocation_waive_relief(struct preallocation *p)
 {
-    assert(!preallocation_is_under_way(m));
-    m->state = PREALLOCATION_FAILED;
-    m->takes_last = true;
+    assert(!preallocation_is_under_way(p));
+    p->state = PREALLOCATION_FAILED;
+    p->takes_last = true;
 }
 
-void preallocation_repeat_relief(struct preallocation *m, uint64_t now_ms)
+void preallocation_repeat_relief(struct preallocation *p, uint64_t now_ms)
 {
-    assert(!preallocation_is_under_way(m));
-    m->state = PREALLOCATION_LACKS_ROOM;
-    m->retry_ms = now_ms;
+    assert(!preallocation_is_under_way(p));
+    p->state = PREALLOCATION_LACKS_ROOM;
+    p->retry_ms = now_ms;
 }
 
-enum err preallocation_start(struct preallocation *m, struct wal *wal)
+enum err preallocation_start(struct preallocation *p, struct wal *wal)
 {
-    bool relief = m->state == PREALLOCATION_LACKS_ROOM && m->draft != NULL;
+    bool emergency = p->state == PREALLOCATION_LACKS_ROOM && p->draft != NULL;
 
-    if (!relief && wal_wants_segment(wal, &m->make)) {
-        m->make.spare = m->takes_last ? 0 : m->make.size / SPARE;
-        m->state = PREALLOCATION_SEGMENT;
-    } else if (m->draft != NULL && !preallocation_encodes(m)) {
-        m->make = *checkpoint_draft_file(m->draft);
-        m->state = relief && m->draft_as == PREALLOCATION_CHECKPOINT
+    if (!emergency && wal_wants_segment(wal, &p->make)) {
+        p->make.spare = p->takes_last ? 0 : p->make.size / SPARE_DIVISOR;
+        p->state = PREALLOCATION_SEGMENT;
+    } else if (p->draft != NULL && !preallocation_encodes(p)) {
+        p->make = *checkpoint_draft_file(p->draft);
+        p->state = emergency && p->draft_as == PREALLOCATION_CHECKPOINT
                        ? PREALLOCATION_RELIEF
-                       : m->draft_as;
+                       : p->draft_as;
     } else {
         return ERR_OK;
     }
-    return m->disk->ops->make(m->disk, &m->make);
+    return p->disk->ops->make(p->disk, &p->make);
 }
 
-/* Logged when trouble begins and when it ends, not every second. */
-static void make_failed(struct preallocation *m, enum err err, const struct wal *wal,
-                        uint64_t now_ms)
+/* Records a failed file creation and schedules the retry. Only the first failure in a row
+ * is logged, not every retry. */
+static void record_failure(struct preallocation *p, enum err err, const struct wal *wal,
+                           uint64_t now_ms)
 {
-    m->wanted = m->wanted || m->state == PREALLOCATION_CHECKPOINT;
-    if (m->state == PREALLOCATION_SEGMENT)
-        m->lacks_segment = err == ERR_FULL;
+    p->wanted = p->wanted || p->state == PREALLOCATION_CHECKPOINT;
+    if (p->state == PREALLOCATION_SEGMENT)
+        p->lacks_segment = err == ERR_FULL;
     else
-        m->missed = err == ERR_FULL ? m->make.size : 0;
-    m->state = m->state == PREALLOCATION_SEGMENT ? PREALLOCATION_LACKS_ROOM
+        p->missed = err == ERR_FULL ? p->make.size : 0;
+    p->state = p->state == PREALLOCATION_SEGMENT ? PREALLOCATION_LACKS_ROOM
                                                  : PREALLOCATION_FAILED;
-    m->retry_ms = now_ms + MAKE_RETRY_MS;
-    if (m->full)
+    p->retry_ms = now_ms + RETRY_MS;
+    if (p->full)
         return;
-    m->full = true;
+    p->full = true;
     log_error("cannot make %s (%" PRIu64 " KiB): %s: %s; trying again every second",
-              m->make.name, m->make.size / 1024, err_name(err),
+              p->make.name, p->make.size / 1024, err_name(err),
               wal_room(wal) > 0 ? "counting goes on while the log has room"
                                 : "new counts are refused until there is room");
 }
 
-enum preallocation_state preallocation_end(struct preallocation *m, const struct wal *wal,
+enum preallocation_state preallocation_end(struct preallocation *p, const struct wal *wal,
                                            uint64_t now_ms)
 {
-    const enum preallocation_state what = m->state;
+    const enum preallocation_state finished = p->state;
     enum err err =
-        preallocation_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_AGAIN;
+        preallocation_is_under_way(p) ? p->disk->ops->made(p->disk) : ERR_AGAIN;
 
     if (err == ERR_AGAIN)
         return PREALLOCATION_NOTHING;
-    if (what != PREALLOCATION_SEGMENT)
-        drop_draft(m);
+    if (finished != PREALLOCATION_SEGMENT)
+        drop_draft(p);
     if (err != ERR_OK) {
-        make_failed(m, err, wal, now_ms);
+        record_failure(p, err, wal, now_ms);
         return PREALLOCATION_NOTHING;
     }
-    m->state = PREALLOCATION_NOTHING;
-    if (what == PREALLOCATION_SEGMENT)
-        m->lacks_segment = m->takes_last = false;
+    p->state = PREALLOCATION_NOTHING;
+    if (finished == PREALLOCATION_SEGMENT)
+        p->lacks_segment = p->takes_last = false;
     else
-        m->missed = 0;
-    if (m->full && what != PREALLOCATION_RELIEF) {
-        log_info("%s was made: all is well again", m->make.name);
-        m->full = false;
+        p->missed = 0;
+    if (p->full && finished != PREALLOCATION_RELIEF) {
+        log_info("%s was made: all is well again", p->make.name);
+        p->full = false;
     }
-    return what;
+    return finished;
 }
 
-void preallocation_close(struct preallocation *m)
+void preallocation_close(struct preallocation *p)
 {
-    enum err err = preallocation_is_under_way(m) ? m->disk->ops->made(m->disk) : ERR_OK;
+    enum err err = preallocation_is_under_way(p) ? p->disk->ops->made(p->disk) : ERR_OK;
 
     assert(err != ERR_AGAIN);
-    drop_draft(m);
+    drop_draft(p);
 }

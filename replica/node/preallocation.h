@@ -1,8 +1,10 @@
-/* replica/node/preallocation.h: files that a node makes ahead of time, while it counts: the log's next segment, and checkpoints.
+/* replica/node/preallocation.h: Creates files in the background while the node keeps
+ * counting: the next log segment, and checkpoints.
  *
- * The disk makes one file at a time. A checkpoint is encoded in slices first, which is its draft, and segments are made
- * meanwhile, because counting waits for those. If there is no room for a segment, a checkpoint goes ahead, before its time:
- * a relief, behind which old segments may go. */
+ * The disk creates one file at a time. A checkpoint is first encoded in memory, in
+ * slices, as a "draft". Segments take priority over it, because counting depends on them.
+ * If there is no space for a segment, an emergency checkpoint is written ahead of
+ * schedule so that old segments can be removed. */
 #ifndef REPLICA_NODE_PREALLOCATION_H
 #define REPLICA_NODE_PREALLOCATION_H
 #include <stdbool.h>
@@ -15,84 +17,102 @@
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
 
-/* What the disk does. In the first three states it is free, and preallocation_start() leads to one of the others. */
+/* What the disk is creating. In the first three states it is idle, and
+ * preallocation_start() moves to one of the others. */
 enum preallocation_state {
-    /* The last make succeeded, or there was none. */
+    /* Idle: the last file was created successfully, or none has been started yet. */
     PREALLOCATION_NOTHING,
-    /* The last make failed, and left nothing behind. The next one starts at preallocation_retry_ms() at the earliest. */
+    /* Idle: the last creation failed and left no file behind. The next one starts no
+     * earlier than preallocation_retry_ms(). */
     PREALLOCATION_FAILED,
-    /* The same, of a segment. If there is a draft, it is made next. preallocation_waive_relief() leads to PREALLOCATION_FAILED. */
+    /* Idle: creating a segment failed. If there is a draft, it is written next, as an
+     * emergency checkpoint. preallocation_skip_emergency() moves to
+     * PREALLOCATION_FAILED. */
     PREALLOCATION_LACKS_ROOM,
-    /* The log's next segment is being made. This leads to PREALLOCATION_NOTHING or PREALLOCATION_LACKS_ROOM. */
+    /* The next log segment is being created. Ends in PREALLOCATION_IDLE or
+     * PREALLOCATION_NO_SPACE. */
     PREALLOCATION_SEGMENT,
-    /* The draft is being made, and goes when that ends. These lead to PREALLOCATION_NOTHING or PREALLOCATION_FAILED. */
+    /* In the remaining states the draft is being written, and is freed afterwards. They
+     * end in PREALLOCATION_IDLE or PREALLOCATION_FAILED. */
     PREALLOCATION_CHECKPOINT,
     PREALLOCATION_RELIEF,
-    PREALLOCATION_ADOPTED, /* of a state that the node goes over to (adoption.h) */
+    /* checkpoint of a peer's snapshot being installed (adoption.h) */
+    PREALLOCATION_ADOPTED,
 };
 
 struct preallocation {
     struct disk *disk;
     enum preallocation_state state;
-    /* The file that is being made, or was last. */
+    /* The file being created, or the last one that was. */
     struct disk_make make;
     uint64_t retry_ms;
-    /* The checkpoint under way; NULL: none. */
+    /* The checkpoint being encoded or written, or NULL. */
     struct checkpoint_draft *draft;
-    /* What it will be made as: PREALLOCATION_CHECKPOINT, which may become a PREALLOCATION_RELIEF, or PREALLOCATION_ADOPTED. */
+    /* The state in which the draft will be written: PREALLOCATION_ADOPTED, or
+     * PREALLOCATION_CHECKPOINT, which may turn into PREALLOCATION_EMERGENCY. */
     enum preallocation_state draft_as;
-    /* Everything before this place in the log is in the draft, or in the last one that there was. */
+    /* Log position that the current or most recent draft covers. */
     struct wal_mark mark;
-    /* True if somebody has asked for a checkpoint, and none was begun since, or that failed. */
+    /* True if a checkpoint was requested and none has been started since, or if writing
+     * one failed. */
     bool wanted;
-    /* True from a make that failed to the next one that succeeds, reliefs left out. */
+    /* Set when a file creation fails, and cleared by the next success other than an
+     * emergency checkpoint. */
     bool full;
-    /* True from a segment for which the disk had no room to the next one that stands. */
+    /* Set when a segment does not fit on the disk, and cleared when one is created. */
     bool lacks_segment;
-    /* Bytes of the last checkpoint, if the disk had no room for it; else 0. */
+    /* Size in bytes of the last checkpoint if it did not fit on the disk, otherwise 0. */
     uint64_t missed;
-    /* True if the next segment may take the disk's last room, because no checkpoint would make any. Else it leaves some: checkpoints
-     * grow, and the next one has to fit. */
+    /* True if the next segment may use up all free space, because a checkpoint would not
+     * free any. Normally a segment leaves a reserve, since checkpoints grow and the next
+     * one must fit. */
     bool takes_last;
 };
 
-/* Begin a draft of the core's state, which is as of the log's end: nothing may be gathered or unwritten. There is none yet.
- * config and core must outlive it. ERR_MEMORY. */
-enum err preallocation_draft(struct preallocation *preallocation,
-                             enum preallocation_state as, struct core *core,
-                             const struct wal_mark *end, uint64_t number,
-                             const struct core_config *config);
-/* True if there is a draft that is not whole yet. */
-bool preallocation_encodes(const struct preallocation *preallocation);
-/* Encode at most so many items more of it, if there is one. ERR_MEMORY. */
-enum err preallocation_encode(struct preallocation *preallocation, size_t items);
+/* Starts a checkpoint draft of `core`, whose state must match the log up to `end`: it
+ * must have no pending or unsynced block. No other draft may exist. `config` and `core`
+ * must outlive the draft. Errors: ERR_MEMORY. */
+enum err preallocation_draft(struct preallocation *p, enum preallocation_state kind,
+                             struct core *core, const struct wal_mark *end,
+                             uint64_t number, const struct core_config *config);
+/* Returns true if there is a draft that is not fully encoded yet. */
+bool preallocation_encodes(const struct preallocation *p);
+/* Encodes up to `items` more items of the draft, if there is one. Errors: ERR_MEMORY. */
+enum err preallocation_encode(struct preallocation *p, size_t items);
 
-/* True if the disk makes a file. */
-bool preallocation_is_under_way(const struct preallocation *preallocation);
-/* After a make that failed: when the next one may start. That is a second later, or sooner if the log nears its end and the disk
- * had no room: a segment may fit where a checkpoint did not, and a checkpoint may let old log go. */
-uint64_t preallocation_retry_ms(const struct preallocation *preallocation,
-                                const struct wal *wal);
-/* True if preallocation_start() may be called. */
-bool preallocation_may_start(const struct preallocation *preallocation,
-                             const struct wal *wal, uint64_t now_ms);
-/* Start what comes next, if there is anything. Errors: as disk_ops.make(). */
-enum err preallocation_start(struct preallocation *preallocation, struct wal *wal);
-/* There is more room than before: if there was none for a segment, try again at once. */
-void preallocation_hurry(struct preallocation *preallocation, uint64_t now_ms);
-/* True if the last checkpoint found no room, and the next one would find none now: there is no sense in encoding it. Ask again a second
- * later. */
-bool preallocation_lacks_room(struct preallocation *preallocation, uint64_t now_ms);
-/* A checkpoint would make no room: try the segment again, which may take the last. */
-void preallocation_waive_relief(struct preallocation *preallocation);
-/* There is room now for the checkpoint that was missed: make one at once, before the segment. The disk is free. */
-void preallocation_repeat_relief(struct preallocation *preallocation, uint64_t now_ms);
-/* Ask the disk how far it is. Returns what stands since: PREALLOCATION_SEGMENT, PREALLOCATION_CHECKPOINT, PREALLOCATION_RELIEF or PREALLOCATION_ADOPTED;
- * PREALLOCATION_NOTHING: nothing new. A make that failed is logged, and tried again. */
-enum preallocation_state preallocation_end(struct preallocation *preallocation,
-                                           const struct wal *wal, uint64_t now_ms);
+/* Returns true while the disk is creating a file. */
+bool preallocation_is_under_way(const struct preallocation *p);
+/* Returns the earliest time to retry after a failed creation. The delay is a second, or
+ * less if the disk was full and the log is about to run out: a segment may fit where a
+ * checkpoint did not, and a checkpoint may free old segments. */
+uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal *wal);
+/* Returns true if the disk is idle and any retry delay has passed, so that
+ * preallocation_start() may be called. */
+bool preallocation_may_start(const struct preallocation *p, const struct wal *wal,
+                             uint64_t now_ms);
+/* Starts creating the next segment or writing the finished draft, if either is due.
+ * Errors: those of disk_ops.make(). */
+enum err preallocation_start(struct preallocation *p, struct wal *wal);
+/* Call this when disk space has been freed. If a segment did not fit, cancels the retry
+ * delay. */
+void preallocation_hurry(struct preallocation *p, uint64_t now_ms);
+/* Returns true if the last checkpoint did not fit and still would not, so that encoding
+ * another is pointless. In that case, also postpones the next attempt by a second. */
+bool preallocation_lacks_room(struct preallocation *p, uint64_t now_ms);
+/* Call this when a checkpoint would free no space. The segment is retried instead, and
+ * may use up all free space. The disk must be idle. */
+void preallocation_waive_relief(struct preallocation *p);
+/* Call this when space has been freed for the checkpoint that did not fit. An emergency
+ * checkpoint is then due at once, ahead of the segment. The disk must be idle. */
+void preallocation_repeat_relief(struct preallocation *p, uint64_t now_ms);
+/* Checks whether the running file creation has finished. On success, returns what was
+ * created: PREALLOCATION_SEGMENT, _CHECKPOINT, _EMERGENCY or _ADOPTED. Otherwise returns
+ * PREALLOCATION_IDLE. A failure is logged and retried later. */
+enum preallocation_state preallocation_end(struct preallocation *p, const struct wal *wal,
+                                           uint64_t now_ms);
 
-/* Free all of it. A make must have ended, for it reads the draft's bytes. */
-void preallocation_close(struct preallocation *preallocation);
+/* Frees the draft. Any file creation must have finished, because it reads the draft's
+ * buffer. */
+void preallocation_close(struct preallocation *p);
 
 #endif

@@ -22,22 +22,24 @@ static enum err replay(void *arg, const struct wal_frame *frame)
     return err;
 }
 
-/* A bad checkpoint is passed over. It stays until there is another, which is made at once: until then there is one way less
- * to recover. */
-static void pass_over(struct recovery *r, uint64_t number, enum err err)
+/* Records that a bad checkpoint was skipped. Recovery has lost a fallback, so a new
+ * checkpoint is due at once. The bad file is kept until then. */
+static void skip_checkpoint(struct recovery *r, uint64_t number, enum err err)
 {
     r->kept.alone = true;
     if (err != ERR_CORRUPT && r->unread == 0)
         r->unread = number;
 }
 
-/* Checkpoints that are older than the one that was loaded, newest first. */
+/* Numbers of the checkpoints that are older than the loaded one, newest first. */
 struct older {
     uint64_t numbers[COMPACTION_SEEN];
     size_t count;
 };
 
-/* The newest checkpoint that is whole. The one before it and the log, which is kept from there on, say the same. */
+/* Loads the newest intact checkpoint into r->core, or creates an empty core if there is
+ * none. Falling back loses nothing, because the log is kept from the older checkpoint
+ * on. */
 static enum err load_checkpoint(struct recovery *r, struct older *older)
 {
     uint64_t numbers[COMPACTION_SEEN];
@@ -62,7 +64,7 @@ static enum err load_checkpoint(struct recovery *r, struct older *older)
         r->kept.last = (struct checkpoint){0};
         if (!checkpoint_is_bad(err) || (err == ERR_IO && MUTANT(need_newest)))
             return err;
-        pass_over(r, numbers[i], err);
+        skip_checkpoint(r, numbers[i], err);
         err = ERR_OK;
     }
     if (err == ERR_OK && (r->core = core_new(&r->config->core)) == NULL)
@@ -70,26 +72,29 @@ static enum err load_checkpoint(struct recovery *r, struct older *older)
     return err;
 }
 
-/* Where the checkpoint before the last ends: what is older may go. A bad one may stand before it that could not be removed. If all are
- * bad, nothing goes until there is a new one: the next start may be able to read one of them. */
-static void load_before(struct recovery *r, const struct older *older)
+/* Finds the newest intact checkpoint before the loaded one, skipping bad ones that could
+ * not be removed. Anything older than it may be deleted. If all older checkpoints are
+ * bad, nothing is deleted until a new one is written, because the next start may be able
+ * to read one of them. */
+static void load_previous(struct recovery *r, const struct older *older)
 {
-    struct checkpoint *before = &r->kept.before;
+    struct checkpoint *previous = &r->kept.before;
     enum err err = ERR_CORRUPT;
 
     for (size_t i = 0; i < older->count && checkpoint_is_bad(err); i++) {
         err = checkpoint_load(r->config->disk, older->numbers[i], r->config->core.crypto,
-                              NULL, before);
+                              NULL, previous);
         if (checkpoint_is_bad(err))
-            pass_over(r, older->numbers[i], err);
+            skip_checkpoint(r, older->numbers[i], err);
     }
     if (err != ERR_OK)
-        *before = (struct checkpoint){
+        *previous = (struct checkpoint){
             .number = older->count > 0 ? older->numbers[older->count - 1] : 0};
 }
 
-/* A start that succeeded without a checkpoint that the disk does not give. */
-static void tell_unread(const struct recovery *r)
+/* After a successful recovery, raises an alarm if a checkpoint was skipped because it
+ * could not be read. */
+static void report_unreadable(const struct recovery *r)
 {
     char name[DISK_NAME_MAX + 1];
 
@@ -102,15 +107,17 @@ static void tell_unread(const struct recovery *r)
         name);
 }
 
-/* Why a start fails, and what to do. Returns what to pass up. */
-static enum err tell_failure(const struct recovery *r, enum err err)
+/* Logs why recovery failed and what the operator should do. Returns the error for
+ * recovery_run() to return. */
+static enum err report_failure(const struct recovery *r, enum err err)
 {
     if (err == ERR_REFUSED)
         log_error(
             "the log holds blocks of another cluster: set the state directory aside");
     if (err == ERR_MALFORMED || err == ERR_TOO_LONG)
         err = ERR_CORRUPT;
-    /* With a newer checkpoint, which cannot be read now, the log may be enough. */
+    /* A newer checkpoint that could not be read might not need the corrupt or missing
+     * part of the log. Report an I/O error, so that the next start tries again. */
     if (err == ERR_CORRUPT && r->unread > r->kept.last.number && !MUTANT(give_up))
         err = ERR_IO;
     if (err == ERR_IO)
@@ -135,16 +142,18 @@ static enum err recover(struct recovery *r)
 
     if (err != ERR_OK)
         return err;
-    load_before(r, &older);
+    load_previous(r, &older);
     if (MUTANT(remove_early))
         err = compaction_remove(&r->kept, r->kept.before.number);
     core_put_off_order(r->core);
-    /* Without a checkpoint the mark is that of the log's beginning, which is needed then. */
+    /* Without a checkpoint, the mark is zero, so the log must be complete from its
+     * start. */
     if (err == ERR_OK)
         err = wal_open(r->config->disk, r->config->segment_bytes, &r->kept.last.mark,
                        replay, r, &r->wal);
     core_put_in_order(r->core);
-    /* It takes a second checkpoint, or the whole log, if the last one is damaged some day. */
+    /* If the last checkpoint is ever damaged, recovery needs an older one or the complete
+     * log. Neither exists here, so a new checkpoint is due. */
     if (err == ERR_OK && r->kept.before.number == 0 && wal_first(r->wal) > 0)
         r->kept.alone = true;
     return err == ERR_OK ? compaction_remove(&r->kept, r->kept.before.number) : err;
@@ -158,12 +167,12 @@ enum err recovery_run(const struct node_config *config, struct recovery *recover
                                   .kept = {.disk = config->disk, .needed = UINT64_MAX}};
     err = recover(recovery);
     if (err == ERR_OK) {
-        tell_unread(recovery);
+        report_unreadable(recovery);
         return ERR_OK;
     }
     if (recovery->wal != NULL)
         wal_close(recovery->wal);
     if (recovery->core != NULL)
         core_free(recovery->core);
-    return tell_failure(recovery, err);
+    return report_failure(recovery, err);
 }

@@ -1,7 +1,9 @@
-/* replica/node/recovery.h: the start of a node: its state is that of the newest checkpoint that is whole, and of the log behind it.
+/* replica/node/recovery.h: Rebuilds a node's state at startup from the newest intact
+ * checkpoint and the log after it.
  *
- * A checkpoint that is damaged, or that the disk does not give, is passed over: the one before it and the log say the same.
- * Nothing is written or removed before the whole log was read: a directory that is refused stays as it was. */
+ * A corrupt or unreadable checkpoint is skipped, because the previous checkpoint plus the
+ * log yield the same state. Nothing is written or removed until the whole log has been
+ * read, so a directory that fails recovery is left unchanged. */
 #ifndef REPLICA_NODE_RECOVERY_H
 #define REPLICA_NODE_RECOVERY_H
 #include <stdint.h>
@@ -14,17 +16,20 @@
 
 struct recovery {
     const struct node_config *config;
-    /* Both are the caller's if recovery_run() returns ERR_OK. Else they are freed. */
+    /* The caller owns the core and the log if recovery_run() returns ERR_OK. On failure
+     * they have been freed. */
     struct core *core;
     struct wal *wal;
     struct compaction kept;
-    /* Read from the log. */
+    /* Number of records replayed from the log. */
     uint64_t blocks;
-    /* Number of the newest checkpoint that the disk did not give; 0: it gave all. */
+    /* Number of the newest checkpoint that could not be read (as opposed to being
+     * corrupt), or 0. */
     uint64_t unread;
 };
 
-/* Fills in all of *recovery. config must outlive it. Errors: as node_open(); logged. */
+/* Recovers the node's state into *recovery. `config` must outlive *recovery. Errors: as
+ * node_open(); logged. */
 enum err recovery_run(const struct node_config *config, struct recovery *recovery);
 
 #endif

@@ -1,5 +1,6 @@
-/* replica/node/rejected_checkpoints.h: the checkpoints of peers that this node has refused. If it needs one and refuses what it is offered, it
- * is stuck, and people have to help. No I/O. */
+/* replica/node/rejected_checkpoints.h: Tracks the peer checkpoints that this node has
+ * rejected. A node that needs a checkpoint to catch up but rejects those it is offered is
+ * stuck until an operator intervenes. No I/O. */
 #ifndef REPLICA_NODE_REJECTED_CHECKPOINTS_H
 #define REPLICA_NODE_REJECTED_CHECKPOINTS_H
 #include <stdint.h>
@@ -8,22 +9,26 @@
 #include "common/request/msg.h"
 #include "replica/node/node.h"
 
-/* Zero-initialised: none. */
+/* Zero-initialise before use. */
 struct refusals {
-    /* Since the start, without those that held nothing new. */
+    /* Rejections since startup, excluding checkpoints that merely held nothing new. */
     uint64_t count;
-    /* Why the last one was refused, if people have to help, and of which stream. */
+    /* Why the last checkpoint was rejected, if that needs an operator, and the stream
+     * that caused it. */
     enum node_stuck stuck;
     struct id stream;
-    /* When that was, or when a peer went on to offer the same. */
+    /* Time of the last rejection, or of a peer's latest repeated offer of that
+     * checkpoint. */
     uint64_t last_ms;
 };
 
-/* A checkpoint was refused with one of the errors of core_adopt(), core_adopt_record(), core_adopt_own() or
- * core_adopt_requests(), at this stream. Logged. */
-void refusals_add(struct refusals *refusals, enum err err, const struct id *stream,
+/* Records and logs a rejection. `err` comes from core_adopt(), core_adopt_record(),
+ * core_adopt_own() or core_adopt_requests(), and `stream` is the stream that caused
+ * it. */
+void refusals_add(struct refusals *r, enum err err, const struct id *stream,
                   uint64_t now_ms);
-/* Forget after NODE_STUCK_MS why the last one was refused: a peer would have offered another. */
-void refusals_turn(struct refusals *refusals, uint64_t now_ms);
+/* Clears `stuck` after NODE_STUCK_MS without a rejection. If the node still needed a
+ * checkpoint, a peer would have offered one by then. */
+void refusals_turn(struct refusals *r, uint64_t now_ms);
 
 #endif
