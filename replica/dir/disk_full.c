@@ -7,10 +7,11 @@
 
 #include "common/base/log.h"
 
-/* The first look comes late: where there is room, and a start fails all the same, nothing is gained by haste. */
-enum { LOOK_MS = 5000, LOOK_AGAIN_MS = 1000 };
+/* The first check is delayed longer: if startup fails although there is free space, a
+ * fast restart loop would not help. */
+enum { FIRST_CHECK_MS = 5000, CHECK_INTERVAL_MS = 1000 };
 
-static bool has_room(void)
+static bool has_free_space(void)
 {
     struct statvfs fs;
 
@@ -19,12 +20,13 @@ static bool has_room(void)
 
 void room_wait(void)
 {
-    signal(SIGTERM, SIG_DFL); /* The loop, which listens to it, does not run. */
+    /* The event loop, which normally handles SIGTERM, is not running. */
+    signal(SIGTERM, SIG_DFL);
     log_error(
         "the disk is full, and this file system needs room for a start: counting goes on by itself once %d MiB are free. "
         "Nothing that was counted is lost",
         ROOM_NEEDED / (1024 * 1024));
-    poll(NULL, 0, LOOK_MS);
-    while (!has_room())
-        poll(NULL, 0, LOOK_AGAIN_MS);
+    poll(NULL, 0, FIRST_CHECK_MS);
+    while (!has_free_space())
+        poll(NULL, 0, CHECK_INTERVAL_MS);
 }

@@ -1,12 +1,16 @@
-/* replica/dir/disk_full.h: a start that fails because the disk is full. It needs none on most file systems. But those that copy on write
- * need room to write over old bytes, and some need it for the name of a socket. */
+/* replica/dir/disk_full.h: Waits for free space when the state process cannot start
+ * because the disk is full. On most file systems startup needs no space. But
+ * copy-on-write file systems need space to overwrite data, and some need it to create a
+ * socket file. */
 #ifndef REPLICA_DIR_DISK_FULL_H
 #define REPLICA_DIR_DISK_FULL_H
 
-enum { ROOM_NEEDED = 16 * 1024 * 1024 }; /* bytes that are free when the wait ends */
+enum { ROOM_NEEDED = 16 * 1024 * 1024 }; /* free bytes required to end the wait */
 
-/* Wait, for as long as it takes, until the file system of the working directory has room. For a state process that has to
- * begin anew: the master starts the next one once this one ends, and would do so every second. SIGTERM ends it at once. */
+/* Blocks, without a timeout, until the working directory's file system has
+ * DISK_FULL_MIN_FREE bytes free. The state process calls this before it exits, because
+ * the master would otherwise restart it every second. SIGTERM terminates the process at
+ * once. */
 void room_wait(void);
 
 #endif

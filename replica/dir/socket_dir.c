@@ -9,21 +9,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { FOLDER_MODE = S_ISGID | 0750, AROUND_MODE = 0755 };
+enum { SOCKET_DIR_MODE = S_ISGID | 0750, PARENT_MODE = 0755 };
 
-/* ---- the way to it ---- */
+/* ---- path traversal ---- */
 
-/* A walk along the folders that lead to a socket. */
-struct way {
+/* State of a walk from the root through the directories of a socket's path. */
+struct path_walk {
     const char *socket;
-    size_t len; /* of the part of that path which it has come to */
-    int fd;     /* of the folder there, for its name alone (O_PATH); -1: none */
-    bool made;  /* it was missing */
+    size_t len;   /* length of the path prefix walked so far */
+    int fd;       /* O_PATH descriptor of the current directory, or -1 */
+    bool created; /* the current directory was missing, so the walk tried to create it */
     struct stat st;
-    const char *wrong; /* a sentence about that part; NULL: nothing is */
+    const char *problem; /* error message about the current prefix, or NULL */
 };
 
-static const char *fault_of(const struct stat *st, bool last)
+static const char *check_mode(const struct stat *st, bool last)
 {
     if (last && (st->st_mode & (S_IWGRP | S_IWOTH)) != 0)
         return "others than its owner may write to it, and could put a socket of their "
@@ -37,18 +37,19 @@ static const char *fault_of(const struct stat *st, bool last)
     return NULL;
 }
 
-/* Returns a descriptor for its name, or -1 with errno. */
-static int make_folder(int around, const char *name)
+/* Creates a directory. Returns an O_PATH descriptor of it, or -1 with errno set. */
+static int make_dir(int parent, const char *name)
 {
-    if (mkdirat(around, name, AROUND_MODE) != 0 ||
-        fchmodat(around, name, AROUND_MODE, 0) != 0) /* whatever the umask */
+    /* overrides the umask */
+    if (mkdirat(parent, name, PARENT_MODE) != 0 ||
+        fchmodat(parent, name, PARENT_MODE, 0) != 0)
         return -1;
-    return openat(around, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    return openat(parent, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 }
 
-static const char *why_not(int error, bool making)
+static const char *describe_error(int error, bool creating)
 {
-    if (making && (error == EACCES || error == EROFS))
+    if (creating && (error == EACCES || error == EROFS))
         return "this user may not make it: run as root: tallyd -p -c FILE, or choose "
                "another socket= in [programs]";
     if (error == ENOTDIR)
@@ -56,70 +57,74 @@ static const char *why_not(int error, bool making)
     return strerror(error);
 }
 
-/* Go into the next folder. False: it is not there, or something is wrong. */
-static bool step(struct way *way, const char *name, bool last, bool make)
+/* Descends into the directory `name`, creating it if it is missing and `create` is set.
+ * Returns false if it does not exist or is unsuitable. */
+static bool descend(struct path_walk *w, const char *name, bool last, bool create)
 {
-    int fd = openat(way->fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    int fd = openat(w->fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
-    way->made = fd < 0 && errno == ENOENT && make;
-    if (way->made)
-        fd = make_folder(way->fd, name);
-    if (fd >= 0 && fstat(fd, &way->st) == 0)
-        way->wrong = fault_of(&way->st, last);
-    else if (errno != ENOENT || make)
-        way->wrong = why_not(errno, way->made);
-    close(way->fd);
-    way->fd = fd;
-    return fd >= 0 && way->wrong == NULL;
+    w->created = fd < 0 && errno == ENOENT && create;
+    if (w->created)
+        fd = make_dir(w->fd, name);
+    if (fd >= 0 && fstat(fd, &w->st) == 0)
+        w->problem = check_mode(&w->st, last);
+    else if (errno != ENOENT || create)
+        w->problem = describe_error(errno, w->created);
+    close(w->fd);
+    w->fd = fd;
+    return fd >= 0 && w->problem == NULL;
 }
 
-/* Only as far as there are folders, unless they are to be made. No link is followed: root makes folders where others might
- * have put one. */
-static struct way walk(const char *socket, bool make)
+/* Walks to the socket's directory. Stops at the first missing directory, unless `create`
+ * is set. Symbolic links are not followed, because root may be creating directories where
+ * another user could have planted a link. */
+static struct path_walk walk_path(const char *socket, bool create)
 {
-    struct way way = {.socket = socket,
-                      .fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC),
-                      .wrong = "it holds no folder for the socket alone"};
+    struct path_walk w = {.socket = socket,
+                          .fd = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC),
+                          .problem = "it holds no folder for the socket alone"};
     const char *at = socket, *end = strrchr(socket, '/');
     char name[CONF_SOCKET_MAX + 1];
-    bool on = way.fd >= 0;
+    bool more = w.fd >= 0;
 
-    while (on && (at += strspn(at, "/")) < end) {
+    while (more && (at += strspn(at, "/")) < end) {
         size_t len = strcspn(at, "/");
 
         memcpy(name, at, len);
         name[len] = '\0';
         at += len;
-        way.len = (size_t)(at - socket);
-        way.wrong = NULL;
-        on = step(&way, name, at + strspn(at, "/") > end, make);
+        w.len = (size_t)(at - socket);
+        w.problem = NULL;
+        more = descend(&w, name, at + strspn(at, "/") > end, create);
     }
-    return way;
+    return w;
 }
 
-/* What is there in the socket's place is removed when a new one is made. */
-static void look_at_socket(struct way *way)
+/* Rejects a socket path that is occupied by anything but a socket, because creating the
+ * socket would delete that file. */
+static void check_socket_path(struct path_walk *w)
 {
-    const char *name = strrchr(way->socket, '/') + 1;
+    const char *name = strrchr(w->socket, '/') + 1;
     struct stat st;
 
-    if (way->wrong != NULL || way->fd < 0 ||
-        fstatat(way->fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || S_ISSOCK(st.st_mode))
+    if (w->problem != NULL || w->fd < 0 ||
+        fstatat(w->fd, name, &st, AT_SYMLINK_NOFOLLOW) != 0 || S_ISSOCK(st.st_mode))
         return;
-    way->len = strlen(way->socket);
-    way->wrong = "there is something else than a socket: remove it, or choose another "
+    w->len = strlen(w->socket);
+    w->problem = "there is something else than a socket: remove it, or choose another "
                  "path";
 }
 
-static void leave(const struct way *way)
+static void end_walk(const struct path_walk *w)
 {
-    if (way->fd >= 0)
-        close(way->fd);
+    if (w->fd >= 0)
+        close(w->fd);
 }
 
-/* ---- whose it is ---- */
+/* ---- ownership ---- */
 
-/* Has the group a number in this user namespace? If not, what is the group's is shown as nobody's. */
+/* Returns true if the gid is mapped in this user namespace. Files of an unmapped group
+ * appear to have the overflow gid, so their group cannot be checked. */
 static bool is_mapped(gid_t gid)
 {
     FILE *map = fopen("/proc/self/gid_map", "re");
@@ -133,41 +138,42 @@ static bool is_mapped(gid_t gid)
     return mapped;
 }
 
-static bool is_the_group_s(const struct stat *st, gid_t gid)
+static bool belongs_to_group(const struct stat *st, gid_t gid)
 {
     return st->st_gid == gid || !is_mapped(gid);
 }
 
-static uid_t owner_of(const char *user, const struct stat *around)
+static uid_t owner_of(const char *user, const struct stat *parent)
 {
     const struct passwd *owner = *user != '\0' ? getpwnam(user) : NULL;
 
-    return owner != NULL ? owner->pw_uid : around->st_uid;
+    return owner != NULL ? owner->pw_uid : parent->st_uid;
 }
 
-/* Of a folder just made. The owner changes last: until then it is nobody else's to change. */
-static bool give(const struct way *way, gid_t gid, const char *user)
+/* Sets the group, mode and (if run as root) owner of a newly created directory. The owner
+ * is changed last, so that no other user can modify the directory before it is set up. */
+static bool set_ownership(const struct path_walk *w, gid_t gid, const char *user)
 {
-    int fd = openat(way->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    struct stat around;
-    bool given = fd >= 0 && fstatat(fd, "..", &around, 0) == 0 &&
-                 fchown(fd, (uid_t)-1, gid) == 0 && fchmod(fd, FOLDER_MODE) == 0 &&
-                 (geteuid() != 0 || fchown(fd, owner_of(user, &around), (gid_t)-1) == 0);
+    int fd = openat(w->fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat parent;
+    bool ok = fd >= 0 && fstatat(fd, "..", &parent, 0) == 0 &&
+              fchown(fd, (uid_t)-1, gid) == 0 && fchmod(fd, SOCKET_DIR_MODE) == 0 &&
+              (geteuid() != 0 || fchown(fd, owner_of(user, &parent), (gid_t)-1) == 0);
     int error = errno;
 
     if (fd >= 0)
         close(fd);
     errno = error;
-    return given;
+    return ok;
 }
 
-/* ---- the interface ---- */
+/* ---- public functions ---- */
 
 enum err programs_folder_check(struct conf *conf, struct conf_error *error)
 {
     struct conf_programs *programs = &conf->programs;
     const struct group *group;
-    struct way way;
+    struct path_walk w;
 
     if (programs->group[0] == '\0')
         return ERR_OK;
@@ -180,14 +186,14 @@ enum err programs_folder_check(struct conf *conf, struct conf_error *error)
         return ERR_NOT_FOUND;
     }
     programs->gid = group->gr_gid;
-    way = walk(programs->socket, false);
-    look_at_socket(&way);
-    leave(&way);
-    if (way.wrong == NULL)
+    w = walk_path(programs->socket, false);
+    check_socket_path(&w);
+    end_walk(&w);
+    if (w.problem == NULL)
         return ERR_OK;
     conf_error_set(error, conf->path, conf_line_of(conf, "programs", "socket"),
-                   "socket = %s: %.*s: %s", programs->socket, (int)way.len,
-                   programs->socket, way.wrong);
+                   "socket = %s: %.*s: %s", programs->socket, (int)w.len,
+                   programs->socket, w.problem);
     return ERR_REFUSED;
 }
 
@@ -202,22 +208,22 @@ static enum err refuse(const struct conf_programs *programs, size_t len, const c
 enum err programs_folder_make(const struct conf_programs *programs, const char *user,
                               struct conf_error *error)
 {
-    struct way way = walk(programs->socket, true);
-    const char *wrong;
+    struct path_walk w = walk_path(programs->socket, true);
+    const char *problem;
 
-    look_at_socket(&way);
-    wrong = way.wrong;
-    if (wrong == NULL && way.made && !give(&way, programs->gid, user))
-        wrong =
+    check_socket_path(&w);
+    problem = w.problem;
+    if (problem == NULL && w.created && !set_ownership(&w, programs->gid, user))
+        problem =
             "this user cannot give it to the group: remove it, and run as root: tallyd "
             "-p -c FILE";
-    else if (wrong == NULL && !way.made &&
-             ((way.st.st_mode & S_ISGID) == 0 || !is_the_group_s(&way.st, programs->gid)))
-        wrong =
+    else if (problem == NULL && !w.created &&
+             ((w.st.st_mode & S_ISGID) == 0 || !belongs_to_group(&w.st, programs->gid)))
+        problem =
             "it was there before, and is not the group's: remove it, or chgrp it to the "
             "group and chmod 2750";
-    leave(&way);
-    return wrong == NULL ? ERR_OK : refuse(programs, way.len, wrong, error);
+    end_walk(&w);
+    return problem == NULL ? ERR_OK : refuse(programs, w.len, problem, error);
 }
 
 enum err programs_folder_holds(const struct conf_programs *programs,
@@ -228,7 +234,7 @@ enum err programs_folder_holds(const struct conf_programs *programs,
 
     if (lstat(programs->socket, &st) != 0)
         return refuse(programs, len, strerror(errno), error);
-    if (!is_the_group_s(&st, programs->gid))
+    if (!belongs_to_group(&st, programs->gid))
         return refuse(programs, len, "it is of another group", error);
     return ERR_OK;
 }

@@ -5,9 +5,9 @@ uint64_t completion_to_id(struct completion *completion)
     return (uint64_t)(uintptr_t)completion;
 }
 
-void completion_deliver(void *arg, uint64_t number, const struct msg_response *response)
+void completion_deliver(void *arg, uint64_t id, const struct msg_response *response)
 {
-    struct completion *completion = (struct completion *)(uintptr_t)number;
+    struct completion *completion = (struct completion *)(uintptr_t)id;
 
     (void)arg;
     completion->complete(completion, response);

@@ -1,18 +1,22 @@
-/* replica/state/completion.h: who waits for the answer to a count. The node gives a ticket back with it, whoever that is. */
+/* replica/state/completion.h: Routes the node's response to whichever module submitted
+ * the request. The node treats a completion id as opaque and returns it with the
+ * response. */
 #ifndef REPLICA_STATE_COMPLETION_H
 #define REPLICA_STATE_COMPLETION_H
 #include <stdint.h>
 
 #include "common/request/msg.h"
 
-/* The first member of whatever waits. */
+/* Embed this as the first member of the struct that represents a waiting request. */
 struct completion {
     void (*complete)(struct completion *completion, const struct msg_response *response);
 };
 
-/* For node_count(). Good until its answer has come, which it does once. */
+/* Returns the completion id to pass to node_count(). *completion must stay valid until
+ * its callback has run, which happens exactly once. */
 uint64_t completion_to_id(struct completion *completion);
-/* For node_config.reply; arg is not looked at. */
-void completion_deliver(void *arg, uint64_t number, const struct msg_response *response);
+/* Runs the callback of the completion with this id. Use it as node_config.reply; `arg` is
+ * ignored. */
+void completion_deliver(void *arg, uint64_t id, const struct msg_response *response);
 
 #endif

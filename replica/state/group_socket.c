@@ -11,9 +11,10 @@
 
 struct programs_group {
     struct programs_group_config config;
-    struct conf_programs conf; /* socket and all as it was opened; kept for the door */
-    struct programs *programs; /* NULL: shut */
-    uv_poll_t *poll;           /* freed by the loop */
+    /* Settings at the time of opening. The listener points to the path in here. */
+    struct conf_programs conf;
+    struct programs *programs; /* NULL while the socket is closed */
+    uv_poll_t *poll;           /* freed by the uv_close() callback */
 };
 
 static void on_readable(uv_poll_t *poll, int status, int events)
@@ -30,7 +31,7 @@ static void free_poll(uv_handle_t *poll)
     free(poll);
 }
 
-static enum err watch(struct programs_group *g)
+static enum err start_polling(struct programs_group *g)
 {
     int failed;
 
@@ -49,8 +50,9 @@ static enum err watch(struct programs_group *g)
     return ERR_OK;
 }
 
-/* The file goes, too: what another group could reach is to be seen nowhere. */
-static void shut(struct programs_group *g)
+/* Closes the socket and unlinks its file, so that a previously configured group is not
+ * left with a stale socket. */
+static void close_socket(struct programs_group *g)
 {
     if (g->programs == NULL)
         return;
@@ -62,8 +64,9 @@ static void shut(struct programs_group *g)
     unlink(g->conf.socket);
 }
 
-/* Does another node serve there? A door takes the place of the socket at its path. */
-static bool is_taken(const char *path)
+/* Returns true if another process is listening at `path`. This must be checked first,
+ * because door_open() replaces any existing socket. */
+static bool is_in_use(const char *path)
 {
     int fd = ipc_connect(path);
 
@@ -72,27 +75,30 @@ static bool is_taken(const char *path)
     return fd >= 0;
 }
 
-static enum err refuse_taken(const char *path, struct conf_error *error)
+static enum err refuse_in_use(const char *path, struct conf_error *error)
 {
     snprintf(error->text, sizeof error->text,
              "%s: another node serves there: change socket= in [programs]", path);
     return ERR_REFUSED;
 }
 
-enum err programs_group_try(const struct conf_programs *now,
+enum err programs_group_try(const struct conf_programs *current,
                             const struct conf_programs *next, struct conf_error *error)
 {
-    bool moves = now->group[0] == '\0' || strcmp(now->socket, next->socket) != 0;
+    bool path_changes =
+        current->group[0] == '\0' || strcmp(current->socket, next->socket) != 0;
 
-    if (next->group[0] == '\0' || (!moves && now->gid == next->gid))
+    if (next->group[0] == '\0' || (!path_changes && current->gid == next->gid))
         return ERR_OK;
     if (programs_folder_make(next, "", error) != ERR_OK)
         return ERR_REFUSED;
-    return moves && is_taken(next->socket) ? refuse_taken(next->socket, error) : ERR_OK;
+    return path_changes && is_in_use(next->socket) ? refuse_in_use(next->socket, error)
+                                                   : ERR_OK;
 }
 
-/* *error says why, unless that is logged. */
-static enum err open_door(struct programs_group *g, struct conf_error *error)
+/* Creates the directory and starts listening. On failure, the cause is either in *error
+ * or already logged. */
+static enum err open_socket(struct programs_group *g, struct conf_error *error)
 {
     const struct programs_config config = {.path = g->conf.socket,
                                            .mode = 0660,
@@ -106,12 +112,12 @@ static enum err open_door(struct programs_group *g, struct conf_error *error)
 
     if (err != ERR_OK)
         return err;
-    if (is_taken(g->conf.socket))
-        return refuse_taken(g->conf.socket, error);
+    if (is_in_use(g->conf.socket))
+        return refuse_in_use(g->conf.socket, error);
     err = programs_open(&config, &g->programs);
     if (err == ERR_OK)
         err = programs_folder_holds(&g->conf, error);
-    return err == ERR_OK ? watch(g) : err;
+    return err == ERR_OK ? start_polling(g) : err;
 }
 
 void programs_group_set(struct programs_group *g, const struct conf_programs *conf)
@@ -123,17 +129,17 @@ void programs_group_set(struct programs_group *g, const struct conf_programs *co
         programs_set_notes(g->programs, conf->notes);
         return;
     }
-    shut(g);
+    close_socket(g);
     g->conf = *conf;
     if (conf->group[0] == '\0')
         return;
-    if (open_door(g, &error) == ERR_OK) {
+    if (open_socket(g, &error) == ERR_OK) {
         log_info("programs of group %s count at %s", g->conf.group, g->conf.socket);
         return;
     }
     log_error("programs of group %s cannot count: %s (a reload tries again)",
               g->conf.group, error.text);
-    shut(g);
+    close_socket(g);
 }
 
 enum err programs_group_new(const struct programs_group_config *config,

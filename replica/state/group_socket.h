@@ -1,5 +1,6 @@
-/* replica/state/group_socket.h: the socket at which programs of a group count, in the loop of the state process: [programs] in
- * tally.conf. What keeps it shut is logged, and disturbs nobody else. */
+/* replica/state/group_socket.h: Manages the socket for API clients of one Unix group
+ * ([programs] in tally.conf) in the state process's event loop. A failure to open it is
+ * logged and affects nothing else. */
 #ifndef REPLICA_STATE_GROUP_SOCKET_H
 #define REPLICA_STATE_GROUP_SOCKET_H
 #include <stdbool.h>
@@ -9,33 +10,35 @@
 #include "common/conf/conf.h"
 #include "replica/state/programs.h"
 
-enum {
-    PROGRAMS_GROUP_MAX = 256
-}; /* programs that may be connected; one more is refused */
+enum { PROGRAMS_GROUP_MAX = 256 }; /* maximum number of connected clients */
 
 struct programs_group_config {
     uv_loop_t *loop;
     struct node *node;
-    const struct control_about *about; /* as in programs_config */
-    void (*readable)(void *arg);       /* programs_take() has something to do */
+    const struct control_about *about; /* see programs_config.about */
+    void (*readable)(void *arg);       /* called when programs_receive() has work to do */
     void *arg;
 };
 
 struct programs_group;
 
-/* For the master, before the socket of `now` gives way to that of `next`: see whether the state process, which has the same user,
- * can open it. Makes its folder. Errors: ERR_REFUSED, and *error says why. */
-enum err programs_group_try(const struct conf_programs *now,
+/* Checks, before a reload switches from `current` to `next`, that the state process will
+ * be able to open the new socket, and creates its directory. Called by the master, which
+ * runs as the same user.
+ * Errors: ERR_REFUSED, with the cause in *error */
+enum err programs_group_try(const struct conf_programs *current,
                             const struct conf_programs *next, struct conf_error *error);
 
-/* It is shut. Errors: ERR_MEMORY. */
+/* Allocates a group socket, initially closed. Errors: ERR_MEMORY. */
 enum err programs_group_new(const struct programs_group_config *config,
                             struct programs_group **group);
-/* Open it there, shut it if there is no group, or leave it if it is open there already and has its file. */
-void programs_group_set(struct programs_group *group, const struct conf_programs *conf);
-/* NULL: it is shut. */
-struct programs *programs_group(const struct programs_group *group);
-/* True if there is a group, and its socket could not be opened. */
-bool programs_group_failed(const struct programs_group *group);
+/* Applies the settings: opens the socket at the configured path, or closes it if no group
+ * is set. An open socket is kept if its path and group are unchanged and its file still
+ * exists. */
+void programs_group_set(struct programs_group *g, const struct conf_programs *conf);
+/* Returns the server behind the socket, or NULL while the socket is closed. */
+struct programs *programs_group(const struct programs_group *g);
+/* Returns true if a group is configured but its socket could not be opened. */
+bool programs_group_failed(const struct programs_group *g);
 
 #endif

@@ -5,221 +5,237 @@
 #include "replica/block/component.h"
 #include "replica/state/completion.h"
 
-/* Workers number their questions one after the other, so the numbers themselves fill the table evenly. */
+/* Workers assign correlation ids sequentially, so the id itself is an evenly distributed
+ * hash. */
 #define HASH_FUNCTION(key, len, hash) ((hash) = (unsigned)*(key))
-/* Without memory uthash would end the process; here the caller finds the item not to be in the table. */
+/* By default uthash exits when it runs out of memory. With this option, the item is
+ * simply not added (hh.tbl is NULL). */
 #define HASH_NONFATAL_OOM             1
 #include <uthash.h>
 
 enum {
-    /* Workers whose answers gather at the same time. Those of one more have the first of these sent. */
+    /* Number of workers whose responses can be batched at once. If another worker needs
+     * an outbox, one is flushed and reused. */
     OUTBOXES = 16,
     OUTBOX_BYTES = 64 * 1024,
-    /* The position goes ahead of the answers, so that whoever has an answer has also heard of its block. */
+    /* Space for the POSITION message that precedes each batch of responses, so that a
+     * worker that has a response also knows a position that includes its block. */
     HEAD_BYTES = MSG_HEADER_SIZE + MSG_POSITION_SIZE,
 };
 
 struct pending_request {
-    struct completion ticket;
+    struct completion completion;
     struct pending *pending;
-    uint64_t worker; /* where the answer goes */
-    uint64_t number;
+    uint64_t worker; /* connection that gets the response */
+    uint64_t correlation_id;
     UT_hash_handle hh;
 };
 
 struct outbox {
     uint64_t worker;
-    unsigned items; /* 0: free */
-    struct writer answers;
+    unsigned items; /* number of buffered responses; 0 if the outbox is free */
+    struct writer responses;
 };
 
 struct pending {
     struct pending_config config;
-    struct pending_request *open; /* a table by number */
+    struct pending_request *in_flight; /* hash table, keyed by correlation id */
     struct outbox outboxes[OUTBOXES];
-    unsigned next; /* the outbox that is sent if all are taken */
+    /* Round-robin index of the outbox to flush when all are in use. */
+    unsigned next_evicted;
     uint8_t bytes[OUTBOXES][OUTBOX_BYTES];
 };
 
 struct pending *pending_new(const struct pending_config *config)
 {
-    struct pending *q = calloc(1, sizeof *q);
+    struct pending *p = calloc(1, sizeof *p);
 
-    if (q != NULL)
-        q->config = *config;
-    return q;
+    if (p != NULL)
+        p->config = *config;
+    return p;
 }
 
-void pending_free(struct pending *q)
+void pending_free(struct pending *p)
 {
-    struct pending_request *question, *next;
+    struct pending_request *entry, *next;
 
-    if (q == NULL)
+    if (p == NULL)
         return;
-    HASH_ITER(hh, q->open, question, next)
+    HASH_ITER(hh, p->in_flight, entry, next)
     {
-        HASH_DEL(q->open, question);
-        free(question);
+        HASH_DEL(p->in_flight, entry);
+        free(entry);
     }
-    free(q);
+    free(p);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-static void send_outbox(struct pending *q, struct outbox *box)
+static void send_outbox(struct pending *p, struct outbox *box)
 {
     struct position position;
     struct writer head;
 
     if (box->items == 0)
         return;
-    position = q->config.position(q->config.arg);
-    head = writer_of(box->answers.start - HEAD_BYTES, HEAD_BYTES);
+    position = p->config.position(p->config.arg);
+    head = writer_of(box->responses.start - HEAD_BYTES, HEAD_BYTES);
     msg_begin(&head, MSG_POSITION);
     msg_put_position(&head, &position);
     msg_end(&head, 1);
-    msg_end(&box->answers, box->items);
+    msg_end(&box->responses, box->items);
     box->items = 0;
-    q->config.send(q->config.arg, box->worker, head.start, HEAD_BYTES + box->answers.len);
+    p->config.send(p->config.arg, box->worker, head.start,
+                   HEAD_BYTES + box->responses.len);
 }
 
-void pending_flush(struct pending *q)
+void pending_flush(struct pending *p)
 {
     for (unsigned i = 0; i < OUTBOXES; i++)
-        send_outbox(q, &q->outboxes[i]);
+        send_outbox(p, &p->outboxes[i]);
 }
 
-/* Its worker's, with room for an answer. */
-static struct outbox *find_outbox(struct pending *q, uint64_t worker)
+/* Returns the worker's outbox, assigning one if necessary. It always has space for one
+ * more response. */
+static struct outbox *find_outbox(struct pending *p, uint64_t worker)
 {
     struct outbox *box = NULL;
     unsigned i;
 
     for (i = 0; i < OUTBOXES; i++) {
-        if (q->outboxes[i].items > 0 && q->outboxes[i].worker == worker)
-            return &q->outboxes[i];
-        if (q->outboxes[i].items == 0 && box == NULL)
-            box = &q->outboxes[i];
+        if (p->outboxes[i].items > 0 && p->outboxes[i].worker == worker)
+            return &p->outboxes[i];
+        if (p->outboxes[i].items == 0 && box == NULL)
+            box = &p->outboxes[i];
     }
     if (box == NULL) {
-        box = &q->outboxes[q->next++ % OUTBOXES];
-        send_outbox(q, box);
+        box = &p->outboxes[p->next_evicted++ % OUTBOXES];
+        send_outbox(p, box);
     }
-    i = (unsigned)(box - q->outboxes);
+    i = (unsigned)(box - p->outboxes);
     box->worker = worker;
-    box->answers = writer_of(q->bytes[i] + HEAD_BYTES, OUTBOX_BYTES - HEAD_BYTES);
-    msg_begin(&box->answers, MSG_RESPONSE);
+    box->responses = writer_of(p->bytes[i] + HEAD_BYTES, OUTBOX_BYTES - HEAD_BYTES);
+    msg_begin(&box->responses, MSG_RESPONSE);
     return box;
 }
 
-static void answer(struct pending *q, uint64_t worker, uint64_t number,
-                   const struct msg_response *given)
+static void buffer_response(struct pending *p, uint64_t worker, uint64_t correlation_id,
+                            const struct msg_response *result)
 {
-    struct outbox *box = find_outbox(q, worker);
-    struct msg_response response = *given;
+    struct outbox *box = find_outbox(p, worker);
+    struct msg_response response = *result;
 
-    response.correlation_id = number;
-    msg_put_response(&box->answers, &response);
+    response.correlation_id = correlation_id;
+    msg_put_response(&box->responses, &response);
     box->items++;
     if (box->items == MSG_ITEMS_MAX ||
-        box->answers.size - box->answers.len < MSG_RESPONSE_SIZE + TEXT_MAX_BYTES)
-        send_outbox(q, box);
+        box->responses.size - box->responses.len < MSG_RESPONSE_SIZE + TEXT_MAX_BYTES)
+        send_outbox(p, box);
 }
 
-/* For completion_deliver(). */
-static void answered(struct completion *ticket, const struct msg_response *given)
+/* Completion callback: buffers the node's response for the worker and frees the
+ * request. */
+static void on_complete(struct completion *completion,
+                        const struct msg_response *response)
 {
-    struct pending_request *question = (struct pending_request *)ticket;
-    struct pending *q = question->pending;
+    struct pending_request *entry = (struct pending_request *)completion;
+    struct pending *p = entry->pending;
 
-    if (given->status == STATUS_DENIED && !given->closed && q->config.denied != NULL)
-        q->config.denied(q->config.arg);
-    answer(q, question->worker, question->number, given);
-    HASH_DEL(q->open, question);
-    free(question);
+    if (response->status == STATUS_DENIED && !response->closed &&
+        p->config.denied != NULL)
+        p->config.denied(p->config.arg);
+    buffer_response(p, entry->worker, entry->correlation_id, response);
+    HASH_DEL(p->in_flight, entry);
+    free(entry);
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
-/* False if only a later version knows the verb, or an option that is given. */
-static bool is_known(const struct msg_request *request)
+/* Returns false if the request uses a verb or option that only a later version
+ * supports. */
+static bool is_supported(const struct msg_request *request)
 {
-    const bool of_notes =
+    const bool has_note_options =
         request->compares || request->text.len > 0 || request->old.len > 0;
 
     if (request->held)
         return false;
     if (request->verb == VERB_COUNT)
-        return !of_notes;
+        return !has_note_options;
     if (request->verb == VERB_GET)
-        return !of_notes && request->for_ms == 0 && request->max == 0;
+        return !has_note_options && request->for_ms == 0 && request->max == 0;
     return component_by_verb(request->verb) != NULL;
 }
 
-/* NULL if it is asked for the first time, or was answered. */
-static struct pending_request *find_open(const struct pending *q,
-                                         const struct msg_request *request)
+/* If `request` is a resend of a request that is still in flight, returns the original.
+ * Otherwise returns NULL. */
+static struct pending_request *find_in_flight(const struct pending *p,
+                                              const struct msg_request *request)
 {
-    struct pending_request *question = NULL;
+    struct pending_request *entry = NULL;
 
     if (request->resent)
-        HASH_FIND(hh, q->open, &request->correlation_id, sizeof request->correlation_id,
-                  question);
-    return question;
+        HASH_FIND(hh, p->in_flight, &request->correlation_id,
+                  sizeof request->correlation_id, entry);
+    return entry;
 }
 
-/* NULL without memory. */
-static struct pending_request *question_new(struct pending *q, uint64_t worker,
-                                            uint64_t number)
+/* Adds a request to the in-flight table. Returns NULL if out of memory. */
+static struct pending_request *add_request(struct pending *p, uint64_t worker,
+                                           uint64_t correlation_id)
 {
-    struct pending_request *question = malloc(sizeof *question);
+    struct pending_request *entry = malloc(sizeof *entry);
 
-    if (question == NULL)
+    if (entry == NULL)
         return NULL;
-    *question = (struct pending_request){
-        .ticket = {answered}, .pending = q, .worker = worker, .number = number};
-    HASH_ADD(hh, q->open, number, sizeof question->number, question);
-    if (question->hh.tbl != NULL)
-        return question;
-    free(question);
+    *entry = (struct pending_request){.completion = {on_complete},
+                                      .pending = p,
+                                      .worker = worker,
+                                      .correlation_id = correlation_id};
+    HASH_ADD(hh, p->in_flight, correlation_id, sizeof entry->correlation_id, entry);
+    if (entry->hh.tbl != NULL)
+        return entry;
+    free(entry);
     return NULL;
 }
 
-/* False: the node wants no more now. */
-static bool take_new(struct pending *q, uint64_t worker,
-                     const struct msg_request *request, enum err *err)
+/* Submits a request that is not in flight yet. Returns false if no more requests should
+ * be submitted now; if the reason is lack of memory, also sets *err. */
+static bool submit_new(struct pending *p, uint64_t worker,
+                       const struct msg_request *request, enum err *err)
 {
-    struct pending_request *question;
+    struct pending_request *entry;
 
-    if (!is_known(request)) {
-        answer(q, worker, request->correlation_id,
-               &(struct msg_response){.id = request->id, .status = STATUS_ERROR});
+    if (!is_supported(request)) {
+        buffer_response(
+            p, worker, request->correlation_id,
+            &(struct msg_response){.id = request->id, .status = STATUS_ERROR});
         return true;
     }
-    question = question_new(q, worker, request->correlation_id);
-    if (question != NULL)
-        return q->config.submit(q->config.arg, request,
-                                completion_to_id(&question->ticket));
+    entry = add_request(p, worker, request->correlation_id);
+    if (entry != NULL)
+        return p->config.submit(p->config.arg, request,
+                                completion_to_id(&entry->completion));
     *err = ERR_MEMORY;
     return false;
 }
 
-enum err pending_receive(struct pending *q, uint64_t worker, struct reader *r,
+enum err pending_receive(struct pending *p, uint64_t worker, struct reader *r,
                          unsigned items)
 {
     enum err err = ERR_OK;
     struct msg_request request;
 
     for (unsigned i = 0; i < items; i++) {
-        struct pending_request *question;
+        struct pending_request *entry;
 
         err = msg_read_request(r, &request);
         if (err != ERR_OK)
             return err;
-        question = find_open(q, &request);
-        if (question != NULL)
-            question->worker = worker;
-        else if (!take_new(q, worker, &request, &err))
+        entry = find_in_flight(p, &request);
+        if (entry != NULL)
+            entry->worker = worker;
+        else if (!submit_new(p, worker, &request, &err))
             return err;
     }
     return reader_done(r) ? ERR_OK : ERR_MALFORMED;

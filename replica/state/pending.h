@@ -1,8 +1,10 @@
-/* replica/state/pending.h: what workers have asked and have no answer to yet, and the answers that go to each worker in one message.
- * Each question is answered by itself, at once or after seconds. No I/O.
+/* replica/state/pending.h: Tracks the workers' in-flight requests, and batches the
+ * responses to each worker into one message. Requests complete independently, some at
+ * once and some after seconds. No I/O.
  *
- * A worker whose connection broke asks again what has no answer. If such a question still waits here, the node is not asked
- * twice: only the way back changes. */
+ * A worker that loses its connection resends its outstanding requests. If such a request
+ * is still in flight here, it is not submitted again: its response is just redirected to
+ * the new connection. */
 #ifndef REPLICA_STATE_PENDING_H
 #define REPLICA_STATE_PENDING_H
 #include <stdbool.h>
@@ -14,30 +16,35 @@
 struct pending;
 
 struct pending_config {
-    /* Ask the node, and give the answer to completion_deliver() with this ticket: from within, or later. The texts of *ask are good
-     * until this returns. False: ask no more now. */
+    /* Submits a request to the node. The response must be passed to completion_deliver()
+     * with this completion id, during the call or later. The strings in *request are
+     * valid only during the call. Returns false to stop submitting the rest of the
+     * message. */
     bool (*submit)(void *arg, const struct msg_request *request, uint64_t completion_id);
-    /* Where the log stands: as node_position(). */
+    /* Returns the node's current position, as node_position() does. */
     struct position (*position)(void *arg);
-    /* The worker may have gone. */
+    /* Sends a message to a worker, which may have disconnected since its request. */
     void (*send)(void *arg, uint64_t worker, const void *message, size_t len);
-    /* A limit of this node forbade a count, for the log. NULL: nobody wants to know. */
+    /* Called when one of this node's capacity limits denies a request, so that it can be
+     * logged. May be NULL. */
     void (*denied)(void *arg);
     void *arg;
 };
 
-/* NULL without memory. */
+/* Returns NULL if out of memory. */
 struct pending *pending_new(const struct pending_config *config);
-/* Nothing is answered any more. */
-void pending_free(struct pending *pending);
+/* Frees the table. Requests still in flight get no response. Accepts NULL. */
+void pending_free(struct pending *p);
 
-/* The items of an ASK. What only a later version knows is answered with STATUS_ERROR. worker: as config.send() takes it.
- * Errors: ERR_MALFORMED  nothing was asked from the first bad item on
- *         ERR_MEMORY     not all of it was asked: the worker has to ask again */
-enum err pending_receive(struct pending *pending, uint64_t worker, struct reader *r,
+/* Submits the items of a REQUEST message. A request that only a later version supports
+ * gets STATUS_ERROR. `worker` is passed back to config.send().
+ * Errors: ERR_MALFORMED  the first bad item and all later ones were not submitted
+ *         ERR_MEMORY     some items were not submitted; the worker must resend them */
+enum err pending_receive(struct pending *p, uint64_t worker, struct reader *r,
                          unsigned items);
 
-/* Send the answers that have gathered. To be called before anything is waited for, such as a sync, and afterwards. */
-void pending_flush(struct pending *pending);
+/* Sends all buffered responses. Call this before and after anything that blocks, such as
+ * a sync. */
+void pending_flush(struct pending *p);
 
 #endif

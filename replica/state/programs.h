@@ -1,6 +1,8 @@
-/* replica/state/programs.h: the programs' side of the state process: takes requests as in control.h at one socket, has the node
- * count, and sends the answers. There is one for tallyctl, and one for the group of [programs] in tally.conf.
- * A count is answered once it is durable, or when its program has waited long enough. Meanwhile other requests go on. */
+/* replica/state/programs.h: Serves API clients on one socket of the state process:
+ * receives requests (control.h), submits counts to the node, and sends the responses. One
+ * instance serves tallyctl, and another the Unix group named in [programs] in tally.conf.
+ * A count gets its response when it is durable or when its timeout expires. Other
+ * requests are served in the meantime. */
 #ifndef REPLICA_STATE_PROGRAMS_H
 #define REPLICA_STATE_PROGRAMS_H
 #include <stdbool.h>
@@ -12,44 +14,50 @@
 #include "replica/node/node.h"
 #include "replica/node/node_time.h"
 
-/* Counts of one socket that may wait for their answers; one more is UNAVAILABLE. The core has room for many more, so
- * callers are never refused because programs wait. */
+/* Maximum outstanding counts per socket; further ones fail with UNAVAILABLE. The core can
+ * hold many more, so waiting API clients never cause a phone call to be refused. */
 enum { PROGRAMS_COUNTS_MAX = 4096 };
 
 struct programs_config {
-    const char *path;  /* of the socket; kept */
-    mode_t mode;       /* of its file: who may connect */
-    const char *guest; /* who comes, for the log; kept */
-    unsigned guests;   /* programs that may be connected */
-    bool yields;       /* as in door_config */
+    const char *path;  /* socket path; not copied */
+    mode_t mode;       /* permissions of the socket file */
+    const char *guest; /* describes a client in log messages; not copied */
+    unsigned guests;   /* maximum number of connected clients */
+    bool yields;       /* Idle clients give up their slots to others (see door_config). */
     struct node *node;
-    /* What answers need to know; kept, and looked at with each request. for_group, notes and ask are set here. */
+    /* Node information for responses. Not copied: it is reread for each batch of
+     * requests. Its for_group, notes and ask members are overridden. */
     const struct control_about *about;
     bool for_group;
-    enum conf_notes notes; /* what the group may do with notes */
+    enum conf_notes notes; /* the group's access rights to notes */
 };
 
 struct programs;
 
-/* The node's answers come through completion_deliver(). Errors: as door_open(). */
+/* Starts listening. The node must deliver its responses through completion_deliver().
+ * Errors: as door_open(). */
 enum err programs_open(const struct programs_config *config, struct programs **programs);
-/* Nobody is told anything any more. What the node has been asked to count, it counts. NULL is fine. */
-void programs_close(struct programs *programs);
-/* The group may do something else with notes from now on. */
-void programs_set_notes(struct programs *programs, enum conf_notes notes);
-/* As door_fd(). */
-int programs_fd(const struct programs *programs);
+/* Closes the socket and drops queued requests. Requests already submitted are still
+ * counted, but get no response. Accepts NULL. */
+void programs_close(struct programs *p);
+/* Changes the group's access rights to notes. */
+void programs_set_notes(struct programs *p, enum conf_notes notes);
+/* Returns a descriptor that is readable while programs_receive() has work to do. */
+int programs_fd(const struct programs *p);
 
-/* Take what has come: some counts, or one other request, which may take longer. Counts are gathered: commit them. While
- * the node is not `ready` for counts, they are kept until programs_ask().
+/* Handles incoming requests: a batch of counts, or a single other request, which may be
+ * slow. Counts are added to the pending block, which the caller must then commit. If the
+ * node is not `ready`, they are queued for programs_submit_queued().
+ * Errors: as node_count() */
+enum err programs_take(struct programs *p, bool ready, struct node_time now);
+/* Submits the queued counts once the node is ready. The caller must then commit them.
  * Errors: as node_count(). */
-enum err programs_take(struct programs *programs, bool ready, struct node_time now);
-/* The node is ready: ask it for the counts that were kept. Commit them. Errors: as node_count(). */
-enum err programs_ask(struct programs *programs, struct node_time now);
+enum err programs_ask(struct programs *p, struct node_time now);
 
-/* Tell those who have waited long enough. Returns when the next one will have (node_time.mono_ms); UINT64_MAX: never. */
-uint64_t programs_expire(struct programs *programs, uint64_t now_ms);
-/* True if counts are kept for programs_ask(). */
-bool programs_keep(const struct programs *programs);
+/* Responds to the requests that have timed out. Returns the time of the next timeout
+ * (node_time.mono_ms), or UINT64_MAX if there is none. */
+uint64_t programs_expire(struct programs *p, uint64_t now_ms);
+/* Returns true if counts are waiting for programs_submit_queued(). */
+bool programs_keep(const struct programs *p);
 
 #endif

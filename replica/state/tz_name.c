@@ -7,8 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-/* "CET-1CEST" and "<+03>-3": a name and how far it lies from UTC, at least. */
-static bool is_written_out(const char *tz)
+/* Returns true if `tz` starts like a POSIX TZ string: a zone abbreviation followed by a
+ * UTC offset, as in "CET-1CEST" or "<+03>-3". */
+static bool is_posix_tz(const char *tz)
 {
     const char *rest = tz;
 
@@ -27,14 +28,14 @@ static bool is_written_out(const char *tz)
     return isdigit((unsigned char)*rest);
 }
 
-static bool has_file(const char *tz)
+static bool has_zone_file(const char *tz)
 {
-    const char *folder = getenv("TZDIR");
+    const char *dir = getenv("TZDIR");
     char path[PATH_MAX];
 
-    if (folder == NULL || *folder == '\0')
-        folder = "/usr/share/zoneinfo";
-    snprintf(path, sizeof path, "%s/%s", *tz == '/' ? "" : folder, tz);
+    if (dir == NULL || *dir == '\0')
+        dir = "/usr/share/zoneinfo";
+    snprintf(path, sizeof path, "%s/%s", *tz == '/' ? "" : dir, tz);
     return access(path, R_OK) == 0;
 }
 
@@ -43,5 +44,5 @@ bool zone_name_known(const char *tz)
     if (tz == NULL)
         return true;
     tz += *tz == ':';
-    return *tz == '\0' || has_file(tz) || is_written_out(tz);
+    return *tz == '\0' || has_zone_file(tz) || is_posix_tz(tz);
 }

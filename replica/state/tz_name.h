@@ -1,9 +1,11 @@
-/* replica/state/tz_name.h: whether a value of TZ names a time zone. If it does not, the C library takes UTC without a word. */
+/* replica/state/tz_name.h: Checks that a value of TZ names a time zone. The C library
+ * silently falls back to UTC if it does not. */
 #ifndef REPLICA_STATE_TZ_NAME_H
 #define REPLICA_STATE_TZ_NAME_H
 #include <stdbool.h>
 
-/* tz: as in tzset(3); NULL or "": none, which is fine. Looks for the zone's file. */
+/* Returns true if `tz` (see tzset(3)) names a readable zoneinfo file, is a POSIX TZ
+ * string, or is NULL or empty. */
 bool zone_name_known(const char *tz);
 
 #endif

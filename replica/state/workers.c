@@ -17,108 +17,113 @@
 #include "replica/state/state.h"
 
 enum {
-    TURN_MESSAGES = 256, /* taken at a time, at most: so that a commit is never far */
-    /* Bytes of answers that a worker has not read yet: those to 90,000 calls, since all that wait for etcd may be answered at
-     * once. */
-    UNREAD = SP_OLD_MAX,
+    /* Maximum messages per workers_receive() call, so that the next commit is not
+     * delayed. */
+    BATCH_MAX = 256,
+    /* Maximum bytes of responses that a worker may leave unread. That is enough for
+     * 90,000 calls, because all calls that wait for etcd can complete at once. */
+    UNREAD_BYTES_MAX = SP_OLD_MAX,
 };
 
-/* A count that waits until the node is ready for it. */
-struct kept {
+/* A write request that is queued until the node can accept it. */
+struct queued_request {
     uint64_t completion_id;
     struct msg_request *request;
-    struct kept *prev, *next;
+    struct queued_request *prev, *next;
 };
 
 struct workers {
     struct node *node;
-    struct door *door;
-    struct pending *questions;
-    struct kept *kept;
-    bool ready; /* the node is, for counts */
+    struct door *listener;
+    struct pending *pending;
+    struct queued_request *queue;
+    bool ready; /* the node accepts writes */
     struct node_time now;
-    enum err err; /* of the node: nothing may be asked of it any more */
-    struct log_limit malformed, denied;
+    enum err err; /* After a fatal error, no more requests may be submitted. */
+    struct log_limit malformed_limit, denied_limit;
 };
 
-/* ---- the node ---- */
+/* ---- submitting requests ---- */
 
-/* True if that is why, perhaps. */
+/* If some name has used up its share of the component's entries, which may be why a
+ * request was denied, logs a rate-limited warning and returns true. */
 static bool log_crowded(struct workers *w, uint8_t component, const char *what)
 {
     char text[LOG_MORE_SIZE];
     size_t count;
     const char *name = core_crowded(node_core(w->node), component, &count);
-    uint64_t more;
+    uint64_t suppressed;
 
     if (name == NULL)
         return false;
-    if (log_limit_pass(&w->denied, clock_mono_ms(), &more))
+    if (log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
         log_warn(
             "a new %s was refused: there are %zu called \"%s\", and other names need room, "
             "too. Does \"of\" say a key that comes again, and not one of each call's own? "
             "tallyctl %s shows them%s",
-            what, count, name, components[component]->name, log_more(more, text));
+            what, count, name, components[component]->name, log_more(suppressed, text));
     return true;
 }
 
-/* The caller hears only that it was refused. */
+/* Logs the likely reason for a denied request, since the response does not include
+ * one. */
 static void log_denied(void *arg)
 {
     struct workers *w = arg;
     struct control_settings settings;
-    struct node_figures figures;
+    struct node_figures metrics;
     char text[LOG_MORE_SIZE];
-    uint64_t more;
+    uint64_t suppressed;
 
     if (log_crowded(w, COMPONENT_NOTES, "note") ||
         log_crowded(w, COMPONENT_LIMITS, "count of a quota"))
         return;
-    node_figures(w->node, &figures);
-    if (!control_settings_look(&settings) || figures.core.items < settings.counters ||
-        !log_limit_pass(&w->denied, clock_mono_ms(), &more))
+    node_figures(w->node, &metrics);
+    if (!control_settings_look(&settings) || metrics.core.items < settings.counters ||
+        !log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
         return;
     log_warn(
         "a count under a new name was refused: this node has %" PRIu64
         " counters, which is its limit. Raise counters in section [log] of tally.conf, "
         "and run: systemctl reload tally%s",
-        figures.core.items, log_more(more, text));
+        metrics.core.items, log_more(suppressed, text));
 }
 
-static void count(struct workers *w, const struct msg_request *asked,
-                  uint64_t completion_id)
+static void submit_write(struct workers *w, const struct msg_request *original,
+                         uint64_t completion_id)
 {
-    struct msg_request request = *asked;
+    struct msg_request request = *original;
 
-    /* Nobody has counted what is asked for the first time. Its worker may have been idle for longer than the node
-     * remembers requests. */
+    /* A request that is sent for the first time cannot be a duplicate, so it gets the
+     * current position. The worker's own position may be older than the deduplication
+     * table if the worker has been idle. */
     if (!request.resent)
         request.heard = node_position(w->node);
     w->err = node_count(w->node, &request, completion_id, w->now);
 }
 
-static void keep(struct workers *w, const struct msg_request *request,
-                 uint64_t completion_id)
+static void enqueue(struct workers *w, const struct msg_request *request,
+                    uint64_t completion_id)
 {
-    struct kept *kept = malloc(sizeof *kept);
+    struct queued_request *queued = malloc(sizeof *queued);
     struct msg_request *copy = msg_copy_request(request);
 
-    if (kept == NULL || copy == NULL) {
-        const struct msg_response none = {.id = request->id,
-                                          .status = request->resent ? STATUS_UNKNOWN
-                                                                    : STATUS_UNAVAILABLE};
+    if (queued == NULL || copy == NULL) {
+        const struct msg_response failure = {
+            .id = request->id,
+            .status = request->resent ? STATUS_UNKNOWN : STATUS_UNAVAILABLE};
 
-        completion_deliver(NULL, completion_id, &none);
+        completion_deliver(NULL, completion_id, &failure);
         free(copy);
-        free(kept);
+        free(queued);
         return;
     }
-    *kept = (struct kept){.completion_id = completion_id, .request = copy};
-    DL_APPEND(w->kept, kept);
+    *queued = (struct queued_request){.completion_id = completion_id, .request = copy};
+    DL_APPEND(w->queue, queued);
 }
 
-static void get(struct workers *w, const struct msg_request *request,
-                uint64_t completion_id)
+static void serve_read(struct workers *w, const struct msg_request *request,
+                       uint64_t completion_id)
 {
     struct msg_response response;
 
@@ -127,37 +132,38 @@ static void get(struct workers *w, const struct msg_request *request,
     completion_deliver(NULL, completion_id, &response);
 }
 
-/* For pending.c. A get waits for nothing. */
-static bool ask(void *arg, const struct msg_request *request, uint64_t completion_id)
+/* The pending_config.submit callback. Reads are served at once. Writes are submitted in
+ * order, and queued while the node cannot accept them. */
+static bool submit(void *arg, const struct msg_request *request, uint64_t completion_id)
 {
     struct workers *w = arg;
 
     if (core_is_read_only(request->verb))
-        get(w, request, completion_id);
-    else if (w->ready && w->kept == NULL && !node_short(w->node))
-        count(w, request, completion_id);
+        serve_read(w, request, completion_id);
+    else if (w->ready && w->queue == NULL && !node_short(w->node))
+        submit_write(w, request, completion_id);
     else
-        keep(w, request, completion_id);
+        enqueue(w, request, completion_id);
     return w->err == ERR_OK;
 }
 
 enum err workers_ask(struct workers *w)
 {
     w->now = node_time_now();
-    while (w->kept != NULL && w->err == ERR_OK && !node_short(w->node)) {
-        struct kept *kept = w->kept;
+    while (w->queue != NULL && w->err == ERR_OK && !node_short(w->node)) {
+        struct queued_request *queued = w->queue;
 
-        DL_DELETE(w->kept, kept);
-        count(w, kept->request, kept->completion_id);
-        free(kept->request);
-        free(kept);
+        DL_DELETE(w->queue, queued);
+        submit_write(w, queued->request, queued->completion_id);
+        free(queued->request);
+        free(queued);
     }
     return w->err;
 }
 
 bool workers_keep(const struct workers *w)
 {
-    return w->kept != NULL;
+    return w->queue != NULL;
 }
 
 /* ---- messages ---- */
@@ -175,11 +181,11 @@ static void send_welcome(struct workers *to, uint64_t worker, unsigned version)
     msg_begin(&w, MSG_WELCOME);
     msg_put_welcome(&w, version, &position);
     msg_end(&w, 1);
-    door_send(to->door, worker, w.start, w.len);
+    door_send(to->listener, worker, w.start, w.len);
 }
 
-static enum err take_message(struct workers *w, uint64_t worker, const uint8_t *bytes,
-                             size_t len)
+static enum err handle_message(struct workers *w, uint64_t worker, const uint8_t *bytes,
+                               size_t len)
 {
     struct reader r = reader_of(bytes, len);
     enum msg_type type;
@@ -187,27 +193,32 @@ static enum err take_message(struct workers *w, uint64_t worker, const uint8_t *
     enum err err = msg_read_header(&r, &type, &items);
 
     if (err == ERR_OK && type == MSG_REQUEST)
-        return pending_receive(w->questions, worker, &r, items);
+        return pending_receive(w->pending, worker, &r, items);
     if (err == ERR_OK)
         err = type == MSG_HELLO ? msg_read_hello(&r, &version) : ERR_MALFORMED;
-    /* A worker whose version is not spoken here learns that from the welcome, and asks nothing. */
+    /* A worker with an unsupported protocol version also gets a WELCOME. It sees the
+     * mismatch there and sends no requests. */
     if (err == ERR_OK || err == ERR_VERSION)
         send_welcome(w, worker, version);
     return err;
 }
 
-/* False: no more of them for now. */
-static bool take_one(void *arg, uint64_t worker, const uint8_t *bytes, size_t len)
+/* Handles one message from a worker. Returns false after a fatal error, to stop
+ * receiving. */
+static bool on_message(void *arg, uint64_t worker, const uint8_t *bytes, size_t len)
 {
     struct workers *w = arg;
-    uint64_t more;
+    uint64_t suppressed;
     enum err err;
 
     w->now = node_time_now();
-    err = take_message(w, worker, bytes, len);
-    if (err != ERR_OK && log_limit_pass(&w->malformed, clock_mono_ms(), &more))
+    err = handle_message(w, worker, bytes, len);
+    if (err != ERR_OK &&
+        log_limit_pass(&w->malformed_limit, clock_mono_ms(), &suppressed))
         log_error("a worker's message is left out: %s", err_name(err));
-    /* A new connection needs far more memory than a question. The next process has it, and is asked again. */
+    /* Treat lack of memory as fatal. Making the worker resend would take a new
+     * connection, which needs far more memory than a request. The worker resends to the
+     * restarted state process instead. */
     if (err == ERR_MEMORY)
         w->err = err;
     return w->err == ERR_OK;
@@ -216,36 +227,36 @@ static bool take_one(void *arg, uint64_t worker, const uint8_t *bytes, size_t le
 enum err workers_take(struct workers *w, bool ready)
 {
     w->ready = ready;
-    door_take(w->door, TURN_MESSAGES, take_one, w);
+    door_take(w->listener, BATCH_MAX, on_message, w);
     workers_send(w);
     return w->err;
 }
 
 void workers_send(struct workers *w)
 {
-    pending_flush(w->questions);
+    pending_flush(w->pending);
 }
 
-/* ---- open ---- */
+/* ---- setup ---- */
 
 int workers_fd(const struct workers *w)
 {
-    return door_fd(w->door);
+    return door_fd(w->listener);
 }
 
-/* For pending.c. */
-static struct position position(void *arg)
+/* The pending_config.position callback. */
+static struct position current_position(void *arg)
 {
     const struct workers *w = arg;
 
     return node_position(w->node);
 }
 
-static void send_answers(void *arg, uint64_t worker, const void *message, size_t len)
+static void send_responses(void *arg, uint64_t worker, const void *message, size_t len)
 {
     const struct workers *w = arg;
 
-    door_send(w->door, worker, message, len);
+    door_send(w->listener, worker, message, len);
 }
 
 enum err workers_open(struct node *node, struct workers **workers)
@@ -255,24 +266,25 @@ enum err workers_open(struct node *node, struct workers **workers)
                                               .guest = "a worker",
                                               .own = SP_PAIR0,
                                               .receive_max = MSG_MAX,
-                                              .send_max = UNREAD,
+                                              .send_max = UNREAD_BYTES_MAX,
                                               .guests =
                                                   STATE_WORKERS_MAX + WORKERS_ADDS_MAX};
     struct workers *w = calloc(1, sizeof *w);
-    const struct pending_config asked = {ask, position, send_answers, log_denied, w};
+    const struct pending_config callbacks = {submit, current_position, send_responses,
+                                             log_denied, w};
     enum err err;
 
-    if (w == NULL || (w->questions = pending_new(&asked)) == NULL) {
+    if (w == NULL || (w->pending = pending_new(&callbacks)) == NULL) {
         free(w);
         return err_errno("open", config.path);
     }
     w->node = node;
-    err = door_open(&config, &w->door);
+    err = door_open(&config, &w->listener);
     if (err == ERR_OK) {
         *workers = w;
         return ERR_OK;
     }
-    pending_free(w->questions);
+    pending_free(w->pending);
     free(w);
     return err;
 }

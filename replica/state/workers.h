@@ -1,28 +1,33 @@
-/* replica/state/workers.h: the workers' side of the state process: takes what they ask (common/request/msg.h), has the node count it, and
- * sends them the answers. */
+/* replica/state/workers.h: Serves the workers in the state process: receives their
+ * requests (common/request/msg.h), submits them to the node, and sends the responses. */
 #ifndef REPLICA_STATE_WORKERS_H
 #define REPLICA_STATE_WORKERS_H
 #include "common/base/err.h"
 #include "replica/node/node.h"
 
-enum { WORKERS_ADDS_MAX = 64 }; /* tallyctl add connects where workers do */
+/* Extra connections for `tallyctl add`, which uses the workers' socket. */
+enum { WORKERS_ADDS_MAX = 64 };
 
 struct workers;
 
-/* The node's answers come through completion_deliver(). Errors: as door_open(). */
+/* Starts listening. The node must deliver its responses through completion_deliver().
+ * Errors: as door_open(). */
 enum err workers_open(struct node *node, struct workers **workers);
-/* As door_fd(). */
-int workers_fd(const struct workers *workers);
+/* Returns a descriptor that is readable while workers_receive() has work to do. */
+int workers_fd(const struct workers *w);
 
-/* Take what has come, but no more than one commit should wait for. Counts are gathered: commit them. While the node is not
- * `ready` for counts, they are kept until workers_ask(); all else is answered.
+/* Handles a bounded batch of incoming messages. Counts are added to the pending block,
+ * which the caller must then commit. If the node is not `ready`, counts are queued for
+ * workers_submit_queued(), but reads are still served.
+ * Errors: as node_count() */
+enum err workers_take(struct workers *w, bool ready);
+/* Submits the queued counts once the node is ready. The caller must then commit them.
  * Errors: as node_count(). */
-enum err workers_take(struct workers *workers, bool ready);
-/* The node is ready: ask it for the counts that were kept. Commit them. Errors: as node_count(). */
-enum err workers_ask(struct workers *workers);
-/* True if counts are kept for workers_ask(). */
-bool workers_keep(const struct workers *workers);
-/* Send the answers that the node has given: after each node_commit() and node_maintain(). */
-void workers_send(struct workers *workers);
+enum err workers_ask(struct workers *w);
+/* Returns true if counts are waiting for workers_submit_queued(). */
+bool workers_keep(const struct workers *w);
+/* Sends the buffered responses. Call this after each node_commit() and
+ * node_maintain(). */
+void workers_send(struct workers *w);
 
 #endif
