@@ -6,7 +6,7 @@
 /* Summary of the complete lines received in one read. */
 struct lines {
     struct agi_response response;
-    bool answered; /* `response` holds the first response to the outstanding command */
+    bool answered; /* `response` is the reply to the outstanding command */
     bool hangup;
 };
 

@@ -16,7 +16,7 @@ enum { LIMIT_STEP_THREAD_MAX = 24, LIMIT_STEP_CHANNEL_MAX = 80 };
 struct limit_step {
     /* identifies the call's leases; zero until a slot is granted or the call joins */
     struct id id;
-    bool asked;    /* Asterisk has been queried for the call's position in the dialplan */
+    bool asked;    /* the call's dialplan position has been read from Asterisk */
     bool joined;   /* an earlier connection of this call holds the leases */
     bool any;      /* a slot was granted on this connection */
     bool misleads; /* the extension or context cannot safely be passed to GOSUB */

@@ -73,8 +73,8 @@ struct call {
     bool unlogged; /* pass `error` to the worker for logging, in the next call_todo */
     /* the failure in `error` may have been a hangup; log it only if it was not */
     bool doubtful;
-    bool cleared; /* a step has succeeded since `error` was set, so ${error} is empty */
-    bool forged;  /* an environment line arrived after the end of the AGI environment */
+    bool cleared; /* a later step succeeded, so ${error} reads as empty */
+    bool forged;  /* an agi_ line arrived after the end of the AGI environment */
     /* the outstanding command is a SAY NUMBER above AGI_SAY_EVERYWHERE */
     bool saying_billions;
     uint8_t tries;       /* how many times the current step has prompted again for keys */

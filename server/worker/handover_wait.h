@@ -22,7 +22,7 @@ struct handover_wait {
     bool open;
     bool paused;       /* a state process has been recovering since since_ms */
     uint64_t since_ms; /* when the wait was last paused, or when it ended */
-    uint64_t over_ms;  /* when the wait expires; time spent paused is added on resuming */
+    uint64_t over_ms;  /* when the wait expires; extended by any time spent paused */
 };
 
 /* Starts the wait. A wait in progress keeps its deadline, so masters that fail repeatedly
