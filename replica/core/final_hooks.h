@@ -1,89 +1,111 @@
-/* replica/core/final_hooks.h: FINAL numbers, as the rest of the core uses them. core.h has what the node asks of them. */
+/* replica/core/final_hooks.h: The interface between FINAL numbering (final/) and the rest
+ * of the core. final.h has the functions that the node calls. */
 #ifndef REPLICA_CORE_FINAL_HOOKS_H
 #define REPLICA_CORE_FINAL_HOOKS_H
 #include "replica/core/core.h"
 #include "replica/tables/requests.h"
 
 enum {
-    /* Ids of requests that may reach several nodes; and a block counts at most so many of them, since a claim covers whole
+    /* Maximum number of shared request ids (ids that may reach several nodes) in one etcd
+     * transaction. It also limits the ids in one block, because a claim covers whole
      * blocks. */
     FINAL_IDS = 120,
 };
 
 struct final;
-/* NULL without memory. */
+/* Returns NULL if out of memory. */
 struct final *final_new(void);
 void final_free(struct final *f);
-/* Forget what is to get numbers. */
+/* Drops all claims, so that no count waits for a FINAL number any longer. */
 void final_clear(struct final *f);
-/* How many counters have durable counts that wait for theirs. */
+/* Returns how many counters have durable counts that still wait for FINAL numbers. */
 size_t final_unnumbered(const struct final *f);
-/* True from a request that has failed until one that needs etcd's majority is answered. */
+/* Returns true from a failed etcd request until the next success of a request that needs
+ * etcd's quorum. */
 bool final_fails(const struct final *f);
 
-/* ---- what it hears ---- */
+/* ---- events ---- */
 
-/* Something was heard of etcd: it may lead to another state of giver.h. */
+/* Feeds an event to the state machine of giver.h, which tracks the source of numbers. */
 void core_hear(struct core *core, enum giver_event event);
-/* The node is in this epoch from now on, unless it is in a later one. */
+/* Enters `epoch` if it is later than the current one. Counts that still wait for a FINAL
+ * number of the old epoch keep their provisional numbers. */
 void core_enter_epoch(struct core *core, uint64_t epoch);
-/* The newest of what is held. */
+/* Enters the newest epoch named by any stream that this node holds. */
 void core_enter_epochs(struct core *core);
-/* An op of any node: a note tells how far etcd had come. */
+/* Inspects an applied op from any node. An assignment of the current epoch proves that
+ * the epoch was opened and that etcd reached the assignment's revision. */
 void core_hear_note(struct core *core, const struct op *op);
-/* A block of this node's own is durable. */
+/* Remembers the hash of a durable block of this node, for comparison with its registers
+ * in etcd. */
 void core_keep_block(struct core *core, const struct stream_end *end);
-/* An op of this node's own, in a block of the present epoch that stands there. False without memory. */
+/* Updates the claims for an op that this node logged at `position` in the current epoch.
+ * Returns false if out of memory. */
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_position place);
-/* `leaving` is about to be forgotten; NULL: none is. */
-void core_forget_claim(struct core *core, struct request *leaving);
-/* The request was counted in that epoch; 0: in none, or no number is to come for it. */
+                   struct own_position position);
+/* Unlinks a request from its claim before the request table evicts it. Does nothing if
+ * `evicted` is NULL. */
+void core_forget_claim(struct core *core, struct request *evicted);
+/* Links a newly remembered request to its counter's claim, if it was counted in the
+ * current epoch. Pass 0 as `epoch` if it was counted outside any epoch or will never get
+ * a FINAL number. */
 void core_remember_claim(struct core *core, struct request *added, uint64_t epoch);
-/* A vote was forgotten: etcd may know its voters. */
+/* Restarts the purge of voter ids from etcd. Call it when a vote has been forgotten. */
 void core_forget_voters(struct core *core);
-/* A number came, or none is to come: callers may wait for it. */
+/* Flags that a FINAL number has arrived or never will, so that waiting callers are
+ * checked again. */
 void core_change_numbers(struct core *core);
 
-/* ---- what it tells ---- */
+/* ---- queries ---- */
 
-/* True if that was so since this was asked last. */
+/* Returns true if a waiting caller's outcome may have changed since the previous call,
+ * and clears that flag. */
 bool core_numbers_changed(struct core *core);
-/* Whether a caller gets no number but a FINAL one, unless he says otherwise. */
+/* Returns true if, by default, a caller gets UNKNOWN rather than a provisional number
+ * when no FINAL number arrives in time. */
 bool core_late_fails(const struct core *core);
-/* How many of the trusted keys are those of members, and the newest format of blocks that all of them read; 0: not known. */
+/* Return how many of the trusted keys belong to current members, and the newest block
+ * format that all members can read (0 if unknown). */
 size_t core_members(const struct core *core);
 uint8_t core_members_read(const struct core *core);
-/* True if no member has said what it reads. */
+/* Returns true while the format that all members can read is unknown and no member has
+ * reported an older version. */
 bool core_members_are_silent(const struct core *core);
-/* True if a member is of an earlier version, as far as it has said. */
+/* Returns true if a member has reported a version older than READS_SPELLINGS. */
 bool core_is_any_older(const struct core *core);
-/* True if nodes may disagree on that at the moment. */
+/* Returns true if nodes may currently disagree about core_has_older_member(), and so may
+ * use different ids for one caller. */
 bool core_may_disagree(const struct core *core);
-/* Another node may count the same request, or voter, by the other id. */
-void core_note_other(struct core *core, const struct id *id, const struct id *other);
-/* By how many ids etcd is told of this request: two of a caller whom another node may know by another one at the moment. */
+/* Records that another node may count the request or voter `id` under the id `alias`. */
+void core_note_other(struct core *core, const struct id *id, const struct id *alias);
+/* Returns how many id keys this request needs in etcd: 2 if it has an alias
+ * (core_add_alias()), otherwise 1. */
 size_t core_ids_of(const struct core *core, const struct id *id);
 
-/* ---- checkpoints, and going over to another core ---- */
+/* ---- checkpoints and snapshot install ---- */
 
-/* What the present epoch has brought this node so far. */
+/* This node's progress in the current epoch, as saved in a checkpoint. */
 struct final_saved {
     bool opened;
     uint64_t seen;
-    struct saved_claim *claims; /* the caller's, to be freed */
+    struct saved_claim *claims; /* the caller must free this array */
     size_t count;
 };
-enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 }; /* bytes of each claim */
-/* ERR_MEMORY */
+enum { FINAL_SAVED_CLAIM_MAX = 4 * 10 }; /* maximum encoded bytes per claim */
+/* Captures the state for a checkpoint. Errors: ERR_MEMORY. */
 enum err final_save(const struct core *core, struct final_saved *saved);
-/* With the states of these requests. */
+/* Encodes `saved`, followed by the numbering state of each of the `count` requests. */
 void final_encode(const struct final_saved *saved, const struct request *requests,
                   size_t count, struct writer *w);
-/* list: all counters in their order. requests: how many there were. ERR_MALFORMED, ERR_MEMORY */
+/* Decodes the output of final_encode(). `list` holds all `items` counters in rank order,
+ * and `requests` is the number of requests that were saved. Errors: ERR_MALFORMED,
+ * ERR_MEMORY. */
 enum err final_decode(struct core *core, struct reader *r, struct item **list,
                       size_t items, uint64_t requests);
-/* What waits for numbers in the old core, waits in the new one. ERR_NOT_FOUND: the new one lacks a counter; ERR_MEMORY */
+/* Carry the numbering state from the old core to the one that replaces it in a snapshot
+ * install. Call them in this order: requests link to claims, and final_take_over() copies
+ * the rest. final_move_claims() fails with ERR_NOT_FOUND if the new core lacks a counter,
+ * or with ERR_MEMORY. */
 enum err final_move_claims(struct core *core, const struct core *old);
 void final_move_request(struct core *core, const struct core *old, struct request *added);
 void final_take_over(struct core *core, const struct core *old);

@@ -1,5 +1,6 @@
-/* replica/core/giver.h: who gives new counts their numbers. A node is in one of these states at a time. giver.c has a row
- * for each: what callers are told, whether they wait, what people are told, and what leads to another state. No I/O. */
+/* replica/core/giver.h: State machine for the giver, the source of numbers for new
+ * counts. giver.c has a table row per state: the status that callers get, whether they
+ * wait, the message for the operator, and the transitions. No I/O. */
 #ifndef REPLICA_CORE_GIVER_H
 #define REPLICA_CORE_GIVER_H
 #include <stdbool.h>
@@ -7,54 +8,58 @@
 #include "common/request/msg.h"
 
 enum giver {
-    GIVER_SELF,    /* this node: it has never had a peer, so its order is the only one */
-    GIVER_EACH,    /* each node for itself: there is no etcd */
-    GIVER_UPGRADE, /* the same, until all members run a version that knows epochs */
+    GIVER_SELF,    /* this node: it has never had a peer, so its numbers are FINAL */
+    GIVER_EACH,    /* each node numbers its own counts: etcd is not configured */
+    GIVER_UPGRADE, /* as GIVER_EACH, until all members run a version with epochs */
 
-    /* There is an etcd. What it said of the present epoch (final/internal.h) makes the difference. */
-    GIVER_BEGINS, /* nobody yet: the epoch was never open, as far as this node knows */
-    GIVER_LOOKS,  /* nobody yet: it was open, and etcd has to say that it still is */
-    GIVER_ETCD,   /* etcd */
-    GIVER_AWAY,   /* nobody for now: etcd has not answered for some time */
+    /* In the remaining states etcd is configured. They differ in what is known about the
+     * current epoch (final/internal.h). */
+    GIVER_BEGINS, /* the epoch is not known to have been opened yet */
+    GIVER_LOOKS,  /* the epoch was opened; etcd must confirm that it still has it */
+    GIVER_ETCD,   /* etcd assigns FINAL numbers */
+    GIVER_AWAY,   /* etcd has not responded for some time */
 
-    /* Nobody, until another epoch begins, which people have to ask for. */
+    /* In the next three states there are no FINAL numbers until the operator starts a new
+     * epoch. */
     GIVER_LOST,    /* etcd no longer has the epoch */
-    GIVER_OLDER,   /* etcd lacks what it has told before: it is an old copy */
-    GIVER_STRANGE, /* it holds what no node of this cluster writes */
+    GIVER_OLDER,   /* etcd has lost acknowledged writes: it runs on an old copy */
+    GIVER_STRANGE, /* etcd holds data that no node of this cluster would write */
     GIVER_COUNT
 };
 
-/* What leads from one of the states with an etcd to another. */
+/* Events that cause transitions between the states in which etcd is configured. */
 enum giver_event {
-    HEARD_EPOCH,   /* another epoch begins */
-    HEARD_NUMBER,  /* the log has a number of this epoch, so the epoch was open */
-    HEARD_OPEN,    /* etcd has the epoch */
-    HEARD_LATER,   /* etcd has a later one, which this node has yet to enter */
-    HEARD_NOTHING, /* etcd has failed for longer than callers wait */
-    HEARD_LOST,    /* as the states with these names */
+    HEARD_EPOCH,   /* this node entered a new epoch */
+    HEARD_NUMBER,  /* an assignment in the log proves that the epoch was opened */
+    HEARD_OPEN,    /* etcd has this node's epoch */
+    HEARD_LATER,   /* etcd has an epoch that this node has yet to enter */
+    HEARD_NOTHING, /* etcd has been failing for longer than callers wait */
+    HEARD_LOST,    /* this and the next two lead to the states that need a new epoch */
     HEARD_OLDER,
     HEARD_STRANGE,
     HEARD_COUNT
 };
 
 struct giver_row {
-    const char *name; /* for programs: a word, which stays the same in all versions */
-    /* What a caller's number is unless it gets a better one. */
+    const char *name; /* identifier for API clients; stable across versions */
+    /* Status that callers normally get with a new number in this state. */
     enum status told;
-    /* True if callers wait for a FINAL number, each for as long as that caller may. */
+    /* True if callers wait for a FINAL number, each up to their own timeout. */
     bool waits;
-    /* True if etcd is to give the numbers: a caller who takes only FINAL ones gets no other then. */
+    /* True if numbers are supposed to come from etcd. A caller who accepts only FINAL
+     * numbers is then never given a provisional one. */
     bool etcd;
-    /* True if only people can lead out of it. */
+    /* True if the state lasts until the operator starts a new epoch. */
     bool doubts;
-    /* For people, if numbers are PROVISIONAL though etcd is to give them: why, and what to do. "": there is nothing to say. */
+    /* Messages for the operator: why numbers are PROVISIONAL although etcd is configured,
+     * and what to do about it. Both are "" if nothing is wrong. */
     const char *why, *cure;
     enum giver next[HEARD_COUNT];
 };
 
-/* Static. */
+/* Returns the state's row, which has static lifetime. */
 const struct giver_row *giver_row(enum giver giver);
-/* The row of that name; NULL: this version knows none. */
+/* Returns the row with this name, or NULL if this version has no such state. */
 const struct giver_row *giver_find(const char *name);
 
 #endif

@@ -1,6 +1,6 @@
-/* replica/core/kv.h: requests to a store of keys and values that puts all requests into one order, and its answers. The
- * core decides what to ask. replica/etcd/etcd.h asks a real etcd; tests/simulation/etcd/store.h is a simulated one that gives
- * the same answers. No I/O.
+/* replica/core/kv.h: Requests to a linearizable key-value store, and its responses. The
+ * core builds the requests. replica/etcd/etcd.h sends them to a real etcd, and
+ * tests/simulation/etcd/store.h is a simulated store that responds identically. No I/O.
  * Source: etcd's rpc.proto and kv.proto, v3.4. */
 #ifndef REPLICA_CORE_KV_H
 #define REPLICA_CORE_KV_H
@@ -9,14 +9,17 @@
 #include <stdint.h>
 
 enum {
-    /* Entries of each of a transaction's three lists: what etcd allows by default (--max-txn-ops). */
+    /* Maximum entries in each of a transaction's three lists: etcd's default
+     * --max-txn-ops. */
     KV_OPS_MAX = 128,
-    /* Bytes of a request: etcd's default (--max-request-bytes), less what its encoding adds. */
+    /* Maximum request size in bytes: etcd's default --max-request-bytes, less encoding
+     * overhead. */
     KV_BYTES_MAX = 1024 * 1024,
 };
 
-/* Any bytes. Those of a request belong to the asker, and need to live until the request is sent. Those of an answer are
- * good until the function that was given the answer returns. */
+/* A borrowed byte string. In a request, the sender must keep the bytes until the request
+ * is sent. In a response, they are valid until the function that receives the response
+ * returns. */
 struct kv_bytes {
     const void *bytes;
     size_t len;
@@ -25,8 +28,10 @@ struct kv_bytes {
 struct kv_compare {
     struct kv_bytes key;
     enum kv_test {
-        /* The key was put `version` times since it was created; 0: it does not exist. All members of etcd agree on that. They
-         * may disagree about revisions, if one of them died while it compacted its history (etcd-io/etcd#17780). */
+        /* The key has been put `version` times since its creation; version 0 means that
+         * it does not exist. We compare versions because all etcd members agree on them,
+         * whereas they can disagree on revisions if one died during a compaction
+         * (etcd-io/etcd#17780). */
         KV_VERSION_IS,
         KV_VALUE_IS, /* the key exists, and its value is `value` */
     } test;
@@ -37,22 +42,24 @@ struct kv_compare {
 struct kv_op {
     enum kv_kind {
         KV_PUT,
-        KV_GET,        /* one key */
-        KV_GET_ALL,    /* all keys that begin with `key`, in the order of their bytes */
-        KV_DELETE_ALL, /* all keys that begin with `key` */
+        KV_GET,        /* reads one key */
+        KV_GET_ALL,    /* reads all keys with the prefix `key`, in byte order */
+        KV_DELETE_ALL, /* deletes all keys with the prefix `key` */
     } kind;
     struct kv_bytes key;
-    struct kv_bytes value; /* of a PUT */
-    uint64_t lease; /* of a PUT: the key is deleted when this lease ends; 0: never */
-    uint64_t
-        revision; /* of a GET or GET_ALL: as of this revision; 0: as of this transaction */
-    struct kv_bytes
-        after; /* of a GET_ALL: only keys above this one; empty: from the first one on */
-    uint32_t limit; /* of a GET_ALL: at most so many keys; 0: all */
+    struct kv_bytes value; /* KV_PUT only */
+    /* KV_PUT: the key is deleted when this lease expires; 0 for no lease */
+    uint64_t lease;
+    uint64_t revision; /* Revision at which a get reads; 0 for the current state. */
+    /* KV_GET_PREFIX returns only keys greater than this one; empty to start at the first
+     * key. */
+    struct kv_bytes after;
+    uint32_t limit; /* KV_GET_PREFIX: maximum number of keys; 0 for no limit */
 };
 
-/* If all comparisons hold, the store does `then`, else `otherwise`: in one moment, in their order. Each op sees what
- * those before it did. No key may be put twice, nor put and deleted. */
+/* An atomic transaction. The store runs the ops of `then` if all comparisons are true,
+ * and those of `otherwise` if not. Ops run in order, and each sees the effects of the
+ * earlier ones. No key may be put twice, or both put and deleted. */
 struct kv_txn {
     const struct kv_compare *compares;
     const struct kv_op *then, *otherwise;
@@ -62,8 +69,8 @@ struct kv_txn {
 struct kv_request {
     enum {
         KV_TXN,
-        KV_GRANT,   /* a lease that ends after ttl_s */
-        KV_MEMBERS, /* which members does the store consist of? */
+        KV_GRANT,   /* grants a lease that expires after ttl_s */
+        KV_MEMBERS, /* lists the store's members */
     } kind;
     struct kv_txn txn;
     uint64_t ttl_s;
@@ -71,44 +78,47 @@ struct kv_request {
 
 enum kv_outcome {
     KV_ANSWERED,
-    /* The request was not applied, and never will be: */
-    KV_COMPACTED,  /* it reads at a revision that the store no longer has */
-    KV_TOO_MANY,   /* it has more entries or bytes than the store takes at once */
-    KV_LEASE_GONE, /* it puts a key under a lease that has ended */
-    KV_REFUSED,    /* another reason, which the module that asks tells people */
-    /* Nobody knows: it may have been applied, may be applied later, or never. */
+    /* The next four mean that the request was not applied and never will be. */
+    KV_COMPACTED,  /* it reads at a revision that has been compacted */
+    KV_TOO_MANY,   /* it exceeds the store's limit on ops or bytes */
+    KV_LEASE_GONE, /* it puts a key under an expired lease */
+    KV_REFUSED,    /* any other reason; the etcd client reports it to the operator */
+    /* The request may have been applied, may be applied later, or may never be. */
     KV_UNKNOWN,
 };
 
 struct kv_pair {
     struct kv_bytes key, value;
-    uint64_t created, changed; /* revisions */
-    uint64_t
-        version; /* how often the key was put since it was created: 1 for the first time */
+    uint64_t created, changed;
+    uint64_t version; /* Number of puts since the key was created, starting at 1. */
 };
 
-/* What one op found: keys for a GET or GET_ALL, nothing for others. */
+/* The result of one op: the keys that a get found. Empty for other ops. */
 struct kv_result {
     const struct kv_pair *pairs;
     size_t count;
-    bool more; /* `limit` left some out */
+    bool more; /* more keys matched than `limit` allowed */
 };
 
 struct kv_answer {
     enum kv_outcome outcome;
-    bool by_store; /* with KV_REFUSED: the store said so. False: it was not reached */
-    /* The rest is only set with KV_ANSWERED. */
-    uint64_t cluster;  /* the store's id */
-    uint64_t revision; /* of the store, after this request; 0 for a KV_MEMBERS */
-    uint64_t term;     /* of its leader */
-    bool held;         /* the comparisons did, so the results are those of `then` */
+    /* For KV_REFUSED: true if the store rejected the request, false if it was not
+     * reached. */
+    bool by_store;
+    /* The remaining members are set only for KV_OK. */
+    uint64_t cluster;
+    uint64_t revision; /* the store's revision after this request; 0 for KV_MEMBERS */
+    uint64_t term;     /* the current Raft term */
+    bool held;         /* all comparisons were true, so the results are those of `then` */
     const struct kv_result *results;
     size_t result_count;
-    uint64_t lease; /* of a KV_GRANT */
-    /* Of a KV_MEMBERS: their ids, in no order. A member keeps its id for as long as it belongs to the store. A store that begins anew
-     * from a backup, or from nothing, has other members. One that was started anew from one old member (--force-new-cluster)
-     * has that member alone. etcd 3.4 answers as the asked member knows it, which may be a moment behind. Some
-     * versions permit it to root alone, and then it is KV_REFUSED for other users. */
+    uint64_t lease; /* KV_GRANT: id of the new lease */
+    /* KV_MEMBERS: the member ids, unordered. A member keeps its id for as long as it
+     * belongs to the store. A store bootstrapped again, from a backup or empty, has
+     * different members; one restarted with --force-new-cluster has only that one old
+     * member. etcd 3.4 responds from the local view of the contacted member, which may
+     * lag slightly. Some versions allow this request only for root, and other users get
+     * KV_REFUSED. */
     const uint64_t *members;
     size_t member_count;
 };

@@ -1,35 +1,45 @@
-/* replica/core/vote_hooks.h: votes, as the rest of the core uses them. core.h has what the node asks of them. */
+/* replica/core/vote_hooks.h: The interface between votes (votes/) and the rest of the
+ * core. core.h has the functions that the node calls. */
 #ifndef REPLICA_CORE_VOTE_HOOKS_H
 #define REPLICA_CORE_VOTE_HOOKS_H
 #include "replica/core/core.h"
 #include "replica/tables/requests.h"
 
-/* Write the id under which the request, or its voter, is known here, whichever of its spellings had been given; or under
- * which it is to be known, if it is new. False: it votes, but this node has no secret yet, and another one is to give it one. */
+/* Sets *id to the id under which this node already knows the request or its voter, trying
+ * every spelling of the caller's number, or to the id that a new one should get. Returns
+ * false for a vote if this node is still waiting to receive a voter secret from another
+ * node. */
 bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id);
-/* An op of a block that is about votes was applied to its counter. False without memory. */
+/* Updates the voters for a vote-related op that has just been applied to its counter.
+ * Returns false if out of memory. */
 bool core_apply_vote(struct core *core, const struct op *op, const struct origin *from);
-/* True if the vote of this voter is closed. */
+/* Returns true if the vote that this voter id belongs to is closed. */
 bool core_vote_is_over(const struct core *core, const struct id *voter);
-/* True if also its voters are forgotten. */
+/* Returns true if the vote that this voter id belongs to is closed and its voters have
+ * been forgotten. */
 bool core_vote_is_forgotten(const struct core *core, const struct id *voter);
-/* True if all nodes can read blocks with votes. */
+/* Returns true if all nodes can read blocks that contain votes. */
 bool core_may_vote(const struct core *core);
-/* The answer to a voter who was counted before this node began to remember, or at another node; and the counter. NULL: he was
- * not. */
+/* Looks up a voter who is not in the request table, having voted long ago or at another
+ * node. Fills in *response and returns the counter voted for, or returns NULL if the
+ * voter has not been counted. */
 const struct item *core_find_vote(const struct core *core, const struct id *voter,
                                   struct msg_response *response);
-/* True if the node that counted him may still get a number for him. */
+/* Returns true if the node that counted this voter may still get a FINAL number for the
+ * vote. */
 bool core_awaits_vote(const struct core *core, const struct id *voter);
-/* The total that goes with the request's FINAL number. A voter may have been counted on another counter first; if its vote is not
- * here yet, that is the number itself. */
+/* Returns the total to report with the request's FINAL number. For a voter, that is the
+ * total of the counter that their valid vote went to, or the number itself if that vote
+ * has not arrived here yet. */
 int64_t core_numbered_total(const struct core *core, const struct request *request);
-/* Whether he has voted, though none of his votes may hold as far as this node knows. */
+/* Returns true if anything is known about a vote by this voter, even if no vote of theirs
+ * is known to be valid. */
 bool core_has_voted(const struct core *core, const struct id *voter);
-/* True if he got a FINAL number for a vote of another origin (vote_origin()). */
+/* Returns true if the voter got a FINAL number for a vote from a stream other than
+ * `origin` (see vote_origin()). */
 bool core_has_number_elsewhere(const struct core *core, const struct id *voter,
                                uint64_t origin);
-/* Tells apart which votes are forgotten. All zero: none is. */
+/* Returns a fingerprint of the set of forgotten votes; all zeros if there are none. */
 struct id core_forgotten_votes(const struct core *core);
 
 #endif

@@ -1,15 +1,19 @@
+/* replica/core/final/assign_numbers.c: Turns a counter's keys in etcd into assignments in
+ * the log, and recovers claims whose response was lost. */
 #include "replica/core/final/internal.h"
 
 #include "replica/block/mutant.h"
 
-/* This node's next block says it. */
-static void note(struct core *core, struct claim *claim, const struct reg *reg,
-                 uint64_t revision, bool final, int64_t last)
+/* Adds the assignment for the claim recorded in `reg` to the pending block. If `final` is
+ * set, `last` is the number of its last count; otherwise the counts never get FINAL
+ * numbers. */
+static void log_assignment(struct core *core, struct claim *claim, const struct reg *reg,
+                           uint64_t revision, bool final, int64_t last)
 {
-    const struct note n = {.until = reg->until,
-                           .last = final ? last : 0,
-                           .amount = reg->amount,
-                           .revision = revision};
+    const struct note assignment = {.until = reg->until,
+                                    .last = final ? last : 0,
+                                    .amount = reg->amount,
+                                    .revision = revision};
     char text[NOTE_TEXT_MAX];
     struct op op = {.component = COMPONENT_COUNTER,
                     .kind = final ? OP_NUMBERED : OP_UNNUMBERED,
@@ -17,16 +21,18 @@ static void note(struct core *core, struct claim *claim, const struct reg *reg,
                     .key_len = claim->item->key_len,
                     .text = text,
                     .id = reg->until.stream,
-                    .value = n.last,
+                    .value = assignment.last,
                     .before = claim->item->total + claim->item->reserved};
 
-    op.text_len = note_write(&n, text);
+    op.text_len = note_write(&assignment, text);
     core_gather(core, &op, claim->item);
 }
 
-/* Of this node's own history; all zero if it does not know the block, or does not take it for its own, and so did not count that
- * in this life. */
-static struct own_position place_of(const struct core *core, const struct position *until)
+/* Translates a block position into this node's own history. Returns all zeros if the
+ * block is unknown, or is not regarded as this node's own, so that its counts are in none
+ * of the claims. */
+static struct own_position own_position_of(const struct core *core,
+                                           const struct position *until)
 {
     const struct stream *stream = streams_find(core_streams(core), &until->stream);
 
@@ -36,96 +42,103 @@ static struct own_position place_of(const struct core *core, const struct positi
                : (struct own_position){0};
 }
 
-/* What this node knows of its block there: the same, another one, or nothing, as it is too long ago. */
+/* Compares the block hash in a register with this node's block at that position. Returns
+ * BLOCK_UNKNOWN if the block is too old for its hash to be remembered. */
 static enum {
     BLOCK_SAME,
-    BLOCK_OTHER,
-    BLOCK_FORGOTTEN
-} look_at_block(const struct core *core, const struct reg *reg)
+    BLOCK_DIFFERENT,
+    BLOCK_UNKNOWN
+} compare_block(const struct core *core, const struct reg *reg)
 {
     const struct stream_end *block =
         &core_final(core)->blocks[reg->until.number % FINAL_BLOCKS];
 
     if (block->position.number != reg->until.number ||
         !id_equal(&block->position.stream, &reg->until.stream))
-        return BLOCK_FORGOTTEN;
-    return hash_equal(&block->hash, &reg->hash) ? BLOCK_SAME : BLOCK_OTHER;
+        return BLOCK_UNKNOWN;
+    return hash_equal(&block->hash, &reg->hash) ? BLOCK_SAME : BLOCK_DIFFERENT;
 }
 
-/* The register has a claim that was never noted: its answer was lost, or the process was. */
-static void take_unnoted(struct core *core, struct claim *claim,
-                         const struct registers_sum *sum)
+/* Recovers a claim that etcd applied but whose assignment was never logged, because the
+ * response was lost or the process died. The current total yields its numbers only if no
+ * node has claimed the counter since; otherwise the counter must be read again at the
+ * claim's revision. */
+static void recover_unlogged_claim(struct core *core, struct claim *claim,
+                                   const struct registers_sum *sum)
 {
-    switch (look_at_block(core, &sum->own)) {
-    case BLOCK_OTHER:
-        return; /* A copy of this machine claims, too. Its numbers are its own. */
-    case BLOCK_FORGOTTEN:
-        note(core, claim, &sum->own, sum->own_changed, false, 0);
+    switch (compare_block(core, &sum->own)) {
+    case BLOCK_DIFFERENT:
+        return; /* A clone of this machine made the claim and owns its numbers. */
+    case BLOCK_UNKNOWN:
+        log_assignment(core, claim, &sum->own, sum->own_changed, false, 0);
         return;
     case BLOCK_SAME:
         break;
     }
     if (sum->newest == sum->own_changed || MUTANT(number_later)) {
-        note(core, claim, &sum->own, sum->own_changed, true, sum->total);
+        log_assignment(core, claim, &sum->own, sum->own_changed, true, sum->total);
         core_tell_numbers(core, claim, &sum->own, sum->total);
         claim->look_back = 0;
     } else if (claim->compacted) {
-        note(core, claim, &sum->own, sum->own_changed, false, 0);
+        log_assignment(core, claim, &sum->own, sum->own_changed, false, 0);
     } else {
         claim->look_back = sum->own_changed;
         claim->known = false;
     }
 }
 
-/* The last claim was of a life of this node that the disk knows nothing of, since it was lost, restored or copied. That life had
- * claimed what was counted before it: so only this run's counts are still to get numbers. */
-static void leave_old_counts(struct core *core, struct claim *claim)
+/* Gives up on FINAL numbers for the counts of earlier runs. Called when the register's
+ * last claim comes from a run that is missing from this disk (which was lost, restored or
+ * cloned). That run already claimed everything counted before it, so only the current
+ * run's counts remain to be claimed. */
+static void abandon_earlier_runs(struct core *core, struct claim *claim)
 {
-    static const struct note nothing;
+    static const struct note empty;
     const struct stream *run = streams_find(core_streams(core), core_run(core));
     size_t before = run != NULL ? run->own - 1 : core_streams(core)->own_count;
 
     if (before == 0)
         return;
-    claims_settle(&core_final(core)->claims, claim->item, &nothing,
+    claims_settle(&core_final(core)->claims, claim->item, &empty,
                   (struct own_position){
                       before, core_streams(core)->own[before - 1]->end.position.number},
                   false);
 }
 
-void core_take_keys(struct core *core, struct asked *asked,
+void core_take_keys(struct core *core, struct asked *entry,
                     const struct registers_sum *sum)
 {
-    struct claim *claim = asked->claim;
-    bool present = sum->known && sum->own.epoch == core_final(core)->epoch;
+    struct claim *claim = entry->claim;
+    bool in_epoch = sum->known && sum->own.epoch == core_final(core)->epoch;
     struct own_position until;
 
-    claim->known = claim->look_back == 0; /* Else the keys may have changed since. */
+    /* A read at an old revision may be out of date, so it does not validate the cache. */
+    claim->known = claim->look_back == 0;
     claim->look_back = 0;
     claim->changed = sum->own_changed;
     claim->version = sum->own_version;
     claim->start_version = sum->start_version;
-    claim->sum = present ? sum->own.sum : 0;
+    claim->sum = in_epoch ? sum->own.sum : 0;
     claim->started = sum->started && sum->start.epoch == core_final(core)->epoch;
     claim->taken = sum->started ? sum->total : INT64_MIN;
-    if (!present)
+    if (!in_epoch)
         return;
-    until = place_of(core, &sum->own.until);
+    until = own_position_of(core, &sum->own.until);
     if (until.stream == 0)
-        leave_old_counts(core, claim);
+        abandon_earlier_runs(core, claim);
     else if (own_position_before(claim->settled, until))
-        take_unnoted(core, claim, sum);
+        recover_unlogged_claim(core, claim, sum);
 }
 
-void core_take_numbers(struct core *core, struct asked *asked,
+void core_take_numbers(struct core *core, struct asked *entry,
                        const struct registers_sum *sum)
 {
-    struct claim *claim = asked->claim;
+    struct claim *claim = entry->claim;
 
     claim->changed = sum->own_changed;
     claim->version = sum->own_version;
     claim->sum = sum->own.sum;
     claim->started = true;
-    note(core, claim, &sum->own, sum->own_changed, true, sum->total);
+    log_assignment(core, claim, &sum->own, sum->own_changed, true, sum->total);
     core_tell_numbers(core, claim, &sum->own, sum->total);
 }

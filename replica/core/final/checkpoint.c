@@ -1,3 +1,5 @@
+/* replica/core/final/checkpoint.c: Saves and restores the state of FINAL numbering in
+ * checkpoints, and carries it over to the new core in a snapshot install. */
 #include "replica/core/final/internal.h"
 
 #include <stdlib.h>
@@ -6,10 +8,11 @@
 
 /* ---- checkpoints ---- */
 
-/* Of a request: its state, and this if it may reach several nodes. */
+/* A request is encoded as one byte: its enum request_number, plus this bit if it is a
+ * shared request. */
 enum { SHARED_BIT = 4 };
 
-/* Of a claim. */
+/* An open claim as stored in a checkpoint. */
 struct saved_claim {
     const struct item *item;
     int64_t amount;
@@ -70,7 +73,9 @@ static enum err decode_claims(struct core *core, struct reader *r, struct item *
     return r->bad ? ERR_MALFORMED : ERR_OK;
 }
 
-/* In the order in which they were remembered; a smaller memory has forgotten the first of them. */
+/* Decodes the numbering states of `count` requests, oldest first. If the request table is
+ * smaller than the one that was saved, it has evicted the oldest requests, and their
+ * states are skipped. */
 static enum err decode_states(struct core *core, struct reader *r, uint64_t count)
 {
     size_t held = requests_count(core_requests(core));
@@ -94,7 +99,8 @@ static enum err decode_states(struct core *core, struct reader *r, uint64_t coun
     return ERR_OK;
 }
 
-/* The epoch is that of the newest stream. */
+/* The epoch is not stored: the caller has already entered the newest epoch of the
+ * checkpoint's streams. */
 enum err final_decode(struct core *core, struct reader *r, struct item **list,
                       size_t items, uint64_t requests)
 {
@@ -107,9 +113,10 @@ enum err final_decode(struct core *core, struct reader *r, struct item **list,
     return err == ERR_OK ? decode_states(core, r, requests) : err;
 }
 
-/* ---- going over to another core ---- */
+/* ---- snapshot install ---- */
 
-/* Where the new one is in a later epoch, what the old one was still to get numbers for never gets any. */
+/* If the new core is in a later epoch, the old core's open claims are dropped, and their
+ * counts never get FINAL numbers. */
 enum err final_move_claims(struct core *core, const struct core *old)
 {
     core_enter_epochs(core);
@@ -159,10 +166,12 @@ void final_take_over(struct core *core, const struct core *old)
         to->looked = false;
         to->drawn = 0;
     }
-    /* The new state may have forgotten a vote of whose voters this node has told etcd. */
+    /* The installed snapshot may have forgotten a vote whose voters this node put into
+     * etcd, so restart the purge. */
     if (!MUTANT(keep_told))
         to->forget = (struct forget){.step = FORGET_LOOK};
-    /* What was asked of etcd is answered to nobody: the next READ tells what became of it. */
+    /* Abandon the in-flight request, which refers to the old core's claims. Its response
+     * is ignored, and the next READ shows whether it was applied. */
     to->asked = ASKED_NOTHING;
     to->count = 0;
     to->shared.told_count = to->shared.repeat_count = to->shared.asked = 0;

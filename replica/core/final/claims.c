@@ -7,7 +7,7 @@
 
 #include "replica/tables/counters.h"
 
-/* One request less is OPEN. */
+/* Updates the totals for a request that is no longer NUMBER_OPEN. */
 static void close_request(struct claims *c, struct claim *claim,
                           const struct request *request)
 {
@@ -16,7 +16,7 @@ static void close_request(struct claims *c, struct claim *claim,
     c->requests--;
 }
 
-static void drop(struct claims *c, struct claim **list, struct claim *claim)
+static void free_claim(struct claims *c, struct claim **list, struct claim *claim)
 {
     for (struct request *r = claim->first; r != NULL; r = r->next)
         if (r->state == NUMBER_OPEN)
@@ -30,20 +30,21 @@ static void drop(struct claims *c, struct claim **list, struct claim *claim)
 void claims_clear(struct claims *c)
 {
     while (c->open != NULL)
-        drop(c, &c->open, c->open);
+        free_claim(c, &c->open, c->open);
     while (c->idle != NULL)
-        drop(c, &c->idle, c->idle);
+        free_claim(c, &c->idle, c->idle);
     c->open_count = c->idle_count = 0;
 }
 
-/* One with requests stays: they are about to become durable. */
+/* Evicts the oldest idle claim if there are too many. A claim that has requests is kept,
+ * because their counts are about to become durable. */
 static void drop_oldest_idle(struct claims *c)
 {
     struct claim *oldest = c->idle;
 
     if (oldest == NULL || c->idle_count <= CLAIMS_IDLE_MAX || oldest->first != NULL)
         return;
-    drop(c, &c->idle, oldest);
+    free_claim(c, &c->idle, oldest);
     c->idle_count--;
 }
 
@@ -83,16 +84,16 @@ bool claims_remember(struct claims *c, struct request *request)
     return true;
 }
 
-bool claims_too_late(const struct item *item, struct own_position place)
+bool claims_too_late(const struct item *item, struct own_position position)
 {
     const struct claim *claim = item->claim;
 
     return claim != NULL &&
-           (own_position_before(place, claim->counted) ||
-            (claim->last != NULL && own_position_before(place, claim->last->place)));
+           (own_position_before(position, claim->counted) ||
+            (claim->last != NULL && own_position_before(position, claim->last->place)));
 }
 
-static void drop_first(struct claims *c, struct claim *claim)
+static void unlink_first_request(struct claims *c, struct claim *claim)
 {
     if (claim->first->state == NUMBER_OPEN)
         close_request(c, claim, claim->first);
@@ -101,7 +102,8 @@ static void drop_first(struct claims *c, struct claim *claim)
         claim->last = NULL;
 }
 
-/* They are forgotten in the order in which they came, so it is the first one if it is in the list at all. */
+/* The request table evicts in insertion order, so the request is either first in its
+ * claim's list or not in the list at all. */
 void claims_forget(struct claims *c, struct request *request)
 {
     struct claim *claim = request->item->claim;
@@ -109,7 +111,7 @@ void claims_forget(struct claims *c, struct request *request)
     if (claim != NULL && claim->first == request) {
         if (request->state == NUMBER_OPEN)
             claim->forgotten = request->place;
-        drop_first(c, claim);
+        unlink_first_request(c, claim);
     }
     assert(request->state != NUMBER_OPEN || claim != NULL);
 }
@@ -132,7 +134,8 @@ static void set_open(struct claims *c, struct claim *claim, bool open)
     claim->open = open;
 }
 
-/* One that begins with stream `from`. */
+/* Appends an empty span that begins at stream `from`, merging the two oldest spans if the
+ * array is full. */
 static struct span *add_span(struct claim *claim, uint64_t from)
 {
     struct span *spans = claim->spans, *last;
@@ -154,32 +157,32 @@ static void change_amount(struct claim *claim, struct span *span, uint64_t chang
     claim->amount = (int64_t)((uint64_t)claim->amount + change);
 }
 
-/* The span of a count that stands there. */
-static struct span *span_of(struct claim *claim, struct own_position place)
+/* Returns the span that covers `position`, appending one if none does. */
+static struct span *span_at(struct claim *claim, struct own_position position)
 {
     for (size_t i = 0; i < claim->span_count; i++)
-        if (!own_position_before(claim->spans[i].counted, place))
+        if (!own_position_before(claim->spans[i].counted, position))
             return &claim->spans[i];
-    return add_span(claim, place.stream);
+    return add_span(claim, position.stream);
 }
 
 bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_position place)
+                struct own_position position)
 {
     struct span *span;
     struct claim *claim = claims_of(c, item);
 
     if (claim == NULL)
         return false;
-    if (own_position_before(place, claim->counted))
+    if (own_position_before(position, claim->counted))
         return true;
-    if (!claim->open && own_position_before(claim->settled, place))
-        claim->settled = (struct own_position){place.stream, place.number - 1};
-    span = claim->span_count == 0 || place.stream > claim->counted.stream
-               ? add_span(claim, place.stream)
+    if (!claim->open && own_position_before(claim->settled, position))
+        claim->settled = (struct own_position){position.stream, position.number - 1};
+    span = claim->span_count == 0 || position.stream > claim->counted.stream
+               ? add_span(claim, position.stream)
                : &claim->spans[claim->span_count - 1];
     change_amount(claim, span, (uint64_t)amount);
-    span->counted = claim->counted = place;
+    span->counted = claim->counted = position;
     set_open(c, claim, true);
     return true;
 }
@@ -216,30 +219,35 @@ static int64_t amount_until(const struct claim *claim, struct own_position until
     return (int64_t)amount;
 }
 
-/* True if the note is about the counts that are remembered, and others at most that were forgotten: these came before them. After
- * a disk was restored or copied a claim may have covered less, or what a peer has given back since. */
-static bool is_about(const struct note *note, const struct claim *claim, int64_t amount)
+/* Returns true if the assignment covers exactly the listed requests, whose total is
+ * `amount`, plus at most some evicted requests that preceded them. After a disk was
+ * restored or cloned, a claim may have covered fewer counts, or counts that a peer has
+ * returned since. */
+static bool assignment_matches(const struct note *assignment, const struct claim *claim,
+                               int64_t amount)
 {
-    return amount == note->amount ||
-           (amount < note->amount &&
+    return amount == assignment->amount ||
+           (amount < assignment->amount &&
             own_position_before(claim->settled, claim->forgotten));
 }
 
-/* The last request has the last number; those before it have theirs by what was counted since. Without a number they keep the
- * provisional ones. */
+/* Removes the requests up to `until` from the claim and numbers them. The last one gets
+ * the assignment's last number, and each earlier one that number minus the amounts
+ * counted after it. If the assignment has no numbers or does not match, they keep their
+ * provisional numbers. */
 static void settle_requests(struct claims *c, struct claim *claim,
-                            const struct note *note, struct own_position until,
+                            const struct note *assignment, struct own_position until,
                             bool final)
 {
     const int64_t amount = amount_until(claim, until);
-    int64_t number = (int64_t)((uint64_t)note->last - (uint64_t)amount);
+    int64_t number = (int64_t)((uint64_t)assignment->last - (uint64_t)amount);
 
-    final = final && is_about(note, claim, amount);
+    final = final && assignment_matches(assignment, claim, amount);
     while (claim->first != NULL && !own_position_before(until, claim->first->place)) {
         struct request *request = claim->first;
         bool is_open = request->state == NUMBER_OPEN;
 
-        drop_first(c, claim);
+        unlink_first_request(c, claim);
         if (!is_open)
             continue;
         number = (int64_t)((uint64_t)number + (uint64_t)request->value);
@@ -249,13 +257,15 @@ static void settle_requests(struct claims *c, struct claim *claim,
     }
 }
 
-/* Take away what the note is about. That may also be counts that came back after a restore, and were not to be claimed: they stand
- * behind those of the same stream that are. So spans that end before `until` go whole, and what is remembered tells more than a
- * difference. */
-static void settle_amount(struct claim *claim, const struct note *note,
+/* Subtracts the settled counts from the claim's amount. The assignment's own amount can
+ * be too large for that: it may include counts that a peer returned after a restore,
+ * which were never added to the claim and follow the added ones in their stream. So spans
+ * that end by `until` are dropped whole, and the remainder is taken from the listed
+ * requests if these are complete. Subtraction is the last resort. */
+static void settle_amount(struct claim *claim, const struct note *assignment,
                           struct own_position until)
 {
-    uint64_t rest = (uint64_t)note->amount;
+    uint64_t rest = (uint64_t)assignment->amount;
     struct span *first = claim->spans;
     size_t whole = 0;
 
@@ -276,21 +286,23 @@ static void settle_amount(struct claim *claim, const struct note *note,
         change_amount(claim, first, -rest);
 }
 
-void claims_settle(struct claims *c, struct item *item, const struct note *note,
+void claims_settle(struct claims *c, struct item *item, const struct note *assignment,
                    struct own_position until, bool final)
 {
     struct claim *claim = item->claim;
     bool open;
 
-    /* A copy of this node's disk may have noted the same counts, too. */
+    /* A clone of this node's disk may have logged an assignment for the same counts. */
     if (claim == NULL || !own_position_before(claim->settled, until))
         return;
     open = own_position_before(until, claim->counted);
-    settle_requests(c, claim, note, until, final);
-    settle_amount(claim, note, until);
+    settle_requests(c, claim, assignment, until, final);
+    settle_amount(claim, assignment, until);
     claim->settled = until;
     set_open(c, claim, open);
-    if (open) { /* Others are next. clang-tidy takes a list that ends here for an empty one. */
+    /* Move the claim to the back, so that other counters go first. clang-tidy wrongly
+     * assumes that the list can be empty here. */
+    if (open) {
         DL_DELETE(c->open, claim); /* NOLINT(clang-analyzer-core.NullDereference) */
         DL_APPEND(c->open, claim);
     }
@@ -302,17 +314,17 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
 {
     struct claim *claim = request->item->claim;
 
-    /* A copy of this node's disk may have noted the same. */
+    /* A clone of this node's disk may already have logged the same duplicate. */
     if (claim == NULL || request->state != NUMBER_OPEN)
         return;
     request->state = first->known ? NUMBER_FINAL : NUMBER_GONE;
     request->number = first->number;
     request->elsewhere = elsewhere;
     close_request(c, claim, request);
-    change_amount(claim, span_of(claim, request->place), -(uint64_t)request->value);
+    change_amount(claim, span_at(claim, request->place), -(uint64_t)request->value);
     if (claim->amount != 0 || claim->requests > 0 || !claim->open)
         return;
-    claim->settled = claim->counted; /* Nothing is left to be claimed. */
+    claim->settled = claim->counted; /* Nothing is left to claim. */
     claim->span_count = 0;
     set_open(c, claim, false);
     drop_oldest_idle(c);

@@ -1,5 +1,6 @@
-/* replica/core/final/claims.h: what this node has counted in the present epoch and has no numbers for yet: one claim for each
- * counter. The node's own; never part of the replicated state. No I/O. */
+/* replica/core/final/claims.h: Tracks the counts that this node has made in the current
+ * epoch and that have no FINAL numbers yet, in one `struct claim` per counter. Local to
+ * the node; never part of the replicated state. No I/O. */
 #ifndef REPLICA_CORE_FINAL_CLAIMS_H
 #define REPLICA_CORE_FINAL_CLAIMS_H
 #include <stdbool.h>
@@ -10,79 +11,101 @@
 #include "replica/tables/numbering.h"
 #include "replica/tables/requests.h"
 
-/* Claims of nothing are kept, so that a counter's register need not be read before each claim; at most so many. */
+/* Maximum number of idle claims, which have no counts waiting. They are kept as a cache,
+ * so that a counter's register need not be read from etcd before every claim. */
 enum { CLAIMS_IDLE_MAX = 1 << 16 };
-/* Streams of which counts without a number are told apart; the oldest ones beyond that are not. */
+/* Number of streams for which a claim tracks the unnumbered amount separately. Beyond
+ * that, the oldest are merged. */
 enum { CLAIM_SPANS = 4 };
 
 struct claim {
-    struct item *item;           /* whose `claim` is this one */
-    bool open;                   /* counts are durable that have no number */
-    int64_t amount;              /* of these */
-    struct own_position counted; /* where the last of them stands, or further on */
-    /* The same by the streams in which they stand, the oldest first: a note may be about
-     * a stream whose end this disk had lost. */
+    struct item *item; /* the counter; item->claim points back here */
+    bool open;         /* there are durable counts without FINAL numbers */
+    int64_t amount;    /* total amount of those counts */
+    /* position of the last such count, or a later position */
+    struct own_position counted;
+    /* The unnumbered amount broken down by stream, oldest first. This is needed because
+     * an assignment may refer to a stream whose tail this disk had lost. */
     struct span {
-        uint64_t from; /* the stream of the first of them, or an earlier one */
+        uint64_t from; /* stream of the span's first count, or an earlier stream */
         struct own_position counted;
         int64_t amount;
     } spans[CLAIM_SPANS];
     size_t span_count;
-    /* All counts up to this place have their numbers, or will never get any. */
+    /* Every count up to this position has its FINAL number or will never get one. */
     struct own_position settled;
-    /* Those that are remembered, durable or not, and were OPEN when all before them had no numbers. */
+    /* List of this counter's unsettled requests that are still in the request table,
+     * durable or not, oldest first. Each was NUMBER_OPEN when added. A duplicate that was
+     * taken back stays listed until the requests before it are gone. */
     struct request *first, *last;
-    size_t requests;    /* of them still OPEN */
-    int64_t remembered; /* amount of those */
-    struct own_position
-        forgotten; /* where the last one stands that was forgotten while it was OPEN */
+    size_t requests;    /* listed requests that are still NUMBER_OPEN */
+    int64_t remembered; /* total amount of the NUMBER_OPEN requests */
+    /* Position of the last request that was evicted from the request table while still
+     * NUMBER_OPEN. */
+    struct own_position forgotten;
 
-    /* The counter's keys in etcd, as they were last read or written. */
-    bool known;       /* the rest is right, as far as this node can know */
-    uint64_t changed; /* revision of its own register; 0: it has none */
-    uint64_t version; /* how often that was put */
-    int64_t sum;      /* in it */
-    bool started;     /* the counter has a start in this epoch */
+    /* Cache of the counter's keys in etcd, as last read or written. */
+    bool known; /* the cache is believed to be current; if not, read before claiming */
+    uint64_t changed; /* mod revision of this node's register; 0 if it has none */
+    uint64_t version; /* number of puts to this node's register */
+    int64_t sum;      /* amount that this node has claimed in this epoch */
+    bool started;     /* the counter has a start value for this epoch */
     uint64_t start_version;
-    int64_t taken; /* if not: the highest number that was taken before; INT64_MIN: none */
-    uint64_t
-        look_back; /* the register has a claim that was never noted, of this revision; 0: it has not */
-    bool compacted; /* and etcd no longer tells what number that gave */
+    /* If !has_start: the total that an earlier epoch left in etcd, or INT64_MIN if there
+     * is none. */
+    int64_t taken;
+    /* Revision of a claim that etcd applied but whose assignment was never logged, or 0.
+     * The next READ fetches the counter as of this revision to recover the numbers. */
+    uint64_t look_back;
+    /* A read at reread_revision failed because etcd had compacted its history, so those
+     * numbers cannot be recovered. */
+    bool compacted;
 
     struct claim *prev, *next;
 };
 
-/* Zero-initialised is empty. */
+/* All claims of this node. A zeroed struct is empty. */
 struct claims {
-    struct claim *open, *idle; /* lists: the oldest first */
+    struct claim *open, *idle; /* lists, oldest first */
     size_t open_count, idle_count;
-    size_t requests; /* that are OPEN, of all */
+    size_t requests; /* NUMBER_OPEN requests across all claims */
 };
 
-void claims_clear(
-    struct claims *c); /* And what it says of requests: they are no longer OPEN. */
-/* The item's, which is made if need be. NULL without memory. */
+/* Frees all claims. Their NUMBER_OPEN requests keep their provisional numbers. */
+void claims_clear(struct claims *c);
+/* Returns the counter's claim, creating an idle one if necessary, or NULL if out of
+ * memory. */
 struct claim *claims_of(struct claims *c, struct item *item);
-/* True for a count that comes behind later ones, because a peer gives back what this disk has lost. It is not claimed: a life
- * of which the disk knows nothing has done that. claims_add() looks for itself. */
-bool claims_too_late(const struct item *item, struct own_position place);
-/* A count was admitted, and is remembered as this request. False without memory. */
+/* Returns true if a count at `position` arrives after later counts of the same counter,
+ * which happens when a peer returns blocks that this disk had lost. Such a count must not
+ * be claimed: the run that wrote it was responsible for that. claims_add_count() does its own
+ * check. */
+bool claims_too_late(const struct item *item, struct own_position position);
+/* Appends an admitted request to its counter's claim and marks it NUMBER_OPEN. Returns
+ * false if out of memory. */
 bool claims_remember(struct claims *c, struct request *request);
-/* The oldest request is about to be forgotten. */
+/* Unlinks the oldest request of the request table from its claim, before it is
+ * evicted. */
 void claims_forget(struct claims *c, struct request *request);
-/* The request was counted before: its amount is not to be claimed. elsewhere: by another node, not by a copy of this machine. */
+/* Removes the amount of a duplicate request from its claim, and gives the request the
+ * original's number, `first`. `elsewhere` is true if another node counted the original,
+ * and false if a clone of this machine claimed the very same count. */
 void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
                       const struct first *first);
-/* A count stands in a block of this node's own at `place`, durable. False without memory. */
+/* Adds a count from this node's durable block at `position` to the counter's claim.
+ * Returns false if out of memory. */
 bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_position place);
-/* As a checkpoint has it; the last count that it is about stands at `counted`, or before it. False without memory. */
+                struct own_position position);
+/* Restores an open claim from a checkpoint. Its last count is at or before `counted`.
+ * Returns false if out of memory. */
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted);
-/* How many are open. */
+/* Returns the number of open claims. */
 size_t claims_count(const struct claims *c);
-/* So does a note that all counts of the item up to `until` are settled. final: with the numbers that it gives. */
-void claims_settle(struct claims *c, struct item *item, const struct note *note,
+/* Applies an assignment that settles all of this node's counts on `item` up to `until`.
+ * If `final` is set, the requests get the assignment's numbers; otherwise they keep their
+ * provisional ones. */
+void claims_settle(struct claims *c, struct item *item, const struct note *assignment,
                    struct own_position until, bool final);
 
 #endif

@@ -1,3 +1,6 @@
+/* replica/core/final/dedupe.c: Counts a shared request (one whose id may reach several
+ * nodes) only once in the cluster, by recording its id in etcd with the claim that covers
+ * it. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -5,252 +8,278 @@
 
 #include "replica/block/mutant.h"
 
-/* ---- which ids a claim tells ---- */
+/* ---- selecting the ids of a claim ---- */
 
-/* What a claim is to cover: all counts of its counter, or those up to a place, where more ids do not fit. */
-struct cover {
-    struct own_position until; /* {0, 0}: all */
-    size_t ids; /* by which requests are known that may reach several nodes */
-    bool any;   /* it covers something */
+/* The extent of a claim: all waiting counts of its counter, or only those up to a block
+ * if more ids would not fit into the transaction. */
+struct extent {
+    struct own_position until; /* last block covered; {0, 0} for all blocks */
+    size_t ids;                /* number of id keys that the covered requests need */
+    bool any;                  /* false if not even the oldest block fits */
 };
 
-/* A claim covers whole blocks. alone: no other claim is in the request. Then it covers the oldest block even if that has more ids
- * than there is room for, as blocks of released versions may have: core_cover() chooses among them. */
-static struct cover cover_of(const struct core *core, const struct claim *claim,
-                             size_t room, bool alone)
+/* Returns how many whole blocks of the claim fit within `max_ids` ids. If the claim is
+ * `alone` in the request, its oldest block is covered even if it has too many ids, as
+ * blocks written by released versions may. core_plan_claim() then chooses among those
+ * ids. */
+static struct extent claim_extent(const struct core *core, const struct claim *claim,
+                                  size_t max_ids, bool alone)
 {
-    struct cover cover = {.any = true};
-    struct own_position block = {0}, before = {0};
-    size_t ids = 0, whole = 0;
+    struct extent extent = {.any = true};
+    struct own_position block = {0}, previous = {0};
+    size_t ids = 0, ids_before = 0;
 
     for (const struct request *r = claim->first; r != NULL; r = r->next) {
         if (r->state != NUMBER_OPEN)
             continue;
         if (own_position_before(block, r->place)) {
-            before = block;
+            previous = block;
             block = r->place;
-            whole = ids;
+            ids_before = ids;
         }
         ids += r->shared ? core_ids_of(core, &r->id) : 0;
-        if (ids > room && (before.stream > 0 || !alone))
-            return (struct cover){before, whole, before.stream > 0};
+        if (ids > max_ids && (previous.stream > 0 || !alone))
+            return (struct extent){previous, ids_before, previous.stream > 0};
     }
-    cover.ids = ids;
-    return cover;
+    extent.ids = ids;
+    return extent;
 }
 
-static bool is_covered(const struct cover *cover, const struct request *request)
+static bool is_covered(const struct extent *extent, const struct request *request)
 {
-    return cover->until.stream == 0 || !own_position_before(cover->until, request->place);
+    return extent->until.stream == 0 ||
+           !own_position_before(extent->until, request->place);
 }
 
-static uint64_t amount_of(const struct claim *claim, const struct cover *cover)
+static uint64_t covered_amount(const struct claim *claim, const struct extent *extent)
 {
     uint64_t amount = 0;
 
-    for (const struct request *r = claim->first; r != NULL && is_covered(cover, r);
+    for (const struct request *r = claim->first; r != NULL && is_covered(extent, r);
          r = r->next)
         if (r->state == NUMBER_OPEN)
             amount += (uint64_t)r->value;
     return amount;
 }
 
-/* The hash is only known of the last blocks. Without it an answer that gets lost leaves the counts without FINAL numbers. */
-static struct stream_end end_of(const struct core *core, struct own_position place)
+/* Returns the position and hash of one of this node's blocks. The hash is zero unless the
+ * block is recent; in that case, losing the claim's response leaves the counts without
+ * FINAL numbers. */
+static struct stream_end own_block_end(const struct core *core,
+                                       struct own_position position)
 {
-    const struct stream *stream = core_streams(core)->own[place.stream - 1];
+    const struct stream *stream = core_streams(core)->own[position.stream - 1];
     const struct stream_end *block =
-        &core_final(core)->blocks[place.number % FINAL_BLOCKS];
-    struct stream_end end = {.position = {stream->end.position.stream, place.number}};
+        &core_final(core)->blocks[position.number % FINAL_BLOCKS];
+    struct stream_end end = {.position = {stream->end.position.stream, position.number}};
 
-    if (block->position.number == place.number &&
+    if (block->position.number == position.number &&
         id_equal(&block->position.stream, &end.position.stream))
         end.hash = block->hash;
     return end;
 }
 
-/* A voter's id stays in etcd until the vote is forgotten, with the counter that he was counted on. */
-static bool is_vote(const struct core *core, const struct id *id)
+/* Returns true if `id` identifies a voter rather than an ordinary request. A voter's id
+ * stays in etcd, with the name of the counter voted for, until the vote is forgotten. */
+static bool is_voter_id(const struct core *core, const struct id *id)
 {
-    /* Of a vote that is forgotten nobody has voted. */
+    /* A forgotten vote has no voters left, so also check whether the id belongs to a
+     * closed vote. */
     return core_has_voted(core, id) || core_vote_is_over(core, id);
 }
 
-void core_set_name(struct reg_id *id, const struct item *item)
+void core_set_name(struct reg_id *record, const struct item *item)
 {
-    id->name_len = item->key_len;
-    memcpy(id->name, item->key, item->key_len);
+    record->name_len = item->key_len;
+    memcpy(record->name, item->key, item->key_len);
 }
 
-/* A block may have more ids than etcd can be told of with its claim. Then these are told in this order, as far as there is room:
- *   requests  only etcd can tell that another node has counted one, too
- *   repeats   voters who got a number at another node. The claim then fails, and their counts here are taken back
- *   others    voters. If one of whom etcd is not told calls another node before that node has this block, etcd counts him twice:
- *             its numbers leave one out. The totals are right, since the nodes find his second vote in their blocks */
-enum turn { TURN_REQUESTS, TURN_REPEATS, TURN_OTHERS, TURNS };
+/* If a block has more ids than fit into its claim, they are selected in this order until
+ * the transaction is full:
+ *   requests    ordinary requests, because only etcd can detect that another node counted
+ *               one too
+ *   duplicates  voters who already got a number at another node. The claim then fails,
+ *               and their local counts are taken back
+ *   others      all other voters. If an omitted voter calls another node before that node
+ *               has this block, etcd counts them twice and one number is skipped. Totals
+ *               stay correct, because the nodes find the second vote in the blocks */
+enum priority { PRIORITY_REQUESTS, PRIORITY_DUPLICATES, PRIORITY_OTHERS, PRIORITY_COUNT };
 
-static enum turn turn_of(const struct core *core, const struct request *request)
+static enum priority id_priority(const struct core *core, const struct request *request)
 {
-    if (!is_vote(core, &request->id))
-        return TURN_REQUESTS;
+    if (!is_voter_id(core, &request->id))
+        return PRIORITY_REQUESTS;
     return core_has_number_elsewhere(core, &request->id, core_origin_of(core, request))
-               ? TURN_REPEATS
-               : TURN_OTHERS;
+               ? PRIORITY_DUPLICATES
+               : PRIORITY_OTHERS;
 }
 
-static void keep_id(struct core *core, const struct request *request, uint64_t behind)
+static void select_id(struct core *core, const struct request *request,
+                      uint64_t amount_after)
 {
-    struct shared *s = &core_final(core)->shared;
-    struct shared_id *told = &s->told[s->told_count++];
-    const struct id *other = core_other_id(core, &request->id);
-    bool votes = is_vote(core, &request->id);
+    struct shared *d = &core_final(core)->shared;
+    struct shared_id *selected = &d->told[d->told_count++];
+    const struct id *alias = core_other_id(core, &request->id);
+    bool is_voter = is_voter_id(core, &request->id);
 
-    *told = (struct shared_id){.id = request->id,
-                               .known_by = request->id,
-                               .item = request->item,
-                               .where = {.place = end_of(core, request->place).position,
-                                         .behind = (int64_t)behind}};
-    if (votes || core_final(core)->reads >= READS_SPELLINGS)
-        core_set_name(&told->where, request->item);
-    if (!votes && core_final(core)->reads >= READS_SPELLINGS)
-        told->where.amount = request->value;
-    if (other == NULL || s->told_count == FINAL_IDS)
+    *selected = (struct shared_id){
+        .id = request->id,
+        .known_by = request->id,
+        .item = request->item,
+        .where = {.place = own_block_end(core, request->place).position,
+                  .behind = (int64_t)amount_after}};
+    if (is_voter || core_final(core)->reads >= READS_SPELLINGS)
+        core_set_name(&selected->where, request->item);
+    if (!is_voter && core_final(core)->reads >= READS_SPELLINGS)
+        selected->where.amount = request->value;
+    if (alias == NULL || d->told_count == FINAL_IDS)
         return;
-    s->told[s->told_count] = *told;
-    s->told[s->told_count++].known_by = *other;
+    d->told[d->told_count] = *selected;
+    d->told[d->told_count++].known_by = *alias;
 }
 
-/* behind: what the claim covers. turn: only those whose turn it is; TURNS: all. */
-static void keep_ids(struct core *core, const struct claim *claim,
-                     const struct cover *cover, uint64_t behind, enum turn turn)
+/* Selects the ids of the covered requests that have this priority, or of all of them for
+ * PRIORITY_COUNT. `amount_after` starts as the total amount of the covered requests. */
+static void select_ids(struct core *core, const struct claim *claim,
+                       const struct extent *extent, uint64_t amount_after,
+                       enum priority priority)
 {
     for (const struct request *r = claim->first;
-         r != NULL && is_covered(cover, r) &&
+         r != NULL && is_covered(extent, r) &&
          core_final(core)->shared.told_count < FINAL_IDS;
          r = r->next) {
         if (r->state != NUMBER_OPEN)
             continue;
-        behind -= (uint64_t)r->value;
-        /* One that was forgotten, and then counted again, is known by its last count. */
+        amount_after -= (uint64_t)r->value;
+        /* If an id was evicted and then counted again, only its latest count is
+         * recorded. */
         if (r->shared && requests_find(core_requests(core), &r->id) == r &&
-            (turn == TURNS || turn_of(core, r) == turn))
-            keep_id(core, r, behind);
+            (priority == PRIORITY_COUNT || id_priority(core, r) == priority))
+            select_id(core, r, amount_after);
     }
 }
 
-bool core_cover(struct core *core, struct asked *asked, size_t room)
+bool core_cover(struct core *core, struct asked *entry, size_t max_ids)
 {
     const struct final *f = core_final(core);
-    const struct claim *claim = asked->claim;
-    const struct cover cover =
-        cover_of(core, claim, room, f->count == 0 && f->shared.told_count == 0);
+    const struct claim *claim = entry->claim;
+    const struct extent extent =
+        claim_extent(core, claim, max_ids, f->count == 0 && f->shared.told_count == 0);
     uint64_t covered = (uint64_t)claim->remembered;
 
-    if (!cover.any)
+    if (!extent.any)
         return false;
-    asked->amount = claim->amount;
-    if (cover.until.stream > 0) {
-        covered = amount_of(claim, &cover);
-        /* With those that were forgotten: they came first. */
-        asked->amount =
+    entry->amount = claim->amount;
+    if (extent.until.stream > 0) {
+        covered = covered_amount(claim, &extent);
+        /* Include the amounts of evicted requests, which precede all listed ones. */
+        entry->amount =
             (int64_t)((uint64_t)claim->amount - (uint64_t)claim->remembered + covered);
     }
-    asked->until = cover.until.stream > 0 ? end_of(core, cover.until)
-                                          : streams_last_own(core_streams(core))->end;
-    if (cover.ids > 0 && cover.ids <= room)
-        keep_ids(core, claim, &cover, covered, TURNS);
-    for (enum turn turn = 0; turn < TURNS && cover.ids > room; turn++)
-        keep_ids(core, claim, &cover, covered, turn);
+    entry->until = extent.until.stream > 0 ? own_block_end(core, extent.until)
+                                           : streams_last_own(core_streams(core))->end;
+    if (extent.ids > 0 && extent.ids <= max_ids)
+        select_ids(core, claim, &extent, covered, PRIORITY_COUNT);
+    for (enum priority priority = 0; priority < PRIORITY_COUNT && extent.ids > max_ids;
+         priority++)
+        select_ids(core, claim, &extent, covered, priority);
     return true;
 }
 
-/* A node that removes the voters of a forgotten vote may have passed this one's place already. His other id matters for moments
- * only. */
-static uint64_t lease_of(const struct core *core, const struct shared_id *told)
+/* Returns the etcd lease for an id key, or 0 for a voter's key, which must last until it
+ * is purged. Two kinds of voter keys do get the lease: those of an already forgotten
+ * vote, because a purge may have scanned past them, and aliases, which matter only
+ * briefly. */
+static uint64_t lease_for_id(const struct core *core, const struct shared_id *selected)
 {
-    return is_vote(core, &told->id) && !core_vote_is_forgotten(core, &told->id) &&
-                   id_equal(&told->id, &told->known_by)
+    return is_voter_id(core, &selected->id) &&
+                   !core_vote_is_forgotten(core, &selected->id) &&
+                   id_equal(&selected->id, &selected->known_by)
                ? 0
                : core_final(core)->shared.lease;
 }
 
-/* True if etcd may have a mark of this node's for forgotten votes (purge_voters.c) of which the node does not know. An earlier
- * life of the node wrote it, and then the disk was lost, or an older copy of it was restored. */
-static bool may_be_marked(const struct core *core)
+/* Returns true if etcd may hold a purge marker (purge_voters.c) of this node that the
+ * node does not know about. That happens if an earlier run put the marker and the disk
+ * was then lost or restored from an older copy. */
+static bool may_have_purge_marker(const struct core *core)
 {
-    const struct id votes = core_forgotten_votes(core);
+    const struct id forgotten = core_forgotten_votes(core);
 
-    return (id_is_zero(&votes) || core_final(core)->forget.step != FORGET_DONE) &&
+    return (id_is_zero(&forgotten) || core_final(core)->forget.step != FORGET_DONE) &&
            !MUTANT(keep_mark);
 }
 
 void core_tell_ids(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct shared *s = &f->shared;
-    bool for_good = false;
+    struct shared *d = &f->shared;
+    bool any_unleased = false;
 
-    for (size_t i = 0; i < s->told_count; i++) {
-        struct kv_bytes key = core_id_key(core, &s->told[i].known_by);
+    for (size_t i = 0; i < d->told_count; i++) {
+        struct kv_bytes key = core_id_key(core, &d->told[i].known_by);
         struct writer w = final_room(f);
 
         if (!MUTANT(count_everywhere))
             f->compares[txn->compare_count++] =
                 (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = 0};
-        registers_put_id(&s->told[i].where, &w);
-        f->then[txn->then_count++] = (struct kv_op){.kind = KV_PUT,
-                                                    .key = key,
-                                                    .value = final_written(f, &w),
-                                                    .lease = lease_of(core, &s->told[i])};
+        registers_put_id(&d->told[i].where, &w);
+        f->then[txn->then_count++] =
+            (struct kv_op){.kind = KV_PUT,
+                           .key = key,
+                           .value = final_written(f, &w),
+                           .lease = lease_for_id(core, &d->told[i])};
         f->otherwise[txn->otherwise_count++] = (struct kv_op){.kind = KV_GET, .key = key};
-        for_good = for_good || f->then[txn->then_count - 1].lease == 0;
+        any_unleased = any_unleased || f->then[txn->then_count - 1].lease == 0;
     }
-    /* The others may have forgotten the vote of these voters. Then this node has to remove them again. */
-    if (for_good && may_be_marked(core))
+    /* Other nodes may already have forgotten the vote of these voters. Delete the purge
+     * marker, so that this node purges them again when it learns of that. */
+    if (any_unleased && may_have_purge_marker(core))
         f->then[txn->then_count++] =
             (struct kv_op){.kind = KV_DELETE_ALL, .key = core_forgot_key(core)};
 }
 
-/* ---- how long etcd keeps them ---- */
+/* ---- the lease for id keys ---- */
 
 bool core_needs_lease(const struct core *core)
 {
-    const struct shared *s = &core_final(core)->shared;
+    const struct shared *d = &core_final(core)->shared;
 
-    return s->told_count > 0 && (s->lease == 0 || s->lease_left < s->told_count ||
-                                 core_now(core) - s->lease_ms >= SHARED_LEASE_MS);
+    return d->told_count > 0 && (d->lease == 0 || d->lease_left < d->told_count ||
+                                 core_now(core) - d->lease_ms >= SHARED_LEASE_MS);
 }
 
 void core_take_lease(struct core *core, uint64_t lease)
 {
-    struct shared *s = &core_final(core)->shared;
+    struct shared *d = &core_final(core)->shared;
 
-    s->lease = lease;
-    s->lease_ms = core_now(core);
-    s->lease_left = SHARED_LEASE_IDS;
+    d->lease = lease;
+    d->lease_ms = core_now(core);
+    d->lease_left = SHARED_LEASE_IDS;
 }
 
-/* ---- those that were counted elsewhere first ---- */
+/* ---- requests that another node counted first ---- */
 
 enum err core_find_repeats(struct core *core, const struct kv_result *results)
 {
-    struct shared *s = &core_final(core)->shared;
+    struct shared *d = &core_final(core)->shared;
 
-    s->repeat_count = 0;
-    for (size_t i = 0; i < s->told_count; i++) {
-        struct shared_id *repeat = &s->repeats[s->repeat_count];
+    d->repeat_count = 0;
+    for (size_t i = 0; i < d->told_count; i++) {
+        struct shared_id *duplicate = &d->repeats[d->repeat_count];
 
-        /* The other node may have told etcd of both ids, too. */
+        /* Skip ids that etcd did not have, and list a request only once even if both its
+         * id and its alias exist. */
         if (results[i].count == 0 ||
-            (s->repeat_count > 0 && id_equal(&repeat[-1].id, &s->told[i].id)))
+            (d->repeat_count > 0 && id_equal(&duplicate[-1].id, &d->told[i].id)))
             continue;
-        *repeat = s->told[i];
-        repeat->revision = results[i].pairs[0].changed;
-        if (registers_get_id(&results[i].pairs[0].value, &repeat->where) != ERR_OK)
+        *duplicate = d->told[i];
+        duplicate->revision = results[i].pairs[0].changed;
+        if (registers_get_id(&results[i].pairs[0].value, &duplicate->where) != ERR_OK)
             return ERR_MALFORMED;
-        if (repeat->where.name_len == 0)
-            core_set_name(&repeat->where, repeat->item);
-        s->repeat_count++;
+        if (duplicate->where.name_len == 0)
+            core_set_name(&duplicate->where, duplicate->item);
+        d->repeat_count++;
     }
     return ERR_OK;
 }
@@ -260,46 +289,48 @@ static bool same_name(const struct reg_id *a, const struct reg_id *b)
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
 
-/* Which of the reads for those before it tells its number, too; or the next one. */
-static size_t read_for(const struct shared *s, size_t repeat, size_t reads)
+/* Returns the index of the read that yields this duplicate's number: that of an earlier
+ * duplicate with the same counter and revision, or else `reads`, the next free index. */
+static size_t read_index_for(const struct shared *d, size_t duplicate, size_t reads)
 {
-    for (size_t i = 0; i < repeat; i++)
-        if (s->repeats[i].revision == s->repeats[repeat].revision &&
-            same_name(&s->repeats[i].where, &s->repeats[repeat].where))
-            return s->repeats[i].read;
+    for (size_t i = 0; i < duplicate; i++)
+        if (d->repeats[i].revision == d->repeats[duplicate].revision &&
+            same_name(&d->repeats[i].where, &d->repeats[duplicate].where))
+            return d->repeats[i].read;
     return reads;
 }
 
 bool core_ask_repeats(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct shared *s = &f->shared;
+    struct shared *d = &f->shared;
 
     txn->then = f->then;
-    for (s->asked = 0; s->asked < s->repeat_count; s->asked++) {
-        struct shared_id *repeat = &s->repeats[s->asked];
+    for (d->asked = 0; d->asked < d->repeat_count; d->asked++) {
+        struct shared_id *duplicate = &d->repeats[d->asked];
 
-        repeat->read = read_for(s, s->asked, txn->then_count);
-        if (repeat->read < txn->then_count)
+        duplicate->read = read_index_for(d, d->asked, txn->then_count);
+        if (duplicate->read < txn->then_count)
             continue;
-        if (s->one_by_one && txn->then_count > 0)
+        if (d->one_by_one && txn->then_count > 0)
             break;
         f->then[txn->then_count++] = (struct kv_op){
             .kind = KV_GET_ALL,
-            .key = core_name_key(core, repeat->where.name, repeat->where.name_len),
-            .revision = MUTANT(number_repeats_later) ? 0 : repeat->revision};
+            .key = core_name_key(core, duplicate->where.name, duplicate->where.name_len),
+            .revision = MUTANT(number_repeats_later) ? 0 : duplicate->revision};
     }
-    return s->asked > 0;
+    return d->asked > 0;
 }
 
-/* True if the two are one count, of which a copy of this machine has told etcd. */
+/* Returns true if the "original" at `position` is this very count, which a clone of this
+ * machine has claimed in etcd. */
 static bool is_same_count(const struct core *core, const struct request *request,
-                          const struct position *place)
+                          const struct position *position)
 {
-    const struct stream *stream = streams_find(core_streams(core), &place->stream);
+    const struct stream *stream = streams_find(core_streams(core), &position->stream);
 
     return stream != NULL && stream->own > 0 && stream->own == request->place.stream &&
-           place->number == request->place.number && !MUTANT(take_back_same);
+           position->number == request->place.number && !MUTANT(take_back_same);
 }
 
 uint64_t core_origin_of(const struct core *core, const struct request *request)
@@ -310,8 +341,10 @@ uint64_t core_origin_of(const struct core *core, const struct request *request)
                    : 0;
 }
 
-/* True if the id was used for another count than this one, as far as etcd tells. */
-static bool is_other_count(const struct request *request, const struct reg_id *first)
+/* Returns true if etcd's record shows that the id was first used with a different amount
+ * or counter. */
+static bool is_conflicting_reuse(const struct request *request,
+                                 const struct reg_id *first)
 {
     struct reg_id own;
 
@@ -320,19 +353,19 @@ static bool is_other_count(const struct request *request, const struct reg_id *f
            (first->amount != request->value || !same_name(first, &own));
 }
 
-static void note_repeat(struct core *core, const struct shared_id *repeat,
-                        const struct first *first)
+static void log_duplicate(struct core *core, const struct shared_id *duplicate,
+                          const struct first *first)
 {
-    struct request *request = requests_find(core_requests(core), &repeat->id);
+    struct request *request = requests_find(core_requests(core), &duplicate->id);
     char text[VOTE_TEXT_MAX];
-    struct op op = {.component = COMPONENT_COUNTER, .text = text, .id = repeat->id};
+    struct op op = {.component = COMPONENT_COUNTER, .text = text, .id = duplicate->id};
     struct item *item;
 
-    /* The same answer of etcd's may have brought its number. */
+    /* The same etcd response may already have given the request its number. */
     if (request == NULL || request->state != NUMBER_OPEN)
         return;
-    request->other = is_other_count(request, &repeat->where);
-    op.kind = is_vote(core, &repeat->id) ? OP_OUTVOTED : OP_REPEATED;
+    request->other = is_conflicting_reuse(request, &duplicate->where);
+    op.kind = is_voter_id(core, &duplicate->id) ? OP_OUTVOTED : OP_REPEATED;
     op.text_len =
         op.kind == OP_REPEATED
             ? first_write(first, text)
@@ -342,109 +375,114 @@ static void note_repeat(struct core *core, const struct shared_id *repeat,
     item = request->item;
     op.key = item->key;
     op.key_len = item->key_len;
-    op.value = is_same_count(core, request, &repeat->where.place) ? 0 : request->value;
+    op.value = is_same_count(core, request, &duplicate->where.place) ? 0 : request->value;
     op.before = item->total + item->reserved;
     core_gather(core, &op, item);
     item->reserved += op_amount(&op);
 }
 
-static void drop_asked(struct shared *s)
+static void drop_queried(struct shared *d)
 {
-    s->repeat_count -= s->asked;
-    memmove(s->repeats, s->repeats + s->asked, s->repeat_count * sizeof *s->repeats);
-    s->asked = 0;
-    s->one_by_one = s->one_by_one && s->repeat_count > 0;
+    d->repeat_count -= d->asked;
+    memmove(d->repeats, d->repeats + d->asked, d->repeat_count * sizeof *d->repeats);
+    d->asked = 0;
+    d->one_by_one = d->one_by_one && d->repeat_count > 0;
 }
 
-enum err core_number_repeats(struct core *core, const struct kv_answer *answer)
+enum err core_number_repeats(struct core *core, const struct kv_answer *response)
 {
-    struct shared *s = &core_final(core)->shared;
+    struct shared *d = &core_final(core)->shared;
 
-    for (size_t i = 0; i < s->asked; i++) {
-        const struct shared_id *repeat = &s->repeats[i];
+    for (size_t i = 0; i < d->asked; i++) {
+        const struct shared_id *duplicate = &d->repeats[i];
         struct registers_sum sum;
         struct first first;
 
-        if (repeat->known) {
-            note_repeat(core, repeat, &repeat->first);
+        if (duplicate->known) {
+            log_duplicate(core, duplicate, &duplicate->first);
             continue;
         }
-        if (repeat->read >= answer->result_count ||
-            registers_sum(&answer->results[repeat->read], &core_keys(core)->public,
+        if (duplicate->read >= response->result_count ||
+            registers_sum(&response->results[duplicate->read], &core_keys(core)->public,
                           &sum) != ERR_OK)
             return ERR_MALFORMED;
-        first.known = sum.newest == repeat->revision || MUTANT(number_repeats_later);
-        first.number = (int64_t)((uint64_t)sum.total - (uint64_t)repeat->where.behind);
-        note_repeat(core, repeat, &first);
+        first.known = sum.newest == duplicate->revision || MUTANT(number_repeats_later);
+        first.number = (int64_t)((uint64_t)sum.total - (uint64_t)duplicate->where.behind);
+        log_duplicate(core, duplicate, &first);
     }
-    drop_asked(s);
+    drop_queried(d);
     return ERR_OK;
 }
 
-/* One of the reads is of a revision that is gone: which, is found by asking for one at a time. */
+/* etcd does not say which read of a transaction hit a compacted revision. So first retry
+ * one read at a time, and give up only on the numbers whose own read fails. */
 void core_lose_repeats(struct core *core)
 {
     static const struct first gone = {.known = false};
-    struct shared *s = &core_final(core)->shared;
+    struct shared *d = &core_final(core)->shared;
 
-    if (!s->one_by_one) {
-        s->one_by_one = true;
+    if (!d->one_by_one) {
+        d->one_by_one = true;
         return;
     }
-    for (size_t i = 0; i < s->asked; i++)
-        note_repeat(core, &s->repeats[i], &gone);
-    drop_asked(s);
+    for (size_t i = 0; i < d->asked; i++)
+        log_duplicate(core, &d->repeats[i], &gone);
+    drop_queried(d);
 }
 
-/* ---- what all nodes are told ---- */
+/* ---- publishing numbers to other nodes ---- */
 
-/* An OP_REPEATED that takes nothing back only tells the number. */
-static void tell_number(struct core *core, const struct request *request, int64_t number)
+/* Logs the FINAL number of one shared request: as OP_VOTED for a voter, otherwise as an
+ * OP_REPEATED with value 0, which takes nothing back. */
+static void log_number(struct core *core, const struct request *request, int64_t number)
 {
     const struct vote_text vote = {.origin = core_origin_of(core, request)};
     const struct first first = {.known = true, .number = number};
-    bool votes = core_has_voted(core, &request->id);
+    bool is_voter = core_has_voted(core, &request->id);
     struct item *item = request->item;
     char text[VOTE_TEXT_MAX];
     struct op op = {.component = COMPONENT_COUNTER,
-                    .kind = votes ? OP_VOTED : OP_REPEATED,
+                    .kind = is_voter ? OP_VOTED : OP_REPEATED,
                     .key = item->key,
                     .key_len = item->key_len,
                     .text = text,
                     .id = request->id,
-                    .value = votes ? number : 0,
+                    .value = is_voter ? number : 0,
                     .before = item->total + item->reserved};
 
-    if (!votes && core_vote_is_over(core, &request->id))
-        return; /* Of a vote that is forgotten nobody has voted. */
-    op.text_len = votes ? vote_text_write(&vote, text) : first_write(&first, text);
+    /* The voter's vote has been forgotten, so there is no voter to number. */
+    if (!is_voter && core_vote_is_over(core, &request->id))
+        return;
+    op.text_len = is_voter ? vote_text_write(&vote, text) : first_write(&first, text);
     core_gather(core, &op, item);
 }
 
-/* The log has room for CORE_NOTES_BYTES. That is enough unless a block had more ids than FINAL_IDS. */
-static bool has_room(const struct core *core)
+/* Returns true if one more op fits into the CORE_ASSIGNMENTS_BYTES that the log is known
+ * to have free. All ops fit unless a block had more than FINAL_IDS_MAX ids. */
+static bool has_log_space(const struct core *core)
 {
     return core_gathered_bytes(core) + BLOCK_OP_MAX <= CORE_NOTES_BYTES;
 }
 
-/* If there is no room for all, other nodes do not hear the numbers of the last ones. */
+/* If space runs out, other nodes do not learn the numbers of the last requests. */
 void core_tell_numbers(struct core *core, const struct claim *claim,
                        const struct reg *reg, int64_t total)
 {
     const struct stream *stream = streams_find(core_streams(core), &reg->until.stream);
-    const struct cover cover = {
+    const struct extent extent = {
         .until = {stream != NULL ? stream->own : 0, reg->until.number}};
-    uint64_t behind = amount_of(claim, &cover);
+    uint64_t amount_after = covered_amount(claim, &extent);
 
-    /* After a disk was restored or copied, a claim may have covered other counts. */
-    if (cover.until.stream == 0 || behind != (uint64_t)reg->amount)
+    /* After a disk was restored or cloned, the claim may have covered different counts
+     * from those listed here. */
+    if (extent.until.stream == 0 || amount_after != (uint64_t)reg->amount)
         return;
     for (const struct request *r = claim->first;
-         r != NULL && is_covered(&cover, r) && has_room(core); r = r->next) {
+         r != NULL && is_covered(&extent, r) && has_log_space(core); r = r->next) {
         if (r->state != NUMBER_OPEN)
             continue;
-        behind -= (uint64_t)r->value;
+        amount_after -= (uint64_t)r->value;
         if (r->shared && requests_find(core_requests(core), &r->id) == r)
-            tell_number(core, r, (int64_t)((uint64_t)total - behind));
+            log_number(core, r, (int64_t)((uint64_t)total - amount_after));
     }
 }

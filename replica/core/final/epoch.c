@@ -1,12 +1,15 @@
+/* replica/core/final/epoch.c: Enters and proposes epochs, and applies logged counts and
+ * assignments to this node's claims. */
 #include "replica/core/final/internal.h"
 
 #include <string.h>
 
 #include "replica/block/mutant.h"
 
-/* The block that gathers is one of the new epoch, which gives its counts their numbers. Without memory they keep the provisional
- * ones. */
-static void claim_gathered(struct core *core)
+/* Adds the requests in the pending block to the claims of the epoch just entered, because
+ * the block will be sealed in that epoch. If memory runs out, they keep their provisional
+ * numbers. */
+static void claim_pending_requests(struct core *core)
 {
     const struct id *id;
     struct op op;
@@ -17,7 +20,8 @@ static void claim_gathered(struct core *core)
 
         if (request == NULL)
             continue;
-        /* Any node may be asked for a voter. The block will say that he was counted in the epoch. */
+        /* A voter may call any node, so a vote counted in an epoch is always a shared
+         * request. */
         request->shared = request->shared || op.kind == OP_VOTE;
         claims_remember(&core_final(core)->claims, request);
     }
@@ -42,15 +46,16 @@ void core_enter_epoch(struct core *core, uint64_t epoch)
     f->entered_ms = core_now(core);
     f->drawn = f->seen = 0;
     f->looked = f->here_known = f->store_noted = f->store_doubted = false;
-    f->store_term =
-        0; /* The last epoch may have ended because etcd is another one now. */
+    /* Fetch etcd's members again: the last epoch may have ended because etcd was
+     * replaced. */
+    f->store_term = 0;
     f->here = f->here_ms = f->later_ms = 0;
     core_hear(core, HEARD_EPOCH);
-    f->changed = true; /* Callers no longer wait for a number of the last epoch. */
+    f->changed = true; /* Release callers who wait for a number of the last epoch. */
     f->shared.repeat_count = f->shared.asked = 0;
     f->shared.knows_older = false;
     f->forget = (struct forget){.step = FORGET_LOOK};
-    claim_gathered(core);
+    claim_pending_requests(core);
 }
 
 uint64_t core_epoch(const struct core *core)
@@ -60,8 +65,9 @@ uint64_t core_epoch(const struct core *core)
 
 void core_heard_epoch(struct core *core, uint64_t epoch)
 {
-    /* A claim covers whole blocks, and has room for FINAL_IDS voters and requests that may reach several nodes. Of a block that has
-     * begun to gather outside of any epoch there may be more of them: then the peer's next message is soon enough. */
+    /* A claim covers whole blocks and holds at most FINAL_IDS_MAX ids of voters and
+     * shared requests. A pending block that was started outside any epoch may have more.
+     * In that case, put off entering the epoch until the peer's next message. */
     if (core_gathered_ids(core) <= FINAL_IDS)
         core_enter_epoch(core, epoch);
 }
@@ -72,11 +78,13 @@ void core_enter_epochs(struct core *core)
         core_enter_epoch(core, s->epoch);
 }
 
-/* The stream with a block of the epoch by the node with this key; NULL: none is held. */
-static const struct stream *entry_of(const struct core *core,
-                                     const struct public_key *key)
+/* Returns the stream in which the node with this key has entered the current epoch, or
+ * NULL if this node holds none. */
+static const struct stream *find_epoch_stream(const struct core *core,
+                                              const struct public_key *key)
 {
-    /* Of a stream that forks, others may hold another block in place of the one that says it. */
+    /* Ignore forked streams: other nodes may hold a different block in place of the one
+     * that announces the epoch. */
     for (const struct stream *s = core_streams(core)->open; s != NULL; s = s->open_after)
         if (s->epoch == core_final(core)->epoch && !s->frozen &&
             memcmp(s->key.byte, key->byte, sizeof key->byte) == 0)
@@ -86,23 +94,24 @@ static const struct stream *entry_of(const struct core *core,
 
 bool core_has_entered(const struct core *core, const struct public_key *key)
 {
-    return entry_of(core, key) != NULL;
+    return find_epoch_stream(core, key) != NULL;
 }
 
 bool core_holds_all_of(const struct core *core, size_t member)
 {
-    const struct stream *entry = entry_of(core, &core_trusted(core)[member]);
+    const struct stream *stream = find_epoch_stream(core, &core_trusted(core)[member]);
     const enum core_member state = core_final(core)->member[member];
 
     return MUTANT(trust_members) ||
-           (entry != NULL &&
+           (stream != NULL &&
             (state == MEMBER_TOLD ||
-             (state == MEMBER_AWAY && streams_hold_before(core_streams(core), entry))));
+             (state == MEMBER_AWAY && streams_hold_before(core_streams(core), stream))));
 }
 
 bool core_must_seal(const struct core *core)
 {
-    /* This run leaves a stream that somebody else has written to: the next stream says it. */
+    /* If someone else has written to this run's stream, the run abandons it, and the next
+     * stream announces the epoch. */
     return core_final(core)->epoch > 0 && core_has_joined(core) &&
            core_status(core) == STATUS_PROVISIONAL && !core_stream_lost(core) &&
            !core_has_entered(core, &core_keys(core)->public);
@@ -111,14 +120,14 @@ bool core_must_seal(const struct core *core)
 void core_hear_note(struct core *core, const struct op *op)
 {
     struct final *f = core_final(core);
-    struct note note;
+    struct note assignment;
 
     if (op->kind != OP_NUMBERED || op->epoch != f->epoch ||
-        note_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
+        note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
         return;
     core_hear(core, HEARD_NUMBER);
-    if (note.revision > f->seen)
-        f->seen = note.revision;
+    if (assignment.revision > f->seen)
+        f->seen = assignment.revision;
 }
 
 void core_keep_block(struct core *core, const struct stream_end *end)
@@ -126,24 +135,25 @@ void core_keep_block(struct core *core, const struct stream_end *end)
     core_final(core)->blocks[end->position.number % FINAL_BLOCKS] = *end;
 }
 
-static void take_note(struct core *core, const struct op *op, struct item *item)
+static void apply_assignment(struct core *core, const struct op *op, struct item *item)
 {
     struct final *f = core_final(core);
     const struct stream *stream = streams_find(core_streams(core), &op->id);
-    struct note note;
+    struct note assignment;
 
-    if (note_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK ||
+    if (note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK ||
         stream == NULL || stream->own == 0)
         return;
-    claims_settle(&core_final(core)->claims, item, &note,
-                  (struct own_position){stream->own, note.until.number},
+    claims_settle(&core_final(core)->claims, item, &assignment,
+                  (struct own_position){stream->own, assignment.until.number},
                   op->kind == OP_NUMBERED);
     f->changed = true;
 }
 
-/* A request is remembered while its count may be taken back. Where it is not, the count was of a life of which this disk knows
- * nothing, and is in no claim. */
-static void take_back(struct core *core, const struct op *op)
+/* Applies an op that takes back a duplicate count. A request stays in the request table
+ * for as long as its count can be taken back. If it is not there, the count came from a
+ * run that is missing from this disk, and is in no claim. */
+static void apply_duplicate(struct core *core, const struct op *op)
 {
     struct request *request = requests_find(core_requests(core), &op->id);
     struct first first;
@@ -155,22 +165,23 @@ static void take_back(struct core *core, const struct op *op)
 }
 
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_position place)
+                   struct own_position position)
 {
     if (op_counts(op))
-        return claims_add(&core_final(core)->claims, item, op->value, place);
+        return claims_add(&core_final(core)->claims, item, op->value, position);
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
-        take_note(core, op, item);
+        apply_assignment(core, op, item);
     if (op->kind == OP_REPEATED || op->kind == OP_OUTVOTED)
-        take_back(core, op);
+        apply_duplicate(core, op);
     return true;
 }
 
-/* ---- a new one ---- */
+/* ---- proposing an epoch ---- */
 
-/* An epoch is a generation (16 bits), what tells it from others that are drawn at the same time (16 bits), and the cluster's
- * name in etcd (32 bits), which the first epoch draws and all later ones keep. */
-enum { EPOCH_GENERATION = 48, EPOCH_DRAW = 32 };
+/* Bit offsets within an epoch. From the top, it has a generation (16 bits), a random
+ * tiebreaker between concurrent proposals (16 bits), and the cluster's name in etcd (32
+ * bits), which is random in the first epoch and kept by all later ones. */
+enum { EPOCH_GENERATION_SHIFT = 48, EPOCH_TIEBREAK_SHIFT = 32 };
 
 bool core_all_have_entered(const struct core *core)
 {
@@ -183,15 +194,16 @@ bool core_all_have_entered(const struct core *core)
 void core_draw_epoch_after(struct core *core, uint64_t epoch)
 {
     const uint8_t *random = core_run(core)->byte;
-    uint64_t generation = (epoch >> EPOCH_GENERATION) + 1,
-             draw = (uint64_t)random[0] << 8 | random[1],
+    uint64_t generation = (epoch >> EPOCH_GENERATION_SHIFT) + 1,
+             tiebreak = (uint64_t)random[0] << 8 | random[1],
              name = core_final(core)->epoch & UINT32_MAX;
 
     if (generation > UINT16_MAX)
         return;
     for (size_t i = 0; i < sizeof(uint32_t) && core_final(core)->epoch == 0; i++)
         name = name << 8 | random[2 + i];
-    core_enter_epoch(core, generation << EPOCH_GENERATION | draw << EPOCH_DRAW | name);
+    core_enter_epoch(core, generation << EPOCH_GENERATION_SHIFT |
+                               tiebreak << EPOCH_TIEBREAK_SHIFT | name);
     core_final(core)->drawn = core_final(core)->epoch;
 }
 
@@ -200,8 +212,9 @@ void core_new_epoch(struct core *core)
     core_draw_epoch_after(core, core_final(core)->epoch);
 }
 
-/* Two clusters that have met have one epoch from then on. It was opened by those of one alone, so their counters do not begin above
- * the numbers that the others have given: a later one does. */
+/* When two clusters merge, all nodes enter the higher of their two epochs. But only one
+ * cluster's nodes opened that epoch, so its start values ignore the numbers that the
+ * other cluster gave out. A new epoch starts above both. */
 void core_unite_epochs(struct core *core)
 {
     const struct stream *own = streams_last_own(core_streams(core));

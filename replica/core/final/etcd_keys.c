@@ -1,3 +1,5 @@
+/* replica/core/final/etcd_keys.c: Writes the keys and values of an etcd request into the
+ * request buffer. registers.h defines their format. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -14,58 +16,59 @@ struct writer final_room(struct final *f)
     return writer_of(f->bytes + f->used, sizeof f->bytes - f->used);
 }
 
-static struct registers_place place(const struct core *core)
+static struct registers_place cluster_prefix(const struct core *core)
 {
     return registers_place(core_final(core)->prefix, (uint32_t)core_final(core)->epoch);
 }
 
 struct kv_bytes core_epoch_key(struct core *core)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_epoch_key(&at, &w);
+    registers_epoch_key(&prefix, &w);
     return final_written(core_final(core), &w);
 }
 
 struct kv_bytes core_members_key(struct core *core)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_members_key(&at, &w);
+    registers_members_key(&prefix, &w);
     return final_written(core_final(core), &w);
 }
 
 struct kv_bytes core_here_key(struct core *core)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_here_key(&at, &core_keys(core)->public, &w);
+    registers_here_key(&prefix, &core_keys(core)->public, &w);
     return final_written(core_final(core), &w);
 }
 
 struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_key(&at, item->key, item->key_len, own ? &core_keys(core)->public : NULL,
-                  &w);
+    registers_key(&prefix, item->key, item->key_len,
+                  own ? &core_keys(core)->public : NULL, &w);
     return final_written(core_final(core), &w);
 }
 
 struct kv_bytes core_name_key(struct core *core, const char *name, uint8_t len)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_key(&at, name, len, NULL, &w);
+    registers_key(&prefix, name, len, NULL, &w);
     return final_written(core_final(core), &w);
 }
 
-/* No two epochs have the same. A revision would not do: an etcd that went back comes to the same one again. */
+/* The value is the epoch number, which is unique. A revision would not identify an epoch,
+ * because an etcd that was rolled back reaches the same revision again. */
 struct kv_bytes core_epoch_value(struct core *core)
 {
     struct writer w = final_room(core_final(core));
@@ -76,18 +79,18 @@ struct kv_bytes core_epoch_value(struct core *core)
 
 struct kv_bytes core_forgot_key(struct core *core)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_forgot_key(&at, &core_keys(core)->public, &w);
+    registers_forgot_key(&prefix, &core_keys(core)->public, &w);
     return final_written(core_final(core), &w);
 }
 
 struct kv_bytes core_id_key(struct core *core, const struct id *request)
 {
-    struct registers_place at = place(core);
+    struct registers_place prefix = cluster_prefix(core);
     struct writer w = final_room(core_final(core));
 
-    registers_id_key(&at, request, &w);
+    registers_id_key(&prefix, request, &w);
     return final_written(core_final(core), &w);
 }

@@ -4,11 +4,11 @@
 
 enum { VALUE_VERSION = 1 };
 
-void kv_members_take(struct kv_members *m, const struct kv_answer *answer)
+void kv_members_take(struct kv_members *m, const struct kv_answer *response)
 {
-    m->count = answer->member_count <= KV_MEMBERS_MAX ? answer->member_count : 0;
+    m->count = response->member_count <= KV_MEMBERS_MAX ? response->member_count : 0;
     if (m->count > 0)
-        memcpy(m->id, answer->members, m->count * sizeof *m->id);
+        memcpy(m->id, response->members, m->count * sizeof *m->id);
 }
 
 void kv_members_put(const struct kv_members *m, struct writer *w)
@@ -34,8 +34,8 @@ enum err kv_members_get(const struct kv_bytes *value, struct kv_members *m)
     return reader_done(&r) && version == VALUE_VERSION ? ERR_OK : ERR_MALFORMED;
 }
 
-/* How many of them the other one has, too. */
-static size_t kept(const struct kv_members *old, const struct kv_members *now)
+/* Returns the number of members that are in both lists. */
+static size_t count_common(const struct kv_members *old, const struct kv_members *now)
 {
     size_t count = 0;
 
@@ -47,10 +47,10 @@ static size_t kept(const struct kv_members *old, const struct kv_members *now)
 
 bool kv_members_equal(const struct kv_members *a, const struct kv_members *b)
 {
-    return a->count == b->count && kept(a, b) == a->count;
+    return a->count == b->count && count_common(a, b) == a->count;
 }
 
 bool kv_members_follow(const struct kv_members *old, const struct kv_members *now)
 {
-    return old->count == 0 || now->count == 0 || 2 * kept(old, now) > old->count;
+    return old->count == 0 || now->count == 0 || 2 * count_common(old, now) > old->count;
 }

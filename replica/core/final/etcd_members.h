@@ -1,8 +1,11 @@
-/* replica/core/final/etcd_members.h: which members etcd consists of, as its own key PREFIX/NAME/members says it. No I/O.
+/* replica/core/final/etcd_members.h: etcd's member list, as recorded in its key
+ * PREFIX/NAME/members. No I/O.
  *
- * An etcd that was started anew from one old member (--force-new-cluster), or from a backup, may lack what it told before, and
- * give numbers again. Its revisions need not show that to a node that was away as well. But its members do: they agree on each
- * change of their number, so of those that were there at the last look more than half are there at the next one. */
+ * An etcd that was restored from a backup, or restarted from one old member
+ * (--force-new-cluster), may have lost acknowledged writes and would give out numbers
+ * twice. A node that was down at the same time cannot always detect this from revisions,
+ * but it can from the member list. Normal membership changes go through consensus, so
+ * more than half of the members seen at one check are still there at the next. */
 #ifndef REPLICA_CORE_FINAL_ETCD_MEMBERS_H
 #define REPLICA_CORE_FINAL_ETCD_MEMBERS_H
 #include <stdbool.h>
@@ -19,19 +22,21 @@ enum {
 };
 
 struct kv_members {
-    uint64_t epoch; /* in which they were noted; 0: never */
-    size_t count;   /* 0: they are not known */
+    uint64_t epoch; /* epoch in which the list was recorded; 0 if never */
+    size_t count;   /* 0 if the members are unknown */
     uint64_t id[KV_MEMBERS_MAX];
 };
 
-/* Of more than KV_MEMBERS_MAX none is kept. */
-void kv_members_take(struct kv_members *m, const struct kv_answer *answer);
+/* Copies the member ids from a KV_MEMBERS response. A list longer than ETCD_MEMBERS_MAX
+ * is treated as unknown. */
+void kv_members_take(struct kv_members *m, const struct kv_answer *response);
 void kv_members_put(const struct kv_members *m, struct writer *w);
-/* ERR_MALFORMED */
+/* Errors: ERR_MALFORMED. */
 enum err kv_members_get(const struct kv_bytes *value, struct kv_members *m);
-/* True if both have the same members. */
+/* Returns true if both lists have the same members, in any order. */
 bool kv_members_equal(const struct kv_members *a, const struct kv_members *b);
-/* True if `old` can have become `now` by changes that the members agreed on. */
+/* Returns true if `now` can have evolved from `old` by normal membership changes: it
+ * keeps a majority of `old`, or either list is unknown. */
 bool kv_members_follow(const struct kv_members *old, const struct kv_members *now);
 
 #endif

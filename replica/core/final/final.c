@@ -1,3 +1,5 @@
+/* replica/core/final/final.c: Lifetime, settings and accessors of the FINAL numbering
+ * state. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -6,7 +8,7 @@
 
 #include "replica/block/mutant.h"
 
-enum { DISAGREE_MS = 60 * 1000 };
+enum { VERSIONS_SETTLE_MS = 60 * 1000 };
 
 struct final *final_new(void)
 {
@@ -39,10 +41,12 @@ bool final_fails(const struct final *f)
     return f->failures > 0;
 }
 
-/* ---- who gives the numbers ---- */
+/* ---- source of numbers ---- */
 
-/* True if no member is in the way of a first epoch. In a later one, all have read blocks of the one before. */
-static bool can_read(const struct final *f)
+/* Returns true unless a member may be too old to read blocks that name an epoch. This
+ * matters only before the first epoch: later, all members have already read such
+ * blocks. */
+static bool members_support_epochs(const struct final *f)
 {
     return f->reads >= BLOCK_FORMAT_EPOCH || f->epoch > 0 || f->members == 0;
 }
@@ -53,7 +57,8 @@ enum giver core_giver(const struct core *core)
         return GIVER_SELF;
     if (core_final(core)->prefix[0] == '\0')
         return GIVER_EACH;
-    return can_read(core_final(core)) ? core_final(core)->giver : GIVER_UPGRADE;
+    return members_support_epochs(core_final(core)) ? core_final(core)->giver
+                                                    : GIVER_UPGRADE;
 }
 
 enum status core_etcd_status_response(const struct core *core)
@@ -61,7 +66,7 @@ enum status core_etcd_status_response(const struct core *core)
     return giver_row(core_giver(core))->told;
 }
 
-/* ---- settings, and what is known of members ---- */
+/* ---- settings and member versions ---- */
 
 void core_set_store(struct core *core, const char *prefix)
 {
@@ -74,26 +79,28 @@ void core_set_store(struct core *core, const char *prefix)
         return;
     memcpy(f->prefix, prefix, strlen(prefix) + 1);
     f->looked = false;
-    f->changed = true; /* Nobody waits for an etcd that is no longer asked. */
+    /* Wake callers who wait for an etcd that may no longer be used. */
+    f->changed = true;
     if (final_is_open(f))
         core_hear(core, HEARD_LATER);
 }
 
-/* It matters for how long (core_may_disagree()). */
-static void know_members(struct core *core, uint8_t reads, bool older)
+/* Stores what is known about member versions, and the time of the last change for
+ * core_versions_may_disagree(). */
+static void set_member_versions(struct core *core, uint8_t format, bool older)
 {
     struct final *f = core_final(core);
 
-    if (f->members_ms == 0 || f->reads != reads || f->older != older)
+    if (f->members_ms == 0 || f->reads != format || f->older != older)
         f->members_ms = core_now(core);
-    f->reads = reads;
+    f->reads = format;
     f->older = older;
 }
 
 void core_set_members(struct core *core, size_t members, uint8_t reads)
 {
     core_final(core)->members = members;
-    know_members(core, reads, core_final(core)->older);
+    set_member_versions(core, reads, core_final(core)->older);
     if (reads >= READS_SPELLINGS)
         core_save_shared_requests(core);
 }
@@ -105,7 +112,7 @@ bool core_knows_members(const struct core *core)
 
 void core_set_older(struct core *core, bool any)
 {
-    know_members(core, core_final(core)->reads, any);
+    set_member_versions(core, core_final(core)->reads, any);
 }
 
 void core_set_member(struct core *core, size_t member, enum core_member state)
@@ -146,8 +153,9 @@ bool core_members_are_silent(const struct core *core)
     return core_final(core)->reads == 0 && !core_final(core)->older;
 }
 
-/* Those that have said nothing since this node's start do not count: they may be away for long, and the other nodes may have heard
- * them. Two nodes that disagree count somebody twice. */
+/* Members that have not reported since this node started are not assumed to be older.
+ * They may stay down for a long time, other nodes may know their version, and two nodes
+ * that disagree would count a caller twice. */
 bool core_is_any_older(const struct core *core)
 {
     const struct final *f = core_final(core);
@@ -157,31 +165,32 @@ bool core_is_any_older(const struct core *core)
     return core_trusted_count(core) > 0 && f->reads < READS_SPELLINGS;
 }
 
-/* This one began, or a member was upgraded, moments ago, and they do not hear of it at once. */
+/* Nodes can disagree shortly after this node starts or a member is upgraded, because they
+ * do not all learn of it at once. */
 bool core_may_disagree(const struct core *core)
 {
     return core_trusted_count(core) > 0 && core_final(core)->prefix[0] != '\0' &&
-           core_now(core) - core_final(core)->members_ms < DISAGREE_MS;
+           core_now(core) - core_final(core)->members_ms < VERSIONS_SETTLE_MS;
 }
 
-/* ---- requests that may reach several nodes ---- */
+/* ---- shared requests ---- */
 
-void core_note_other(struct core *core, const struct id *id, const struct id *other)
+void core_note_other(struct core *core, const struct id *id, const struct id *alias)
 {
-    struct shared *s = &core_final(core)->shared;
+    struct shared *d = &core_final(core)->shared;
 
-    if (!id_equal(other, id)) /* etcd takes a key once in a request. */
-        s->others[s->other_count++ % FINAL_OTHERS] =
-            (struct other_id){.id = *id, .other = *other};
+    if (!id_equal(alias, id)) /* etcd rejects a transaction that puts one key twice. */
+        d->others[d->other_count++ % FINAL_OTHERS] =
+            (struct other_id){.id = *id, .other = *alias};
 }
 
 const struct id *core_other_id(const struct core *core, const struct id *id)
 {
-    const struct shared *s = &core_final(core)->shared;
+    const struct shared *d = &core_final(core)->shared;
 
-    for (size_t i = least(s->other_count, FINAL_OTHERS); i-- > 0;)
-        if (id_equal(&s->others[i].id, id))
-            return &s->others[i].other;
+    for (size_t i = least(d->other_count, FINAL_OTHERS); i-- > 0;)
+        if (id_equal(&d->others[i].id, id))
+            return &d->others[i].other;
     return NULL;
 }
 
@@ -195,7 +204,7 @@ void core_forget_voters(struct core *core)
     core_final(core)->forget = (struct forget){.step = FORGET_LOOK};
 }
 
-/* ---- callers who wait ---- */
+/* ---- waiting callers ---- */
 
 void core_change_numbers(struct core *core)
 {
@@ -211,17 +220,17 @@ bool core_numbers_changed(struct core *core)
     return changed;
 }
 
-void core_forget_claim(struct core *core, struct request *leaving)
+void core_forget_claim(struct core *core, struct request *evicted)
 {
-    if (leaving != NULL)
-        claims_forget(&core_final(core)->claims, leaving);
+    if (evicted != NULL)
+        claims_forget(&core_final(core)->claims, evicted);
 }
 
 void core_remember_claim(struct core *core, struct request *added, uint64_t epoch)
 {
     struct final *f = core_final(core);
 
-    /* Without memory for the claim the count keeps its provisional number. */
+    /* If there is no memory for the claim, the count keeps its provisional number. */
     if (epoch > 0 && epoch == f->epoch && added->place.stream > 0 &&
         !claims_too_late(added->item, added->place))
         claims_remember(&f->claims, added);

@@ -1,20 +1,22 @@
+/* replica/core/final/giver.c: The state table for the source of numbers
+ * (replica/core/giver.h). */
 #include "replica/core/giver.h"
 
 #include <assert.h>
 #include <string.h>
 
-/* Only with an etcd something can be heard of it. */
-#define STAYS(state)                                           \
+/* Transitions of a state that does not use etcd: every event is ignored. */
+#define IGNORES_EVENTS(state)                                  \
     {                                                          \
         state, state, state, state, state, state, state, state \
     }
-/* A doubt ends with the epoch. */
-#define DOUBTS(state)                                                 \
+/* Transitions of a state in which etcd cannot be trusted: only a new epoch ends it. */
+#define UNTIL_NEW_EPOCH(state)                                        \
     {                                                                 \
         GIVER_BEGINS, state, state, state, state, state, state, state \
     }
 
-static const char new_epoch[] =
+static const char new_epoch_remedy[] =
     "when etcd works again, run tallyctl epoch on one node; no number is given twice";
 
 static const struct giver_row rows[] = {
@@ -22,12 +24,12 @@ static const struct giver_row rows[] = {
                     .told = STATUS_FINAL,
                     .why = "",
                     .cure = "",
-                    .next = STAYS(GIVER_SELF)},
+                    .next = IGNORES_EVENTS(GIVER_SELF)},
     [GIVER_EACH] = {.name = "each",
                     .told = STATUS_PROVISIONAL,
                     .why = "",
                     .cure = "",
-                    .next = STAYS(GIVER_EACH)},
+                    .next = IGNORES_EVENTS(GIVER_EACH)},
     [GIVER_UPGRADE] =
         {.name = "upgrade",
          .told = STATUS_PROVISIONAL,
@@ -37,7 +39,7 @@ static const struct giver_row rows[] = {
          .cure = "upgrade the others, and start those that do not run; tallyctl "
                  "peers names them. One that is gone for good gets address = "
                  "none in tally.conf",
-         .next = STAYS(GIVER_UPGRADE)},
+         .next = IGNORES_EVENTS(GIVER_UPGRADE)},
     [GIVER_BEGINS] =
         {.name = "begins",
          .told = STATUS_PROVISIONAL,
@@ -101,23 +103,23 @@ static const struct giver_row rows[] = {
                     .etcd = true,
                     .doubts = true,
                     .why = "etcd has lost what it knew of this cluster",
-                    .cure = new_epoch,
-                    .next = DOUBTS(GIVER_LOST)},
+                    .cure = new_epoch_remedy,
+                    .next = UNTIL_NEW_EPOCH(GIVER_LOST)},
     [GIVER_OLDER] =
         {.name = "older",
          .told = STATUS_PROVISIONAL,
          .etcd = true,
          .doubts = true,
          .why = "etcd was restored from an old copy, or started anew from one old member",
-         .cure = new_epoch,
-         .next = DOUBTS(GIVER_OLDER)},
+         .cure = new_epoch_remedy,
+         .next = UNTIL_NEW_EPOCH(GIVER_OLDER)},
     [GIVER_STRANGE] = {.name = "strange",
                        .told = STATUS_PROVISIONAL,
                        .etcd = true,
                        .doubts = true,
                        .why = "etcd holds what no node of this cluster writes",
-                       .cure = new_epoch,
-                       .next = DOUBTS(GIVER_STRANGE)},
+                       .cure = new_epoch_remedy,
+                       .next = UNTIL_NEW_EPOCH(GIVER_STRANGE)},
 };
 static_assert(sizeof rows / sizeof *rows == GIVER_COUNT, "each state has a row");
 

@@ -1,32 +1,50 @@
-/* replica/core/final/internal.h: FINAL numbers for the counts of a cluster, from etcd (kv.h): what to ask it, and what its answers
- * mean.
+/* replica/core/final/internal.h: The protocol that gets FINAL numbers for a cluster's
+ * counts from etcd (kv.h). request.c chooses the next request, response.c interprets the
+ * response, and registers.h describes the keys.
  *
- * One request is under way at a time. The next one is made once everything that followed from the last one is durable, so
- * at most one claim is ever without its note in the log:
+ * A count goes through three steps, in this order:
+ *   1. Its block becomes durable. So etcd never numbers a count that a crash could undo.
+ *   2. A CLAIM adds its amount to this node's register in etcd, which fixes its number.
+ *   3. The result is logged as an assignment. Only when that is durable does the caller
+ *      get a FINAL number, so recovery and later epochs know every number given out.
  *
- *   MEMBERS  of which members etcd consists: first of all, every few seconds, and when it has another leader
- *   NOTE   put them into a key of their own, by which all nodes see whether etcd was started anew
- *   READ   the epoch's key, and the keys of counters whose registers are not known
- *   CLAIM  raise this node's registers of some counters by what it has counted, and read all keys of these counters
- *   OPEN   put the epoch's key
- *   LEASE  get a lease, with which etcd deletes the ids of requests after a day
- *   REPEATS  read which numbers requests got that were counted at another node first
- *   FORGET   look for voters whose vote is forgotten, and delete them
+ * One request is in flight at a time, and the next is sent only when all ops that
+ * resulted from the last one are durable. So at most one claim ever lacks its assignment
+ * in the log. The requests are:
  *
- * A claim compares the epoch's key and the registers with what this node knows of them. So it is applied once at most, however
- * often it is sent and however late it arrives. If nobody knows what became of it, the next READ tells: the register says
- * which block of the log the last claim went up to.
+ *   MEMBERS      list etcd's members: first of all, every few seconds, and after a change
+ *                of leader
+ *   PUT_MEMBERS  record that list in a key, by which all nodes can detect that etcd was
+ *                bootstrapped again
+ *   READ         read the epoch, members and heartbeat keys, and the keys of counters
+ *                that are not cached
+ *   CLAIM        raise this node's registers of some counters by the amounts counted, and
+ *                read all keys of those counters
+ *   OPEN         put the epoch key
+ *   LEASE        get a lease, under which etcd deletes request ids after a day
+ *   DUPLICATES   read the numbers of requests that another node counted first
+ *   PURGE        find and delete the voter ids of forgotten votes
  *
- * An etcd that was restored from an old backup would give numbers again. So a node compares what etcd says with what it knows:
- * the notes of all nodes, etcd's revision, and a key that it writes itself every few seconds, even if it counts nothing.
+ * A CLAIM is conditional on the epoch key and on the register versions that this node
+ * last saw. So it is applied at most once, however often it is sent and however late it
+ * arrives. If its outcome is unknown, the next READ resolves it: the register names the
+ * last block that was claimed.
  *
- * Epochs. Each epoch is a number that one run of one node has drawn. A node enters the greatest epoch that it has seen in a
- * block, writes its next block in that, and says no number of an older epoch from then on. Once the node that drew the epoch
- * holds such a block of every member, and all that the member held then, it holds all numbers that were ever said, and puts the
- * epoch's key: the epoch is open. It does that once at most, because nobody knows what was claimed in an epoch that etcd has lost.
+ * An etcd restored from an old backup would give out numbers twice. To detect that, a
+ * node checks each response against the assignments of all nodes, the highest revision it
+ * has seen, and a heartbeat key that it writes every few seconds even when idle.
  *
- * A counter's numbers go on in a new epoch above everything that was counted, noted or claimed before. The node that claims
- * the counter first in the epoch writes that as its start. It has to hold the same of each member. */
+ * Epochs. An epoch is a number proposed by one run of one node. A node enters the highest
+ * epoch that it has seen in a block, announces it in its own next block, and from then on
+ * gives out no number of an older epoch. The proposer waits until it holds that block
+ * from every member, along with everything the member held at the time. It then holds
+ * every number ever given out, and opens the epoch by putting the epoch key. It tries
+ * that only once: if the key is missing later, etcd may have lost claims of the epoch,
+ * and nobody knows which.
+ *
+ * In a new epoch, a counter's numbers continue above everything counted, assigned or
+ * claimed before. The first node to claim the counter in the epoch writes that value as
+ * its start, and must first have caught up with every member just like the proposer. */
 #ifndef REPLICA_CORE_FINAL_INTERNAL_H
 #define REPLICA_CORE_FINAL_INTERNAL_H
 #include <assert.h>
@@ -45,124 +63,150 @@
 #include "replica/tables/shared_requests.h"
 
 enum {
-    FINAL_COUNTERS =
-        40, /* of one request: each takes up to three of a transaction's operations */
-    /* etcd keeps an id for the time of the lease, less the time in which that is used for new ones: a day. */
+    /* Maximum counters per request. Each takes up to three ops of the transaction. */
+    FINAL_COUNTERS = 40,
+    /* The etcd lease for request ids has a TTL of 25 hours and takes new ids for at most
+     * one hour, so every id is kept for at least a day. */
     SHARED_LEASE_S = 25 * 3600,
     SHARED_LEASE_MS = 3600 * 1000,
     SHARED_LEASE_IDS = 4096,
-    FINAL_LOOK_MS = 500, /* between two looks at an epoch that is not open */
-    FINAL_CROWD_MS = 5,  /* a claim waits for callers at most so long */
-    FINAL_RETRY_MS =
-        50, /* after a request that failed; twice as long each time, up to FINAL_RETRY_MAX_MS */
+    FINAL_LOOK_MS = 500, /* polling interval while the epoch is not open */
+    FINAL_CROWD_MS = 5,  /* maximum delay of a CLAIM to batch more callers */
+    /* Backoff after a failed request. It doubles with each failure, up to
+     * FINAL_RETRY_MAX_MS. */
+    FINAL_RETRY_MS = 50,
     FINAL_RETRY_MAX_MS = 1000,
-    /* etcd is known to be away once it has failed for so long, or for as long as callers wait: electing a leader takes less. */
+    /* etcd is considered unreachable after failing for this long, or for the callers'
+     * timeout if that is longer. A leader election takes less. */
     FINAL_AWAY_MS = 3000,
-    FINAL_DRAW_MS =
-        10000, /* the node that drew the epoch does not open it: another one is drawn */
-    FINAL_HERE_MS =
-        5000, /* between two words that the node is here; restoring an etcd takes longer */
-    /* Between two portions of forgotten voters; and if callers wait for numbers meanwhile. Etcd answers one within a few ms. */
+    /* If the proposer has not opened its epoch after this long, a new epoch is
+     * proposed. */
+    FINAL_DRAW_MS = 10000,
+    /* Interval between heartbeats, and between checks of etcd's members. Restoring an
+     * etcd takes longer than this. */
+    FINAL_HERE_MS = 5000,
+    /* Pause between batches of the voter purge; the longer one applies while counts wait
+     * for numbers. etcd handles a batch within a few milliseconds. */
     FINAL_FORGET_MS = 20,
     FINAL_FORGET_BUSY_MS = 200,
     FINAL_OTHERS = 256,
-    FINAL_BLOCKS = 256, /* of this node's last blocks the hashes are remembered */
+    FINAL_BLOCKS = 256, /* number of this node's recent blocks whose hashes are kept */
 };
 
-/* A request that may reach several nodes. */
+/* A shared request (one whose id may reach several nodes) that a CLAIM records in
+ * etcd. */
 struct shared_id {
     struct id id;
-    struct id known_by; /* etcd's key has this one: `id`, or the caller's other one */
+    struct id known_by; /* the id in the etcd key: `id` or its alias */
     struct item *item;
-    struct reg_id where; /* it was counted */
-    /* If that was elsewhere: */
-    uint64_t revision; /* of the claim that counted it */
-    size_t read;       /* which of the reads that are asked for tells its number */
-    /* This node knows its number without asking, from the blocks of others; etcd does not know the id. */
+    struct reg_id where; /* where the request was counted */
+    /* The remaining members are set only for a duplicate. */
+    uint64_t revision; /* revision of the claim that counted the original */
+    size_t read;       /* which read of the DUPLICATES request yields its number */
+    /* True if the original's number, `first`, is known from other nodes' blocks of an
+     * earlier epoch. etcd may have no record of the id. */
     bool known;
     struct first first;
 };
 
-/* A voter has two ids while nodes may disagree on whether the cluster has a member of an earlier version (votes/voter_hash.c): the one
- * by which he is counted here, and the one by which another node may count him at the same time. */
+/* A voter has two ids while nodes may disagree on whether some member runs an older
+ * version (votes/voter_hash.c): the id used here, and the alias under which another node
+ * may count the same voter concurrently. */
 struct other_id {
     struct id id, other;
 };
 
-/* Each is counted once: the CLAIM that counts it writes its id, and fails if the id is there already. Then the count is taken
- * back, and the request gets the number that it got first. */
+/* Deduplication of shared requests across nodes. The CLAIM that covers a request also
+ * puts its id key, and fails if that key exists. The local count is then taken back, and
+ * the request gets the original's number. */
 struct shared {
-    struct shared_id told[FINAL_IDS]; /* by the CLAIM that is under way */
+    struct shared_id told[FINAL_IDS]; /* ids that the in-flight CLAIM puts */
     size_t told_count;
-    struct shared_id repeats[FINAL_IDS]; /* counted elsewhere first */
+    struct shared_id repeats[FINAL_IDS]; /* requests that were counted elsewhere first */
     size_t repeat_count;
-    size_t asked;     /* of which the first so many are asked about */
-    bool one_by_one;  /* the next one alone */
-    bool knows_older; /* this node holds what all members had counted before this epoch */
-    uint64_t lease;   /* with which etcd deletes them; 0: none */
-    uint64_t lease_ms;                    /* when it was granted */
-    struct other_id others[FINAL_OTHERS]; /* the last ones */
-    size_t other_count; /* so many were noted since nothing was to be claimed */
-    size_t lease_left;  /* so many ids more may have it: etcd deletes them all at once */
+    size_t asked;      /* how many leading `duplicates` the in-flight request covers */
+    bool one_by_one;   /* read one revision per request, to find the compacted one */
+    bool knows_older;  /* this node holds all that members counted before this epoch */
+    uint64_t lease;    /* etcd lease that expires the id keys; 0 if there is none */
+    uint64_t lease_ms; /* when the lease was granted */
+    struct other_id others[FINAL_OTHERS]; /* ring buffer of the most recent aliases */
+    size_t other_count; /* aliases added; reset whenever no claim is open */
+    /* How many more ids may be attached to the lease. Limited because etcd deletes all
+     * keys of a lease at once. */
+    size_t lease_left;
 };
 
-/* Each node removes the voters of forgotten votes from etcd, since its own claims may have told of some before it heard that they are
- * forgotten. It goes through the ids in portions, and then writes for which votes it has done that. */
+/* Progress of deleting the voter ids of forgotten votes from etcd. Every node does this,
+ * because its own claims may have added ids before it learned that the vote was
+ * forgotten. It scans the id keys in batches, then puts a marker that says which votes it
+ * has purged. */
 struct forget {
     enum {
-        FORGET_LOOK, /* was it done? */
-        FORGET_READ, /* delete what the last portion found, and read the next one */
-        FORGET_MARK, /* the same for the last portion; and say that it is done */
+        FORGET_LOOK, /* read the marker to see whether the purge is already done */
+        FORGET_READ, /* delete the last batch's matches and read the next batch */
+        FORGET_MARK, /* delete the final batch's matches and put the marker */
         FORGET_DONE,
     } step;
-    uint64_t due_ms; /* of the next portion */
+    uint64_t due_ms; /* earliest time for the next batch */
     bool began;
-    struct id last;             /* that was read; if it began */
-    struct id found[FINAL_IDS]; /* to be deleted */
+    struct id last;             /* last id scanned; valid if has_cursor */
+    struct id found[FINAL_IDS]; /* ids to delete in the next request */
     size_t found_count;
 };
 
-/* A counter in the request that is under way. */
+/* One counter in the in-flight request. */
 struct asked {
     struct claim *claim;
-    uint64_t
-        noted; /* the newest revision that a note of this epoch had when it was asked */
-    int64_t start;           /* that a CLAIM writes */
-    int64_t amount;          /* that it claims */
-    struct stream_end until; /* of the counts up to this block */
-    int64_t sum;             /* that it leaves in the register */
-    uint64_t changed;        /* the register's revision before */
-    bool starts;             /* the CLAIM writes a start */
+    /* Revision of the counter's newest assignment in this epoch when the request was
+     * sent; 0 if there was none. */
+    uint64_t noted;
+    int64_t start;           /* unused: add_claim_ops() computes the start value */
+    int64_t amount;          /* amount that the CLAIM adds */
+    struct stream_end until; /* last block that the CLAIM covers */
+    int64_t sum;             /* the register's sum after the CLAIM */
+    uint64_t changed;        /* the register's mod revision before the request */
+    bool starts;             /* the CLAIM also puts the counter's start value */
 };
 
 struct final {
-    char prefix[REGISTER_PREFIX_MAX + 1]; /* of the keys in etcd; "": there is none */
-    size_t
-        members; /* the first so many of the keys that are trusted are those of peers, which are members */
-    uint8_t reads; /* the newest format of blocks that all of them read */
-    bool older;    /* one of them has said that it reads less than READS_SPELLINGS */
-    uint64_t members_ms; /* since when this node knows these two */
+    char prefix[REGISTER_PREFIX_MAX + 1]; /* key prefix; "" if etcd is not configured */
+    /* Number of peers that are current members. Their keys come first in
+     * core_trusted(). */
+    size_t members;
+    uint8_t reads;       /* newest block format that all members can read; 0 if unknown */
+    bool older;          /* a member has reported a format below READS_SPELLINGS */
+    uint64_t members_ms; /* when members_format or has_older_member last changed */
     enum core_member member[CORE_MEMBERS_MAX];
 
-    uint64_t epoch;      /* this node's; 0: none */
-    uint64_t entered_ms; /* when */
-    uint64_t later_ms;   /* since then etcd is known to have a later one; 0: it is not */
-    uint64_t drawn; /* the epoch that this run has drawn and may still open; 0: none */
-    bool looked;    /* the epoch's key was read since, or asked to be put */
-    uint64_t epoch_version; /* and it had been put so often; 0: there was no key */
-    /* Etcd's members (etcd_members.h), and the term of its leader when it named them; 0: they have to be asked for. */
+    uint64_t epoch;      /* this node's current epoch; 0 if none */
+    uint64_t entered_ms; /* when this node entered the epoch */
+    /* When etcd was first seen to have a later epoch than this node; 0 if never. */
+    uint64_t later_ms;
+    uint64_t drawn; /* epoch that this run proposed and may still open; 0 if none */
+    /* The epoch key has been read since this node entered the epoch and since its last
+     * completed OPEN. */
+    bool looked;
+    /* Version of the epoch key when it was last read; 0 if it was missing. */
+    uint64_t epoch_version;
+    /* etcd's member list (etcd_members.h), and the Raft term and time at which it was
+     * fetched. An etcd_term of 0 means that the list must be fetched again. */
     struct kv_members store;
     uint64_t store_term, store_ms;
-    unsigned store_refusals; /* see is_of_this_term() */
-    bool store_noted;        /* etcd's key names the same ones */
-    bool store_doubted;      /* that names others: ask once more */
-    uint64_t noted_version;  /* how often that key was put */
-    bool here_known;         /* the next is right, as far as this node can know */
-    uint64_t here;           /* how often this node has said there that it was here */
-    uint64_t here_ms;        /* when it was written */
-    uint64_t
-        seen; /* the greatest revision that etcd was ever seen to have in this epoch */
-    /* Who gives the numbers, if all members know epochs and there is an etcd: core_giver() has the rest. */
+    /* Counts etcd's refusals to list its members, and the successful READs in between.
+     * See check_term(). */
+    unsigned store_refusals;
+    bool store_noted; /* the members key in etcd matches etcd_members */
+    /* The members key conflicted with etcd_members once. The list is fetched again before
+     * this counts as a rollback. */
+    bool store_doubted;
+    uint64_t noted_version; /* version of the members key */
+    bool here_known;        /* heartbeat_version is believed to be current */
+    uint64_t here;          /* version of this node's heartbeat key */
+    uint64_t here_ms;       /* when the last heartbeat was acknowledged */
+    /* Highest revision that etcd is known to have reached in this epoch. */
+    uint64_t seen;
+    /* The source of numbers, provided that etcd is configured and all members support
+     * epochs. core_giver() covers the other cases. */
     enum giver giver;
 
     enum asking {
@@ -176,15 +220,18 @@ struct final {
         ASKED_REPEATS,
         ASKED_FORGET
     } asked;
-    uint64_t asked_epoch; /* in which it was asked */
+    uint64_t asked_epoch; /* epoch in which the in-flight request was sent */
     uint64_t not_before_ms;
-    unsigned failures;   /* one after another */
-    uint64_t failing_ms; /* since when */
-    /* Callers who were answered are soon followed by others, whom the next claim is to have, too: otherwise half of all callers
-     * would wait for every other claim. So it waits for as many as waited for the last one, but not for long. */
+    unsigned failures;   /* consecutive failed requests */
+    uint64_t failing_ms; /* when the first of those failed requests was sent */
+    /* Batching: the next CLAIM is delayed until as many requests wait as at the end of
+     * the last one, or until batch_deadline_ms. Callers who get their numbers are soon
+     * followed by new ones; without the delay these would miss the next CLAIM, and each
+     * CLAIM would serve only half of the callers. */
     size_t crowd;
     uint64_t asked_ms, crowd_until_ms;
-    uint64_t seen_before; /* `seen` and `giver` when it was asked */
+    /* Values of max_revision and giver when the in-flight request was sent. */
+    uint64_t seen_before;
     enum giver giver_before;
     struct asked list[FINAL_COUNTERS];
     size_t count;
@@ -192,7 +239,7 @@ struct final {
     struct shared shared;
     struct forget forget;
 
-    /* The request's. */
+    /* Storage for the request: its three lists, and the bytes of its keys and values. */
     struct kv_compare compares[KV_OPS_MAX];
     struct kv_op then[KV_OPS_MAX], otherwise[KV_OPS_MAX];
     uint8_t bytes[(FINAL_COUNTERS + 1) * (3 * REGISTER_KEY_MAX + 2 * REGISTER_VALUE_MAX) +
@@ -200,27 +247,31 @@ struct final {
                   2 * REGISTER_KEY_MAX + KV_MEMBERS_VALUE_MAX];
     size_t used;
 
-    /* This node's last blocks, by their number modulo FINAL_BLOCKS. */
+    /* Positions and hashes of this node's recent blocks, indexed by block number modulo
+     * FINAL_RECENT_BLOCKS. */
     struct stream_end blocks[FINAL_BLOCKS];
 
-    bool changed; /* a number became FINAL since answers were last looked at */
-    /* How long a caller waits for a FINAL number, and whether he hears the provisional one afterwards, or UNKNOWN. */
+    bool changed; /* waiting callers must be checked again: see core_numbers_changed() */
+    /* How long a caller waits for a FINAL number by default, and whether they then get
+     * UNKNOWN instead of the provisional number. */
     uint32_t wait_ms;
     bool late_fails;
 };
 
-/* What a READ asks for, and a CLAIM that fails: the counters' keys come behind these. */
+/* Indexes of the fixed results of a READ or a failed CLAIM. The counters' keys follow
+ * them. */
 enum { READ_EPOCH, READ_MEMBERS, READ_HERE, READS };
 
-/* Of a transaction's operations a counter takes three. The word that the node is here takes one, and so does the removal of
- * the node's mark of forgotten votes. */
+/* Transaction ops available for counters (three each) and ids (one each). The rest is
+ * reserved for fixed ops, such as the heartbeat and the deletion of this node's purge
+ * marker. */
 enum { FINAL_OPS = KV_OPS_MAX - 3 };
 static_assert(3 * FINAL_COUNTERS <= FINAL_OPS && 3 + FINAL_IDS <= FINAL_OPS, "they fit");
 static_assert(CORE_NOTES_BYTES == BLOCK_FIXED_MAX + FINAL_COUNTERS * BLOCK_GROUP_MAX +
                                       FINAL_IDS * BLOCK_OP_MAX,
               "a note for each counter, or for each repeat");
 
-/* True if etcd has the epoch, as far as this node knows. */
+/* Returns true if etcd has the current epoch, as far as this node knows. */
 static inline bool final_is_open(const struct final *f)
 {
     return f->giver == GIVER_ETCD || f->giver == GIVER_AWAY;
@@ -228,85 +279,108 @@ static inline bool final_is_open(const struct final *f)
 
 /* ---- epoch.c ---- */
 
-/* True if a block of the epoch by the node with this key is held. */
+/* Returns true if this node holds a block of the current epoch written by the node with
+ * this key. */
 bool core_has_entered(const struct core *core, const struct public_key *key);
-/* True if that is so of a member, and all is held that it had written, or got, before that block. */
+/* Returns true if the member has entered the current epoch, and this node holds
+ * everything that the member had written or received before then. */
 bool core_holds_all_of(const struct core *core, size_t member);
 
-/* True if no member says a number of an older epoch from now on, and this node holds all that were ever said. */
+/* Returns true if all members have entered the current epoch and this node has caught up
+ * with them. No number of an older epoch can then be given out, and this node holds all
+ * that were. */
 bool core_all_have_entered(const struct core *core);
-/* Begin one above both this one and the node's own. */
+/* Proposes and enters an epoch of the generation after `epoch`, which must be at least
+ * this node's own. Does nothing if the generations are exhausted. */
 void core_draw_epoch_after(struct core *core, uint64_t epoch);
 
-/* ---- etcd_keys.c: into the bytes of the request that is being made ---- */
+/* ---- etcd_keys.c: keys and values, stored in the request buffer ---- */
 
 struct writer final_room(struct final *f);
-/* What w, which is final_room()'s, holds now is part of the request. */
+/* Keeps the bytes written to `w`, which came from final_writer(), as part of the request,
+ * and returns them. */
 struct kv_bytes final_written(struct final *f, const struct writer *w);
 struct kv_bytes core_epoch_key(struct core *core);
 struct kv_bytes core_epoch_value(struct core *core);
 struct kv_bytes core_members_key(struct core *core);
 struct kv_bytes core_here_key(struct core *core);
-/* own: this node's register; else the start, with which all keys of the counter begin. */
+/* Returns the key of this node's register if `own` is set. Otherwise returns the key of
+ * the counter's start value, which is also the prefix of all the counter's keys. */
 struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own);
-/* The counter's start, too. */
+/* Returns the key of the start value of the counter with this name. */
 struct kv_bytes core_name_key(struct core *core, const char *name, uint8_t len);
-/* request NULL: the bytes with which the keys of all ids begin. */
+/* Returns the key for a request id, or the prefix of all id keys if `request` is NULL. */
 struct kv_bytes core_id_key(struct core *core, const struct id *request);
 struct kv_bytes core_forgot_key(struct core *core);
 
 /* ---- dedupe.c ---- */
 
-/* By which other id another node may count him at the same time; NULL: there is none. */
+/* Returns the alias under which another node may count the caller `id` concurrently, or
+ * NULL if there is none. */
 const struct id *core_other_id(const struct core *core, const struct id *id);
-/* Where the request was counted. */
-void core_set_name(struct reg_id *id, const struct item *item);
-/* vote_origin() of this node's stream with the request's count; 0: it has none. */
+/* Stores the counter's name in an id record. */
+void core_set_name(struct reg_id *record, const struct item *item);
+/* Returns vote_origin() of this node's stream that holds the request's count, or 0 if the
+ * stream is unknown. */
 uint64_t core_origin_of(const struct core *core, const struct request *request);
 
-/* Decide what a CLAIM covers of asked->claim, whose requests may have so many ids that etcd is told: asked->amount and
- * ->until. False: not even its oldest block fits. */
-bool core_cover(struct core *core, struct asked *asked, size_t room);
-/* The last entries of a CLAIM: it fails if one of the ids was counted before, and then reads them. */
+/* Decides how much of entry->claim the CLAIM covers, given capacity for `max_ids` more
+ * ids. Sets entry->amount and entry->until, and selects the ids to put. Returns false if
+ * not even the oldest block fits. */
+bool core_cover(struct core *core, struct asked *entry, size_t max_ids);
+/* Appends the ops for the selected ids to a CLAIM. The CLAIM puts each id key; if one
+ * already exists, it fails and reads them all instead. */
 void core_tell_ids(struct core *core, struct kv_txn *txn);
-/* True if a new lease is needed before the CLAIM; and here it is. */
+/* Returns true if the next CLAIM needs a new etcd lease for its ids. */
 bool core_needs_lease(const struct core *core);
+/* Stores a lease that etcd has just granted. */
 void core_take_lease(struct core *core, uint64_t lease);
-/* A claim, whose register this is, has left this total: tell all nodes what numbers the voters and requests in it got that may reach
- * several nodes. */
+/* Logs the number of each voter and shared request that a successful claim covered, so
+ * that all nodes learn them. `reg` is the register that the claim wrote, and `total` the
+ * counter's total after it. */
 void core_tell_numbers(struct core *core, const struct claim *claim,
                        const struct reg *reg, int64_t total);
-/* What a CLAIM that failed has read of its ids. ERR_MALFORMED */
+/* Collects the duplicates from the id keys that a failed CLAIM read. Errors:
+ * ERR_MALFORMED. */
 enum err core_find_repeats(struct core *core, const struct kv_result *results);
-/* Ask what numbers they got. False: there are none. */
+/* Builds a request that reads the original numbers of the duplicates. Returns false if
+ * there are no duplicates. */
 bool core_ask_repeats(struct core *core, struct kv_txn *txn);
-/* The answer; ERR_MALFORMED. Or that etcd has compacted its history. Both may gather notes. */
-enum err core_number_repeats(struct core *core, const struct kv_answer *answer);
+/* Handles the response to a DUPLICATES request, adding ops that take the duplicates back
+ * to the pending block. Errors: ERR_MALFORMED. */
+enum err core_number_repeats(struct core *core, const struct kv_answer *response);
+/* Handles KV_COMPACTED for a DUPLICATES request. May add ops to the pending block that
+ * take duplicates back without giving them a number. */
 void core_lose_repeats(struct core *core);
 
 /* ---- dedupe_epochs.c ---- */
 
-/* True if the CLAIM may tell the ids that it has chosen: this node knows those of earlier epochs. */
+/* Returns true if the CLAIM may put the selected ids. This node must first hold the
+ * counts of earlier epochs, because etcd may have lost their ids. */
 bool core_may_tell_ids(struct core *core);
-/* Which of them were counted before, by what this node knows. True: there are some, to be asked about. */
+/* Collects the selected ids that, according to the log, another node counted in an
+ * earlier epoch. Returns true if there are such duplicates. */
 bool core_find_known(struct core *core);
 
 /* ---- purge_voters.c ---- */
 
-/* Ask for the next portion. False: there is none, or it is too early. */
+/* Builds the next request of the voter purge. Returns false if the purge is done or not
+ * yet due. */
 bool core_ask_to_forget(struct core *core, struct kv_txn *txn);
-/* The answer. ERR_MALFORMED */
-enum err core_take_forgotten(struct core *core, const struct kv_answer *answer);
-/* When the next portion may be asked for; UINT64_MAX: there is none. */
+/* Handles the response to a PURGE request. Errors: ERR_MALFORMED. */
+enum err core_take_forgotten(struct core *core, const struct kv_answer *response);
+/* Returns when the next PURGE request is due, or UINT64_MAX if the purge is done. */
 uint64_t core_forget_due(const struct core *core);
 
 /* ---- assign_numbers.c ---- */
 
-/* What the counter's keys say, though nothing was claimed. May gather a note. */
-void core_take_keys(struct core *core, struct asked *asked,
+/* Caches a counter's keys from a READ or a failed CLAIM. If they reveal an applied claim
+ * whose assignment was never logged, this may add the assignment to the pending block. */
+void core_take_keys(struct core *core, struct asked *entry,
                     const struct registers_sum *sum);
-/* The same after a claim that was applied: the numbers that it gave. */
-void core_take_numbers(struct core *core, struct asked *asked,
+/* Caches a counter's keys from a successful CLAIM, and adds the assignment to the pending
+ * block. */
+void core_take_numbers(struct core *core, struct asked *entry,
                        const struct registers_sum *sum);
 
 #endif

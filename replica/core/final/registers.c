@@ -4,49 +4,50 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The first byte of each value: a later version may write others. */
+/* Format versions, stored in the first byte of each value so that later releases can add
+ * formats. */
 enum { VALUE_VERSION = 1, ID_VERSION_NAMED = 2, ID_VERSION_AMOUNT = 3 };
 
 struct registers_place registers_place(const char *prefix, uint32_t name)
 {
-    struct registers_place place;
+    struct registers_place result;
 
-    snprintf(place.text, sizeof place.text, "%s/%08" PRIx32, prefix, name);
-    return place;
+    snprintf(result.text, sizeof result.text, "%s/%08" PRIx32, prefix, name);
+    return result;
 }
 
-void registers_epoch_key(const struct registers_place *place, struct writer *w)
+void registers_epoch_key(const struct registers_place *prefix, struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/epoch", strlen("/epoch"));
 }
 
-void registers_members_key(const struct registers_place *place, struct writer *w)
+void registers_members_key(const struct registers_place *prefix, struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/members", strlen("/members"));
 }
 
-void registers_here_key(const struct registers_place *place,
+void registers_here_key(const struct registers_place *prefix,
                         const struct public_key *node, struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/here/", strlen("/here/"));
     write_bytes(w, node->byte, REGISTER_NODE_BYTES);
 }
 
-void registers_forgot_key(const struct registers_place *place,
+void registers_forgot_key(const struct registers_place *prefix,
                           const struct public_key *node, struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/forgot/", strlen("/forgot/"));
     write_bytes(w, node->byte, REGISTER_NODE_BYTES);
 }
 
-void registers_key(const struct registers_place *place, const char *counter,
+void registers_key(const struct registers_place *prefix, const char *counter,
                    uint8_t counter_len, const struct public_key *node, struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/n/", strlen("/n/"));
     write_bytes(w, counter, counter_len);
     write_u8(w, 0);
@@ -96,10 +97,10 @@ enum err registers_get_start(const struct kv_bytes *value, struct reg_start *sta
     return reader_done(&r) && version == VALUE_VERSION ? ERR_OK : ERR_MALFORMED;
 }
 
-void registers_id_key(const struct registers_place *place, const struct id *request,
+void registers_id_key(const struct registers_place *prefix, const struct id *request,
                       struct writer *w)
 {
-    write_bytes(w, place->text, strlen(place->text));
+    write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/id/", strlen("/id/"));
     if (request != NULL)
         write_bytes(w, request->byte, ID_BYTES);
@@ -113,42 +114,44 @@ enum err registers_id_of(const struct kv_bytes *key, struct id *request)
     return ERR_OK;
 }
 
-void registers_put_id(const struct reg_id *id, struct writer *w)
+void registers_put_id(const struct reg_id *record, struct writer *w)
 {
-    write_u8(w, id->amount != 0    ? ID_VERSION_AMOUNT
-                : id->name_len > 0 ? ID_VERSION_NAMED
-                                   : VALUE_VERSION);
-    write_bytes(w, id->place.stream.byte, ID_BYTES);
-    write_varint(w, id->place.number);
-    write_svarint(w, id->behind);
-    if (id->name_len == 0)
+    write_u8(w, record->amount != 0    ? ID_VERSION_AMOUNT
+                : record->name_len > 0 ? ID_VERSION_NAMED
+                                       : VALUE_VERSION);
+    write_bytes(w, record->place.stream.byte, ID_BYTES);
+    write_varint(w, record->place.number);
+    write_svarint(w, record->behind);
+    if (record->name_len == 0)
         return;
-    write_u8(w, id->name_len);
-    write_bytes(w, id->name, id->name_len);
-    if (id->amount != 0)
-        write_svarint(w, id->amount);
+    write_u8(w, record->name_len);
+    write_bytes(w, record->name, record->name_len);
+    if (record->amount != 0)
+        write_svarint(w, record->amount);
 }
 
-enum err registers_get_id(const struct kv_bytes *value, struct reg_id *id)
+enum err registers_get_id(const struct kv_bytes *value, struct reg_id *record)
 {
     struct reader r = reader_of(value->bytes, value->len);
     uint8_t version = read_u8(&r);
 
-    read_copy(&r, id->place.stream.byte, ID_BYTES);
-    id->place.number = read_varint(&r);
-    id->behind = read_svarint(&r);
-    id->name_len = version > VALUE_VERSION ? read_u8(&r) : 0;
-    if (id->name_len > NAME_MAX_BYTES)
+    read_copy(&r, record->place.stream.byte, ID_BYTES);
+    record->place.number = read_varint(&r);
+    record->behind = read_svarint(&r);
+    record->name_len = version > VALUE_VERSION ? read_u8(&r) : 0;
+    if (record->name_len > NAME_MAX_BYTES)
         return ERR_MALFORMED;
-    read_copy(&r, id->name, id->name_len);
-    id->amount = version == ID_VERSION_AMOUNT ? read_svarint(&r) : 0;
+    read_copy(&r, record->name, record->name_len);
+    record->amount = version == ID_VERSION_AMOUNT ? read_svarint(&r) : 0;
     return reader_done(&r) && version >= VALUE_VERSION && version <= ID_VERSION_AMOUNT &&
-                   (version == VALUE_VERSION || name_valid(id->name, id->name_len))
+                   (version == VALUE_VERSION ||
+                    name_valid(record->name, record->name_len))
                ? ERR_OK
                : ERR_MALFORMED;
 }
 
-/* True if the key ends with a NUL and this node's bytes. The names of nodes follow the only NUL that a key has before them. */
+/* Returns true if the key ends with a NUL followed by the node's key bytes. That NUL
+ * terminates the counter's name, which cannot contain one. */
 static bool is_register_of(const struct kv_bytes *key, const struct public_key *node)
 {
     const size_t tail = 1 + REGISTER_NODE_BYTES;
@@ -186,7 +189,7 @@ static enum err add_register(const struct kv_pair *pair, const struct public_key
     return ERR_OK;
 }
 
-/* The start stands first: its key is the beginning of all others. */
+/* The start key sorts first, because it is a prefix of all the counter's other keys. */
 enum err registers_sum(const struct kv_result *found, const struct public_key *node,
                        struct registers_sum *sum)
 {

@@ -1,19 +1,27 @@
-/* replica/core/final/registers.h: the keys and values in etcd that give a counter's numbers. No I/O.
+/* replica/core/final/registers.h: The etcd keys and values from which a counter's FINAL
+ * numbers are derived. No I/O.
  *
- * Each node has a register for each counter: the sum of the amounts that it has claimed in the present epoch. Nobody else
- * writes it, so nodes never get into each other's way. The counter's start is one key more. Start and registers together are
- * the counter's total, since etcd puts all transactions into one order. So the claim that raises the total from T - amount
- * to T has the numbers above T - amount, up to T.
+ * Each node has one register per counter, holding the sum of the amounts that it has
+ * claimed in the current epoch. No other node writes it, so nodes never conflict. One
+ * more key holds the counter's start value. The start plus all registers is the counter's
+ * total, and etcd serializes all transactions. So a claim that raises the total to T owns
+ * the numbers in (T - amount, T].
  *
- *   PREFIX/NAME/epoch             the open epoch
- *   PREFIX/NAME/members           which members etcd consists of (etcd_members.h)
- *   PREFIX/NAME/here/KEY          the node was here: it writes this with each claim, and every few seconds
- *   PREFIX/NAME/n/COUNTER NUL     the counter's start
- *   PREFIX/NAME/n/COUNTER NUL KEY a node's register; KEY: the first REGISTER_NODE_BYTES of its public key
- *   PREFIX/NAME/id/ID             the request ID was counted, for a day or longer; or the voter ID, until his vote is forgotten
- *   PREFIX/NAME/forgot/KEY        for which forgotten votes the node has removed the voters; deleted by a claim that may bring others
+ *   PREFIX/NAME/epoch              the open epoch
+ *   PREFIX/NAME/members            etcd's member list (etcd_members.h)
+ *   PREFIX/NAME/here/KEY           a node's heartbeat, put with each claim and every few
+ *                                  seconds
+ *   PREFIX/NAME/n/COUNTER NUL      the counter's start value
+ *   PREFIX/NAME/n/COUNTER NUL KEY  a node's register
+ *   PREFIX/NAME/id/ID              a counted request (kept for at least a day) or voter
+ *                                  (kept until the vote is forgotten)
+ *   PREFIX/NAME/forgot/KEY         a node's purge marker: the forgotten votes whose
+ *                                  voters it has deleted. A claim that may add such
+ *                                  voters again deletes the marker
  *
- * NAME is the cluster's in etcd, 8 hexadecimal digits, so that several clusters may use one etcd. No counter's name holds a NUL, so no counter's keys begin with another's. */
+ * KEY is the first REGISTER_NODE_BYTES of the node's public key. NAME is the cluster's
+ * name in etcd, 8 hexadecimal digits, so that several clusters can share one etcd.
+ * Counter names contain no NUL, so one counter's prefix never matches another's keys. */
 #ifndef REPLICA_CORE_FINAL_REGISTERS_H
 #define REPLICA_CORE_FINAL_REGISTERS_H
 #include <stdbool.h>
@@ -28,7 +36,7 @@
 #include "replica/core/kv.h"
 
 enum {
-    REGISTER_PREFIX_MAX = 64, /* bytes of PREFIX, which the administrator chooses */
+    REGISTER_PREFIX_MAX = 64, /* maximum bytes of the configured PREFIX */
     REGISTER_NODE_BYTES = 16,
     REGISTER_NAME_HEX = 8,
     REGISTER_KEY_MAX = REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + sizeof "/epoch" +
@@ -39,35 +47,36 @@ enum {
     REGISTER_VALUE_MAX = 1 + 10 + 10 + 10 + ID_BYTES + 10 + HASH_BYTES,
 };
 
-/* Where a cluster's keys begin. */
+/* The common prefix of all of a cluster's keys. */
 struct registers_place {
     char text[REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + 1]; /* "PREFIX/NAME" */
 };
-/* prefix: at most REGISTER_PREFIX_MAX bytes, without a slash at its end. */
+/* `prefix` has at most REGISTER_PREFIX_MAX bytes and no trailing slash. */
 struct registers_place registers_place(const char *prefix, uint32_t name);
 
-/* Each writes a key into w. node NULL: the counter's start, with which the keys of all its registers begin. */
-void registers_epoch_key(const struct registers_place *place, struct writer *w);
-void registers_members_key(const struct registers_place *place, struct writer *w);
-void registers_here_key(const struct registers_place *place,
+/* Each of these writes a key to `w`. If `node` is NULL, registers_key() writes the key of
+ * the counter's start value, which is the prefix of all its registers. */
+void registers_epoch_key(const struct registers_place *prefix, struct writer *w);
+void registers_members_key(const struct registers_place *prefix, struct writer *w);
+void registers_here_key(const struct registers_place *prefix,
                         const struct public_key *node, struct writer *w);
-void registers_key(const struct registers_place *place, const char *counter,
+void registers_key(const struct registers_place *prefix, const char *counter,
                    uint8_t counter_len, const struct public_key *node, struct writer *w);
 
-/* A node's last claim, and what it has claimed so far. */
+/* The value of a register: a node's last claim on a counter, and its running sum. */
 struct reg {
     uint64_t epoch;
-    int64_t sum;    /* all that the node has claimed in this epoch */
-    int64_t amount; /* of its last claim, which is part of that */
-    struct position
-        until; /* the last block that the claim covered, of the node's own history */
-    struct hash hash; /* of that block: a copied machine has another one in its place */
+    int64_t sum;    /* total amount that the node has claimed in this epoch */
+    int64_t amount; /* amount of the last claim, included in `sum` */
+    /* The last of the node's own blocks that the claim covered. */
+    struct position until;
+    struct hash hash; /* hash of that block, to tell it from a cloned machine's block */
 };
 void registers_put(const struct reg *reg, struct writer *w);
-/* ERR_MALFORMED */
+/* Errors: ERR_MALFORMED. */
 enum err registers_get(const struct kv_bytes *value, struct reg *reg);
 
-/* A counter's start, and the epoch. */
+/* A counter's start value and the epoch to which it applies. */
 struct reg_start {
     uint64_t epoch;
     int64_t start;
@@ -75,41 +84,44 @@ struct reg_start {
 void registers_put_start(const struct reg_start *start, struct writer *w);
 enum err registers_get_start(const struct kv_bytes *value, struct reg_start *start);
 
-/* Where a request was counted that may have reached several nodes. The claim that counted it wrote that, so the key's
- * revision is the claim's, and the counter's total of then, less `behind`, is the request's number. */
+/* The value of an id key: where a shared request was counted. The claim that counted the
+ * request also put the key, so the request's number is the counter's total at the key's
+ * mod revision, minus amount_after. */
 struct reg_id {
-    struct position place; /* of the block with the count */
-    int64_t behind;        /* what the same claim counted after it */
-    /* The counter that it was counted on. Empty if an older version wrote this. */
+    struct position place; /* block that contains the count */
+    int64_t behind;        /* amount that the same claim counted after this request */
+    /* Name of the counter on which the request was counted. Empty if an older version
+     * wrote the record. */
     uint8_t name_len;
     char name[NAME_MAX_BYTES];
-    int64_t amount; /* of a request; 0: not known, or a voter's */
+    int64_t amount; /* the request's amount; 0 if unknown, or for a voter */
 };
-/* request NULL: the bytes with which the keys of all ids begin. */
-void registers_id_key(const struct registers_place *place, const struct id *request,
+/* Writes the key for a request id, or the prefix of all id keys if `request` is NULL. */
+void registers_id_key(const struct registers_place *prefix, const struct id *request,
                       struct writer *w);
-/* The id in such a key. ERR_MALFORMED */
+/* Extracts the request id from an id key. Errors: ERR_MALFORMED. */
 enum err registers_id_of(const struct kv_bytes *key, struct id *request);
-void registers_forgot_key(const struct registers_place *place,
+void registers_forgot_key(const struct registers_place *prefix,
                           const struct public_key *node, struct writer *w);
-void registers_put_id(const struct reg_id *id, struct writer *w);
-enum err registers_get_id(const struct kv_bytes *value, struct reg_id *id);
+void registers_put_id(const struct reg_id *record, struct writer *w);
+enum err registers_get_id(const struct kv_bytes *value, struct reg_id *record);
 
-/* What all keys of a counter say together, as one KV_GET_ALL found them. */
+/* Summary of all keys of one counter, as returned by one KV_GET_PREFIX. */
 struct registers_sum {
-    bool started; /* there is a start */
-    struct reg_start
-        start; /* with the epoch in which the total counts: registers of others add nothing */
-    uint64_t start_version; /* how often it was put; 0: there is no start */
+    bool started; /* the start key exists */
+    /* The start value. Only registers of the same epoch count towards `total`. */
+    struct reg_start start;
+    uint64_t start_version; /* version of the start key; 0 if it is missing */
     int64_t total;
-    uint64_t newest;       /* revision of the last change of any of the keys */
-    uint64_t newest_other; /* and of any but this node's own */
-    bool known;            /* this node has a register */
+    uint64_t newest;       /* highest mod revision of any of the keys */
+    uint64_t newest_other; /* highest mod revision, ignoring this node's last claim */
+    bool known;            /* this node has a register, whose value is `own` */
     struct reg own;
-    uint64_t own_changed; /* revision; 0: it has none */
-    uint64_t own_version; /* how often it was put */
+    uint64_t own_changed; /* mod revision of this node's register; 0 if it has none */
+    uint64_t own_version; /* version of this node's register */
 };
-/* node: whose register is `own`. ERR_MALFORMED: a key or value that no node of this cluster writes. */
+/* Sums up a counter's keys. `node` selects the register that is reported as `own`.
+ * Returns ERR_MALFORMED for a key or value that no node of this cluster would write. */
 enum err registers_sum(const struct kv_result *found, const struct public_key *node,
                        struct registers_sum *sum);
 

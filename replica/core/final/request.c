@@ -1,3 +1,5 @@
+/* replica/core/final/request.c: Chooses and builds the next etcd request. internal.h
+ * describes the protocol. */
 #include "replica/core/final/internal.h"
 
 #include <assert.h>
@@ -5,10 +7,9 @@
 
 #include "replica/block/mutant.h"
 
-/* ---- the request ---- */
-
-/* What both a READ and a CLAIM that fails tell. Returns how many operations that takes. */
-static size_t put_reads(struct core *core, struct kv_op *ops)
+/* Writes the ops that a READ and the failure branch of a CLAIM have in common. Returns
+ * the number of ops. */
+static size_t add_read_ops(struct core *core, struct kv_op *ops)
 {
     struct final *f = core_final(core);
 
@@ -23,15 +24,15 @@ static size_t put_reads(struct core *core, struct kv_op *ops)
     return f->count + READS;
 }
 
-static void ask_read(struct core *core, struct kv_txn *txn)
+static void build_read(struct core *core, struct kv_txn *txn)
 {
     core_final(core)->asked = ASKED_READ;
     txn->then = core_final(core)->then;
-    txn->then_count = put_reads(core, core_final(core)->then);
+    txn->then_count = add_read_ops(core, core_final(core)->then);
 }
 
-/* The members that etcd has named, for its key. */
-static struct kv_op put_members(struct core *core)
+/* Returns an op that records etcd's current member list in the members key. */
+static struct kv_op put_members_op(struct core *core)
 {
     struct final *f = core_final(core);
     struct kv_bytes key = core_members_key(core);
@@ -42,13 +43,14 @@ static struct kv_op put_members(struct core *core)
     return (struct kv_op){.kind = KV_PUT, .key = key, .value = final_written(f, &w)};
 }
 
-/* Unless another node has put others since. The next READ tells. */
-static void ask_note(struct core *core, struct kv_txn *txn)
+/* Updates the members key, unless another node has changed it since it was read. Either
+ * way, a READ follows to check the result. */
+static void build_put_members(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
 
     f->asked = ASKED_NOTE;
-    f->then[0] = put_members(core);
+    f->then[0] = put_members_op(core);
     f->compares[0] = (struct kv_compare){
         .key = f->then[0].key, .test = KV_VERSION_IS, .version = f->noted_version};
     txn->compares = f->compares;
@@ -57,8 +59,9 @@ static void ask_note(struct core *core, struct kv_txn *txn)
     f->here_known = false;
 }
 
-/* Above all that was said, counted or claimed before this epoch. */
-static int64_t start_of(const struct core *core, const struct claim *claim)
+/* Returns the counter's start value for this epoch: the highest of its total before the
+ * epoch, its last assigned number, and the total that an earlier epoch left in etcd. */
+static int64_t start_value_for(const struct core *core, const struct claim *claim)
 {
     const struct numbering *n = &claim->item->numbering;
     int64_t start = claim->item->total;
@@ -70,42 +73,42 @@ static int64_t start_of(const struct core *core, const struct claim *claim)
     return claim->taken > start && !MUTANT(start_untaken) ? claim->taken : start;
 }
 
-static void put_claim(struct core *core, struct asked *asked, struct kv_txn *txn)
+static void add_claim_ops(struct core *core, struct asked *entry, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct claim *claim = asked->claim;
-    struct kv_bytes all = core_counter_key(core, claim->item, false),
-                    own = core_counter_key(core, claim->item, true);
+    struct claim *claim = entry->claim;
+    struct kv_bytes start_key = core_counter_key(core, claim->item, false),
+                    register_key = core_counter_key(core, claim->item, true);
     const struct reg reg = {.epoch = f->epoch,
-                            .sum = asked->sum,
-                            .amount = asked->amount,
-                            .until = asked->until.position,
-                            .hash = asked->until.hash};
+                            .sum = entry->sum,
+                            .amount = entry->amount,
+                            .until = entry->until.position,
+                            .hash = entry->until.hash};
     struct writer w;
 
-    f->compares[txn->compare_count++] =
-        (struct kv_compare){.key = own, .test = KV_VERSION_IS, .version = claim->version};
+    f->compares[txn->compare_count++] = (struct kv_compare){
+        .key = register_key, .test = KV_VERSION_IS, .version = claim->version};
     if (!claim->started) {
-        const struct reg_start start = {f->epoch, start_of(core, claim)};
+        const struct reg_start start = {f->epoch, start_value_for(core, claim)};
 
         f->compares[txn->compare_count++] = (struct kv_compare){
-            .key = all, .test = KV_VERSION_IS, .version = claim->start_version};
+            .key = start_key, .test = KV_VERSION_IS, .version = claim->start_version};
         w = final_room(f);
         registers_put_start(&start, &w);
-        f->then[txn->then_count++] =
-            (struct kv_op){.kind = KV_PUT, .key = all, .value = final_written(f, &w)};
+        f->then[txn->then_count++] = (struct kv_op){
+            .kind = KV_PUT, .key = start_key, .value = final_written(f, &w)};
     }
     w = final_room(f);
     registers_put(&reg, &w);
-    f->then[txn->then_count++] =
-        (struct kv_op){.kind = KV_PUT, .key = own, .value = final_written(f, &w)};
-    f->then[txn->then_count++] = (struct kv_op){.kind = KV_GET_ALL, .key = all};
+    f->then[txn->then_count++] = (struct kv_op){
+        .kind = KV_PUT, .key = register_key, .value = final_written(f, &w)};
+    f->then[txn->then_count++] = (struct kv_op){.kind = KV_GET_ALL, .key = start_key};
 }
 
-static void ask_claim(struct core *core, struct kv_txn *txn)
+static void build_claim(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct kv_bytes here;
+    struct kv_bytes heartbeat_key;
 
     f->asked = ASKED_CLAIM;
     txn->compares = f->compares;
@@ -115,23 +118,23 @@ static void ask_claim(struct core *core, struct kv_txn *txn)
         (struct kv_compare){.key = core_epoch_key(core),
                             .test = KV_VALUE_IS,
                             .value = core_epoch_value(core)};
-    here = core_here_key(core);
-    f->compares[txn->compare_count++] =
-        (struct kv_compare){.key = here, .test = KV_VERSION_IS, .version = f->here};
-    f->then[txn->then_count++] =
-        (struct kv_op){.kind = KV_PUT, .key = here, .value = core_epoch_value(core)};
+    heartbeat_key = core_here_key(core);
+    f->compares[txn->compare_count++] = (struct kv_compare){
+        .key = heartbeat_key, .test = KV_VERSION_IS, .version = f->here};
+    f->then[txn->then_count++] = (struct kv_op){
+        .kind = KV_PUT, .key = heartbeat_key, .value = core_epoch_value(core)};
     for (size_t i = 0; i < f->count; i++) {
-        struct asked *asked = &f->list[i];
+        struct asked *entry = &f->list[i];
 
-        asked->starts = !asked->claim->started;
-        asked->sum = (int64_t)((uint64_t)asked->claim->sum + (uint64_t)asked->amount);
-        put_claim(core, asked, txn);
+        entry->starts = !entry->claim->started;
+        entry->sum = (int64_t)((uint64_t)entry->claim->sum + (uint64_t)entry->amount);
+        add_claim_ops(core, entry, txn);
     }
-    txn->otherwise_count = put_reads(core, f->otherwise);
+    txn->otherwise_count = add_read_ops(core, f->otherwise);
     core_tell_ids(core, txn);
 }
 
-static void ask_open(struct core *core, uint64_t version, struct kv_txn *txn)
+static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
     struct kv_bytes key = core_epoch_key(core);
@@ -141,49 +144,52 @@ static void ask_open(struct core *core, uint64_t version, struct kv_txn *txn)
         (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = version};
     f->then[0] =
         (struct kv_op){.kind = KV_PUT, .key = key, .value = core_epoch_value(core)};
-    /* A copy of etcd that has this epoch also names the members. So it shows if one of them was started anew alone. */
-    f->then[1] = put_members(core);
+    /* Put the member list in the same transaction. Every copy of etcd that has this epoch
+     * then also has the list, which exposes a restart from a single member. */
+    f->then[1] = put_members_op(core);
     txn->compares = f->compares;
     txn->then = f->then;
     txn->compare_count = 1;
     txn->then_count = MUTANT(note_later) ? 1 : 2;
-    f->drawn = 0; /* Once, whatever becomes of it. */
+    f->drawn = 0; /* Never try to open an epoch twice, whatever the outcome. */
 }
 
-/* True if there is room for the counter in the request. */
-static bool add_asked(struct core *core, struct claim *claim, bool claims)
+/* Adds a counter to the request. Returns false if it does not fit. */
+static bool add_entry(struct core *core, struct claim *claim, bool claiming)
 {
     struct final *f = core_final(core);
-    struct asked *asked = &f->list[f->count];
+    struct asked *entry = &f->list[f->count];
     size_t ops = 3 * (f->count + 1) + f->shared.told_count;
 
-    if (f->count == FINAL_COUNTERS || (claims && ops > FINAL_OPS))
+    if (f->count == FINAL_COUNTERS || (claiming && ops > FINAL_OPS))
         return false;
-    *asked = (struct asked){.claim = claim,
+    *entry = (struct asked){.claim = claim,
                             .changed = claim->changed,
                             .noted = claim->item->numbering.noted_epoch == f->epoch
                                          ? claim->item->numbering.revision
                                          : 0};
-    if (claims && !core_cover(core, asked,
-                              least(FINAL_OPS - ops, FINAL_IDS - f->shared.told_count)))
+    if (claiming && !core_cover(core, entry,
+                                least(FINAL_OPS - ops, FINAL_IDS - f->shared.told_count)))
         return false;
     f->count++;
     return true;
 }
 
-/* The oldest claims whose registers are known, to claim them; or those that are to be read. */
-static void choose(struct core *core, bool known)
+/* Fills the request with the oldest open claims: if `cached` is set, those whose keys are
+ * cached, for a CLAIM; otherwise those whose keys need a READ. */
+static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
 
     f->count = f->shared.told_count = 0;
     for (struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
-        if (c->known == known && !add_asked(core, c, known))
+        if (c->known == cached && !add_entry(core, c, cached))
             return;
 }
 
-/* True if the counters that are chosen may get a start, as far as one of them needs it. */
-static bool may_start(const struct core *core)
+/* Returns false if a selected counter needs a start value and this node cannot compute
+ * one yet, because it has not caught up with all members. */
+static bool may_put_starts(const struct core *core)
 {
     const struct final *f = core_final(core);
 
@@ -193,8 +199,8 @@ static bool may_start(const struct core *core)
     return true;
 }
 
-/* True if etcd is to be asked. */
-static bool is_wanted(const struct core *core)
+/* Returns true if this node should send requests to etcd in its current state. */
+static bool should_use_etcd(const struct core *core)
 {
     const enum giver giver = core_giver(core);
 
@@ -202,18 +208,21 @@ static bool is_wanted(const struct core *core)
            (core_trusted_count(core) > 0 || !MUTANT(leave_last));
 }
 
-/* True if a request may follow now: everything that followed from the last one is durable. */
-static bool may_ask(const struct core *core)
+/* Returns true if a request may be sent now. All of this node's blocks must be durable
+ * first, so that the last claim has its assignment in the log and the next one covers
+ * only durable counts. */
+static bool may_send(const struct core *core)
 {
     const struct final *f = core_final(core);
 
-    return is_wanted(core) && f->asked == ASKED_NOTHING && core_has_joined(core) &&
+    return should_use_etcd(core) && f->asked == ASKED_NOTHING && core_has_joined(core) &&
            core_own_are_written(core) && !core_must_seal(core) &&
            core_now(core) >= f->not_before_ms;
 }
 
-/* After a refusal a READ tells whether etcd answers at all. */
-static bool must_name_members(const struct core *core)
+/* Returns true if etcd's member list is missing or stale. After etcd refuses to list its
+ * members, a READ goes first, to find out whether it responds to anything. */
+static bool must_list_members(const struct core *core)
 {
     const struct final *f = core_final(core);
 
@@ -231,7 +240,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
 {
     struct final *f = core_final(core);
 
-    if (!may_ask(core))
+    if (!may_send(core))
         return false;
     if (core_final(core)->claims.open == NULL)
         f->shared.other_count = 0;
@@ -241,22 +250,25 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     f->asked_epoch = f->epoch;
     f->seen_before = f->seen;
     f->giver_before = f->giver;
-    if (must_name_members(core)) {
+    /* The first step that applies wins. Establish that etcd can be trusted before
+     * claiming anything: its members, the epoch, then the recorded member list. */
+    if (must_list_members(core)) {
         f->asked = ASKED_MEMBERS;
         *request = (struct kv_request){.kind = KV_MEMBERS};
         return true;
     }
     if (!final_is_open(f) || f->store_term == 0) {
         if (f->store_term > 0 && may_open(core))
-            ask_open(core, f->epoch_version, &request->txn);
+            build_open(core, f->epoch_version, &request->txn);
         else
-            ask_read(core, &request->txn);
+            build_read(core, &request->txn);
         return true;
     }
     if (f->here_known && !f->store_noted) {
-        ask_note(core, &request->txn);
+        build_put_members(core, &request->txn);
         return true;
     }
+    /* Take back duplicates before the next CLAIM, which would fail on their ids again. */
     if (core_ask_repeats(core, &request->txn)) {
         f->asked = ASKED_REPEATS;
         return true;
@@ -265,23 +277,27 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         f->asked = ASKED_FORGET;
         return true;
     }
-    choose(core, false);
+    /* A CLAIM compares versions, so read whatever is not cached first. This also
+     * resolves an earlier CLAIM whose outcome is unknown. */
+    select_claims(core, false);
     if (f->count > 0 || !f->here_known) {
-        ask_read(core, &request->txn);
+        build_read(core, &request->txn);
         return true;
     }
     if (core_final(core)->claims.requests < f->crowd &&
         core_now(core) < f->crowd_until_ms)
         return false;
-    choose(core, true);
+    select_claims(core, true);
+    /* A CLAIM without counters is just the heartbeat. */
     if (f->count == 0 && core_now(core) - f->here_ms < FINAL_HERE_MS)
         return false;
+    /* etcd may have lost the ids of earlier epochs, so check the log for them first. */
     if (core_find_known(core) && core_ask_repeats(core, &request->txn)) {
         f->asked = ASKED_REPEATS;
         f->count = 0;
         return true;
     }
-    if (!may_start(core) || !core_may_tell_ids(core)) {
+    if (!may_put_starts(core) || !core_may_tell_ids(core)) {
         f->not_before_ms = core_now(core) + FINAL_RETRY_MS;
         return false;
     }
@@ -290,7 +306,7 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
         *request = (struct kv_request){.kind = KV_GRANT, .ttl_s = SHARED_LEASE_S};
         return true;
     }
-    ask_claim(core, &request->txn);
+    build_claim(core, &request->txn);
     return true;
 }
 
@@ -299,7 +315,7 @@ uint64_t core_etcd_request_due(const struct core *core)
     const struct final *f = core_final(core);
     uint64_t due = f->not_before_ms;
 
-    if (!is_wanted(core) || f->asked != ASKED_NOTHING)
+    if (!should_use_etcd(core) || f->asked != ASKED_NOTHING)
         return UINT64_MAX;
     if (core_final(core)->claims.requests < f->crowd && due < f->crowd_until_ms)
         due = f->crowd_until_ms;

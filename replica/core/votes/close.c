@@ -1,12 +1,16 @@
+/* replica/core/votes/close.c: Logs the ops that close a vote and optionally forget its
+ * voters. */
 #include "replica/core/votes/internal.h"
 
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Nothing is gathered. The first op is the one that closes. */
-static void gather_end(struct core *core, const struct core_closing *wanted,
-                       const struct poll *sums)
+/* Adds an OP_CLOSE to the empty pending block, followed by an OP_VOID for each sum of
+ * duplicate votes. The OP_CLOSE must come first, because an OP_VOID applies only to a
+ * vote that the same request has forgotten. */
+static void add_close_ops(struct core *core, const struct core_closing *wanted,
+                          const struct poll *sums)
 {
     const struct op close = {.component = COMPONENT_VOTING,
                              .kind = OP_CLOSE,
@@ -28,7 +32,8 @@ static void gather_end(struct core *core, const struct core_closing *wanted,
                         .text_len = poll_text_write(sums->vote, amount->epoch, text),
                         .id = wanted->id,
                         .value = amount->amount};
-        /* const is the looker's; there are votes for it. */
+        /* The counter exists because it has votes. Cast away the const that
+         * counters_find() adds for readers. */
         struct item *item = (struct item *)(uintptr_t)counters_find(
             core_counters(core), amount->counter, amount->len);
 
@@ -43,26 +48,27 @@ static bool add_to_sums(void *arg, const struct vote *vote)
 }
 
 enum core_verdict core_close(struct core *core, const struct core_closing *wanted,
-                             size_t room, enum status *status)
+                             size_t space, enum status *status)
 {
     const struct id voter = id_of_voter(wanted->name, wanted->name_len, "", 0);
-    const struct poll *known = polls_of(&core_voting(core)->polls, &voter);
+    const struct poll *closed = polls_of(&core_voting(core)->polls, &voter);
     struct poll sums = {.len = 0};
-    bool good;
+    bool ok;
 
     assert(!core_gathered(core));
     *status = core_status(core);
-    if (known != NULL && (!wanted->forget || !id_is_zero(&known->forgotten)))
-        return CORE_RESPONDED; /* It is so already. */
+    /* The vote is already in the requested state. */
+    if (closed != NULL && (!wanted->forget || !id_is_zero(&closed->forgotten)))
+        return CORE_RESPONDED;
     memcpy(sums.vote, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
-    good = core_is_open(core) && core_may_vote(core) &&
-           (!wanted->forget ||
-            voters_forget(core_voters(core), sums.vote, true, add_to_sums, &sums)) &&
-           core_fits(core, sums.void_count + 1, room);
-    if (good)
-        gather_end(core, wanted, &sums);
+    ok = core_is_open(core) && core_may_vote(core) &&
+         (!wanted->forget ||
+          voters_forget(core_voters(core), sums.vote, true, add_to_sums, &sums)) &&
+         core_fits(core, sums.void_count + 1, space);
+    if (ok)
+        add_close_ops(core, wanted, &sums);
     else
         *status = STATUS_UNAVAILABLE;
     free(sums.voids);
-    return good ? CORE_WAITS : CORE_RESPONDED;
+    return ok ? CORE_WAITS : CORE_RESPONDED;
 }

@@ -1,4 +1,4 @@
-/* replica/core/votes/internal.h: what the files of votes share. Only they include it. */
+/* replica/core/votes/internal.h: Declarations private to the files in votes/. */
 #ifndef REPLICA_CORE_VOTES_INTERNAL_H
 #define REPLICA_CORE_VOTES_INTERNAL_H
 #include "replica/core/final_hooks.h"
@@ -8,10 +8,12 @@
 
 struct voting *core_voting(const struct core *core);
 struct voters *core_voters(const struct core *core);
-/* Take up those that there is a copy of for this node; and a new one. */
+/* core_open_secrets() decrypts the copies of voter secrets that are addressed to this
+ * node. core_make_secret() creates a new secret. */
 void core_open_secrets(struct core *core);
 void core_make_secret(struct core *core);
-/* An op of the component of votes, by this node. False without memory. */
+/* Applies an op of the voting component, written by the node in `from`. Returns false if
+ * out of memory. */
 bool core_apply_voting(struct core *core, const struct op *op, const struct origin *from);
 
 #endif

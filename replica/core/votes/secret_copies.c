@@ -1,19 +1,22 @@
+/* replica/core/votes/secret_copies.c: Logs an encrypted copy of each voter secret for
+ * every member that lacks one, and defines the voting component. */
 #include "replica/core/votes/internal.h"
 
 #include <string.h>
 
-/* Copies of secrets in one block, at most. */
+/* Maximum number of secret copies in one block. */
 enum { COPIES_MAX = 32 };
 
-static bool lacks(const struct core *core, const struct public_key *to,
-                  const struct secret *secret)
+static bool needs_copy(const struct core *core, const struct public_key *to,
+                       const struct secret *secret)
 {
     return secrets_find(&core_voting(core)->secrets, to, &secret->id) == NULL;
 }
 
-/* False if there is no room for it now. */
-static bool gather_copy(struct core *core, const struct public_key *to,
-                        const struct secret *secret, size_t room, size_t *copies)
+/* Adds a copy of `secret`, encrypted for `to`, to the pending block. Returns false if the
+ * block cannot take another copy. */
+static bool add_copy_op(struct core *core, const struct public_key *to,
+                        const struct secret *secret, size_t space, size_t *copies)
 {
     uint8_t box[SECRET_BOX_BYTES];
     const struct op op = {.component = COMPONENT_VOTING,
@@ -24,7 +27,7 @@ static bool gather_copy(struct core *core, const struct public_key *to,
                           .text_len = sizeof box,
                           .id = secret->id};
 
-    if (*copies == COPIES_MAX || !core_fits(core, 1, room))
+    if (*copies == COPIES_MAX || !core_fits(core, 1, space))
         return false;
     if (!secret_seal(core_crypto(core), secret, core_keys(core), to, box))
         return true;
@@ -43,38 +46,40 @@ static bool has_copy(const struct core *core, const struct public_key *node)
     return false;
 }
 
-/* In a cluster the node with the smallest key makes the first secret, as soon as all can read it: so there is one before anybody
- * votes. So it does where all copies are for keys that are lost. */
-static bool makes_first(const struct core *core)
+/* Returns true if this node should create the cluster's secret. The member with the
+ * smallest key does so as soon as all members can read votes, so that a secret exists
+ * before anyone votes. It also does so if all existing copies are for keys that have been
+ * lost. */
+static bool should_create_secret(const struct core *core)
 {
     const struct public_key *own = &core_keys(core)->public;
-    bool first = core_voting(core)->own_count == 0 && core_trusted_count(core) > 0 &&
-                 core_members(core) > 0 && core_members_read(core) >= FORMAT_VOTES &&
-                 !has_copy(core, own);
+    bool should = core_voting(core)->own_count == 0 && core_trusted_count(core) > 0 &&
+                  core_members(core) > 0 && core_members_read(core) >= FORMAT_VOTES &&
+                  !has_copy(core, own);
 
-    for (size_t i = 0; i < core_members(core) && i < core_trusted_count(core) && first;
+    for (size_t i = 0; i < core_members(core) && i < core_trusted_count(core) && should;
          i++)
-        first = memcmp(own->byte, core_trusted(core)[i].byte, sizeof own->byte) < 0 &&
-                !has_copy(core, &core_trusted(core)[i]);
-    return first;
+        should = memcmp(own->byte, core_trusted(core)[i].byte, sizeof own->byte) < 0 &&
+                 !has_copy(core, &core_trusted(core)[i]);
+    return should;
 }
 
-static void share_secrets(struct core *core, size_t room)
+static void share_secrets(struct core *core, size_t space)
 {
     size_t copies = 0;
 
     core_open_secrets(core);
-    if (makes_first(core))
+    if (should_create_secret(core))
         core_make_secret(core);
     for (size_t i = 0; i < core_voting(core)->own_count; i++) {
         const struct secret *secret = &core_voting(core)->own[i];
 
-        if (lacks(core, &core_keys(core)->public, secret) &&
-            !gather_copy(core, &core_keys(core)->public, secret, room, &copies))
+        if (needs_copy(core, &core_keys(core)->public, secret) &&
+            !add_copy_op(core, &core_keys(core)->public, secret, space, &copies))
             return;
         for (size_t m = 0; m < core_members(core) && m < core_trusted_count(core); m++)
-            if (lacks(core, &core_trusted(core)[m], secret) &&
-                !gather_copy(core, &core_trusted(core)[m], secret, room, &copies))
+            if (needs_copy(core, &core_trusted(core)[m], secret) &&
+                !add_copy_op(core, &core_trusted(core)[m], secret, space, &copies))
                 return;
     }
 }

@@ -7,20 +7,21 @@ enum { COPY_BYTES = 2 * PUBLIC_KEY_BYTES + ID_BYTES + SECRET_BOX_BYTES };
 
 struct secret secret_of(const struct crypto *crypto, const uint8_t byte[SECRET_BYTES])
 {
-    static const char use[] = "tally secret";
-    uint8_t bytes[sizeof use + SECRET_BYTES];
+    static const char domain[] = "tally secret";
+    uint8_t bytes[sizeof domain + SECRET_BYTES];
     struct secret secret;
     struct hash hash;
 
-    memcpy(bytes, use, sizeof use);
-    memcpy(bytes + sizeof use, byte, SECRET_BYTES);
+    memcpy(bytes, domain, sizeof domain);
+    memcpy(bytes + sizeof domain, byte, SECRET_BYTES);
     crypto->hash(&hash, bytes, sizeof bytes);
     memcpy(secret.id.byte, hash.byte, sizeof secret.id.byte);
     memcpy(secret.byte, byte, SECRET_BYTES);
     return secret;
 }
 
-/* Between two nodes a nonce serves for one secret, and so for one text. */
+/* Derives the nonce from the secret's id. Between two nodes, a nonce is therefore only
+ * ever used for one plaintext. */
 static void nonce_of(const struct id *id, uint8_t nonce[BOX_NONCE_BYTES])
 {
     memcpy(nonce, id->byte, sizeof id->byte);
@@ -63,21 +64,22 @@ void secrets_clear(struct secrets *s)
     *s = (struct secrets){0};
 }
 
-static int copy_order(const struct secret_copy *a, const struct public_key *to,
-                      const struct id *id)
+static int compare_copy(const struct secret_copy *a, const struct public_key *to,
+                        const struct id *id)
 {
     int order = memcmp(a->to.byte, to->byte, sizeof to->byte);
 
     return order != 0 ? order : memcmp(a->id.byte, id->byte, sizeof id->byte);
 }
 
-/* Of the first that is not before this one. */
-static size_t index_of(const struct secrets *s, const struct public_key *to,
-                       const struct id *id)
+/* Returns the index of the copy for this recipient and id, or the index at which to
+ * insert it. */
+static size_t lower_bound(const struct secrets *s, const struct public_key *to,
+                          const struct id *id)
 {
     size_t i = 0;
 
-    while (i < s->count && copy_order(&s->list[i], to, id) < 0)
+    while (i < s->count && compare_copy(&s->list[i], to, id) < 0)
         i++;
     return i;
 }
@@ -85,17 +87,17 @@ static size_t index_of(const struct secrets *s, const struct public_key *to,
 const struct secret_copy *secrets_find(const struct secrets *s,
                                        const struct public_key *to, const struct id *id)
 {
-    size_t i = index_of(s, to, id);
+    size_t i = lower_bound(s, to, id);
 
-    return i < s->count && copy_order(&s->list[i], to, id) == 0 ? &s->list[i] : NULL;
+    return i < s->count && compare_copy(&s->list[i], to, id) == 0 ? &s->list[i] : NULL;
 }
 
 bool secrets_add(struct secrets *s, const struct secret_copy *copy)
 {
-    size_t i = index_of(s, &copy->to, &copy->id), size = s->size > 0 ? 2 * s->size : 8;
+    size_t i = lower_bound(s, &copy->to, &copy->id), size = s->size > 0 ? 2 * s->size : 8;
     struct secret_copy *list;
 
-    if (i < s->count && copy_order(&s->list[i], &copy->to, &copy->id) == 0) {
+    if (i < s->count && compare_copy(&s->list[i], &copy->to, &copy->id) == 0) {
         if (memcmp(copy->from.byte, s->list[i].from.byte, sizeof copy->from.byte) < 0)
             s->list[i] = *copy;
         return true;
@@ -144,7 +146,7 @@ enum err secrets_decode(struct secrets *s, struct reader *r)
         read_copy(r, copy.id.byte, sizeof copy.id.byte);
         read_copy(r, copy.from.byte, sizeof copy.from.byte);
         read_copy(r, copy.box, sizeof copy.box);
-        if (s->count > 0 && copy_order(&s->list[s->count - 1], &copy.to, &copy.id) >= 0)
+        if (s->count > 0 && compare_copy(&s->list[s->count - 1], &copy.to, &copy.id) >= 0)
             return ERR_MALFORMED;
         if (!secrets_add(s, &copy))
             return ERR_MEMORY;

@@ -1,6 +1,8 @@
-/* replica/core/votes/secrets.h: the secrets with which voters' keys are hashed, so that a stolen log is no list of callers. The log
- * has a copy for each node, which only that node can open. There is one secret, unless clusters came together, or all keys were
- * lost; then each is tried, and new voters get the one with the smallest id. No I/O. */
+/* replica/core/votes/secrets.h: The secrets with which voters' keys are hashed, so that a
+ * stolen log does not reveal who called. The log holds one copy per node, which only that
+ * node can decrypt. There is normally one secret. If clusters merged or all node keys
+ * were lost, there can be several: lookups then try each, and new voters get the one with
+ * the smallest id. No I/O. */
 #ifndef REPLICA_CORE_VOTES_SECRETS_H
 #define REPLICA_CORE_VOTES_SECRETS_H
 #include <stdbool.h>
@@ -16,44 +18,48 @@
 enum {
     SECRET_BYTES = 16,
     SECRET_BOX_BYTES = SECRET_BYTES + BOX_OVERHEAD,
-    SECRETS_MAX = 4, /* that a node tries */
+    SECRETS_MAX = 4, /* maximum number of secrets that a node tries */
 };
 
 struct secret {
-    struct id id; /* of its bytes */
+    struct id id; /* hash of the secret's bytes */
     uint8_t byte[SECRET_BYTES];
 };
-/* bytes: good for nothing else, and known to nobody. */
+/* Makes a secret from `byte`, which must be unpredictable and not used for anything
+ * else. */
 struct secret secret_of(const struct crypto *crypto, const uint8_t byte[SECRET_BYTES]);
 
-/* A secret in a box from one node to another, or to itself. */
+/* A secret encrypted by one node for another node, or for itself. */
 struct secret_copy {
     struct public_key to, from;
     struct id id;
     uint8_t box[SECRET_BOX_BYTES];
 };
-/* False: the receiver's key is none. */
+/* Encrypts `secret` for the node `to`. Returns false if `to` is not a valid public
+ * key. */
 bool secret_seal(const struct crypto *crypto, const struct secret *secret,
                  const struct key_pair *from, const struct public_key *to,
                  uint8_t box[SECRET_BOX_BYTES]);
-/* False: it is not for this node, or not what it says. */
+/* Decrypts a copy. Returns false if it is addressed to another node, fails
+ * authentication, or does not match its id. */
 bool secret_open(const struct crypto *crypto, const struct secret_copy *copy,
                  const struct key_pair *own, struct secret *secret);
 
-/* In the order of receivers and ids. Zero-initialised is empty. */
+/* All copies in the log, sorted by recipient and then by id. A zeroed struct is empty. */
 struct secrets {
     struct secret_copy *list;
     size_t count, size;
 };
 void secrets_clear(struct secrets *s);
-/* Of two copies of one secret for one node, the one from the smaller key is kept. False without memory. */
+/* Adds a copy. Of two copies of one secret for one recipient, the one from the sender
+ * with the smaller key is kept. Returns false if out of memory. */
 bool secrets_add(struct secrets *s, const struct secret_copy *copy);
 const struct secret_copy *secrets_find(const struct secrets *s,
                                        const struct public_key *to, const struct id *id);
 
 size_t secrets_encoded_max(const struct secrets *s);
 void secrets_encode(const struct secrets *s, struct writer *w);
-/* ERR_MALFORMED, ERR_MEMORY */
+/* Errors: ERR_MALFORMED, ERR_MEMORY. */
 enum err secrets_decode(struct secrets *s, struct reader *r);
 
 #endif

@@ -16,15 +16,16 @@ static void voting_destroy(void *state)
     free(v);
 }
 
-static size_t head_max(const struct voting *v)
+static size_t buffer_size(const struct voting *v)
 {
     return secrets_encoded_max(&v->secrets) + polls_encoded_max(&v->polls);
 }
 
-/* A snapshot must not fail for want of memory: so its room comes with each of them. */
+/* Starting a snapshot must not fail, so its buffer is resized whenever a secret or closed
+ * vote is added. */
 bool voting_make_room(struct voting *v)
 {
-    uint8_t *encoded = realloc(v->encoded, head_max(v));
+    uint8_t *encoded = realloc(v->encoded, buffer_size(v));
 
     if (encoded != NULL)
         v->encoded = encoded;
@@ -36,7 +37,7 @@ static void *voting_create(size_t items_max,
 {
     struct voting *v = calloc(1, sizeof *v);
 
-    (void)items_max; /* Voters are bounded by their counts. */
+    (void)items_max; /* The number of voters is bounded by the counts that add them. */
     if (v == NULL)
         return NULL;
     v->voters = voters_new(hash);
@@ -85,19 +86,20 @@ bool voting_take_secret(struct voting *v, const struct op *op,
     return secrets_add(&v->secrets, &copy) && voting_make_room(v);
 }
 
-/* Two that forgot the same vote by the same request hold the same of it. */
-static void digest_poll(const struct poll *poll,
-                        void (*hash)(struct hash *, const void *, size_t),
-                        struct hash *part)
+/* Hashes a closed vote without its void amounts. These are equal on all nodes on which
+ * the same request forgot the vote. */
+static void hash_closed_vote(const struct poll *closed,
+                             void (*hash)(struct hash *, const void *, size_t),
+                             struct hash *part)
 {
     uint8_t bytes[ID_VOTE_BYTES + ID_BYTES];
 
-    memcpy(bytes, poll->vote, ID_VOTE_BYTES);
-    memcpy(bytes + ID_VOTE_BYTES, poll->forgotten.byte, ID_BYTES);
+    memcpy(bytes, closed->vote, ID_VOTE_BYTES);
+    memcpy(bytes + ID_VOTE_BYTES, closed->forgotten.byte, ID_BYTES);
     hash(part, bytes, sizeof bytes);
 }
 
-/* The digest is of all parts. */
+/* The digest covers the voters, the secret copies and the closed votes. */
 static void voting_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
                           struct hash *digest)
 {
@@ -112,7 +114,7 @@ static void voting_digest(void *state, void (*hash)(struct hash *, const void *,
         digest_add(&sum, &part, false);
     }
     for (size_t i = 0; i < v->polls.count; i++) {
-        digest_poll(&v->polls.list[i], hash, &part);
+        hash_closed_vote(&v->polls.list[i], hash, &part);
         digest_add(&sum, &part, false);
     }
     *digest = digest_bytes(&sum);
@@ -122,7 +124,7 @@ static size_t voting_encoded_max(void *state)
 {
     const struct voting *v = state;
 
-    return head_max(v) + voters_encoded_max(v->voters);
+    return buffer_size(v) + voters_encoded_max(v->voters);
 }
 
 static void voting_encode(void *state, struct writer *w)
@@ -137,7 +139,7 @@ static void voting_encode(void *state, struct writer *w)
 static void voting_snapshot_begin(void *state)
 {
     struct voting *v = state;
-    struct writer w = writer_of(v->encoded, head_max(v));
+    struct writer w = writer_of(v->encoded, buffer_size(v));
 
     secrets_encode(&v->secrets, &w);
     polls_encode(&v->polls, &w);

@@ -1,4 +1,5 @@
-/* replica/core/votes/store.h: what is held of votes: the voters, and the secrets that hide them. Votes themselves are ops of their
+/* replica/core/votes/store.h: The state of the voting component: the voters, the secrets
+ * that hide their identities, and the closed votes. The votes themselves are ops on their
  * counters. */
 #ifndef REPLICA_CORE_VOTES_STORE_H
 #define REPLICA_CORE_VOTES_STORE_H
@@ -14,17 +15,20 @@ struct voting {
     struct voters *voters;
     struct secrets secrets;
     struct polls polls;
-    /* Room for secrets and polls, encoded as they were when a snapshot began. */
+    /* Buffer for `secrets` and `closed`, encoded as they were when the current snapshot
+     * began. */
     uint8_t *encoded;
-    size_t encoded_len; /* 0: the snapshot has them */
-    /* The secrets that this node can open, and of how many copies that was found: voter_hash.c. */
+    size_t encoded_len; /* 0 once the buffer has been written to the snapshot */
+    /* The secrets that this node has decrypted or created, and the number of copies that
+     * existed when it last checked for new ones. See voter_hash.c. */
     struct secret own[SECRETS_MAX];
     size_t own_count, copies_seen;
 };
-/* To be called after each change of secrets and polls. False without memory. */
+/* Resizes the snapshot buffer. Call it after every change to `secrets` or `closed`.
+ * Returns false if out of memory. */
 bool voting_make_room(struct voting *v);
 
-/* An OP_SECRET, from a block of this node. False without memory. */
+/* Applies an OP_SECRET written by the node `from`. Returns false if out of memory. */
 bool voting_take_secret(struct voting *v, const struct op *op,
                         const struct public_key *from);
 

@@ -1,3 +1,5 @@
+/* replica/core/votes/vote.c: Applies vote ops and corrects counter totals so that each
+ * voter counts once. */
 #include "replica/core/votes/internal.h"
 
 #include <assert.h>
@@ -16,35 +18,39 @@ struct voters *core_voters(const struct core *core)
     return core_voting(core)->voters;
 }
 
-/* A count that no longer holds leaves its counter's total; one that holds again comes back. */
-static bool correct(struct core *core, const struct vote *vote, bool less)
+/* Subtracts a vote from its counter's total when it becomes invalid, or adds it back when
+ * it becomes valid again. Does nothing if vote->key is NULL. Returns false if out of
+ * memory. */
+static bool adjust_total(struct core *core, const struct vote *vote, bool subtract)
 {
     const struct op op = {.component = COMPONENT_COUNTER,
                           .kind = OP_REPEATED,
                           .key = vote->key,
                           .key_len = vote->key_len,
                           .text = "",
-                          .value = less ? vote->value : -vote->value,
+                          .value = subtract ? vote->value : -vote->value,
                           .epoch = vote->epoch};
 
     return vote->key == NULL || counters_apply(core_counters(core), &op, false) != NULL;
 }
 
-static bool change_vote(struct core *core, const struct op *op, const struct vote *vote,
-                        struct vote_change *change)
+static bool update_voters(struct core *core, const struct op *op, const struct vote *vote,
+                          struct vote_change *change)
 {
     struct voters *v = core_voters(core);
     struct vote_text text = {0};
 
     if (op->kind == OP_VOTE)
         return voters_add(v, vote, change);
-    (void)vote_text_read(op->text, op->text_len, &text); /* It was checked. */
-    core_change_numbers(core); /* Callers at this node may wait for the number. */
+    /* The text was validated when the block was decoded. */
+    (void)vote_text_read(op->text, op->text_len, &text);
+    core_change_numbers(core); /* Callers at this node may be waiting for this number. */
     if (op->kind == OP_VOTED)
         return voters_number(v, &op->id, text.origin, op->value, change);
     if (op->value != 0)
         return voters_out(v, &op->id, text.origin, &text.first, change);
-    *change = (struct vote_change){.less.key = NULL}; /* It is the same vote. */
+    /* Value 0 means that the "original" is this very vote, so nothing changes. */
+    *change = (struct vote_change){.less.key = NULL};
     return true;
 }
 
@@ -61,11 +67,13 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
                               .epoch = op->epoch};
     struct vote_change change;
 
+    /* The vote stays in the total: the duplicates were fixed when the voters were
+     * forgotten. */
     if (core_vote_is_forgotten(core, &op->id))
-        return true; /* It counts. What was double is known already. */
-    return change_vote(core, op, &vote, &change) &&
-           (MUTANT(count_votes_twice) ||
-            (correct(core, &change.less, true) && correct(core, &change.more, false)));
+        return true;
+    return update_voters(core, op, &vote, &change) &&
+           (MUTANT(count_votes_twice) || (adjust_total(core, &change.less, true) &&
+                                          adjust_total(core, &change.more, false)));
 }
 
 bool core_may_vote(const struct core *core)
@@ -74,8 +82,8 @@ bool core_may_vote(const struct core *core)
            voters_count(core_voters(core)) > 0;
 }
 
-/* The counter is there, since the vote is. */
-static const struct item *voted_for(const struct core *core, const struct vote *vote)
+/* Returns the counter voted for, which exists because the vote was applied to it. */
+static const struct item *vote_counter(const struct core *core, const struct vote *vote)
 {
     return counters_find(core_counters(core), vote->key, vote->key_len);
 }
@@ -88,7 +96,7 @@ const struct item *core_find_vote(const struct core *core, const struct id *vote
 
     if (!voters_find(core_voters(core), voter, &vote))
         return NULL;
-    item = voted_for(core, &vote);
+    item = vote_counter(core, &vote);
     response->number = vote.number;
     response->total = vote.out ? vote.number : item->total;
     response->repeat = true;
@@ -113,68 +121,74 @@ int64_t core_numbered_total(const struct core *core, const struct request *reque
 
     if (!request->shared || !voters_find(core_voters(core), &request->id, &vote))
         return request->item->total;
-    return vote.out ? request->number : voted_for(core, &vote)->total;
+    return vote.out ? request->number : vote_counter(core, &vote)->total;
 }
 
-/* ---- the end of a vote ---- */
+/* ---- closing and forgetting ---- */
 
-static bool bring_back(void *arg, const struct vote *vote)
+static bool restore_to_total(void *arg, const struct vote *vote)
 {
-    return correct(arg, vote, false);
+    return adjust_total(arg, vote, false);
 }
 
-static bool correct_void(struct core *core, const struct poll_void *amount, bool less)
+static bool adjust_total_by_void(struct core *core, const struct poll_void *amount,
+                                 bool subtract)
 {
     const struct vote vote = {.key = amount->counter,
                               .key_len = amount->len,
                               .value = amount->amount,
                               .epoch = amount->epoch};
 
-    return correct(core, &vote, less);
+    return adjust_total(core, &vote, subtract);
 }
 
-/* Of two requests that forget the same vote, the one with the smaller id holds. */
-static bool forget(struct core *core, struct poll *poll, const struct id *request)
+/* Forgets a vote's voters on behalf of `request`. All corrections for duplicates are
+ * undone here, and the request's OP_VOIDs then apply its own, so that every node ends up
+ * with the same totals. If two requests forget the same vote, the smaller id wins. */
+static bool forget_vote(struct core *core, struct poll *closed, const struct id *request)
 {
-    bool memory = true;
+    bool ok = true;
 
-    if (id_is_zero(&poll->forgotten))
-        memory = voters_forget(core_voters(core), poll->vote, false, bring_back, core);
-    else if (memcmp(request->byte, poll->forgotten.byte, sizeof request->byte) >= 0)
+    if (id_is_zero(&closed->forgotten))
+        ok =
+            voters_forget(core_voters(core), closed->vote, false, restore_to_total, core);
+    else if (memcmp(request->byte, closed->forgotten.byte, sizeof request->byte) >= 0)
         return true;
-    for (size_t i = 0; i < poll->void_count && memory; i++)
-        memory = correct_void(core, &poll->voids[i], false);
-    poll->void_count = 0;
-    poll->forgotten = *request;
+    for (size_t i = 0; i < closed->void_count && ok; i++)
+        ok = adjust_total_by_void(core, &closed->voids[i], false);
+    closed->void_count = 0;
+    closed->forgotten = *request;
     core_forget_voters(core);
-    return memory;
+    return ok;
 }
 
 static bool apply_close(struct core *core, const struct op *op)
 {
     struct voting *v = core_voting(core);
-    struct poll *poll = polls_close(&v->polls, op->key, op->key_len);
+    struct poll *closed = polls_close(&v->polls, op->key, op->key_len);
 
-    return poll != NULL && (op->value == 0 || forget(core, poll, &op->id)) &&
+    return closed != NULL && (op->value == 0 || forget_vote(core, closed, &op->id)) &&
            voting_make_room(v);
 }
 
-/* It stands behind its OP_CLOSE. */
+/* Applies an OP_VOID, which follows its OP_CLOSE in the same block. It is ignored unless
+ * its request is the one that forgot the vote. */
 static bool apply_void(struct core *core, const struct op *op)
 {
     struct poll_void amount = {.len = op->key_len, .amount = op->value};
     struct voting *v = core_voting(core);
-    struct poll *poll;
+    struct poll *closed;
     struct id voter;
 
     memcpy(amount.counter, op->key, op->key_len);
+    /* Not reached: the text was validated when the block was decoded. */
     if (poll_text_read(op->text, op->text_len, &voter, &amount.epoch) != ERR_OK)
-        return true; /* It was checked. */
-    poll = polls_of(&v->polls, &voter);
-    if (poll == NULL || !id_equal(&poll->forgotten, &op->id))
         return true;
-    return poll_add_void(poll, op->key, op->key_len, amount.epoch, op->value) &&
-           correct_void(core, &amount, true) && voting_make_room(v);
+    closed = polls_of(&v->polls, &voter);
+    if (closed == NULL || !id_equal(&closed->forgotten, &op->id))
+        return true;
+    return poll_add_void(closed, op->key, op->key_len, amount.epoch, op->value) &&
+           adjust_total_by_void(core, &amount, true) && voting_make_room(v);
 }
 
 bool core_apply_voting(struct core *core, const struct op *op, const struct origin *from)
@@ -195,9 +209,9 @@ bool core_vote_is_over(const struct core *core, const struct id *voter)
 
 bool core_vote_is_forgotten(const struct core *core, const struct id *voter)
 {
-    const struct poll *poll = polls_of(&core_voting(core)->polls, voter);
+    const struct poll *closed = polls_of(&core_voting(core)->polls, voter);
 
-    return poll != NULL && !id_is_zero(&poll->forgotten);
+    return closed != NULL && !id_is_zero(&closed->forgotten);
 }
 
 bool core_has_voted(const struct core *core, const struct id *voter)

@@ -1,10 +1,12 @@
+/* replica/core/votes/voter_hash.c: Derives voter ids by hashing with a cluster secret,
+ * and finds the id under which a request or voter is known. */
 #include "replica/core/votes/internal.h"
 
 #include <string.h>
 
 #include "replica/block/mutant.h"
 
-static bool has(const struct core *core, const struct id *secret)
+static bool has_secret(const struct core *core, const struct id *secret)
 {
     for (size_t i = 0; i < core_voting(core)->own_count; i++)
         if (id_equal(&core_voting(core)->own[i].id, secret))
@@ -12,12 +14,13 @@ static bool has(const struct core *core, const struct id *secret)
     return false;
 }
 
-/* In the order of their ids, so that all nodes begin with the same one. */
-static void keep(struct core *core, const struct secret *secret)
+/* Adds a secret to those that this node uses. They are sorted by id, so that all nodes
+ * hash new voters with the same one. */
+static void add_own_secret(struct core *core, const struct secret *secret)
 {
     size_t at = core_voting(core)->own_count;
 
-    if (at == SECRETS_MAX || has(core, &secret->id))
+    if (at == SECRETS_MAX || has_secret(core, &secret->id))
         return;
     for (; at > 0 &&
            memcmp(secret->id.byte, core_voting(core)->own[at - 1].id.byte, ID_BYTES) < 0;
@@ -27,14 +30,14 @@ static void keep(struct core *core, const struct secret *secret)
     core_voting(core)->own_count++;
 }
 
-static void open_with(struct core *core, const struct key_pair *key)
+static void open_copies_with(struct core *core, const struct key_pair *key)
 {
     const struct secrets *s = &core_voting(core)->secrets;
     struct secret secret;
 
     for (size_t i = 0; i < s->count; i++)
         if (secret_open(core_crypto(core), &s->list[i], key, &secret))
-            keep(core, &secret);
+            add_own_secret(core, &secret);
 }
 
 void core_open_secrets(struct core *core)
@@ -44,13 +47,13 @@ void core_open_secrets(struct core *core)
     if (s->count == core_voting(core)->copies_seen)
         return;
     core_voting(core)->copies_seen = s->count;
-    open_with(core, core_keys(core));
+    open_copies_with(core, core_keys(core));
 }
 
 void core_inherit_voters(struct core *core, const struct key_pair *former)
 {
     if (!MUTANT(disinherit))
-        open_with(core, former);
+        open_copies_with(core, former);
 }
 
 bool core_has_voters(const struct core *core)
@@ -58,7 +61,8 @@ bool core_has_voters(const struct core *core)
     return voters_count(core_voters(core)) > 0;
 }
 
-/* A new one needs no random number: this node's key is known to nobody, and its stream's id is used once. */
+/* Needs no random source: the secret is derived from this node's private key and the id
+ * of its stream, which is never reused. */
 void core_make_secret(struct core *core)
 {
     uint8_t bytes[SECRET_KEY_BYTES + ID_BYTES];
@@ -69,11 +73,11 @@ void core_make_secret(struct core *core)
     memcpy(bytes + SECRET_KEY_BYTES, core_run(core)->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);
     secret = secret_of(core_crypto(core), hash.byte);
-    keep(core, &secret);
+    add_own_secret(core, &secret);
 }
 
-static struct id voter_of(const struct core *core, const struct secret *secret,
-                          const struct id *key)
+static struct id hash_voter(const struct core *core, const struct secret *secret,
+                            const struct id *key)
 {
     uint8_t bytes[SECRET_BYTES + ID_BYTES];
     struct hash hash;
@@ -83,20 +87,22 @@ static struct id voter_of(const struct core *core, const struct secret *secret,
     memcpy(bytes + SECRET_BYTES, key->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);
     memcpy(voter.byte, hash.byte, sizeof voter.byte);
+    /* The suffix that identifies the vote stays in the clear. */
     memcpy(voter.byte + ID_BYTES - ID_VOTE_BYTES, key->byte + ID_BYTES - ID_VOTE_BYTES,
-           ID_VOTE_BYTES); /* Of which vote he is, is no secret. */
+           ID_VOTE_BYTES);
     return voter;
 }
 
-/* ---- under which id somebody is known ---- */
+/* ---- id lookup ---- */
 
-/* True if the voter with this key is known: under *id. */
-static bool is_voter(const struct core *core, const struct id *key, struct id *id)
+/* Returns true if the voter with this key is known under any of the secrets, and sets *id
+ * to that voter id. */
+static bool find_voter_id(const struct core *core, const struct id *key, struct id *id)
 {
     struct vote vote;
 
     for (size_t i = core_voting(core)->own_count; i-- > 0;) {
-        *id = voter_of(core, &core_voting(core)->own[i], key);
+        *id = hash_voter(core, &core_voting(core)->own[i], key);
         if (requests_find(core_requests(core), id) != NULL ||
             voters_find(core_voters(core), id, &vote))
             return true;
@@ -104,33 +110,37 @@ static bool is_voter(const struct core *core, const struct id *key, struct id *i
     return false;
 }
 
-static bool is_known(const struct core *core, const struct msg_request *request,
-                     const struct id *key, struct id *id)
+static bool find_known_id(const struct core *core, const struct msg_request *request,
+                          const struct id *key, struct id *id)
 {
     if (request->votes)
-        return is_voter(core, key, id);
+        return find_voter_id(core, key, id);
     *id = *key;
     return requests_find(core_requests(core), id) != NULL;
 }
 
-/* Nodes of earlier versions know somebody by the text that was given. So he gets that id as long as there is one. */
-static const struct id *key_of_new(const struct core *core,
-                                   const struct msg_request *request)
+/* Returns the key from which a new caller's id is derived. Older versions identify a
+ * caller by the text exactly as given, so that spelling is used while any member runs
+ * one. */
+static const struct id *key_for_new_caller(const struct core *core,
+                                           const struct msg_request *request)
 {
     if (request->spellings > 0 && core_is_any_older(core))
         return &request->spelling[0];
     return request->votes ? &request->voter : &request->id;
 }
 
-/* Another node may count him by the first spelling. Etcd is told of that id, too, so that only one of both gives him a number. */
-static void note_other(struct core *core, const struct msg_request *request,
-                       const struct id *id)
+/* Registers the id of the first spelling as an alias, because another node may count the
+ * caller under it. The claim puts both ids into etcd, so only one of the two counts gets
+ * a number. */
+static void add_spelling_alias(struct core *core, const struct msg_request *request,
+                               const struct id *id)
 {
-    const struct id other =
-        request->votes ? voter_of(core, &core_voting(core)->own[0], &request->spelling[0])
-                       : request->spelling[0];
+    const struct id alias = request->votes ? hash_voter(core, &core_voting(core)->own[0],
+                                                        &request->spelling[0])
+                                           : request->spelling[0];
 
-    core_note_other(core, id, &other);
+    core_note_other(core, id, &alias);
 }
 
 bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id)
@@ -145,13 +155,13 @@ bool core_find_asked(struct core *core, const struct msg_request *request, struc
             core_make_secret(core);
     }
     for (size_t i = 0; i < request->spellings && !MUTANT(one_spelling); i++)
-        if (is_known(core, request, &request->spelling[i], id))
+        if (find_known_id(core, request, &request->spelling[i], id))
             return true;
-    if (is_known(core, request, request->votes ? &request->voter : &request->id, id))
+    if (find_known_id(core, request, request->votes ? &request->voter : &request->id, id))
         return true;
-    key = key_of_new(core, request);
-    *id = request->votes ? voter_of(core, &core_voting(core)->own[0], key) : *key;
+    key = key_for_new_caller(core, request);
+    *id = request->votes ? hash_voter(core, &core_voting(core)->own[0], key) : *key;
     if (request->spellings > 0 && key != &request->spelling[0] && core_may_disagree(core))
-        note_other(core, request, id);
+        add_spelling_alias(core, request, id);
     return true;
 }

@@ -4,83 +4,87 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A table that cannot grow must not end the process behind our back: no memory is reported. */
+/* Make uthash report allocation failure instead of exiting the process. */
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
 #include "common/text/name.h"
 #include "replica/tables/digest.h"
 
-/* Votes stand in pages, in the order of voter and origin. All voters of a page begin with the same `bits` bits, and the
- * table has a place for each beginning. A page that is full becomes two; so nothing ever moves but one page, and nobody
- * waits for a table that grows. A snapshot keeps the pages of its moment: who changes one of them copies it first. */
+/* Votes are stored by extendible hashing. A page holds the votes whose voter ids share
+ * their first `bits` bits, sorted by voter and origin, and the table has a slot for each
+ * id prefix. A full page splits in two, so growth only ever moves one page of votes and
+ * never stalls for a rehash. Snapshots share pages by reference count, with
+ * copy-on-write. */
 enum {
-    PAGE_VOTES = 256, /* at most, but in pages of PAGE_BITS_MAX */
+    /* A page splits at this many votes, unless it already has PAGE_BITS_MAX bits. */
+    PAGE_VOTES = 256,
     PAGE_BITS_MAX = 24,
-    GROW_MIN = 8,    /* votes that a page gets room for at a time, */
-    GROW_SHARE = 16, /* or this share of what it has */
+    GROW_MIN = 8,      /* a page grows by at least this many votes */
+    GROW_DIVISOR = 16, /* a large page grows by its vote count divided by this */
     EPOCHS_MAX = 1 << 16,
-    VOTE_MAX =
-        ID_BYTES + 8 + 1 + 1 + 4 * 10, /* bytes of an encoded one, without a name */
+    /* Maximum bytes of an encoded vote, excluding the counter's name. */
+    VOTE_MAX = ID_BYTES + 8 + 1 + 1 + 4 * 10,
     VOTE_MIN = ID_BYTES + 8 + 1,
     STAMP_BITS = 48,
     VALUE_BITS = 40,
 };
-/* Macros, since gcc does not see without optimisation that a constant of C leaves room. */
+/* These are macros because, without optimisation, gcc cannot tell that a value masked
+ * with a const variable fits a bit-field. */
 #define VALUE_MASK ((UINT64_C(1) << VALUE_BITS) - 1)
 #define STAMP_MAX  ((UINT64_C(1) << STAMP_BITS) - 1)
 static const int64_t value_max = INT64_C(1) << 31;
 
-/* In an encoded vote: what is known of it. */
-enum { BIT_COUNTED = 1, BIT_FINAL = 2, BIT_OUT = 4, BITS_END = 8 };
+/* Flags in an encoded vote. */
+enum { BIT_COUNTED = 1, BIT_FINAL = 2, BIT_SUPERSEDED = 4, BITS_END = 8 };
 
-/* A counter that somebody has voted for. */
+/* The interned name of a counter that has received votes. */
 struct choice {
     UT_hash_handle hh;
     uint8_t len;
     char name[];
 };
 
-/* A million of them are to fit into 64 MiB. */
-struct kept {
+/* The in-memory form of a vote, packed so that a million fit into 64 MiB. */
+struct packed_vote {
     struct id voter;
     uint64_t origin;
-    const struct choice *choice; /* NULL: it is not counted here yet */
+    const struct choice *choice; /* NULL if the count has not arrived here yet */
     int64_t number;
     uint64_t stamp_ms : STAMP_BITS;
-    uint64_t epoch : 16;         /* its place in voters.epochs */
-    uint64_t value : VALUE_BITS; /* the lowest bits of it */
-    uint64_t final : 1, out : 1;
+    uint64_t epoch : 16;         /* index into voters.epochs */
+    uint64_t value : VALUE_BITS; /* low bits of the signed amount */
+    uint64_t final : 1, superseded : 1;
 };
 
 struct page {
-    uint32_t count, size, users;
+    uint32_t count, size, refs;
     unsigned bits;
-    struct kept vote[];
+    struct packed_vote vote[];
 };
 
 struct voters {
     void (*hash)(struct hash *, const void *, size_t);
-    struct page **table; /* 2^bits places; NULL: no voter begins like that */
+    struct page **table; /* 2^bits slots; NULL where no voter id has that prefix */
     unsigned bits;
     size_t count;
-    struct choice *choices; /* by name */
-    size_t name_bytes;      /* of all votes' choices */
-    uint64_t *epochs;       /* each once; the first is 0 */
+    struct choice *choices; /* hash table, keyed by name */
+    size_t name_bytes;      /* total length of the counter names of all votes */
+    uint64_t *epochs;       /* distinct epochs of the votes; epochs[0] is 0 */
     size_t epoch_count, epoch_size;
     struct digest digest;
-    size_t cleared;      /* places of the table whose pages were freed */
-    struct page **spare; /* room for the pages of the next snapshot */
+    size_t cleared;      /* leading table slots whose pages voters_clear() has released */
+    struct page **spare; /* preallocated page array for the next snapshot */
     struct {
-        struct page **pages; /* NULL: none is under way */
-        size_t count, next;  /* of these */
-        uint32_t vote;       /* the next one in the next page */
+        struct page **pages; /* NULL if no snapshot is in progress */
+        size_t count, next;  /* number of pages, and index of the next to encode */
+        uint32_t vote;       /* index of the next vote within that page */
         size_t votes;
         bool begun;
     } snapshot;
     struct {
         uint64_t left;
-        struct id voter; /* the last one */
+        struct id voter; /* with `origin`: the last vote decoded */
         uint64_t origin;
     } decoding;
 };
@@ -101,16 +105,16 @@ struct voters *voters_new(void (*hash)(struct hash *, const void *, size_t))
     return v;
 }
 
-static void page_leave(struct page *page)
+static void page_release(struct page *page)
 {
-    if (page != NULL && --page->users == 0)
+    if (page != NULL && --page->refs == 0)
         free(page);
 }
 
-/* How many places of the table lead to the page that stands in this one. */
-static size_t places_of(const struct voters *v, size_t place)
+/* Returns how many consecutive table slots point to the page in `slot`. */
+static size_t slots_of_page(const struct voters *v, size_t slot)
 {
-    const struct page *page = v->table[place];
+    const struct page *page = v->table[slot];
 
     return page != NULL ? (size_t)1 << (v->bits - page->bits) : 1;
 }
@@ -118,10 +122,11 @@ static size_t places_of(const struct voters *v, size_t place)
 static void end_snapshot(struct voters *v)
 {
     for (size_t i = v->snapshot.next; i < v->snapshot.count; i++)
-        page_leave(v->snapshot.pages[i]);
+        page_release(v->snapshot.pages[i]);
     if (v->spare == NULL)
         v->spare = v->snapshot.pages;
-    else /* The table has grown since. */
+    /* The table has grown since the snapshot began, and has a larger spare array. */
+    else
         free(v->snapshot.pages);
     v->snapshot.pages = NULL;
     v->snapshot.count = v->snapshot.next = 0;
@@ -129,17 +134,17 @@ static void end_snapshot(struct voters *v)
 
 bool voters_clear(struct voters *v, size_t votes)
 {
-    const size_t places = (size_t)1 << v->bits;
+    const size_t slots = (size_t)1 << v->bits;
     size_t freed = 0;
 
-    while (v->cleared < places && freed < votes) {
+    while (v->cleared < slots && freed < votes) {
         struct page *page = v->table[v->cleared];
 
-        v->cleared += places_of(v, v->cleared);
+        v->cleared += slots_of_page(v, v->cleared);
         freed += page != NULL ? page->count : 0;
-        page_leave(page);
+        page_release(page);
     }
-    return v->cleared == places;
+    return v->cleared == slots;
 }
 
 void voters_free(struct voters *v)
@@ -169,7 +174,7 @@ size_t voters_count(const struct voters *v)
 
 /* ---- pages ---- */
 
-static size_t place_of(const struct voters *v, const struct id *voter)
+static size_t slot_of_voter(const struct voters *v, const struct id *voter)
 {
     uint32_t first = (uint32_t)voter->byte[0] << 24 | (uint32_t)voter->byte[1] << 16 |
                      (uint32_t)voter->byte[2] << 8 | voter->byte[3];
@@ -182,22 +187,25 @@ static bool has_bit(const struct id *voter, unsigned bit)
     return (voter->byte[bit / 8] >> (7 - bit % 8) & 1) != 0;
 }
 
-static int vote_order(const struct kept *a, const struct id *voter, uint64_t origin)
+static int compare_vote(const struct packed_vote *a, const struct id *voter,
+                        uint64_t origin)
 {
     int order = memcmp(a->voter.byte, voter->byte, sizeof voter->byte);
 
     return order != 0 ? order : (a->origin > origin) - (a->origin < origin);
 }
 
-/* Of the first vote that is not before this one. */
-static uint32_t index_of(const struct page *page, const struct id *voter, uint64_t origin)
+/* Binary search: returns the index of the first vote that does not sort before (voter,
+ * origin). */
+static uint32_t lower_bound(const struct page *page, const struct id *voter,
+                            uint64_t origin)
 {
     uint32_t from = 0, to = page != NULL ? page->count : 0;
 
     while (from < to) {
         uint32_t middle = from + (to - from) / 2;
 
-        if (vote_order(&page->vote[middle], voter, origin) < 0)
+        if (compare_vote(&page->vote[middle], voter, origin) < 0)
             from = middle + 1;
         else
             to = middle;
@@ -205,41 +213,43 @@ static uint32_t index_of(const struct page *page, const struct id *voter, uint64
     return from;
 }
 
-/* With these votes, and room for more. */
-static struct page *page_new(unsigned bits, const struct kept *votes, uint32_t count)
+/* Allocates a page with a copy of `votes` and some spare capacity. Returns NULL if out of
+ * memory. */
+static struct page *page_new(unsigned bits, const struct packed_vote *votes,
+                             uint32_t count)
 {
-    uint32_t more = count / GROW_SHARE,
+    uint32_t more = count / GROW_DIVISOR,
              size = count + (more > GROW_MIN ? more : GROW_MIN);
     struct page *page = malloc(sizeof *page + size * sizeof *votes);
 
     if (page == NULL)
         return NULL;
-    *page = (struct page){.count = count, .size = size, .users = 1, .bits = bits};
+    *page = (struct page){.count = count, .size = size, .refs = 1, .bits = bits};
     if (count > 0)
         memcpy(page->vote, votes, count * sizeof *votes);
     return page;
 }
 
-/* In all places that led to the page which stood there. */
-static void set_pages(struct voters *v, size_t place, size_t places, struct page *page)
+/* Points the aligned run of `slots` table slots that contains `slot` at `page`. */
+static void set_slots(struct voters *v, size_t slot, size_t slots, struct page *page)
 {
-    place -= place % places;
-    for (size_t i = 0; i < places; i++)
-        v->table[place + i] = page;
+    slot -= slot % slots;
+    for (size_t i = 0; i < slots; i++)
+        v->table[slot + i] = page;
 }
 
 static bool double_table(struct voters *v)
 {
-    const size_t places = (size_t)1 << v->bits;
-    struct page **table = malloc(2 * places * sizeof(struct page *));
-    struct page **spare = malloc(2 * places * sizeof(struct page *));
+    const size_t slots = (size_t)1 << v->bits;
+    struct page **table = malloc(2 * slots * sizeof(struct page *));
+    struct page **spare = malloc(2 * slots * sizeof(struct page *));
 
     if (table == NULL || spare == NULL) {
         free(table);
         free(spare);
         return false;
     }
-    for (size_t i = 0; i < places; i++)
+    for (size_t i = 0; i < slots; i++)
         table[2 * i] = table[2 * i + 1] = v->table[i];
     free(v->table);
     free(v->spare);
@@ -249,11 +259,11 @@ static bool double_table(struct voters *v)
     return true;
 }
 
-static bool split(struct voters *v, const struct id *voter)
+static bool split_page(struct voters *v, const struct id *voter)
 {
-    struct page *page = v->table[place_of(v, voter)], *low, *high;
+    struct page *page = v->table[slot_of_voter(v, voter)], *low, *high;
     uint32_t from = 0;
-    size_t place, places;
+    size_t slot, slots;
 
     if (page->bits == v->bits && !double_table(v))
         return false;
@@ -266,12 +276,12 @@ static bool split(struct voters *v, const struct id *voter)
         free(high);
         return false;
     }
-    place = place_of(v, voter);
-    places = places_of(v, place);
-    place -= place % places;
-    set_pages(v, place, places / 2, low);
-    set_pages(v, place + places / 2, places / 2, high);
-    page_leave(page);
+    slot = slot_of_voter(v, voter);
+    slots = slots_of_page(v, slot);
+    slot -= slot % slots;
+    set_slots(v, slot, slots / 2, low);
+    set_slots(v, slot + slots / 2, slots / 2, high);
+    page_release(page);
     return true;
 }
 
@@ -280,32 +290,34 @@ static bool is_full(const struct page *page)
     return page != NULL && page->count >= PAGE_VOTES && page->bits < PAGE_BITS_MAX;
 }
 
-/* The voter's page, for a change: a snapshot may have the old one, too. With room for one vote more. NULL without memory. */
-static struct page *page_for(struct voters *v, const struct id *voter)
+/* Returns the voter's page, ready to be modified and with capacity for one more vote. The
+ * page is copied first if a snapshot shares it. Returns NULL if out of memory. */
+static struct page *writable_page(struct voters *v, const struct id *voter)
 {
     struct page *page, *new;
-    size_t place, places;
+    size_t slot, slots;
 
-    while (is_full(v->table[place_of(v, voter)]))
-        if (!split(v, voter))
+    while (is_full(v->table[slot_of_voter(v, voter)]))
+        if (!split_page(v, voter))
             return NULL;
-    place = place_of(v, voter);
-    places = places_of(v, place);
-    page = v->table[place];
-    if (page != NULL && page->users == 1 && page->count < page->size)
+    slot = slot_of_voter(v, voter);
+    slots = slots_of_page(v, slot);
+    page = v->table[slot];
+    if (page != NULL && page->refs == 1 && page->count < page->size)
         return page;
     new = page != NULL ? page_new(page->bits, page->vote, page->count)
                        : page_new(v->bits, NULL, 0);
     if (new == NULL)
         return NULL;
-    set_pages(v, place, places, new);
-    page_leave(page);
+    set_slots(v, slot, slots, new);
+    page_release(page);
     return new;
 }
 
 /* ---- votes ---- */
 
-/* The place of an epoch among those that are known. EPOCHS_MAX: there is no memory for one more. */
+/* Returns the index of `epoch` in v->epochs, adding it if necessary. Returns EPOCHS_MAX
+ * if the array is full or memory runs out. */
 static size_t epoch_index(struct voters *v, uint64_t epoch)
 {
     size_t size = v->epoch_size > 0 ? 2 * v->epoch_size : GROW_MIN;
@@ -327,33 +339,34 @@ static size_t epoch_index(struct voters *v, uint64_t epoch)
     return v->epoch_count++;
 }
 
-static int64_t value_of(const struct kept *kept)
+static int64_t entry_value(const struct packed_vote *entry)
 {
     const uint64_t sign = UINT64_C(1) << (VALUE_BITS - 1);
 
-    return (int64_t)((kept->value ^ sign) - sign);
+    return (int64_t)((entry->value ^ sign) - sign);
 }
 
-static struct vote vote_of(const struct voters *v, const struct kept *kept)
+static struct vote unpack_vote(const struct voters *v, const struct packed_vote *entry)
 {
-    return (struct vote){.voter = kept->voter,
-                         .origin = kept->origin,
-                         .key = kept->choice != NULL ? kept->choice->name : NULL,
-                         .key_len = kept->choice != NULL ? kept->choice->len : 0,
-                         .number = kept->number,
-                         .stamp_ms = kept->stamp_ms,
-                         .value = value_of(kept),
-                         .epoch = v->epochs[kept->epoch],
-                         .final = kept->final,
-                         .out = kept->out};
+    return (struct vote){.voter = entry->voter,
+                         .origin = entry->origin,
+                         .key = entry->choice != NULL ? entry->choice->name : NULL,
+                         .key_len = entry->choice != NULL ? entry->choice->len : 0,
+                         .number = entry->number,
+                         .stamp_ms = entry->stamp_ms,
+                         .value = entry_value(entry),
+                         .epoch = v->epochs[entry->epoch],
+                         .final = entry->final,
+                         .out = entry->superseded};
 }
 
 static void encode_vote(const struct vote *vote, struct writer *w)
 {
     write_bytes(w, vote->voter.byte, sizeof vote->voter.byte);
     write_u64(w, vote->origin);
-    write_u8(w, (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
-                          (vote->final ? BIT_FINAL : 0) | (vote->out ? BIT_OUT : 0)));
+    write_u8(w,
+             (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
+                       (vote->final ? BIT_FINAL : 0) | (vote->out ? BIT_SUPERSEDED : 0)));
     if (vote->final || vote->key != NULL)
         write_svarint(w, vote->number);
     if (vote->key == NULL)
@@ -365,27 +378,28 @@ static void encode_vote(const struct vote *vote, struct writer *w)
     write_varint(w, vote->epoch);
 }
 
-static bool is_known(const struct kept *kept)
+static bool has_data(const struct packed_vote *entry)
 {
-    return kept->choice != NULL || kept->final || kept->out;
+    return entry->choice != NULL || entry->final || entry->superseded;
 }
 
-static void digest_vote(struct voters *v, const struct kept *kept, bool minus)
+static void digest_vote(struct voters *v, const struct packed_vote *entry, bool minus)
 {
     uint8_t bytes[VOTE_MAX + NAME_MAX_BYTES];
     struct writer w = writer_of(bytes, sizeof bytes);
-    const struct vote vote = vote_of(v, kept);
+    const struct vote vote = unpack_vote(v, entry);
     struct hash hash;
 
-    if (!is_known(kept))
+    if (!has_data(entry))
         return;
     encode_vote(&vote, &w);
     v->hash(&hash, bytes, w.len);
     digest_add(&v->digest, &hash, minus);
 }
 
-/* What etcd has numbered comes first, then the oldest. */
-static bool is_before(const struct kept *a, const struct kept *b)
+/* Returns true if vote `a` takes precedence over `b`. A vote numbered by etcd wins, then
+ * the older one, then the one with the smaller origin. */
+static bool takes_precedence(const struct packed_vote *a, const struct packed_vote *b)
 {
     if (a->final != b->final)
         return a->final;
@@ -394,32 +408,37 @@ static bool is_before(const struct kept *a, const struct kept *b)
     return a->origin < b->origin;
 }
 
-/* Which of a voter's votes holds; NULL: none does. */
-static const struct kept *holder(const struct page *page, const struct id *voter)
+/* Returns the voter's valid vote, the one that counts, or NULL if there is none. */
+static const struct packed_vote *find_valid_entry(const struct page *page,
+                                                  const struct id *voter)
 {
-    const struct kept *best = NULL;
+    const struct packed_vote *best = NULL;
 
-    for (uint32_t i = index_of(page, voter, 0);
+    for (uint32_t i = lower_bound(page, voter, 0);
          page != NULL && i < page->count && id_equal(&page->vote[i].voter, voter); i++) {
-        const struct kept *at = &page->vote[i];
+        const struct packed_vote *at = &page->vote[i];
 
-        if (at->choice != NULL && !at->out && (best == NULL || is_before(at, best)))
+        if (at->choice != NULL && !at->superseded &&
+            (best == NULL || takes_precedence(at, best)))
             best = at;
     }
     return best;
 }
 
-static struct vote held(const struct voters *v, const struct id *voter)
+static struct vote valid_vote(const struct voters *v, const struct id *voter)
 {
-    const struct kept *kept = holder(v->table[place_of(v, voter)], voter);
+    const struct packed_vote *entry =
+        find_valid_entry(v->table[slot_of_voter(v, voter)], voter);
 
-    return kept != NULL ? vote_of(v, kept) : (struct vote){.key = NULL};
+    return entry != NULL ? unpack_vote(v, entry) : (struct vote){.key = NULL};
 }
 
-/* NULL: he has none, or none is here. */
-static const struct kept *any_of(const struct page *page, const struct id *voter)
+/* Returns any vote of this voter whose count has arrived here, valid or not, or NULL if
+ * there is none. */
+static const struct packed_vote *find_any_entry(const struct page *page,
+                                                const struct id *voter)
 {
-    for (uint32_t i = index_of(page, voter, 0);
+    for (uint32_t i = lower_bound(page, voter, 0);
          page != NULL && i < page->count && id_equal(&page->vote[i].voter, voter); i++)
         if (page->vote[i].choice != NULL)
             return &page->vote[i];
@@ -428,52 +447,56 @@ static const struct kept *any_of(const struct page *page, const struct id *voter
 
 bool voters_find(const struct voters *v, const struct id *voter, struct vote *vote)
 {
-    const struct page *page = v->table[place_of(v, voter)];
-    const struct kept *kept = holder(page, voter);
+    const struct page *page = v->table[slot_of_voter(v, voter)];
+    const struct packed_vote *entry = find_valid_entry(page, voter);
 
-    if (kept == NULL)
-        kept = any_of(page, voter);
-    *vote = kept != NULL ? vote_of(v, kept) : (struct vote){.key = NULL};
-    return kept != NULL;
+    if (entry == NULL)
+        entry = find_any_entry(page, voter);
+    *vote = entry != NULL ? unpack_vote(v, entry) : (struct vote){.key = NULL};
+    return entry != NULL;
 }
 
 bool voters_has(const struct voters *v, const struct id *voter)
 {
-    const struct page *page = v->table[place_of(v, voter)];
-    uint32_t i = index_of(page, voter, 0);
+    const struct page *page = v->table[slot_of_voter(v, voter)];
+    uint32_t i = lower_bound(page, voter, 0);
 
     return page != NULL && i < page->count && id_equal(&page->vote[i].voter, voter);
 }
 
-/* The vote from there, which is made if need be: then nothing is known of it. NULL without memory. */
-static struct kept *kept_for(struct voters *v, const struct id *voter, uint64_t origin)
+/* Returns the voter's entry for `origin`, inserting an empty one if necessary. Returns
+ * NULL if out of memory. */
+static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *voter,
+                                            uint64_t origin)
 {
-    struct page *page = page_for(v, voter);
+    struct page *page = writable_page(v, voter);
     size_t epoch = epoch_index(v, 0);
-    struct kept *kept;
+    struct packed_vote *entry;
 
     if (page == NULL || epoch == EPOCHS_MAX)
         return NULL;
-    kept = &page->vote[index_of(page, voter, origin)];
-    if (kept < page->vote + page->count && vote_order(kept, voter, origin) == 0)
-        return kept;
-    memmove(kept + 1, kept, (size_t)(page->vote + page->count - kept) * sizeof *kept);
-    *kept = (struct kept){.voter = *voter, .origin = origin, .epoch = (uint16_t)epoch};
+    entry = &page->vote[lower_bound(page, voter, origin)];
+    if (entry < page->vote + page->count && compare_vote(entry, voter, origin) == 0)
+        return entry;
+    memmove(entry + 1, entry, (size_t)(page->vote + page->count - entry) * sizeof *entry);
+    *entry =
+        (struct packed_vote){.voter = *voter, .origin = origin, .epoch = (uint16_t)epoch};
     page->count++;
     v->count++;
-    return kept;
+    return entry;
 }
 
-/* Of what held before, and what does now. */
-static struct vote_change change_of(const struct vote *before, const struct vote *after)
+/* Returns the correction to the totals when a voter's valid vote changes from `before` to
+ * `after`. */
+static struct vote_change diff_votes(const struct vote *before, const struct vote *after)
 {
     if (before->key != NULL && after->key != NULL && before->origin == after->origin)
         return (struct vote_change){.less.key = NULL};
     return (struct vote_change){.less = *before, .more = *after};
 }
 
-/* NULL without memory. */
-static struct choice *choice_of(struct voters *v, const struct vote *vote)
+/* Returns the interned name of the vote's counter, or NULL if out of memory. */
+static struct choice *intern_choice(struct voters *v, const struct vote *vote)
 {
     struct choice *choice;
 
@@ -492,39 +515,42 @@ static struct choice *choice_of(struct voters *v, const struct vote *vote)
     return NULL;
 }
 
-/* False without memory. */
-static bool count(struct voters *v, struct kept *kept, const struct vote *vote)
+/* Fills in an entry with the details of the vote's count. Returns false if out of
+ * memory. */
+static bool set_count(struct voters *v, struct packed_vote *entry,
+                      const struct vote *vote)
 {
-    const struct choice *choice = choice_of(v, vote);
+    const struct choice *choice = intern_choice(v, vote);
     size_t epoch = epoch_index(v, vote->epoch);
 
     if (choice == NULL || epoch == EPOCHS_MAX)
         return false;
-    kept->choice = choice;
+    entry->choice = choice;
     v->name_bytes += choice->len;
-    kept->value = (uint64_t)vote->value & VALUE_MASK;
-    kept->stamp_ms =
+    entry->value = (uint64_t)vote->value & VALUE_MASK;
+    entry->stamp_ms =
         (vote->stamp_ms < STAMP_MAX ? vote->stamp_ms : STAMP_MAX) & STAMP_MAX;
-    kept->epoch = (uint16_t)epoch;
-    if (!kept->final)
-        kept->number = vote->number;
+    entry->epoch = (uint16_t)epoch;
+    if (!entry->final)
+        entry->number = vote->number;
     return true;
 }
 
 bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *change)
 {
-    const struct vote before = held(v, &vote->voter);
-    struct kept *kept = kept_for(v, &vote->voter, vote->origin);
+    const struct vote before = valid_vote(v, &vote->voter);
+    struct packed_vote *entry = get_or_add_entry(v, &vote->voter, vote->origin);
     struct vote after;
     bool counted;
 
     *change = (struct vote_change){.less = *vote};
-    if (kept == NULL || kept->choice != NULL)
-        return kept != NULL; /* The stream has counted this voter before. */
-    digest_vote(v, kept, true);
-    counted = count(v, kept, vote);
-    digest_vote(v, kept, false);
-    after = held(v, &vote->voter);
+    /* Out of memory, or this stream has already counted the voter. */
+    if (entry == NULL || entry->choice != NULL)
+        return entry != NULL;
+    digest_vote(v, entry, true);
+    counted = set_count(v, entry, vote);
+    digest_vote(v, entry, false);
+    after = valid_vote(v, &vote->voter);
     if (after.key != NULL && after.origin == vote->origin)
         change->less = before;
     return counted;
@@ -533,97 +559,107 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
 bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
                 const struct first *first, struct vote_change *change)
 {
-    const struct vote before = held(v, voter);
-    struct kept *kept = kept_for(v, voter, origin);
+    const struct vote before = valid_vote(v, voter);
+    struct packed_vote *entry = get_or_add_entry(v, voter, origin);
     struct vote after;
 
-    if (kept == NULL)
+    if (entry == NULL)
         return false;
-    digest_vote(v, kept, true);
-    kept->out = true;
-    kept->final = first->known;
+    digest_vote(v, entry, true);
+    entry->superseded = true;
+    entry->final = first->known;
     if (first->known)
-        kept->number = first->number;
-    digest_vote(v, kept, false);
-    after = held(v, voter);
-    *change = change_of(&before, &after);
+        entry->number = first->number;
+    digest_vote(v, entry, false);
+    after = valid_vote(v, voter);
+    *change = diff_votes(&before, &after);
     return true;
 }
 
 bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,
                    int64_t number, struct vote_change *change)
 {
-    const struct vote before = held(v, voter);
-    struct kept *kept = kept_for(v, voter, origin);
+    const struct vote before = valid_vote(v, voter);
+    struct packed_vote *entry = get_or_add_entry(v, voter, origin);
     struct vote after;
 
-    if (kept == NULL)
+    if (entry == NULL)
         return false;
-    digest_vote(v, kept, true);
-    kept->final = true;
-    kept->number = number;
-    digest_vote(v, kept, false);
-    after = held(v, voter);
-    *change = change_of(&before, &after);
+    digest_vote(v, entry, true);
+    entry->final = true;
+    entry->number = number;
+    digest_vote(v, entry, false);
+    after = valid_vote(v, voter);
+    *change = diff_votes(&before, &after);
     return true;
 }
 
-static bool is_of(const struct kept *kept, const uint8_t vote[ID_VOTE_BYTES])
+static bool has_suffix(const struct packed_vote *entry,
+                       const uint8_t suffix[ID_VOTE_BYTES])
 {
-    return memcmp(kept->voter.byte + ID_BYTES - ID_VOTE_BYTES, vote, ID_VOTE_BYTES) == 0;
+    return memcmp(entry->voter.byte + ID_BYTES - ID_VOTE_BYTES, suffix, ID_VOTE_BYTES) ==
+           0;
 }
 
-/* Returns how many votes of that kind the page has, or SIZE_MAX: no memory. */
-static size_t tell_void(const struct voters *v, const struct page *page,
-                        const uint8_t vote[ID_VOTE_BYTES], voters_void_fn *fn, void *arg)
+/* Calls `fn` for each invalid vote in the page whose voter id ends in `suffix`. Returns
+ * the number of votes with that suffix, valid or not, or SIZE_MAX if `fn` ran out of
+ * memory. */
+static size_t report_invalid_votes(const struct voters *v, const struct page *page,
+                                   const uint8_t suffix[ID_VOTE_BYTES],
+                                   voters_void_fn *fn, void *arg)
 {
     size_t found = 0;
 
     for (uint32_t i = 0; i < page->count; i++) {
-        const struct kept *kept = &page->vote[i];
-        const struct vote one = vote_of(v, kept);
+        const struct packed_vote *entry = &page->vote[i];
+        const struct vote vote = unpack_vote(v, entry);
 
-        if (!is_of(kept, vote))
+        if (!has_suffix(entry, suffix))
             continue;
         found++;
-        if (kept->choice != NULL && holder(page, &kept->voter) != kept && !fn(arg, &one))
+        if (entry->choice != NULL && find_valid_entry(page, &entry->voter) != entry &&
+            !fn(arg, &vote))
             return SIZE_MAX;
     }
     return found;
 }
 
-/* False without memory. */
-static bool drop(struct voters *v, size_t place, const uint8_t vote[ID_VOTE_BYTES])
+/* Replaces the page in `slot` with a copy that omits the voters whose ids end in
+ * `suffix`. Returns false if out of memory. */
+static bool remove_from_page(struct voters *v, size_t slot,
+                             const uint8_t suffix[ID_VOTE_BYTES])
 {
-    struct page *old = v->table[place],
-                *page = page_new(old->bits, old->vote, old->count);
+    struct page *old = v->table[slot], *page = page_new(old->bits, old->vote, old->count);
 
     if (page == NULL)
         return false;
     page->count = 0;
     for (uint32_t i = 0; i < old->count; i++) {
-        const struct kept *kept = &old->vote[i];
+        const struct packed_vote *entry = &old->vote[i];
 
-        if (!is_of(kept, vote)) {
-            page->vote[page->count++] = *kept;
+        if (!has_suffix(entry, suffix)) {
+            page->vote[page->count++] = *entry;
             continue;
         }
-        digest_vote(v, kept, true);
-        v->name_bytes -= kept->choice != NULL ? kept->choice->len : 0;
+        digest_vote(v, entry, true);
+        v->name_bytes -= entry->choice != NULL ? entry->choice->len : 0;
         v->count--;
     }
-    set_pages(v, place, places_of(v, place), page);
-    page_leave(old);
+    set_slots(v, slot, slots_of_page(v, slot), page);
+    page_release(old);
     return true;
 }
 
-bool voters_forget(struct voters *v, const uint8_t vote[ID_VOTE_BYTES], bool look,
+bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg)
 {
-    for (size_t i = 0; i < (size_t)1 << v->bits; i += places_of(v, i)) {
-        size_t found = v->table[i] != NULL ? tell_void(v, v->table[i], vote, fn, arg) : 0;
+    for (size_t i = 0; i < (size_t)1 << v->bits; i += slots_of_page(v, i)) {
+        size_t found = v->table[i] != NULL
+                           ? report_invalid_votes(v, v->table[i], suffix, fn, arg)
+                           : 0;
 
-        if (found == SIZE_MAX || (found > 0 && !look && !drop(v, i, vote)))
+        if (found == SIZE_MAX ||
+            (found > 0 && !dry_run && !remove_from_page(v, i, suffix)))
             return false;
     }
     return true;
@@ -643,15 +679,15 @@ size_t voters_encoded_max(const struct voters *v)
 
 void voters_snapshot_begin(struct voters *v)
 {
-    const size_t places = (size_t)1 << v->bits;
+    const size_t slots = (size_t)1 << v->bits;
 
     assert(v->snapshot.pages == NULL);
     v->snapshot.pages = v->spare;
     v->spare = NULL;
-    for (size_t i = 0; i < places; i += places_of(v, i)) {
+    for (size_t i = 0; i < slots; i += slots_of_page(v, i)) {
         if (v->table[i] == NULL)
             continue;
-        v->table[i]->users++;
+        v->table[i]->refs++;
         v->snapshot.pages[v->snapshot.count++] = v->table[i];
     }
     v->snapshot.votes = v->count;
@@ -659,19 +695,20 @@ void voters_snapshot_begin(struct voters *v)
     v->snapshot.begun = false;
 }
 
-/* At most so many votes of the next page. Returns how many. */
+/* Encodes at most `votes` votes from the snapshot's next page. Returns the number
+ * encoded. */
 static size_t encode_page(struct voters *v, struct writer *w, size_t votes)
 {
     struct page *page = v->snapshot.pages[v->snapshot.next];
     size_t encoded = 0;
 
     for (; v->snapshot.vote < page->count && encoded < votes; encoded++) {
-        const struct vote vote = vote_of(v, &page->vote[v->snapshot.vote++]);
+        const struct vote vote = unpack_vote(v, &page->vote[v->snapshot.vote++]);
 
         encode_vote(&vote, w);
     }
     if (v->snapshot.vote == page->count) {
-        page_leave(page);
+        page_release(page);
         v->snapshot.next++;
         v->snapshot.vote = 0;
     }
@@ -681,11 +718,11 @@ static size_t encode_page(struct voters *v, struct writer *w, size_t votes)
 void voters_encode(const struct voters *v, struct writer *w)
 {
     write_varint(w, v->count);
-    for (size_t i = 0; i < (size_t)1 << v->bits; i += places_of(v, i)) {
+    for (size_t i = 0; i < (size_t)1 << v->bits; i += slots_of_page(v, i)) {
         const struct page *page = v->table[i];
 
         for (uint32_t j = 0; page != NULL && j < page->count; j++) {
-            const struct vote vote = vote_of(v, &page->vote[j]);
+            const struct vote vote = unpack_vote(v, &page->vote[j]);
 
             encode_vote(&vote, w);
         }
@@ -733,7 +770,7 @@ static enum err decode_vote(struct vote *vote, struct reader *r)
     vote->origin = read_u64(r);
     bits = read_u8(r);
     vote->final = (bits & BIT_FINAL) != 0;
-    vote->out = (bits & BIT_OUT) != 0;
+    vote->out = (bits & BIT_SUPERSEDED) != 0;
     if (r->bad || bits == 0 || bits >= BITS_END)
         return ERR_MALFORMED;
     if ((bits & (BIT_COUNTED | BIT_FINAL)) != 0)
@@ -743,25 +780,27 @@ static enum err decode_vote(struct vote *vote, struct reader *r)
     return r->bad ? ERR_MALFORMED : ERR_OK;
 }
 
-static enum err put_decoded(struct voters *v, const struct vote *vote)
+static enum err insert_decoded(struct voters *v, const struct vote *vote)
 {
-    struct kept *kept = kept_for(v, &vote->voter, vote->origin);
+    struct packed_vote *entry = get_or_add_entry(v, &vote->voter, vote->origin);
 
-    if (kept == NULL || (vote->key != NULL && !count(v, kept, vote)))
+    if (entry == NULL || (vote->key != NULL && !set_count(v, entry, vote)))
         return ERR_MEMORY;
-    kept->number = vote->number;
-    kept->final = vote->final;
-    kept->out = vote->out;
-    digest_vote(v, kept, false);
+    entry->number = vote->number;
+    entry->final = vote->final;
+    entry->superseded = vote->out;
+    digest_vote(v, entry, false);
     return ERR_OK;
 }
 
-/* In their order, each once. */
-static bool comes_next(struct voters *v, const struct vote *vote)
+/* Returns true if `vote` sorts strictly after the previously decoded vote, and remembers
+ * it for the next check. */
+static bool check_order(struct voters *v, const struct vote *vote)
 {
-    const struct kept last = {.voter = v->decoding.voter, .origin = v->decoding.origin};
+    const struct packed_vote last = {.voter = v->decoding.voter,
+                                     .origin = v->decoding.origin};
 
-    if (v->count > 0 && vote_order(&last, &vote->voter, vote->origin) >= 0)
+    if (v->count > 0 && compare_vote(&last, &vote->voter, vote->origin) >= 0)
         return false;
     v->decoding.voter = vote->voter;
     v->decoding.origin = vote->origin;
@@ -777,7 +816,7 @@ enum err voters_decode_step(struct voters *v, struct reader *r, size_t votes)
 
         err = decode_vote(&vote, r);
         if (err == ERR_OK)
-            err = comes_next(v, &vote) ? put_decoded(v, &vote) : ERR_MALFORMED;
+            err = check_order(v, &vote) ? insert_decoded(v, &vote) : ERR_MALFORMED;
         v->decoding.left--;
     }
     return err == ERR_OK && v->decoding.left > 0 ? ERR_AGAIN : err;

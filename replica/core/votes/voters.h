@@ -1,6 +1,7 @@
-/* replica/core/votes/voters.h: the voters. A count that was asked for with once=KEY names its voter, and of all counts with
- * the same one only one holds, at whatever nodes they were made. Which one, does not depend on the order in which the
- * blocks arrive. No I/O, no clock. */
+/* replica/core/votes/voters.h: The table of voters. A count requested with once=KEY names
+ * its voter. Of all counts with the same voter, on any node, only one is valid and
+ * contributes to a total. Which one does not depend on the order in which blocks arrive.
+ * No I/O, no clock. */
 #ifndef REPLICA_CORE_VOTES_VOTERS_H
 #define REPLICA_CORE_VOTES_VOTERS_H
 #include <stdbool.h>
@@ -14,66 +15,81 @@
 #include "replica/block/crypto.h"
 #include "replica/block/op_text.h"
 
-/* One count of a voter. */
+/* One count by a voter. */
 struct vote {
-    struct id voter; /* a keyed hash, so its bits are as good as random */
-    uint64_t
-        origin; /* vote_origin() of the stream with the count; it has one of this voter at most */
-    const char *
-        key; /* the counter's name. NULL: the count is not here yet, only something about it */
+    struct id voter; /* a keyed hash, so its bits are effectively random */
+    /* vote_origin() of the stream that holds the count. A stream has at most one vote per
+     * voter. */
+    uint64_t origin;
+    /* The counter's name. NULL if the count itself has not arrived yet, only an op that
+     * refers to it. */
+    const char *key;
     uint8_t key_len;
-    int64_t number;    /* that was said, or is to be said */
-    uint64_t stamp_ms; /* of its block */
-    int64_t value;     /* what it added to the total, at most +-2^31 */
-    uint64_t epoch;    /* in which it was counted; 0: none */
-    bool final;        /* the number is etcd's */
-    bool out;          /* it does not hold: etcd knows an earlier one */
+    int64_t number;    /* the number that the caller got or will get */
+    uint64_t stamp_ms; /* timestamp of the count's block */
+    int64_t value;     /* amount added to the total, within +-2^31 */
+    uint64_t epoch;    /* epoch in which it was counted; 0 if none */
+    bool final;        /* `number` was assigned by etcd */
+    bool out;          /* invalid, because etcd recorded an earlier vote by this voter */
 };
-/* What a change does to totals, beside what the counts themselves add. */
+/* The corrections to counter totals that an update requires, on top of what the counts
+ * themselves add. */
 struct vote_change {
-    struct vote less,
-        more; /* these no longer hold, or hold again; key NULL: there is none */
+    /* The vote to subtract and the vote to add back. Each has a NULL key if there is
+     * none. */
+    struct vote less, more;
 };
 
 struct voters;
 
-/* hash: of the core's crypto. NULL without memory. */
+/* `hash` is the core's cryptographic hash function. Returns NULL if out of memory. */
 struct voters *voters_new(void (*hash)(struct hash *, const void *, size_t));
 void voters_free(struct voters *v);
-/* Free about so many votes of what is only good for voters_free() from now on. True: none is left. */
+/* Frees roughly `votes` votes, so that a large table can be destroyed in steps.
+ * Afterwards only voters_clear() and voters_free() may be called. Returns true when no
+ * votes are left. */
 bool voters_clear(struct voters *v, size_t votes);
-size_t voters_count(const struct voters *v); /* votes, also those that do not hold */
+size_t voters_count(const struct voters *v); /* includes invalid votes */
 
-/* The vote that holds; its key is good as long as v. If that is not here yet, one that does not hold, with the number of the one that
- * does, as far as it is known. False: he has not voted. */
+/* Finds the voter's valid vote. If that has not arrived yet, finds a superseded one,
+ * which carries the valid vote's number if known. vote->key lives as long as `v`. Returns
+ * false if no count by this voter is here. */
 bool voters_find(const struct voters *v, const struct id *voter, struct vote *vote);
-/* Whether he has voted, though none of his votes may hold as far as this node knows. */
+/* Returns true if anything is known about a vote by this voter, even if no vote of theirs
+ * is known to be valid. */
 bool voters_has(const struct voters *v, const struct id *voter);
-/* A vote was counted. False without memory. The keys in *change are good as long as v and the vote. */
+/* Records a counted vote. The keys in *change live as long as both `v` and `vote`.
+ * Returns false if out of memory. */
 bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *change);
-/* The vote from there does not hold, since etcd knows an earlier one, which got that number. False without memory. */
+/* Marks the voter's vote from `origin` as invalid, because etcd recorded an earlier one,
+ * whose number is `first`. Returns false if out of memory. */
 bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
                 const struct first *first, struct vote_change *change);
-/* The vote from there got this number from etcd. False without memory. */
+/* Records the number that etcd assigned to the voter's vote from `origin`. Returns false
+ * if out of memory. */
 bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,
                    int64_t number, struct vote_change *change);
 
-/* Forget all voters whose ids end with these ID_VOTE_BYTES. Before that, tell of each vote that did not hold. look: only tell. False
- * without memory. */
-typedef bool voters_void_fn(void *arg, const struct vote *vote); /* False: no memory. */
-bool voters_forget(struct voters *v, const uint8_t vote[ID_VOTE_BYTES], bool look,
+/* voters_forget() calls `fn` for each invalid vote whose voter id ends in `suffix`, and
+ * removes all voters with that suffix unless `dry_run` is set. Both it and `fn` return
+ * false if out of memory. */
+typedef bool voters_void_fn(void *arg, const struct vote *vote);
+bool voters_forget(struct voters *v, const uint8_t suffix[ID_VOTE_BYTES], bool dry_run,
                    voters_void_fn *fn, void *arg);
 
-/* The same wherever the same is held. */
+/* Returns a digest that is equal on all nodes that hold the same votes. */
 void voters_digest(const struct voters *v, struct hash *digest);
 
-/* In the order of voters. */
+/* The encoding lists the votes sorted by voter and origin. */
 size_t voters_encoded_max(const struct voters *v);
 void voters_encode(const struct voters *v, struct writer *w);
-/* In pieces, as of the moment when it began, whatever changes meanwhile; one at a time. Of step(), true: it is through. */
+/* Encode incrementally, as of the call to voters_snapshot_begin() and unaffected by later
+ * changes. Only one snapshot may be in progress. voters_snapshot_step() returns true when
+ * it is complete. */
 void voters_snapshot_begin(struct voters *v);
 bool voters_snapshot_step(struct voters *v, struct writer *w, size_t votes);
-/* Into an empty one. Of step(), ERR_AGAIN: there is more. ERR_MALFORMED, ERR_MEMORY. */
+/* Decode incrementally into an empty table. voters_decode_step() returns ERR_AGAIN while
+ * votes remain. Errors: ERR_MALFORMED, ERR_MEMORY. */
 enum err voters_decode_begin(struct voters *v, struct reader *r);
 enum err voters_decode_step(struct voters *v, struct reader *r, size_t votes);
 
