@@ -10,7 +10,7 @@ import socket
 import unittest
 
 from harness import eventually
-from kept import KeptNode
+from fake_systemd import KeptNode
 from one_asterisk import AsteriskTest
 
 # A caller of out-NAME@calls takes a place and dials NAME@phones. "mark" lines in the log tell what was run.

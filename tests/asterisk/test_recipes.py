@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from harness import BIN, call, eventually, free_port
-from holders import Holder
+from limit_callers import Holder
 from one_asterisk import AsteriskTest
 from page import blocks_of
 

@@ -14,11 +14,11 @@ from calls import arrivals, closed_loop, memory
 from counters import counters
 from counts import durable
 from figures import Report
-from finals import finals
-from growth import growth
+from final_numbers import finals
+from log_scaling import growth
 from limits import limits
 from notes import notes
-from past import past
+from export import past
 from recovery import recovery
 from replication import replication
 from rivals import BENCH, WORK, Redis

@@ -7,7 +7,7 @@ import time
 from calls import sockets_of
 from figures import Series
 from harness import AGICALL, BIN, eventually
-from line import Line
+from delay_proxy import Line
 from processes import begin, end, output, resident_kib
 from replication import Cluster
 from rivals import Measured, Tally, milliseconds

@@ -8,7 +8,7 @@ import unittest
 
 from harness import LONG, TMP, die_with_parent, eventually, raise_descriptor_limit
 from machine import Machine
-from talkers import Talkers
+from long_calls import Talkers
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")

@@ -5,7 +5,7 @@ import time
 from harness import LONG, eventually
 from restarts import (DEB, DRAIN, ENDING, EVENTS, NEWER_DEB, RATE, WAITING, RestartTest, install, master_of, old_calls,
                       restart, status_of)
-from talkers import SCRIPT
+from long_calls import SCRIPT
 
 # A newer package whose tallyd needs a library that there is not.
 BREAK = """

@@ -16,7 +16,7 @@ from harness import LONG, ROOT, TMP, die_with_parent, eventually, run
 from machines import Lan
 from restarts import COUNTERS, DEB, DRAIN, ENDING, EVENTS, RATE, WAITING, RestartTest, restart, status_of
 from site_of_nodes import ETCD, NAMES
-from talkers import SCRIPT
+from long_calls import SCRIPT
 
 HELD = 10  # calls of the Asterisk that stay on each node
 MENU = """

@@ -5,7 +5,7 @@ import ctypes
 import os
 import re
 
-import test_pictures
+import test_screenshots
 from harness import TMP
 from machine import Machine
 
@@ -20,7 +20,7 @@ def enter_network(pid: int) -> None:
             raise OSError(ctypes.get_errno(), "setns")
 
 
-class OnANewMachine(test_pictures.Pictures):
+class OnANewMachine(test_screenshots.Pictures):
     machine: Machine
 
     @classmethod

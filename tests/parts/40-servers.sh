@@ -14,7 +14,7 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_tallyctl \
     test_ctl_log \
     test_ctl_export \
-    test_past \
+    test_archive \
     test_ctl_doctor \
     test_ctl_commands \
     test_manual \
@@ -30,7 +30,7 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_top \
     test_ctl_status \
     test_etcd \
-    test_etcd_figures \
+    test_etcd_metrics \
     test_etcd_members \
     test_store \
     test_agicall \
@@ -45,12 +45,12 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_web \
     test_browser \
     test_pages \
-    test_pictures \
+    test_screenshots \
     test_proxied \
     test_service \
     test_restart \
     test_listen \
-    test_served \
+    test_readiness \
     test_when \
     test_reload \
     test_released \

@@ -9,7 +9,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import LONG, Callers, call, eventually
-from program import count
+from api_client import count
 from test_cluster import Cluster
 
 LOSSES = 20 if LONG else 3

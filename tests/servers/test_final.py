@@ -15,7 +15,7 @@ import unittest
 from cluster import Member
 from etcd import Etcd
 from harness import LONG, TALLYCTL, ServerTest, call, eventually, seconds
-from program import count
+from api_client import count
 
 ETCD = "[etcd]\nendpoint = {url}\n"
 

@@ -11,9 +11,9 @@ import unittest
 
 from etcd import three_members
 from harness import LONG, eventually
-from people import Crowd, ask
-from sums import Sums, Syncs, counts_of, lost_counts
-from trouble import Trouble
+from cluster_callers import Crowd, ask
+from invariants import Sums, Syncs, counts_of, lost_counts
+from fault_injector import Trouble
 
 DURATION = 60 * float(os.environ.get("TALLY_MINUTES", "10" if LONG else "0")) or 6  # in seconds
 SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))

@@ -14,7 +14,7 @@ import urllib.request
 
 from etcd import Etcd
 from harness import AGICALL, LONG, TALLYCTL, Caller, eventually, run
-from joined import Joined, Load, finish, run_on
+from joined_cluster import Joined, Load, finish, run_on
 from netns import Net, tap
 
 

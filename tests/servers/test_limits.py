@@ -10,8 +10,8 @@ import unittest
 import urllib.request
 
 from harness import AGICALL, ServerTest, call, eventually, free_port, run
-from holders import Holder, in_use
-from kept import KeptNode
+from limit_callers import Holder, in_use
+from fake_systemd import KeptNode
 
 SCRIPT = """[script menu]
 step = limit lines=1

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster
 from harness import BIN, LONG, Node, eventually
-from holders import Holder, Ledger, in_use
+from limit_callers import Holder, Ledger, in_use
 from test_limits import LimitTest
 from test_network import Networked
 from test_upgrade import WITH_VOTES, programs_of

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from cluster import Cluster
 from harness import AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run, setting_tables
-from holders import Holder
-from joined import Joiner
-from kept import KeptNode, Talker
+from limit_callers import Holder
+from joined_cluster import Joiner
+from fake_systemd import KeptNode, Talker
 from test_ctl_fsck import flip
 from test_tallyctl import doubled
 

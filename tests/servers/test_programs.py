@@ -18,7 +18,7 @@ from concurrent.futures import ThreadPoolExecutor
 import test_disk
 from harness import (AGICALL, LONG, SCRIPTS, TALLYCTL, TALLYD, Node, ServerTest, alone, call, die_with_parent,
                      eventually, raise_descriptor_limit, run, seconds)
-from program import Program, ask, count
+from api_client import Program, ask, count
 
 GROUP = "games"  # of Debian's, with no member
 GID = grp.getgrnam(GROUP).gr_gid

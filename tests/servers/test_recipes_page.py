@@ -1,5 +1,5 @@
 """deploy/RECIPES.md: its commands and programs as they are. tests/asterisk/test_recipes.py has its dialplans,
-test_pictures.py its pages for a screen, and tests/package/test_package.py its backup."""
+test_screenshots.py its pages for a screen, and tests/package/test_package.py its backup."""
 
 import os
 import re

@@ -15,7 +15,7 @@ import urllib.request
 from cluster import Cluster
 from etcd import Etcd
 from harness import ROOT, TALLYCTL, ServerTest, call, eventually, free_port, run
-from people import ask
+from cluster_callers import ask
 
 RELEASED = os.path.join(ROOT, "tests", "released")
 TOTALS = {"hits": 8, "load": 3840, "old": 7, "radio-2026": 1, "tickets": 5000}

@@ -9,7 +9,7 @@ import time
 import unittest
 
 from harness import LONG, Caller, ServerTest, alive, environment, eventually, free_port, run, seconds
-from kept import TALK, KeptNode, Talker
+from fake_systemd import TALK, KeptNode, Talker
 
 ANSWER_S = 2
 SHORT = f"answer-time = {ANSWER_S}s\n"

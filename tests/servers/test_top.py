@@ -10,7 +10,7 @@ import unittest
 
 from cluster import Cluster
 from harness import AGICALL, TALLYCTL, call
-from holders import Holder
+from limit_callers import Holder
 from terminal import Terminal
 
 BLOCKS = "▁▂▃▄▅▆▇█"

@@ -9,9 +9,9 @@ import unittest
 from cluster import Member
 from etcd import Etcd
 from harness import BIN, LONG, ROOT, ServerTest, eventually
-from kept import KeptNode, Talker
-from people import VOTE, Crowd, ask
-from sums import Sums, Syncs
+from fake_systemd import KeptNode, Talker
+from cluster_callers import VOTE, Crowd, ask
+from invariants import Sums, Syncs
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first one that knows votes and etcd

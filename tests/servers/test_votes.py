@@ -13,7 +13,7 @@ import unittest
 
 from cluster import Cluster
 from harness import LONG, SLOW, answer_of, call, environment, eventually
-from program import Program
+from api_client import Program
 
 PEOPLE = 100000 if LONG else 1000
 OTHERS = 1000000 if LONG else 5000  # counts of other counters

@@ -1,7 +1,7 @@
 """Plays an Asterisk whose callers talk to somebody between two counts, and tells what each of them heard.
 
-  talkers.py NAME FROM hold CALLS SECONDS   CALLS callers talk until standard input ends, and end within SECONDS then
-  talkers.py NAME FROM come RATE SECONDS    RATE callers come each second until then; each talks up to SECONDS
+  long_calls.py NAME FROM hold CALLS SECONDS   CALLS callers talk until standard input ends, and end within SECONDS then
+  long_calls.py NAME FROM come RATE SECONDS    RATE callers come each second until then; each talks up to SECONDS
 
 They call script `talk` of SCRIPT at 127.0.0.1:4573, from address FROM. NAME begins their unique ids. The first line of
 output says that all talk, or that the first has come. The second one is a JSON list of the calls.

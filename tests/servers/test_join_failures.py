@@ -13,7 +13,7 @@ from cluster import Member
 from etcd import Etcd
 from etcd_crash import Program, crash_in_compaction, key
 from harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
-from joined import Joined, Joiner, Load, MemberOf
+from joined_cluster import Joined, Joiner, Load, MemberOf
 from test_upgrade import WITH_VOTES, programs_of
 
 

@@ -13,8 +13,8 @@ import time
 from etcd import Etcd
 from etcd_crash import crash_in_defragmentation, lower_revisions
 from harness import SLOW, eventually
-from people import ask
-from sums import counts_of
+from cluster_callers import ask
+from invariants import counts_of
 
 
 class Trouble:

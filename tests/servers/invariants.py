@@ -8,7 +8,7 @@ import time
 
 from cluster import Cluster
 from harness import SLOW
-from people import COUNTERS, SONGS
+from cluster_callers import COUNTERS, SONGS
 
 
 def counts_of(node):

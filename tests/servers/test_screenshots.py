@@ -3,7 +3,7 @@ pictures of them, and compares them with those in tests/golden/pages.
 
 After a change that is meant to be seen, renew them, and look at each:
 
-    TALLY_PICTURES=renew python3 -B tests/servers/run.py test_pictures
+    TALLY_PICTURES=renew python3 -B tests/servers/run.py test_screenshots
 """
 
 import base64

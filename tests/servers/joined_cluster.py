@@ -15,7 +15,7 @@ import time
 import unittest
 
 from harness import TALLYCTL, Node, ServerTest, die_with_parent, eventually, free_port, seconds
-from people import ask
+from cluster_callers import ask
 
 
 class Joiner(Node):
