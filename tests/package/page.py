@@ -1,6 +1,5 @@
-"""Does what deploy/BY_HAND.md and deploy/RECOVERY.md say. Their blocks of `sh` are run in one shell, that of the desk,
-from which ssh and scp reach the machines. A block of `text` behind one shows what it has to print. The blocks of
-`console` in deploy/CLUSTER.md are typed on the machines."""
+"""Run the commands of the manual's pages. `sh` blocks run in one shell, the desk, from which ssh and scp reach the
+machines. A `text` block after one shows its expected output. `console` blocks run on the machine in the prompt."""
 
 import os
 import re
@@ -108,8 +107,10 @@ class Desk:
 class Walk:
     """Through a page, from its first block to its last; none is left out by mistake."""
 
-    def __init__(self, page, desk):
-        self.blocks, self.desk, self.at = blocks_of(page), desk, 0
+    def __init__(self, page, desk, section=None):
+        """With a section, walk only the blocks under that heading."""
+        self.blocks = [block for block in blocks_of(page) if section in (None, block.place[0])]
+        self.desk, self.at = desk, 0
 
     def follow(self, heading, bold=""):
         """Do the next blocks, which are all those of this place. What they said comes back, a text for each."""
@@ -156,9 +157,9 @@ class Walk:
 class Sessions(Walk):
     """Through a page whose commands stand behind a prompt, each with what it has to print."""
 
-    def __init__(self, page, machines):
+    def __init__(self, page, machines, section=None):
         """machines: by their names, as they are when a command is typed."""
-        super().__init__(page, None)
+        super().__init__(page, None, section)
         self.machines, self.invitations = machines, []
 
     def type(self, heading, bold=""):

@@ -1,6 +1,6 @@
-"""deploy/BY_HAND.md and deploy/RECOVERY.md, as an administrator follows them: on bare Debian machines with a network
-of their own, by nothing but what the pages say, each from its first block to its last. The tests are steps of one way,
-in the order in which they stand."""
+"""Follow static-cluster.md, external-etcd.md, troubleshooting.md, backup.md and the static cluster's section of
+upgrades.md, all in deploy/docs, on bare Debian machines with their own network. The tests are consecutive steps and
+run in source order."""
 
 import json
 import os
@@ -21,7 +21,8 @@ BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
 NAMES = ("tally-1", "tally-2", "tally-3")
 ALL_WELL = "until each tallyctl status; do sleep 1; done"
-ALONE = ("The disk is lost", "The key is missing")  # of RECOVERY.md, for a lone machine
+# The sections of backup.md and troubleshooting.md that the class Alone follows.
+BACK_UP, RESTORE, KEY_MISSING = "Back up a single node", "Restore a single node", "The node key is missing"
 
 
 def load_tests(loader, _tests, _pattern):
@@ -42,7 +43,11 @@ class FromBareMachinesOn(unittest.TestCase):
         cls.addClassCleanup(shutil.rmtree, cls.folder, ignore_errors=True)
         cls.desk = Desk(cls.folder)
         cls.addClassCleanup(cls.desk.close)
-        cls.walk, cls.recovery = Walk("deploy/BY_HAND.md", cls.desk), Walk("deploy/RECOVERY.md", cls.desk)
+        cls.walk = Walk("deploy/docs/static-cluster.md", cls.desk)
+        cls.etcd = Walk("deploy/docs/external-etcd.md", cls.desk)
+        cls.recovery = Walk("deploy/docs/troubleshooting.md", cls.desk)
+        cls.backup = Walk("deploy/docs/backup.md", cls.desk)
+        cls.upgrades = Walk("deploy/docs/upgrades.md", cls.desk, "Upgrade a static cluster")
         cls.machines = {}
         for name in NAMES:
             cls.switch_on(name)
@@ -103,7 +108,7 @@ class FromBareMachinesOn(unittest.TestCase):
     def test_three_bare_machines_become_a_cluster(self):
         for machine in self.machines.values():
             self.assertFalse(os.path.exists(machine.path("/usr/sbin/tallyd")))
-        self.walk.follow("A cluster by hand, and an etcd of your own")
+        self.walk.follow("Static clusters")
         for step in ("1. Install", "2. Configure", "3. Firewall", "4. Start"):
             self.walk.follow(step)
         self.assertEqual(self.total(), 3)
@@ -129,12 +134,12 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_nodes_and_a_witness_come_and_go_and_nothing_is_restarted_for_it(self):
         processes = {name: self.process(name) for name in NAMES}
-        self.walk.follow("Change the file")
+        self.walk.follow("Change the configuration")
         self.switch_on("tally-4")
         self.plug_in("tally-4", "192.0.2.4")
-        for bold in ("Install it", "Let it through the firewall", "Tell the nodes of each other"):
+        for bold in ("Install the package", "Update the firewall", "Add the peer"):
             self.walk.follow("Add a node", bold)
-        for bold in ("Give it a key", "Start it"):
+        for bold in ("Generate its key", "Start the witness"):
             self.walk.follow("Add a witness", bold)
         witness = self.machines["tally-1"]
         self.assertEqual(witness.sh("systemctl show --value -p StatusText tally@witness"),
@@ -142,7 +147,7 @@ class FromBareMachinesOn(unittest.TestCase):
         self.assertEqual(witness.sh("stat -c '%U %a' /var/lib/tally-witness/ /var/lib/tally-witness/node.key"),
                          "tally 700\ntally 600\n")
         self.count("tally-4")
-        for bold in ("Empty it", "Take it out"):
+        for bold in ("Drain the node", "Retire its address"):
             self.walk.follow("Remove a node", bold)
         self.machines.pop("tally-4").close()
         eventually(lambda: self.status("tally-1")["peers"]["count"] == 3, 10, "it is out, and the witness is in")
@@ -180,7 +185,7 @@ class FromBareMachinesOn(unittest.TestCase):
             caller.start()
         try:
             eventually(lambda: len(heard) >= 6, 30, "calls go on")
-            said = self.walk.follow("Upgrade")[-1]
+            said = self.upgrades.follow("Upgrade a static cluster")[-1]
         finally:
             end.set()
             for caller in callers:
@@ -196,10 +201,11 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_a_backup_is_restored_and_meets_the_others(self):
         self.count("tally-2")
-        self.walk.follow("Back up")
+        self.backup.pass_over(BACK_UP, RESTORE, "Back up a cluster")  # test_cluster_page.py runs the last.
+        self.backup.follow("Back up a static cluster")
         self.count("tally-2")
         before = self.total()
-        self.walk.follow("Restore a backup")
+        self.backup.follow("Restore a static cluster")
         machine = self.machines["tally-2"]
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
         self.count("tally-2")
@@ -218,8 +224,8 @@ class FromBareMachinesOn(unittest.TestCase):
     def test_a_machine_that_is_lost_with_its_disk_gets_everything_back(self):
         total = self.lose("tally-3")
         key = self.machines["tally-1"].sh("sed -n '/^.peer tally-3/,/^key/p' /etc/tally/tally.conf")
-        self.walk.follow("Replace a lost machine", "Install it")
-        self.walk.follow("Replace a lost machine", "If you have its key")
+        self.walk.follow("Replace a lost machine", "Install the package")
+        self.walk.follow("Replace a lost machine", "With a backup of the key")
         self.assertIn(self.machines["tally-3"].sh("tallyctl --json key")[8:72], key)
         self.count("tally-3")
         self.assertEqual(self.total(), total + 1)
@@ -227,8 +233,8 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_a_machine_that_is_lost_with_its_key_gets_everything_back(self):
         total = self.lose("tally-3")
-        self.walk.again("Replace a lost machine", "Install it")
-        self.walk.follow("Replace a lost machine", "If its key is lost, too")
+        self.walk.again("Replace a lost machine", "Install the package")
+        self.walk.follow("Replace a lost machine", "Without the key")
         self.count("tally-3")
         self.assertEqual(self.total(), total + 1)
         self.done()
@@ -265,8 +271,8 @@ class FromBareMachinesOn(unittest.TestCase):
         for name in ("tally-1", "tally-2"):
             eventually(lambda name=name: " COPIED" in self.machines[name].sh("tallyctl peers"), 60, f"{name} notices")
             self.assertEqual(self.machines[name].run("tallyctl", "status", check=False).returncode, 1)
-        self.walk.follow("A machine was copied", "Lead the others to the copy")
-        self.walk.follow("A machine was copied", "Stop the copy, and lead them back")
+        self.walk.follow("Recover counts from a clone", "Point the peers at the clone")
+        self.walk.follow("Recover counts from a clone", "Stop the clone")
         copy.close()
         self.assertEqual(self.total(), before + 2)
         self.done()
@@ -284,17 +290,16 @@ class FromBareMachinesOn(unittest.TestCase):
             systemctl daemon-reload""")
         eventually(lambda: self.status("tally-2")["peers"]["connected"] == 0, 30, "it reaches nobody")
         self.count("tally-2")
-        self.recovery.pass_over(*ALONE)
-        for bold in ("Save its counts", "List the counts that the log of tally-1 does not have",
-                     "Put back what they lack"):
-            self.recovery.follow("A node is stuck", bold)
+        self.recovery.pass_over(KEY_MISSING)
+        for bold in ("Export its counts", "List the counts missing from a peer's log", "Add the missing counts"):
+            self.recovery.follow("A node cannot catch up", bold)
         self.assertEqual(self.total(), before + 1)
         self.done()
 
     def test_etcd_gives_the_callers_of_all_nodes_final_numbers(self):
         before = self.total()
-        for bold in ("Name its members", "Close its ports", "Install it", "Use it"):
-            self.walk.follow("FINAL numbers with etcd", bold)
+        for bold in ("List the members", "Firewall the ports", "Install etcd", "Reload the nodes"):
+            self.etcd.follow("Set up etcd", bold)
         self.assertFalse(self.knock("192.0.2.1", 2379))
         self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
         self.done()
@@ -329,10 +334,10 @@ class FromBareMachinesOn(unittest.TestCase):
                 etcdctl snapshot save backup.db'
             scp root@tally-1:backup.db etcd.db""")
         heard = self.hear()
-        self.walk.follow("etcd lost its data")
+        self.etcd.follow("Recover from etcd data loss")
         heard += self.hear()
-        for bold in ("Remove Tally's keys", "Restore the rest", "Tell one node"):
-            self.walk.follow("etcd is restored from a backup", bold)
+        for bold in ("Delete Tally's keys", "Restore the snapshot", "Start a new epoch"):
+            self.etcd.follow("Restore an etcd snapshot", bold)
         heard += self.hear()
         self.assertEqual(heard, [(before + i, "FINAL") for i in range(1, 10)])
         said = self.machines["tally-3"].sh("etcdctl --endpoints=http://192.0.2.3:2379 get /others/key")
@@ -341,7 +346,7 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_a_member_of_etcd_is_replaced_and_numbers_stay_final(self):
         before, members = self.total(), self.members_of_etcd()
-        self.walk.follow("Replace a member of etcd")
+        self.etcd.follow("Replace an etcd member")
         self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
         now = self.members_of_etcd()
         self.assertEqual(sorted(now), list(NAMES))
@@ -355,16 +360,16 @@ class FromBareMachinesOn(unittest.TestCase):
 
     def test_the_cluster_changes_over_to_tallyctl_cluster_and_its_etcd_without_a_stop(self):
         before, processes = self.total(), {name: self.process(name) for name in NAMES}
-        self.walk.follow("Change over")
+        self.walk.follow("Convert to dynamic membership")
         heard = self.hear()
-        self.walk.follow("Change over", "To let Tally run etcd")
+        self.etcd.follow("Switch to managed etcd")
         self.assertEqual(heard + self.hear(), [(before + i, "FINAL") for i in range(1, 7)])
         self.assertEqual({name: self.process(name) for name in NAMES}, processes)
         self.assertEqual(self.machines["tally-1"].sh("tallyctl cluster").count(" works "), 3)
         self.done()
 
     def test_nothing_on_the_pages_is_left_out(self):
-        for page in (self.walk, self.recovery):
+        for page in (self.walk, self.etcd, self.recovery, self.backup, self.upgrades):
             self.assertIsNone(page.next(), str(page.next()))
         self.done()
 
@@ -380,12 +385,12 @@ class Alone(unittest.TestCase):
         def number() -> int:
             return json.loads(machine.run("agicall", "--json", "agi://127.0.0.1/hits/tickets").stdout)["number"]
         self.assertEqual(number(), 1)
-        machine.sh(next(block.text for block in blocks_of("deploy/RECIPES.md")
-                        if block.place[0] == "Back up and restore one machine"))
-        steps = [block for block in blocks_of("deploy/RECOVERY.md") if block.place[0] in ALONE]
+        blocks = blocks_of("deploy/docs/backup.md") + blocks_of("deploy/docs/troubleshooting.md")
+        backup, *steps = (block for block in blocks if block.place[0] in (BACK_UP, RESTORE, KEY_MISSING))
+        machine.sh(backup.text)
         self.assertEqual(len(steps), 3)
         for step, then in zip(steps, (502, 503, 504)):
-            if step.place[0] == "The key is missing":
+            if step.place[0] == KEY_MISSING:
                 machine.sh("rm /var/lib/tally/node.key; systemctl restart tally || :")
                 self.assertIn("its node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
             machine.sh(step.text.replace("2026-12-24", "*"))

@@ -1,5 +1,5 @@
-"""deploy/CLUSTER.md as an administrator follows it: on bare Debian machines with a network of their own, from its first
-block to its last. The tests of ThreeCommands are steps of one way, in the order in which they stand.
+"""Follow deploy/docs/cluster.md, and the cluster sections of upgrades.md and backup.md, on bare Debian machines with
+their own network. The tests of ThreeCommands are consecutive steps and run in source order.
 
 With TALLY_OTHER_DEBIAN and TALLY_OTHER_DEB, of an older release, Mixed makes a cluster of both."""
 
@@ -47,7 +47,9 @@ class Site(unittest.TestCase):
         cls.addClassCleanup(cls.lan.close)
         os.makedirs(TMP, exist_ok=True)
         cls.machines = {}
-        cls.page = Sessions("deploy/CLUSTER.md", cls.machines)
+        cls.page = Sessions("deploy/docs/cluster.md", cls.machines)
+        cls.upgrades = Sessions("deploy/docs/upgrades.md", cls.machines, "Upgrade a cluster")
+        cls.backup = Sessions("deploy/docs/backup.md", cls.machines, "Back up a cluster")
 
     def bring(self, releases):
         """{number: (Debian, package)}: boot them, and install Tally. Returns the seconds of the installing."""
@@ -70,8 +72,8 @@ class Site(unittest.TestCase):
         for machine in self.machines.values():
             self.assertFalse(os.path.exists(machine.path("/usr/bin/etcd")))
         begun = time.monotonic()
-        self.page.type("Three commands")
-        self.page.type("Three commands")
+        self.page.type("Create a cluster")
+        self.page.type("Create a cluster")
         took_s += time.monotonic() - begun
         print(f"from apt install to the third caller: {took_s:.0f} s")
         self.assertLess(took_s, seconds(120))
@@ -132,7 +134,7 @@ class ThreeCommands(Site):
             machine.write("/usr/sbin/asterisk", ASTERISK)
             machine.sh(f"chmod 755 /usr/sbin/asterisk; mkdir /etc/asterisk; rm -f /etc/resolv.conf; "
                        f"echo nameserver {DNS} >/etc/resolv.conf")
-        self.page.type("Call from Asterisk")
+        self.page.type("Connect Asterisk")
         with tempfile.NamedTemporaryFile("w", dir=TMP) as zone:
             zone.write(self.page.take("zone", "DNS records for Asterisk"))
             zone.flush()
@@ -157,7 +159,7 @@ class ThreeCommands(Site):
         self.assertEqual([self.knock(port) for port in ports], [True] * 4)
         self.page.type("Firewall")
         self.assertEqual([self.knock(port) for port in ports], [False] * 4)
-        self.page.type("What to watch")
+        self.page.type("Check cluster health")
         self.done()
 
     def test_a_node_comes_and_goes_and_all_are_upgraded_while_callers_hear_final_numbers(self):
@@ -170,8 +172,8 @@ class ThreeCommands(Site):
             for machine in self.machines.values():
                 os.replace(machine.path(machine.put(NEWER_DEB)), machine.path("/srv/tally_2.deb.new"))
                 machine.sh("rm -f /srv/*.deb; mv /srv/tally_2.deb.new /srv/tally_2.deb")
-            self.page.type("Upgrade")
-            self.page.type("Back up")
+            self.upgrades.type("Upgrade a cluster")
+            self.backup.type("Back up a cluster")
         for machine in self.machines.values():
             self.assertRegex(machine.sh("dpkg-query -W tally"), r"newer\n")
         self.done()
@@ -179,7 +181,7 @@ class ThreeCommands(Site):
     def test_the_first_machine_is_lost_and_replaced(self):
         self.machines.pop("tally-1").close()
         self.bring({1: NEW})
-        self.page.type("Losses", "A machine that is lost")
+        self.page.type("Replace a lost machine")
         self.assertEqual([self.hear(name) for name in self.machines], [(number, "FINAL") for number in (5, 6, 7)])
         self.done()
 
@@ -188,9 +190,10 @@ class ThreeCommands(Site):
             self.machines.pop(name).close()
         eventually(lambda: "heard of tally-2 tally-1" in self.machines["tally-3"].sh("tallyctl status", check=False),
                    30, "it misses both")
-        self.page.type("Losses", "Two of three are lost")
+        self.page.type("Recover from losing two of three machines")
         self.assertEqual(self.hear("tally-3"), (8, "FINAL"))
-        self.assertIsNone(self.page.next(), "nothing on the page is left out")
+        for page in (self.page, self.upgrades, self.backup):
+            self.assertIsNone(page.next(), str(page.next()))
         self.done()
 
     def test_a_purge_leaves_nothing_of_the_cluster(self):

@@ -171,9 +171,8 @@ class Package(unittest.TestCase):
             return [json.loads(self.machine.run("agicall", "--json", f"agi://127.0.0.1/hits/{counter}").stdout)["number"]
                     for counter in ("tickets", "vote-1")]
         self.assertEqual(numbers(), [1, 1])
-        backup, restore = (block.text for block in blocks_of("deploy/RECIPES.md")
-                           if block.place[0] == "Back up and restore one machine")
-        self.assertIn(restore, [block.text for block in blocks_of("deploy/RECOVERY.md")])
+        backup, restore = (block.text for block in blocks_of("deploy/docs/backup.md")
+                           if block.place[0] in ("Back up a single node", "Restore a single node"))
         self.machine.sh(backup)
         self.assertEqual(numbers(), [2, 2])
         self.machine.sh(restore.replace("2026-12-24", "*"))

@@ -91,7 +91,7 @@ class Cluster(RestartTest):
         self.wait_well()
 
     def wait_well(self):
-        """As the loop of CLUSTER.md does."""
+        """As the loop of deploy/docs/upgrades.md does."""
         def well(status):
             return status and status["verdict"] == "ok" and status["numbers"] == "FINAL"
         for machine in self.machines:

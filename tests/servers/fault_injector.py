@@ -102,7 +102,7 @@ class Trouble:
     # All of etcd
 
     def etcd_emptied(self, chance):
-        """The section "etcd lost its data" of deploy/RECOVERY.md."""
+        """The section "Recover from etcd data loss" of deploy/docs/external-etcd.md."""
         with self.new_numbers(chance):
             for member in self.members:
                 member.kill()

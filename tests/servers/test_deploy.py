@@ -1,4 +1,4 @@
-"""What deploy/ ships to be changed by an admin: tally.conf with its set-ups, cluster.conf, and what CLUSTER.md says of
+"""What deploy/ ships to be changed by an admin: tally.conf with its set-ups, cluster.conf, and what the manual says of
 tallyctl. That its commands do what it says is tests/package/test_cluster_page.py's."""
 
 import os
@@ -115,7 +115,8 @@ class ClusterConf(unittest.TestCase):
 
 class ClusterPage(unittest.TestCase):
     def test_the_states_of_the_page_are_those_that_tallyctl_tells(self):
-        rows = re.findall(r"(?m)^\| (`.*`) \|", read("deploy", "CLUSTER.md"))
+        table = read("deploy", "docs", "troubleshooting.md").partition("\n## Peer states\n")[2]
+        rows = re.findall(r"(?m)^\| (`.*`) \|", table)
         program = read("replica", "ctl", "cmd", "peers.c")
         self.assertEqual(len(rows), 8)
         for row in rows:

@@ -168,7 +168,8 @@ class Pages(unittest.TestCase):
         sources = [read(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "replica"))
                    for name in names if name.endswith(".c")]
         printed = re.sub(r'"\s+"', "", "\n".join(sources))  # a message may go over several lines
-        rows = re.findall(r"(?m)^\| (.*?) \|", read("deploy", "RECOVERY.md"))
+        tables = read("deploy", "docs", "troubleshooting.md").partition("\n## Peer states\n")[0]
+        rows = re.findall(r"(?m)^\| (.*?) \|", tables)
         self.assertGreater(len(rows), 10)
         for words in re.findall(r"`(.*?)`", "\n".join(rows)):
             with self.subTest(words=words):
