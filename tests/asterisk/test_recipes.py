@@ -1,4 +1,4 @@
-"""Callers of a real Asterisk 22 hear what deploy/RECIPES.md says, by its dialplans and its lines for tally.conf."""
+"""Run the dialplans and tally.conf sections of deploy/docs/recipes.md on a real Asterisk 22."""
 
 import datetime
 import os
@@ -16,7 +16,7 @@ SORRY = ["please-try-call-later"]
 
 
 def all_of(kind):
-    return "\n".join(block.text for block in blocks_of("deploy/RECIPES.md") if block.kind == kind)
+    return "\n".join(block.text for block in blocks_of("deploy/docs/recipes.md") if block.kind == kind)
 
 
 class Recipes(AsteriskTest):
@@ -104,7 +104,7 @@ class Recipes(AsteriskTest):
             with open(path, "w", encoding="utf-8") as file:
                 file.write(f"#!/bin/sh\n{text}\n")
             os.chmod(path, 0o755)
-        block, = (block for block in blocks_of("deploy/RECIPES.md") if "--notes night" in block.text)
+        block, = (block for block in blocks_of("deploy/docs/recipes.md") if "--notes night" in block.text)
         watch = subprocess.Popen(["sh", "-euc", "exec " + block.text], cwd=self.folder, stdin=subprocess.DEVNULL,
                                  stdout=subprocess.DEVNULL,
                                  env=self.env | {"PATH": f"{self.folder}:{os.environ['PATH']}"})

@@ -1,5 +1,5 @@
-"""From a machine that has nothing to the four pages of deploy/RECIPES.md: Tally is installed there, their lines are
-written into its tally.conf, calls are made, and a real browser there shows what tests/golden/pages has."""
+"""Install Tally on a bare machine, configure the four displays of deploy/docs/recipes.md, make calls, and compare
+what a real browser shows with tests/golden/pages."""
 
 import ctypes
 import os

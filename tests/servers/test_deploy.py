@@ -56,10 +56,10 @@ class TallyConf(ServerTest):
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         self.assertIn("counter = song-2 Salt & Thimble", run(TALLYCTL, "config", "show", path).stdout)
 
-    def test_the_pages_of_the_recipes_and_of_pages_md_are_good_together(self):
-        text = read("deploy", "RECIPES.md") + read("deploy", "PAGES.md")
+    def test_the_pages_of_the_recipes_and_of_displays_md_are_good_together(self):
+        text = read("deploy", "docs", "recipes.md") + read("deploy", "docs", "displays.md")
         web = "[web]\nlisten = 0.0.0.0:8080\n"
-        text = web + text.replace(web, "")  # once, as RECIPES.md says
+        text = web + text.replace(web, "")  # once, as recipes.md says
         lines = re.findall(r"(?m)^(?:    )?(\[\w+(?: \w+)?\]|[a-z]+ = .*)$", text)
         done, path = self.check(self.text + "\n" + "\n".join(lines))
         self.assertEqual((done.returncode, done.stderr), (0, ""))

@@ -119,7 +119,7 @@ class Capacity(unittest.TestCase):
         self.assertIn(f"| `LimitNOFILE=` (`systemctl edit tally`) | {descriptors} |", self.text)
         there(self.number_in(r"CONF_PEERS_MAX = (\d+)", "common", "conf", "conf.h"), "({} peers)")
         said = self.number_in(r"AGI_SAY_MAX = (\d+)", "common", "agi", "agi.h")
-        self.assertIn(f"digit by digit above {said},", text_of("deploy", "SCRIPTS.md"))
+        self.assertIn(f"digit by digit above {said},", text_of("deploy", "docs", "dialplan.md"))
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
-"""deploy/MOVING.md: its commands bring counters over from AstDB, MySQL and Redis, and print what the page shows.
-Redis is a real one. In place of Asterisk and MySQL, programs print in their formats, and SQLite runs the SQL."""
+"""Run the commands of deploy/docs/migration.md and compare their output with the page. Redis is real. Stubs print
+Asterisk's and MySQL's formats, and SQLite runs the SQL."""
 
 import os
 import re
@@ -11,8 +11,8 @@ import unittest
 from harness import BIN, ServerTest, call, die_with_parent, eventually, seconds
 from page import blocks_of, pattern
 
-PAGE = "deploy/MOVING.md"
-VALUES = "Forwards, blacklists and other values"
+PAGE = "deploy/docs/migration.md"
+VALUES = "Key-value data"
 REDIS = "/usr/bin/redis-check-rdb"  # Debian's redis-tools: the server's program, under another name
 
 # "%-50s: %-25s" and the last line are those of Asterisk's main/db.c.

@@ -1,4 +1,4 @@
-"""deploy/PROGRAMS.md: each example, run as it stands there, prints what stands below it."""
+"""deploy/docs/client-api.md: each example, run as it stands there, prints what stands below it."""
 
 import ctypes
 import os
@@ -10,7 +10,7 @@ import unittest
 from harness import BIN, ServerTest, die_with_parent, seconds
 from page import blocks_of, pattern
 
-PAGE = "deploy/PROGRAMS.md"
+PAGE = "deploy/docs/client-api.md"
 CLONE_NEWNS = 0x20000
 _libc = ctypes.CDLL(None, use_errno=True)
 

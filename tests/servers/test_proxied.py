@@ -63,7 +63,7 @@ class Proxied(ProxyTest):
 
     def test_a_proxy_set_up_as_the_page_says_asks_once_a_second_for_all_viewers(self):
         node = self.serving("[page final]\ncounter = song-1\n")
-        with open(os.path.join(ROOT, "deploy", "PAGES.md"), encoding="utf-8") as file:
+        with open(os.path.join(ROOT, "deploy", "docs", "displays.md"), encoding="utf-8") as file:
             text = file.read()
         above, = re.findall(r"(?m)^    (proxy_cache_path .*;)$", text)
         site, = re.findall(r"(?ms)^        (location / \{.*?^        \})$", text)

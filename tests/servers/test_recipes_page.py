@@ -1,5 +1,5 @@
-"""deploy/RECIPES.md: its commands and programs as they are. tests/asterisk/test_recipes.py has its dialplans,
-test_screenshots.py its pages for a screen, and tests/package/test_package.py its backup."""
+"""Run the commands and programs of deploy/docs/recipes.md. tests/asterisk/test_recipes.py covers its dialplans, and
+test_screenshots.py its displays."""
 
 import os
 import re
@@ -9,7 +9,7 @@ import unittest
 from harness import BIN, ROOT, ServerTest, call, eventually, free_port, seconds
 from page import blocks_of
 
-PAGE = "deploy/RECIPES.md"
+PAGE = "deploy/docs/recipes.md"
 # The other side of the message is away at first.
 CURL = """#!/bin/sh
 [ -e tried ] || { : >tried; exit 7; }
@@ -55,7 +55,7 @@ class Page(ServerTest):
         return self.begin("sh", "-euc", self.text(heading, "sh"))
 
     def test_a_message_is_sent_at_the_thousandth_call_although_nobody_takes_it_at_first(self):
-        waits = self.shell("A message when a counter reaches 1,000")
+        waits = self.shell("Notify when a counter reaches 1,000")
         call(self.node_, "count", ["hits", "by=999"])
         call(self.node_, "count", ["hits"])
         self.end(waits)
@@ -65,9 +65,9 @@ class Page(ServerTest):
     def test_a_vote_ends_and_test_calls_are_taken_back(self):
         call(self.node_, "count", ["tickets", "by=5"])
         call(self.node_, "count", ["contest", "by=5"])
-        self.end(self.shell("Take test calls back"))
+        self.end(self.shell("Undo test calls"))
         self.assertEqual([self.node_.total(name) for name in ("tickets", "contest")], [2, 0])
-        self.assertIn("songs is now closed", self.end(self.shell("End the vote")))
+        self.assertIn("songs is now closed", self.end(self.shell("Close the vote")))
 
     def test_php_reads_the_totals(self):
         port = free_port()
@@ -80,7 +80,7 @@ class Page(ServerTest):
         eventually(lambda: self.end(self.begin("php", "total.php")) == "tickets: 42\n", 10, "the total is read")
 
     def test_yesterday_s_calls_are_in_a_file_by_hour(self):
-        block = self.text("Yesterday's calls by hour in a spreadsheet", "sh")
+        block = self.text("Export yesterday's calls by hour", "sh")
         call(self.node_, "count", ["hits", "by=3"])
         block = block.replace("--until today", "--until tomorrow").replace("yesterday", "today")
         self.end(self.begin("sh", "-euc", block))

@@ -1,5 +1,5 @@
-"""What the pages of deploy/RECIPES.md look like on a phone, a desktop, a wall and over a video. A real browser takes
-pictures of them, and compares them with those in tests/golden/pages.
+"""Take screenshots of the displays in deploy/docs/recipes.md at phone, desktop, wall and video sizes with a real
+browser, and compare them with tests/golden/pages.
 
 After a change that is meant to be seen, renew them, and look at each:
 
@@ -82,7 +82,7 @@ class Look(ServerTest):
 
     def serve(self, recipe: str, *before: tuple[str, int], keys: str = "1") -> None:
         """Do what the recipe says. So much was counted before; then somebody calls for each of the keys."""
-        lines = {block.kind: block.text for block in blocks_of("deploy/RECIPES.md") if block.place[0] == recipe}
+        lines = {block.kind: block.text for block in blocks_of("deploy/docs/recipes.md") if block.place[0] == recipe}
         self.page, = re.findall(r"(?m)^\[page (\w+)\]$", lines["ini"])
         self.url = f"{self.show(lines['ini'])}/{self.page}"
         for counter, total in before:
@@ -149,17 +149,17 @@ class Pictures(Look):
         self.look(117)
 
     def test_a_meter_to_a_goal_looks_as_it_should(self) -> None:
-        self.serve("A meter to a goal", ("euros", 11245))
+        self.serve("A fundraising meter", ("euros", 11245))
         self.look(11250)
 
     def test_a_contest_looks_as_it_should(self) -> None:
-        self.serve("A contest that the hundredth caller wins", ("winner", 86))
+        self.serve("The hundredth caller wins", ("winner", 86))
         self.look(87)
 
 
 class Comparison(Look):
     def test_what_a_page_lacks_is_noticed_and_slightly_other_letters_are_not(self) -> None:
-        self.serve("A meter to a goal", ("euros", 11245))
+        self.serve("A fundraising meter", ("euros", 11245))
         self.open("wall", 11250)
         whole = self.take("wall")
         for rule, part in ((".bar { visibility: hidden }", "bar"), (":root { --accent: #888888 !important }", "bar"),

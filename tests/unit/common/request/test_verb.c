@@ -113,12 +113,12 @@ Test(verb, usage_has_each_option_that_a_step_takes)
     cr_expect_str_eq(usage, "get [COUNTER] [of=KEY]");
 }
 
-/* deploy/SCRIPTS.md has the usage that a mistake in a step shows. */
+/* deploy/docs/dialplan.md has the usage that a mistake in a step shows. */
 Test(verb, the_page_about_scripts_has_the_same_usage)
 {
     static char page[65536];
     char usage[VERB_USAGE_SIZE];
-    FILE *file = fopen(TESTS_DIR "/../deploy/SCRIPTS.md", "re");
+    FILE *file = fopen(TESTS_DIR "/../deploy/docs/dialplan.md", "re");
 
     cr_assert_not_null(file);
     cr_assert_gt(fread(page, 1, sizeof page - 1, file), 0);

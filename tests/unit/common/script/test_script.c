@@ -389,13 +389,22 @@ Test(script, a_script_with_sound_and_without_error_steps_gets_the_default_ones)
 /* A reader who learns from the page must be told what is true. */
 Test(script, the_page_for_users_lists_the_ready_made_scripts_as_they_are)
 {
-    char page[32768];
-    FILE *f = fopen(TESTS_DIR "/../deploy/SCRIPTS.md", "r");
+    char page[32768], scripts[8192] = "";
+    FILE *f = fopen(TESTS_DIR "/../deploy/docs/dialplan.md", "r");
     size_t len;
 
     cr_assert_not_null(f);
     len = fread(page, 1, sizeof page - 1, f);
     fclose(f);
     page[len] = '\0';
-    cr_assert_not_null(strstr(page, script_ready_made()));
+    /* The page omits the comment lines. */
+    for (const char *line = script_ready_made(); *line != '\0'; line += len) {
+        len = strcspn(line, "\n");
+        len += line[len] == '\n';
+        cr_assert_lt(strlen(scripts) + len, sizeof scripts);
+        if (line[0] != ';')
+            strncat(scripts, line, len);
+    }
+    cr_assert_not_null(strstr(scripts, "[script refused]"));
+    cr_assert_not_null(strstr(page, scripts));
 }
