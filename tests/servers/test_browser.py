@@ -1,4 +1,4 @@
-"""The page for browsers in a real one."""
+"""Tests the node's overview page in a real browser."""
 
 import os
 import re
@@ -10,7 +10,7 @@ from harness import ROOT, ServerTest, call, eventually, free_port
 PHONE, DESKTOP, WALL = (390, 844), (1280, 800), (3840, 2160)
 HOSTILE = "<b>x</b><img src=x onerror=alert(1)>"
 
-# Functions that Chromium 53 of 2016 lacks. Many televisions of 2018 have it.
+# JavaScript that deletes the functions missing from Chromium 53 (2016), which many TVs from 2018 run.
 NEWER_FUNCTIONS = """
     for (const type of [Element, Document, DocumentFragment, CharacterData])
         for (const name of ["append", "prepend", "replaceChildren", "before", "after", "replaceWith",
@@ -30,7 +30,7 @@ NEWER_FUNCTIONS = """
                         "BigInt"])
         delete window[name];"""
 
-# Takes away what it does not understand of the page's style.
+# JavaScript that strips the CSS properties and values that Chromium 53 does not support.
 NEWER_STYLE = r"""
     const names = /^(gap|(row|column)-gap|grid.*|inset.*|place-.*|aspect-ratio|overflow-anchor)$/;
     const values = /\b(min|max|clamp|minmax)\(|\b(inline-)?grid\b|\banywhere\b|^(start|end)$|\d[sld]v(h|w)\b/;
@@ -45,7 +45,7 @@ NEWER_STYLE = r"""
     };
     for (const sheet of document.styleSheets)
         strip(sheet.cssRules);"""
-# What it could not even read: the whole script would do nothing.
+# Matches JavaScript that Chromium 53 cannot parse or run. One syntax error would disable the whole script.
 NEWER_SYNTAX = "|".join((
     r"\bhasOwn\b", r"\basync\b", r"\bawait\b", r"\bimport\b", r"\?\.[a-z(\[]", r"\?\?", r"\bcatch \{", r"\{\.\.\.",
     r", \.\.\.\w+\}", r"\*\*", r"^\s*#\w", r"\d_\d", r"\d+n\b", r"\(\?<"))
@@ -60,21 +60,21 @@ class Page(ServerTest):
         cls.addClassCleanup(cls.window.close)
 
     def open(self, *counters, size=DESKTOP, dark=False):
-        """Show the page of a node that has these counters, each (name, total)."""
+        """Starts a node with the given (name, total) counters, opens its overview page, and returns the node."""
         port = free_port()
         node = self.node(log=f"[web]\nlisten = 127.0.0.1:{port}\ncounters = song-*\n").start()
         for name, total in counters:
             call(node, "count", [name, f"by={total}", "tag=<b>x</b>"])
         self.window.resize(*size, dark)
         self.window.open("about:blank")
-        self.window.complaints()  # of the page before, whose node is gone
+        self.window.complaints()  # Discard console errors from the previous page, whose node has stopped.
         self.window.open(f"http://127.0.0.1:{port}/")
         eventually(lambda: len(self.totals()) == len(counters) and "OK" in self.text("#state"), 10,
                    "the page shows all")
         return node
 
     def totals(self):
-        """name -> the number as it is written, of the counters that can be seen."""
+        """Returns {name: total as displayed} for the visible counters."""
         return dict(self.window.run("return [...document.querySelectorAll('.counter')].map(element => ["
                                     "element.querySelector('.name').innerText, "
                                     "element.querySelector('.total').innerText])"))
@@ -83,7 +83,7 @@ class Page(ServerTest):
         return self.window.run(f"return document.querySelector('{element}').innerText")
 
     def show(self, **changes):
-        """Let the page show what a node could send, and from then on nothing of its own node."""
+        """Makes the page render a fake update with these fields, and ignore real updates from then on."""
         now = {"node": "studio", "verdict": "ok", "problems": [], "peers": {"count": 0, "connected": 0},
                "counters": [], "more": False,
                "calls": {"open": 0, "hour": [1, None], "day": [0.5, None]}}
@@ -91,7 +91,7 @@ class Page(ServerTest):
             "script": "window.given ??= show; show = () => {}; given({version, ...arguments[0]})",
             "args": [now | changes]})
 
-    def test_it_shows_live_totals_without_a_reload_an_error_or_another_host(self):
+    def test_the_page_shows_live_totals_without_reloads_errors_or_requests_to_other_hosts(self):
         node = self.open(("song-1", 1234))
         self.assertEqual(self.totals(), {"song-1": "1,234"})
         call(node, "count", ["song-2"])
@@ -102,26 +102,26 @@ class Page(ServerTest):
             ".filter(name => !name.startsWith(location.origin))"), [])
         self.assertEqual(self.window.complaints(), [])
 
-    def test_all_of_it_is_seen_on_a_phone_and_on_a_wall_and_read_from_afar(self):
+    def test_all_totals_fit_and_are_legible_from_a_phone_to_a_wall_display(self):
         self.open(size=PHONE)
-        papers = self.look_from_afar()
-        self.assertEqual(len(papers), 2, "a dark one and a light one")
+        backgrounds = self.assert_legible()
+        self.assertEqual(len(backgrounds), 2, "a dark one and a light one")
         self.assertEqual(self.window.complaints(), [])
 
-    def test_it_shows_the_same_on_a_television_with_a_browser_of_2016(self):
+    def test_the_page_works_on_a_tv_with_a_2016_browser(self):
         added = self.window.devtools("Page.addScriptToEvaluateOnNewDocument", source=NEWER_FUNCTIONS)
         self.addCleanup(self.window.devtools, "Page.removeScriptToEvaluateOnNewDocument", **added)
         node = self.open(("song-1", 1234))
         call(node, "count", ["song-2"])
         eventually(lambda: self.totals() == {"song-1": "1,234", "song-2": "1"}, 10, "a new counter comes")
         self.window.run(NEWER_STYLE)
-        self.look_from_afar()
+        self.assert_legible()
         self.assertEqual(self.window.complaints(), [])
         with open(os.path.join(ROOT, "server", "web", "assets", "page.js"), encoding="utf-8") as file:
             code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
         self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
 
-    def test_a_browser_that_cannot_show_it_says_what_the_page_needs(self):
+    def test_a_browser_that_is_too_old_shows_the_page_requirements(self):
         added = self.window.devtools("Page.addScriptToEvaluateOnNewDocument", source="delete Array.from")
         self.addCleanup(self.window.devtools, "Page.removeScriptToEvaluateOnNewDocument", **added)
         port = free_port()
@@ -129,7 +129,7 @@ class Page(ServerTest):
         self.window.open(f"http://127.0.0.1:{port}/")
         eventually(lambda: "needs JavaScript and a browser of" in self.text("body"), 10, "it says so")
 
-    def test_it_is_shown_in_more_tabs_than_a_browser_opens_connections(self):
+    def test_the_page_loads_in_more_tabs_than_the_browser_has_connections_per_host(self):
         self.open(("song-1", 1))
         first, address = self.window.of_session("GET", "window"), self.window.run("return location.href")
         for _ in range(6):
@@ -144,28 +144,28 @@ class Page(ServerTest):
         self.window.of_session("DELETE", "window")
         self.window.of_session("POST", "window", {"handle": other})
 
-    def look_from_afar(self):
-        """All fits on screens of any size, and totals are large. Returns the colours behind them."""
+    def assert_legible(self):
+        """Asserts that the page fits each screen size and shows large totals. Returns the background colours seen."""
         long = [{"name": "song-" + "w" * 59, "total": 999999999999}, {"name": "song-2", "total": -5}]
         many = [{"name": f"song-{i}", "total": 1000 * i} for i in range(1, 101)]
-        wordy = [{"name": "song-of-the-year-" * 3 + f"{i:013}", "total": i} for i in range(12)]
-        papers = set()
-        for size, dark, counters, least in (
-                (PHONE, False, long, 22), (PHONE, True, many[:20], 22), (PHONE[::-1], False, wordy, 22),
+        long_names = [{"name": "song-of-the-year-" * 3 + f"{i:013}", "total": i} for i in range(12)]
+        backgrounds = set()
+        for size, dark, counters, min_font_size in (
+                (PHONE, False, long, 22), (PHONE, True, many[:20], 22), (PHONE[::-1], False, long_names, 22),
                 (DESKTOP, False, many, 22), (WALL, True, many, 60), (WALL, False, long, 200)):
             with self.subTest(size=size, counters=len(counters)):
                 self.window.resize(*size, dark)
                 self.show(counters=counters)
-                wide, high, letters, cut = self.window.run("""
+                width, height, font_size, clipped = self.window.run("""
                     const page = document.documentElement, totals = [...document.querySelectorAll(".total")];
                     return [page.scrollWidth, page.scrollHeight, parseFloat(getComputedStyle(totals[0]).fontSize),
                             totals.filter(total => total.scrollWidth > total.clientWidth).length];""")
-                self.assertEqual((wide, high, cut), (*size, 0))
-                self.assertGreaterEqual(letters, least)
-                papers.add(self.window.run("return getComputedStyle(document.body).backgroundColor"))
-        return papers
+                self.assertEqual((width, height, clipped), (*size, 0))
+                self.assertGreaterEqual(font_size, min_font_size)
+                backgrounds.add(self.window.run("return getComputedStyle(document.body).backgroundColor"))
+        return backgrounds
 
-    def test_texts_of_callers_and_of_the_node_are_never_markup(self):
+    def test_untrusted_text_is_never_rendered_as_markup(self):
         self.open(("song-1", 1))
         self.assertNotIn("<b>x", self.window.run("return document.body.innerHTML"), "tags are not shown")
         self.show(node=HOSTILE, verdict="not ok", counters=[{"name": HOSTILE, "total": 1}],
@@ -177,8 +177,8 @@ class Page(ServerTest):
     def test_a_screen_reader_gets_names_and_totals_and_is_not_interrupted_by_each_call(self):
         self.open(("song-1", 1234))
         nodes = self.window.devtools("Accessibility.getFullAXTree")["nodes"]
-        said = [node.get("name", {}).get("value") for node in nodes if node["role"]["value"] == "StaticText"]
-        self.assertEqual(said[said.index("song-1") + 1], "1,234")
+        texts = [node.get("name", {}).get("value") for node in nodes if node["role"]["value"] == "StaticText"]
+        self.assertEqual(texts[texts.index("song-1") + 1], "1,234")
         self.window.run("""
             window.changes = 0;
             new MutationObserver(() => window.changes++).observe(
@@ -188,7 +188,7 @@ class Page(ServerTest):
         self.assertIn("7 calls open", self.text("header"))
         self.assertEqual(self.window.run("return window.changes"), 0)
 
-    def test_it_says_when_the_node_is_away_and_goes_on_when_it_is_back(self):
+    def test_the_page_reports_a_lost_connection_and_reconnects(self):
         node = self.open(("song-1", 1))
         node.stop()
         eventually(lambda: "No connection" in self.text("#state"), 10, "the page says so")

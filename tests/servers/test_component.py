@@ -1,5 +1,6 @@
-"""A component that is added as replica/COMPONENTS.md says gets all that the page promises.
-tests/component/add.sh has built it."""
+"""Tests that a component added by following replica/COMPONENTS.md gets everything that page promises.
+
+tests/component/add.sh must first have built the example component, "names", in a copy of the source tree."""
 
 import json
 import os
@@ -25,20 +26,20 @@ def enrol(node, name, verb="enrol"):
 
 
 class Names(Cluster):
-    def with_names(self, members):
+    def use_example_build(self, members):
         for member in members:
             member.programs = PROGRAMS
         return members
 
-    def test_it_takes_one_file_in_the_core_one_line_in_a_table_one_file_in_tallyctl_and_a_page(self):
+    def test_adding_it_takes_one_core_file_one_table_row_one_tallyctl_file_and_one_doc_page(self):
         lines = run("git", "-C", COPY, "diff", "--numstat", "HEAD~").stdout.splitlines()
-        changes = {name: (int(more), int(less)) for more, less, name in map(str.split, lines)}
+        changes = {name: (int(added), int(removed)) for added, removed, name in map(str.split, lines)}
         self.assertEqual(changes.pop("replica/block/component.h"), (1, 0))
         self.assertEqual(sorted(changes),
                          ["deploy/NAMES.md", "replica/core/entries/names.c", "replica/ctl/cmd/names.c"])
 
-    def test_it_counts_and_survives_a_kill_and_is_in_checkpoints(self):
-        node, = self.with_names([self.member("alone")])
+    def test_its_state_survives_a_kill_and_is_included_in_checkpoints(self):
+        node, = self.use_example_build([self.member("alone")])
         node.start()
         self.assertEqual([enrol(node, name) for name in ("Ada", "Bo", "Ada")],
                          [{"status": "FINAL", "number": number} for number in (1, 2, 2)])
@@ -56,20 +57,20 @@ class Names(Cluster):
         node.ctl("verify")
         self.assertEqual(node.ctl("counters").stdout, "", "it is not taken for a counter")
 
-    def test_its_help_and_its_errors_come_from_its_rows(self):
-        node, = self.with_names([self.member("alone")])
+    def test_its_help_and_error_messages_are_generated_from_its_table_rows(self):
+        node, = self.use_example_build([self.member("alone")])
         node.start()
         self.assertRegex(node.ctl("--help").stdout, r"\n  enrol SET +add a name to a set\n")
         self.assertIn("--of KEY", node.ctl("enrol", "--help").stdout)
-        for words, code, said in ((("enrol", "choir", "--for", "1h"), 2, "--for"),
-                                  (("enrol", "a b", "--of", "Ada"), 2, "1 to 64 letters"),
-                                  (("enrol", "choir"), 1, "it is not said which name")):
-            done = node.ctl(*words, check=False)
-            self.assertEqual(done.returncode, code, words)
-            self.assertIn(said, done.stderr)
+        for args, code, expected in ((("enrol", "choir", "--for", "1h"), 2, "--for"),
+                                     (("enrol", "a b", "--of", "Ada"), 2, "1 to 64 letters"),
+                                     (("enrol", "choir"), 1, "it is not said which name")):
+            done = node.ctl(*args, check=False)
+            self.assertEqual(done.returncode, code, args)
+            self.assertIn(expected, done.stderr)
 
-    def test_it_replicates_also_to_a_node_that_has_lost_its_disk(self):
-        a, b, c = self.acquainted(self.with_names(self.cluster(start=False)))
+    def test_it_replicates_even_to_a_node_that_lost_its_disk(self):
+        a, b, c = self.acquainted(self.use_example_build(self.cluster(start=False)))
         eventually(lambda: a.ctl("enrol", "choir", "--of", "Ada", check=False).returncode == 0, 20,
                    "all have said what they read")
         c.kill()
@@ -80,7 +81,7 @@ class Names(Cluster):
         self.wait_same([a, b, c])
         self.assertVerified([a, b, c])
 
-    def test_a_node_that_does_not_know_it_is_not_disturbed(self):
+    def test_its_ops_are_not_written_until_every_node_supports_it(self):
         new, released, present = members = self.cluster(start=False)
         new.programs, released.programs = PROGRAMS, programs_of(WITH_VOTES)
         self.acquainted(members)
@@ -102,15 +103,15 @@ class Names(Cluster):
 class Simulated(unittest.TestCase):
     SEEDS = ("--notes", "--seeds", "1..4", "--minutes", "1", "--jobs", "1")
 
-    def test_the_simulator_asks_it_while_nodes_crash_and_are_cut_off(self):
-        said = run(os.path.join(PROGRAMS, "sim"), *self.SEEDS, limit=600).stdout
-        self.assertGreater(int(re.search(r"^further +(\d+)", said, re.M).group(1)), 100)
+    def test_the_simulator_exercises_it_under_crashes_and_partitions(self):
+        output = run(os.path.join(PROGRAMS, "sim"), *self.SEEDS, limit=600).stdout
+        self.assertGreater(int(re.search(r"^further +(\d+)", output, re.M).group(1)), 100)
 
-    def test_the_simulator_notices_if_it_applies_an_op_by_the_nodes_clock(self):
-        """Only names.c is compiled again. The linker takes it in place of the library's."""
-        folder = os.path.join(COPY, "build", "broken")
-        os.makedirs(folder, exist_ok=True)
-        self.addCleanup(shutil.rmtree, folder)
+    def test_the_simulator_detects_an_apply_function_that_depends_on_the_local_clock(self):
+        """Recompiles only names.c, with a bug injected. The linker prefers that object to the one in the library."""
+        directory = os.path.join(COPY, "build", "broken")
+        os.makedirs(directory, exist_ok=True)
+        self.addCleanup(shutil.rmtree, directory)
         with open(os.path.join(COPY, "replica/core/entries/names.c"), encoding="utf-8") as file:
             source = file.read().replace(".apply = entries_apply", ".apply = by_clock").replace("#define CHANGE", """
 static bool by_clock(struct core *core, const struct op *op, const struct origin *from)
@@ -118,10 +119,10 @@ static bool by_clock(struct core *core, const struct op *op, const struct origin
     return core_now(core) % 2 == 0 || entries_apply(core, op, from);
 }
 #define CHANGE""")
-        link = run("ninja", "-C", os.path.dirname(folder), "-t", "commands", "-s", "bin/sim").stdout
+        link = run("ninja", "-C", os.path.dirname(directory), "-t", "commands", "-s", "bin/sim").stdout
         subprocess.run(link.replace("-o bin/sim", f"-o broken/sim -I{COPY} -x c - -x none"),
                        input=source, text=True, shell=True,
-                       cwd=os.path.dirname(folder), check=True)
-        done = run(os.path.join(folder, "sim"), *self.SEEDS, limit=600, check=False)
+                       cwd=os.path.dirname(directory), check=True)
+        done = run(os.path.join(directory, "sim"), *self.SEEDS, limit=600, check=False)
         self.assertEqual(done.returncode, 1, done.stdout)
         self.assertRegex(done.stdout, "state")

@@ -1,8 +1,7 @@
-"""Callers of all kinds while the node is stopped, killed and reconfigured at random: nobody hears a number of another
-counter, or one that somebody else heard.
+"""Stress test: all kinds of callers call a node whose processes are paused, killed and reloaded at random. No caller
+may hear a number from another counter, or a number that another caller heard.
 
-Long runs, mostly of builds with a sanitizer: run.py --minutes 60 [--seed N] test_crowd
-"""
+For long runs, mainly with sanitizer builds: run.py --minutes 60 [--seed N] test_crowd"""
 
 import collections
 import os
@@ -20,7 +19,7 @@ from harness import LONG, SLOW, TALLYCTL, ServerTest, call, eventually, free_por
 MINUTES = float(os.environ.get("TALLY_MINUTES", "5" if LONG else "0"))
 SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
-# What each counter begins at: far apart, so that a number tells whose it is.
+# Initial total of each counter. The values are far apart, so that a number identifies its counter.
 BASES = {name: (i + 1) * 10**8 for i, name in enumerate(("apples", "pears", "plums", "figs"))}
 
 LIMITS = """
@@ -32,8 +31,8 @@ drain-time = 1s
 """
 
 
-class Weather:
-    """Every moment something happens to the node, until the time is over."""
+class Chaos:
+    """Injects random faults, reloads and status requests into one node."""
 
     def __init__(self, test, node, seed):
         self.test, self.node = test, node
@@ -41,58 +40,58 @@ class Weather:
         self.events = collections.Counter()
         self.errors = []
 
-    def rage(self, duration):
-        kinds = {self.state_stands_still: 4, self.state_is_slow: 3, self.state_is_killed: 1,
-                 self.worker_stands_still: 1, self.reload: 4, self.looked_at: 2}
+    def inject(self, duration):
+        kinds = {self.pause_state: 4, self.throttle_state: 3, self.kill_state: 1,
+                 self.pause_worker: 1, self.reload: 4, self.poll_status: 2}
         end = time.monotonic() + duration
         try:
             while time.monotonic() < end:
-                time.sleep(self.random.uniform(0, 1))  # the weather's own time
+                time.sleep(self.random.uniform(0, 1))  # random interval between events
                 event = self.random.choices(list(kinds), list(kinds.values()))[0]
                 event()
                 self.events[event.__name__.replace("_", " ")] += 1
         except Exception as error:  # pylint: disable=broad-except
-            self.errors.append(error)  # Of a thread: the test looks.
+            self.errors.append(error)  # This runs in a thread, so the test checks the list afterwards.
 
-    def still(self, pid, duration):
+    def pause(self, pid, duration):
         try:
             os.kill(pid, signal.SIGSTOP)
-            time.sleep(duration)  # so long it is
+            time.sleep(duration)
             os.kill(pid, signal.SIGCONT)
         except ProcessLookupError:
-            pass  # An old worker, which has just ended.
+            pass  # The process was an old worker that has just exited.
 
-    def state_stands_still(self):
-        self.still(self.node.state_pid(), self.random.uniform(0.1, 3))
+    def pause_state(self):
+        self.pause(self.node.state_pid(), self.random.uniform(0.1, 3))
 
-    def state_is_slow(self):
+    def throttle_state(self):
         for _ in range(30):
-            self.still(self.node.state_pid(), 0.03)
-            time.sleep(0.01)  # so long it works
+            self.pause(self.node.state_pid(), 0.03)
+            time.sleep(0.01)  # Let the state process run briefly between pauses.
 
-    def state_is_killed(self):
+    def kill_state(self):
         os.kill(self.node.state_pid(), signal.SIGKILL)
 
-    def worker_stands_still(self):
+    def pause_worker(self):
         pids = self.node.pids("worker") or [self.node.state_pid()]
-        self.still(self.random.choice(pids), self.random.uniform(0.1, 1.5))
+        self.pause(self.random.choice(pids), self.random.uniform(0.1, 1.5))
 
     def reload(self):
-        """With other limits: each of them is at times the shortest."""
+        """Reloads with random timeouts and worker count, so that each timeout is sometimes the shortest."""
         self.test.write_conf(self.node, command=self.random.choice(("1s", "2s")),
                              answer=self.random.choice(("1s", "3s", "10s")), call=self.random.choice(("4s", "1h")),
                              workers=self.random.randint(1, 3))
         self.node.master.send_signal(signal.SIGHUP)
 
-    def looked_at(self):
-        """By an administrator and by a monitoring system; a state process that stands still answers neither."""
+    def poll_status(self):
+        """Runs tallyctl status and fetches /metrics. Either may fail while the state process is paused."""
         run(TALLYCTL, "-d", self.node.state, "status", check=False)
         url = f"http://127.0.0.1:{self.test.metrics_port}/metrics"
         try:
             with urllib.request.urlopen(url, timeout=seconds(10)) as page:
                 page.read()
         except urllib.error.URLError:
-            pass  # Whether it answers is what test_metrics.py looks at.
+            pass  # test_metrics.py checks that the endpoint responds.
 
 
 class Crowds(ServerTest):
@@ -100,7 +99,7 @@ class Crowds(ServerTest):
         node.write_conf(fastagi=LIMITS.format(command=command, answer=answer, call=call), workers=workers,
                         log=f"[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n", scripts=SCRIPT)
 
-    def test_whatever_happens_to_callers_and_processes_each_hears_numbers_of_his_own_counter_alone(self):
+    def test_callers_hear_only_unique_numbers_of_their_own_counter_under_random_faults(self):
         self.metrics_port = free_port()
         node = self.node()
         self.write_conf(node)
@@ -109,13 +108,13 @@ class Crowds(ServerTest):
             node.ctl("add", counter, str(base), "--reason", "so that a number tells whose it is")
         duration = 60 * MINUTES or 10
         print(f"seed {SEED}, {duration:.0f} s")
-        crowd, weather = Crowd(node, list(BASES), SEED, most=int(100 / SLOW)), Weather(self, node, SEED)
-        thread = threading.Thread(target=weather.rage, args=(duration,))
+        crowd, chaos = Crowd(node, list(BASES), SEED, most=int(100 / SLOW)), Chaos(self, node, SEED)
+        thread = threading.Thread(target=chaos.inject, args=(duration,))
         thread.start()
         crowd.call(duration)
         thread.join()
-        print("calls:", dict(crowd.calls), "\nevents:", dict(weather.events))
-        self.assertEqual(weather.errors, [])
+        print("calls:", dict(crowd.calls), "\nevents:", dict(chaos.events))
+        self.assertEqual(chaos.errors, [])
         self.assertNumbers(node, crowd)
         node.stop()
 
@@ -128,7 +127,7 @@ class Crowds(ServerTest):
             self.assertEqual(len(set(heard)), len(heard), f"{counter}: a number was said twice")
             for number in heard + crowd.read[counter]:
                 self.assertTrue(base <= number <= total, f"{number} is no number of {counter}, {base} to {total}")
-            # One more: the call above.
+            # The + 1 allows for the call that this method made itself.
             self.assertLessEqual(total - base, crowd.asked[counter] + 1)
 
 

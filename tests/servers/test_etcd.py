@@ -1,4 +1,4 @@
-"""A real etcd, asked as a node asks it: replica/etcd."""
+"""Tests the node's etcd client (replica/etcd) against a real etcd."""
 
 import json
 import os
@@ -23,32 +23,32 @@ class RealEtcd(ServerTest):
             self.etcd.kill()
         super().tearDown()
 
-    def serve(self, *options, tls=None):
+    def start_etcd(self, *options, tls=None):
         self.etcd = Etcd(self.folder, *options, tls=tls).start()
         return self.etcd
 
-    def asker(self, *words):
-        """Closed after the test."""
-        asker = Asker(*words, self.etcd.url, folder=self.folder)
-        self.addCleanup(asker.close)
-        return asker
+    def client(self, *args):
+        """Starts a kv_client process with these options. It is closed after the test."""
+        client = Asker(*args, self.etcd.url, folder=self.folder)
+        self.addCleanup(client.close)
+        return client
 
-    def expect(self, asker, *pairs):
-        for line, answer in pairs:
-            self.assertEqual(answer, asker.ask(line), line)
+    def expect(self, client, *pairs):
+        for line, response in pairs:
+            self.assertEqual(response, client.ask(line), line)
 
-    def expect_trouble(self, asker, *words):
-        """Each of the words is in the sentence that says what is wrong."""
-        text = asker.health()[4]
-        for word in words:
-            self.assertIn(word, text)
+    def expect_health_error(self, client, *phrases):
+        """Asserts that the client's health message contains every one of the given strings."""
+        text = client.health()[4]
+        for phrase in phrases:
+            self.assertIn(phrase, text)
 
 
 class Requests(RealEtcd):
-    def test_a_transaction_compares_puts_and_reads_in_one_moment(self):
-        self.serve()
+    def test_a_transaction_compares_puts_and_reads_atomically(self):
+        self.start_etcd()
         self.expect(
-            self.asker(),
+            self.client(),
             ("txn at 61 0 then put 61 6263 0 get 61 0 else get 61 0", "then 2 | | 61 6263 2 2 1"),
             ("txn at 61 0 then put 61 6263 0 get 61 0 else get 61 0", "else 2 | 61 6263 2 2 1"),
             ("txn at 61 1 is 61 6263 then put 61 - 0 else", "then 3 |"),
@@ -56,10 +56,10 @@ class Requests(RealEtcd):
             ("txn is 62 - then else", "else 3"),
             ("txn then put 00ff 00 0 all - 0 - 0 else", "then 4 | | 00ff 00 4 4 1 61 - 2 3 2"))
 
-    def test_keys_are_read_by_prefix_revision_limit_and_the_last_one_seen(self):
-        self.serve()
+    def test_range_reads_honour_prefix_revision_limit_and_start_key(self):
+        self.start_etcd()
         self.expect(
-            self.asker(),
+            self.client(),
             ("txn then put 61 - 0 put 6162 - 0 put 616200 - 0 put 62 - 0 put ff - 0 put ffff - 0 else",
              "then 2" + 6 * " |"),
             ("txn then put 6162 01 0 del 62 else", "then 3 | |"),
@@ -71,153 +71,155 @@ class Requests(RealEtcd):
             ("txn then get 61 9 else", "refused"),
             ("txn then del - all - 0 - 0 else", "then 4 | |"))
 
-    def test_a_key_ends_with_its_lease(self):
-        self.serve()
-        asker = self.asker()
-        self.expect(asker, ("grant 1", "lease 1 1"), ("txn then put 61 01 1 else", "then 2 |"),
+    def test_a_key_is_deleted_when_its_lease_expires(self):
+        self.start_etcd()
+        client = self.client()
+        self.expect(client, ("grant 1", "lease 1 1"), ("txn then put 61 01 1 else", "then 2 |"),
                     (GET_A, "then 2 | 61 01 2 2 1"), ("txn then put 62 01 2 else", "lease-gone"))
-        eventually(lambda: asker.ask(GET_A) == "then 3 |", 20, "the key is gone")
-        self.expect(asker, ("txn then put 61 01 1 else", "lease-gone"))
+        eventually(lambda: client.ask(GET_A) == "then 3 |", 20, "the key is gone")
+        self.expect(client, ("txn then put 61 01 1 else", "lease-gone"))
 
-    def test_revisions_that_were_compacted_are_told(self):
-        etcd = self.serve()
-        asker = self.asker()
-        self.expect(asker, (PUT_A, "then 2 |"), (PUT_A, "then 3 |"), (PUT_A, "then 4 |"))
+    def test_reading_a_compacted_revision_is_reported_as_compacted(self):
+        etcd = self.start_etcd()
+        client = self.client()
+        self.expect(client, (PUT_A, "then 2 |"), (PUT_A, "then 3 |"), (PUT_A, "then 4 |"))
         etcd.ctl("compact", "3")
-        self.expect(asker, ("txn then put 62 - 0 get 61 2 else", "compacted"),
+        self.expect(client, ("txn then put 62 - 0 get 61 2 else", "compacted"),
                     ("txn then get 61 3 all - 0 - 0 else", "then 4 | 61 01 2 3 2 | 61 01 2 4 3"))
 
-    def test_more_than_a_store_takes_is_too_much_and_the_most_it_takes_is_not(self):
-        self.serve()
+    def test_a_transaction_at_the_size_limits_succeeds_and_a_larger_one_is_rejected(self):
+        self.start_etcd()
 
         def puts(count, size=1):
             return "txn then" + "".join(f" put {i:04x} {'00' * size} 0" for i in range(count)) + " else"
-        self.expect(self.asker(), (puts(128), "then 2" + 128 * " |"), (puts(129), "too-many"),
+        self.expect(self.client(), (puts(128), "then 2" + 128 * " |"), (puts(129), "too-many"),
                     (puts(1, 1024 * 1024 - 2), "then 3 |"), (puts(1, 1024 * 1024 - 1), "too-many"),
                     (puts(128, 8190), "then 4" + 128 * " |"))
 
-    def test_a_restart_is_survived_and_each_change_logged_once(self):
-        etcd = self.serve()
-        asker = self.asker()
-        self.expect(asker, (PUT_A, "then 2 |"))
-        about = asker.ask("about")
+    def test_the_client_survives_an_etcd_restart_and_logs_each_health_change_once(self):
+        etcd = self.start_etcd()
+        client = self.client()
+        self.expect(client, (PUT_A, "then 2 |"))
+        about = client.ask("about")
         etcd.kill()
-        self.expect(asker, *3 * [(PUT_A, "refused")])
-        self.expect_trouble(asker, etcd.url, "refuses connections", "start etcd")
-        self.assertFalse(asker.health()[0])
+        self.expect(client, *3 * [(PUT_A, "refused")])
+        self.expect_health_error(client, etcd.url, "refuses connections", "start etcd")
+        self.assertFalse(client.health()[0])
         etcd.start()
-        self.expect(asker, (PUT_A, "then 3 |"))
-        self.assertEqual(about.split()[1], asker.ask("about").split()[1], "the cluster's id")
-        reached, url, took_us, version, text = asker.health()
+        self.expect(client, (PUT_A, "then 3 |"))
+        self.assertEqual(about.split()[1], client.ask("about").split()[1], "the cluster's id")
+        reached, url, took_us, version, text = client.health()
         self.assertTrue(reached)
         self.assertEqual((etcd.url, "-"), (url, text))
         self.assertGreater(took_us, 0)
         self.assertRegex(version, r"^3\.\d+\.\d+$")
-        self.assertEqual(["info", "warn", "info"], re.findall(r"kv_client: (\w+): ", asker.log()))
+        self.assertEqual(["info", "warn", "info"], re.findall(r"kv_client: (\w+): ", client.log()))
 
 
 class Settings(RealEtcd):
-    def test_users_need_the_password_and_the_permission(self):
-        etcd = self.serve()
-        for words in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"],
-                      ["user", "add", "tally:secret"], ["role", "add", "tally"],
-                      ["user", "grant-role", "tally", "tally"],
-                      ["role", "grant-permission", "--prefix", "tally", "readwrite", "/tally/"], ["auth", "enable"]):
-            etcd.ctl(*words)
+    def test_authentication_requires_the_right_password_and_permissions(self):
+        etcd = self.start_etcd()
+        for args in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"],
+                     ["user", "add", "tally:secret"], ["role", "add", "tally"],
+                     ["user", "grant-role", "tally", "tally"],
+                     ["role", "grant-permission", "--prefix", "tally", "readwrite", "/tally/"], ["auth", "enable"]):
+            etcd.ctl(*args)
         key = b"/tally/a".hex()
-        tally = self.asker("--user", "tally", "--password", "secret")
+        tally = self.client("--user", "tally", "--password", "secret")
         self.expect(tally, (f"txn then put {key} 01 0 all {key} 0 - 0 else", f"then 2 | | {key} 01 2 2 1"),
                     ("grant 60", "lease 2 1"), (PUT_A, "refused"))
-        self.expect_trouble(tally, "does not permit", "grant-permission")
-        nobody = self.asker()
+        self.expect_health_error(tally, "does not permit", "grant-permission")
+        nobody = self.client()
         self.expect(nobody, (PUT_A, "refused"))
-        self.expect_trouble(nobody, "set the user")
-        wrong = self.asker("--user", "tally", "--password", "guess")
+        self.expect_health_error(nobody, "set the user")
+        wrong = self.client("--user", "tally", "--password", "guess")
         self.expect(wrong, (PUT_A, "refused"))
-        self.expect_trouble(wrong, "refuses the user or the password")
+        self.expect_health_error(wrong, "refuses the user or the password")
         etcd.ctl("--user=root:first", "auth", "disable")
         self.expect(wrong, (PUT_A, "then 3 |"))
 
-    def serve_with_tls(self):
+    def start_etcd_with_tls(self):
         tls = Certificates(self.folder)
-        self.serve(f"--cert-file={tls.server}.pem", f"--key-file={tls.server}.key", f"--trusted-ca-file={tls.ca}",
-                   "--client-cert-auth", tls=tls)
+        self.start_etcd(f"--cert-file={tls.server}.pem", f"--key-file={tls.server}.key", f"--trusted-ca-file={tls.ca}",
+                        "--client-cert-auth", tls=tls)
         return tls
 
     def test_certificates_are_checked_on_both_sides(self):
-        tls = self.serve_with_tls()
+        tls = self.start_etcd_with_tls()
         files = ("--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key")
-        self.expect(self.asker("--ca", tls.ca, *files), (PUT_A, "then 2 |"))
+        self.expect(self.client("--ca", tls.ca, *files), (PUT_A, "then 2 |"))
 
-        def expect_refusal(words, *sentence, answer="refused"):
-            asker = self.asker(*words)
-            self.expect(asker, (PUT_A, answer))
-            self.expect_trouble(asker, *sentence)
+        def expect_refusal(args, *phrases, response="refused"):
+            client = self.client(*args)
+            self.expect(client, (PUT_A, response))
+            self.expect_health_error(client, *phrases)
         expect_refusal(files, "not accepted", "set the CA file")
-        # The connection may end before its reason was read.
-        expect_refusal(("--ca", tls.ca), "certificate", "this node", answer="unknown")
+        # The connection may close before the client has read the TLS alert, so the outcome is "unknown".
+        expect_refusal(("--ca", tls.ca), "certificate", "this node", response="unknown")
         expect_refusal(("--ca", f"{self.folder}/none.pem"), "none.pem", "cannot be asked")
         self.etcd.url = self.etcd.url.replace("https", "http")
-        expect_refusal((), "write https://", answer="unknown")
+        expect_refusal((), "write https://", response="unknown")
 
-    def test_a_ca_that_is_replaced_in_its_file_is_read_again(self):
-        tls = self.serve_with_tls()
-        asker = self.asker("--ca", tls.ca, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key")
-        self.expect(asker, (PUT_A, "then 2 |"))
+    def test_a_replaced_ca_file_is_reloaded(self):
+        tls = self.start_etcd_with_tls()
+        client = self.client("--ca", tls.ca, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key")
+        self.expect(client, (PUT_A, "then 2 |"))
         self.etcd.kill()
         Certificates(self.folder)
         self.etcd.start()
-        self.expect(asker, (PUT_A, "then 3 |"))
+        self.expect(client, (PUT_A, "then 3 |"))
 
-    def test_a_certificate_with_a_common_name_does_not_go_with_users(self):
-        tls = self.serve_with_tls()
+    def test_a_certificate_with_a_common_name_cannot_be_combined_with_user_authentication(self):
+        tls = self.start_etcd_with_tls()
         named = tls.make("named", "/CN=root", "extendedKeyUsage=clientAuth")
-        for words in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"], ["auth", "enable"]):
-            self.etcd.ctl(*words)
+        for args in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"], ["auth", "enable"]):
+            self.etcd.ctl(*args)
         user = ("--ca", tls.ca, "--user", "root", "--password", "first")
-        asker = self.asker(*user, "--cert", f"{named}.pem", "--key", f"{named}.key")
-        self.expect(asker, (PUT_A, "refused"))
-        self.expect_trouble(asker, "CommonName", "make a certificate without")
-        self.expect(self.asker(*user, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key"), (PUT_A, "then 2 |"))
+        client = self.client(*user, "--cert", f"{named}.pem", "--key", f"{named}.key")
+        self.expect(client, (PUT_A, "refused"))
+        self.expect_health_error(client, "CommonName", "make a certificate without")
+        self.expect(self.client(*user, "--cert", f"{tls.client}.pem", "--key", f"{tls.client}.key"),
+                    (PUT_A, "then 2 |"))
 
-    def test_a_gateway_that_a_configuration_file_switches_off_is_switched_on_by_what_the_sentence_says(self):
-        etcd = self.serve()
+    def test_the_fix_in_the_error_message_enables_a_gateway_disabled_by_a_config_file(self):
+        etcd = self.start_etcd()
         conf = os.path.join(self.folder, "etcd.yml")
         with open(conf, "w", encoding="utf-8") as file:
             file.writelines(f"{name}: {value}\n" for name, value in etcd.settings.items())
         etcd.kill()
         etcd.start(f"--config-file={conf}")
-        asker = self.asker()
-        if asker.ask(PUT_A) == "then 2 |":
+        client = self.client()
+        if client.ask(PUT_A) == "then 2 |":
             self.skipTest("this version of etcd leaves the gateway on")
-        self.expect(asker, (PUT_A, "refused"))
-        self.expect_trouble(asker, "gateway switched off", "enable-grpc-gateway: true")
+        self.expect(client, (PUT_A, "refused"))
+        self.expect_health_error(client, "gateway switched off", "enable-grpc-gateway: true")
         with open(conf, "a", encoding="utf-8") as file:
             file.write("enable-grpc-gateway: true\n")
         etcd.kill()
         etcd.start(f"--config-file={conf}")
-        self.expect(asker, (PUT_A, "then 2 |"))
-        self.assertEqual("-", asker.health()[4])
+        self.expect(client, (PUT_A, "then 2 |"))
+        self.assertEqual("-", client.health()[4])
 
-    def test_a_database_that_is_nearly_full_is_noticed_while_it_still_takes_all(self):
+    def test_a_nearly_full_database_is_reported_while_writes_still_succeed(self):
         quota = 16 * 1024 * 1024
-        etcd, asker = self.serve(f"--quota-backend-bytes={quota}"), self.asker()
+        etcd, client = self.start_etcd(f"--quota-backend-bytes={quota}"), self.client()
         while json.loads(etcd.ctl("endpoint", "status", "-w", "json"))[0]["Status"]["dbSize"] < quota * 0.8:
-            self.assertRegex(asker.ask(f"txn then put 61 {'00' * 300000} 0 else"), "^then ")
-        asker = self.asker()
-        eventually(lambda: asker.ask(PUT_A) and "nearly full" in asker.health()[4], 10, "it is noticed")
+            self.assertRegex(client.ask(f"txn then put 61 {'00' * 300000} 0 else"), "^then ")
+        client = self.client()
+        eventually(lambda: client.ask(PUT_A) and "nearly full" in client.health()[4], 10, "it is noticed")
 
-    def test_a_full_database_is_cured_by_what_the_sentence_says(self):
-        self.serve(f"--quota-backend-bytes={16 * 1024 * 1024}")
-        asker = self.asker()
+    def test_the_commands_in_the_error_message_fix_a_full_database(self):
+        self.start_etcd(f"--quota-backend-bytes={16 * 1024 * 1024}")
+        client = self.client()
         large = f"txn then put 61 {'00' * 1000000} 0 else"
-        self.assertEqual("unknown", eventually(lambda: (lambda a: a if a == "unknown" else None)(asker.ask(large)), 30))
-        self.expect_trouble(asker, "full", "compact", "defrag", "alarm disarm", "--quota-backend-bytes")
-        for command in re.findall(r"etcdctl .*?(?=, | and )", asker.health()[4]):
+        self.assertEqual("unknown",
+                         eventually(lambda: (lambda a: a if a == "unknown" else None)(client.ask(large)), 30))
+        self.expect_health_error(client, "full", "compact", "defrag", "alarm disarm", "--quota-backend-bytes")
+        for command in re.findall(r"etcdctl .*?(?=, | and )", client.health()[4]):
             subprocess.run(command, shell=True, check=True, stdout=subprocess.DEVNULL, timeout=60,
                            env={"PATH": os.environ["PATH"], "ETCDCTL_API": "3"})
-        self.assertRegex(asker.ask(PUT_A), "^then ")
-        self.assertEqual("-", asker.health()[4])
+        self.assertRegex(client.ask(PUT_A), "^then ")
+        self.assertEqual("-", client.health()[4])
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
-"""A member of etcd that has lower revisions than the others, as after a crash while it compacted its history."""
+"""Tests nodes against an etcd member whose revisions are lower than the other members', as happens when it crashes
+during a compaction."""
 
 import os
 import re
@@ -10,7 +11,7 @@ from etcd_crash import lower_revisions
 from harness import LONG, eventually
 
 
-class Lower(Cluster):
+class LowerRevisions(Cluster):
     def setUp(self):
         super().setUp()
         self.etcd = three_members(os.path.join(self.folder, "etcd"))
@@ -23,11 +24,11 @@ class Lower(Cluster):
             self.skipTest("this version of etcd does not have the fault")
 
     def settings(self, *members):
-        """Of nodes that ask these members, in this order."""
+        """Returns an [etcd] section that lists the etcd members with these indexes, in this order."""
         return "[etcd]\n" + "".join(f"endpoint = {self.etcd[i].url}\n" for i in members)
 
-    def nodes_asking(self, *orders):
-        """Nodes that give FINAL numbers."""
+    def start_nodes(self, *orders):
+        """Starts one node for each endpoint order, and waits until all give FINAL numbers."""
         nodes = self.acquainted([self.member(name, scripts=self.settings(*order)) for name, order in zip("ab", orders)])
         self.wait_final(nodes)
         return nodes
@@ -36,31 +37,31 @@ class Lower(Cluster):
         for node in nodes:
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 30, f"{node.name} gives FINAL numbers")
 
-    def hear(self, nodes):
-        """What one caller of each node hears."""
-        heard = [node.count("hits") for node in nodes]
-        return [(int(said["TALLY_NUMBER"]), said["TALLY_STATUS"]) for said in heard]
+    def call_each(self, nodes):
+        """Makes one call to each node and returns a list of (number, status)."""
+        results = [node.count("hits") for node in nodes]
+        return [(int(variables["TALLY_NUMBER"]), variables["TALLY_STATUS"]) for variables in results]
 
-    def test_it_is_named_and_numbers_stay_final_when_another_member_dies(self):
-        nodes = self.nodes_asking((2, 0, 1), (0, 2, 1))
-        self.assertEqual(self.hear(nodes), [(1, "FINAL"), (2, "FINAL")])
+    def test_the_faulty_member_is_reported_and_numbers_stay_final_when_another_member_dies(self):
+        nodes = self.start_nodes((2, 0, 1), (0, 2, 1))
+        self.assertEqual(self.call_each(nodes), [(1, "FINAL"), (2, "FINAL")])
         for node in nodes:
             self.assertNotEqual(node.status()["etcd"]["endpoint"], self.etcd[2].url)
-            said = " ".join(node.ctl("status", check=False).stdout.split())
-            self.assertRegex(said, f"ATTENTION: etcd works, but {re.escape(self.etcd[2].url)} has lower revisions "
-                                   ".*: replace that member")
+            output = " ".join(node.ctl("status", check=False).stdout.split())
+            self.assertRegex(output, f"ATTENTION: etcd works, but {re.escape(self.etcd[2].url)} has lower revisions "
+                                     ".*: replace that member")
         self.etcd[0].kill()
-        self.hear(nodes)  # These may be PROVISIONAL: etcd may have to elect a leader.
+        self.call_each(nodes)  # These numbers may be PROVISIONAL, because etcd may have to elect a leader.
         self.wait_final(nodes)
-        self.assertEqual(self.hear(nodes), [(5, "FINAL"), (6, "FINAL")])
+        self.assertEqual(self.call_each(nodes), [(5, "FINAL"), (6, "FINAL")])
         for node in nodes:
             self.assertEqual(node.status()["etcd"]["endpoint"], self.etcd[1].url)
 
     @unittest.skipUnless(LONG, "it takes half a minute")
-    def test_a_cluster_that_doubted_etcd_because_of_it_is_cured_by_tallyctl_epoch(self):
-        nodes = self.nodes_asking((0,), (0,))
-        self.hear(nodes)
-        for node in nodes:  # With one endpoint there is nothing to compare.
+    def test_tallyctl_epoch_recovers_a_cluster_that_distrusts_etcd_because_of_the_faulty_member(self):
+        nodes = self.start_nodes((0,), (0,))
+        self.call_each(nodes)
+        for node in nodes:  # With only the faulty endpoint, a node has no other revisions to compare with.
             node.scripts = self.settings(2)
             node.write_conf()
             node.reload()
@@ -71,11 +72,11 @@ class Lower(Cluster):
             node.reload()
         nodes[0].ctl("epoch")
         self.wait_final(nodes)
-        self.assertEqual([status for _, status in self.hear(nodes)], ["FINAL", "FINAL"])
+        self.assertEqual([status for _, status in self.call_each(nodes)], ["FINAL", "FINAL"])
         self.etcd[0].kill()
-        self.hear(nodes)
+        self.call_each(nodes)
         self.wait_final(nodes)
-        self.assertEqual([status for _, status in self.hear(nodes)], ["FINAL", "FINAL"])
+        self.assertEqual([status for _, status in self.call_each(nodes)], ["FINAL", "FINAL"])
 
 
 if __name__ == "__main__":

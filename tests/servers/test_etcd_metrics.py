@@ -1,4 +1,4 @@
-"""What a node tells of its etcd to those who run it: /metrics, and tallyctl doctor, top and peers."""
+"""Tests what a node reports about etcd in /metrics and in tallyctl status, doctor and peers."""
 
 import json
 import os
@@ -12,28 +12,28 @@ from etcd import Etcd
 from harness import call, eventually, free_port, seconds
 
 
-class Figures(Cluster):
-    def pair(self, url):
-        """Two nodes that ask the etcd at this URL. The first one serves figures."""
+class EtcdMetrics(Cluster):
+    def start_pair(self, url):
+        """Starts two nodes that use the etcd at this URL. The first node serves metrics."""
         self.port = free_port()
         settings = f"[etcd]\nendpoint = {url}\n"
         return self.acquainted([self.member("a", scripts=f"[metrics]\nlisten = 127.0.0.1:{self.port}\n{settings}"),
                                 self.member("b", scripts=settings)])
 
-    def with_etcd(self):
-        """The same with a real etcd, giving FINAL numbers."""
+    def start_with_etcd(self):
+        """Starts a real etcd and two nodes that use it, and waits until both give FINAL numbers."""
         self.etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(self.etcd.kill)
-        nodes = self.pair(self.etcd.url)
+        nodes = self.start_pair(self.etcd.url)
         for node in nodes:
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 20, f"{node.name} gives FINAL numbers")
         return nodes
 
-    def test_a_password_that_etcd_refuses_is_named_and_read_again_once_it_is_corrected(self):
+    def test_a_rejected_password_is_reported_and_reread_once_it_is_corrected(self):
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
-        for words in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"], ["auth", "enable"]):
-            etcd.ctl(*words)
+        for args in (["user", "add", "root:first"], ["user", "grant-role", "root", "root"], ["auth", "enable"]):
+            etcd.ctl(*args)
         password = os.path.join(self.folder, "password")
 
         def write(text):
@@ -45,7 +45,7 @@ class Figures(Cluster):
         node, _ = self.acquainted([self.member(name, scripts=settings) for name in ("a", "b")])
 
         def refused():
-            """On a busy machine, etcd may not answer in time now and then, which is another trouble."""
+            """Polled, because on a busy machine status may report an etcd timeout instead of the bad password."""
             done = node.ctl("status", check=False)
             return done.returncode == 1 and re.match(
                 "NOT OK: numbers are not FINAL: etcd refuses what this node asks .* refuses the user or the password "
@@ -57,69 +57,69 @@ class Figures(Cluster):
         eventually(lambda: node.status()["numbers"] == "FINAL", 30, "numbers are FINAL")
         self.assertTrue(node.status()["etcd"]["numbers"])
 
-    def figures(self):
-        """Those of etcd, by their names without "tally_etcd_"."""
-        with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics", timeout=seconds(10)) as answer:
-            text = answer.read().decode()
+    def etcd_metrics(self):
+        """Returns the etcd metrics as {name without the "tally_etcd_" prefix: value}."""
+        with urllib.request.urlopen(f"http://127.0.0.1:{self.port}/metrics", timeout=seconds(10)) as response:
+            text = response.read().decode()
         return {name: float(value) for name, value in re.findall(r"^tally_etcd_(\w+) (\S+)$", text, re.M)}
 
-    def shown(self, what, **wanted):
-        """The figures as soon as these have these values."""
+    def wait_metrics(self, what, **wanted):
+        """Waits until the given metrics have the given values, then returns all etcd metrics."""
         def found():
-            figures = self.figures()
-            return figures if wanted.items() <= figures.items() else None
+            metrics = self.etcd_metrics()
+            return metrics if wanted.items() <= metrics.items() else None
         return eventually(found, 20, what)
 
-    def test_metrics_show_whether_etcd_answers_and_what_it_has_lost(self):
-        nodes = self.with_etcd()
+    def test_metrics_show_whether_etcd_is_reachable_and_whether_it_lost_data(self):
+        nodes = self.start_with_etcd()
         call(nodes[0], "count", ["hits"])
-        before = self.shown("the epoch is open", reached=1, troubled=0, epoch_open=1, epoch_doubted=0,
-                            waiting_counters=0)
+        before = self.wait_metrics("the epoch is open", reached=1, troubled=0, epoch_open=1, epoch_doubted=0,
+                                   waiting_counters=0)
         self.assertGreater(before["answer_seconds_count"], 0)
         self.assertGreater(before["answer_seconds_sum"], 0)
         self.assertEqual(before["epoch"], float(nodes[0].status()["etcd"]["epoch"]))
         self.etcd.kill()
         call(nodes[0], "count", ["hits"])
-        away = self.shown("etcd is away", reached=0, troubled=1, waiting_counters=1)
-        self.assertGreater(away["requests_failed_total"], before["requests_failed_total"])
+        down = self.wait_metrics("etcd is away", reached=0, troubled=1, waiting_counters=1)
+        self.assertGreater(down["requests_failed_total"], before["requests_failed_total"])
         shutil.rmtree(self.etcd.settings["data-dir"])
         self.etcd.start()
-        self.shown("the loss is noticed", reached=1, epoch_open=0, epoch_doubted=1)
+        self.wait_metrics("the loss is noticed", reached=1, epoch_open=0, epoch_doubted=1)
 
     def test_metrics_of_a_node_without_etcd_do_not_mention_it(self):
         self.port = free_port()
         node = self.member("a", log=f"[metrics]\nlisten = 127.0.0.1:{self.port}")
         self.acquainted([node, self.member("b")])
-        self.assertEqual(self.figures(), {})
+        self.assertEqual(self.etcd_metrics(), {})
         self.assertIsNone(self.reads_epochs(node))
-        self.assertEqual(self.advice(node), [])
+        self.assertEqual(self.doctor_findings(node), [])
 
     def reads_epochs(self, node):
-        """What tallyctl peers says of the other node."""
+        """Returns the other node's "reads_epochs" field from tallyctl peers."""
         return json.loads(node.ctl("--json", "peers").stdout.splitlines()[-1])["reads_epochs"]
 
-    def test_peers_says_that_a_node_of_this_version_is_new_enough_for_final_numbers(self):
-        node = self.pair(f"http://127.0.0.1:{free_port()}")[0]
+    def test_peers_reports_that_a_node_of_this_version_supports_final_numbers(self):
+        node = self.start_pair(f"http://127.0.0.1:{free_port()}")[0]
         eventually(lambda: self.reads_epochs(node), 20, "the other node has said so")
         self.assertNotIn("TOO OLD", node.ctl("peers").stdout)
 
-    def advice(self, node):
-        """What tallyctl doctor says of etcd: (what, do) each."""
+    def doctor_findings(self, node):
+        """Returns the etcd findings of tallyctl doctor as a list of (finding, suggested fix)."""
         lines = map(json.loads, node.ctl("--json", "doctor", check=False).stdout.splitlines())
         return [(line["what"], line["do"]) for line in lines if line["check"] == "etcd"]
 
-    def test_doctor_says_how_etcd_answers_and_names_the_cure_if_it_does_not(self):
-        node = self.with_etcd()[0]
-        eventually(lambda: len(self.advice(node)) == 3, 20, "its version is known")
-        said = self.advice(node)
-        self.assertEqual([do for _, do in said], ["", "", ""])
-        self.assertRegex(" ".join(what for what, _ in said),
+    def test_doctor_reports_etcd_version_and_latency_and_suggests_a_fix_when_it_is_down(self):
+        node = self.start_with_etcd()[0]
+        eventually(lambda: len(self.doctor_findings(node)) == 3, 20, "its version is known")
+        findings = self.doctor_findings(node)
+        self.assertEqual([do for _, do in findings], ["", "", ""])
+        self.assertRegex(" ".join(what for what, _ in findings),
                          rf"^{self.etcd.url} answers version 3\.\S+ half of its answers took less than [\d.]+ ms")
         self.etcd.kill()
-        self.shown("etcd is away", reached=0)
-        what, cure = self.advice(node)[0]
+        self.wait_metrics("etcd is away", reached=0)
+        what, fix = self.doctor_findings(node)[0]
         self.assertEqual(what, "does not answer")
-        self.assertIn("start etcd there", cure)
+        self.assertIn("start etcd there", fix)
 
 
 if __name__ == "__main__":

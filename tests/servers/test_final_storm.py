@@ -1,8 +1,7 @@
-"""FINAL numbers and votes under load, while whatever may happen to etcd, processes, disks and tally.conf does.
+"""Tests FINAL numbers and votes under load, with random faults in etcd, processes, disks and tally.conf.
 
-Long runs: run.py --minutes 20 [--seed N] test_final_storm.Storms. A seed repeats what happens, not what processes make
-of it.
-"""
+For long runs: run.py --minutes 20 [--seed N] test_final_storm.Storms. A seed reproduces the sequence of faults, but not
+how the processes react to them."""
 
 import os
 import random
@@ -27,16 +26,16 @@ class Storm(Sums):
         for member in self.members:
             self.addCleanup(member.kill)
             member.launch()
-        # The first log has all that was ever counted.
-        self.three = [self.member(name, scripts=self.etcd_settings(i), log=log) for i, (name, log) in enumerate({
+        # Node a's checkpoint-size is so large that its log keeps every count.
+        self.tally_nodes = [self.member(name, scripts=self.etcd_settings(i), log=log) for i, (name, log) in enumerate({
             "a": "checkpoint-size = 4g",
             "b": "segment-size = 1m\ncheckpoint-size = 2m",
             "c": "segment-size = 1m\ncheckpoint-size = 2m"}.items())]
-        self.acquainted(self.three)
+        self.acquainted(self.tally_nodes)
         self.wait_final()
 
     def etcd_settings(self, first):
-        """Each node asks another member first, as that on its own machine."""
+        """Returns an [etcd] section that lists member `first` first, as if that member ran on the node's machine."""
         endpoints = "".join(f"endpoint = {member.url}\n" for member in self.members[first:] + self.members[:first])
         return f"[etcd]\n{endpoints}late = fail\n"
 
@@ -45,45 +44,46 @@ class Storm(Sums):
             member.kill()
 
     def wait_final(self):
-        for node in self.three:
+        for node in self.tally_nodes:
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 120, f"{node.name} gives FINAL numbers")
 
-    def heal(self):
-        """Wait until each count has its number, and all nodes have the same counters."""
+    def wait_recovered(self):
+        """Waits until every count has its FINAL number and all nodes have the same counters."""
         for member in self.members:
             member.wait_serving()
-        for node in self.three:
+        for node in self.tally_nodes:
             self.wait_counting(node, 60)
         self.wait_final()
-        for node in self.three:
+        for node in self.tally_nodes:
             eventually(lambda n=node: n.status()["etcd"]["waiting"] == 0, 60, f"{node.name} has all numbers")
-        self.wait_same(self.three, 60)
+        self.wait_same(self.tally_nodes, 60)
 
 
 class LateFails(Storm):
-    def test_with_late_fail_no_caller_hears_a_provisional_number_while_etcd_is_away(self):
+    def test_with_late_fail_no_caller_hears_a_provisional_number_while_etcd_is_down(self):
         self.stop_etcd()
-        self.assertEqual([self.heard(self.three[0]) for _ in range(3)], [("UNKNOWN", None)] * 3)
-        self.three[1].kill()
-        self.three[1].launch()
-        self.wait_counting(self.three[1])
-        self.assertEqual(self.heard(self.three[1]), ("UNKNOWN", None), "after a restart")
+        self.assertEqual([self.count_once(self.tally_nodes[0]) for _ in range(3)], [("UNKNOWN", None)] * 3)
+        self.tally_nodes[1].kill()
+        self.tally_nodes[1].launch()
+        self.wait_counting(self.tally_nodes[1])
+        self.assertEqual(self.count_once(self.tally_nodes[1]), ("UNKNOWN", None), "after a restart")
 
     @staticmethod
-    def heard(node):
-        answer = ask(node, "load")
-        return answer.status, answer.number
+    def count_once(node):
+        response = ask(node, "load")
+        return response.status, response.number
 
 
-class OldCopy(Storm):
-    def test_a_count_keeps_its_FINAL_number_though_the_disk_with_the_note_of_it_is_lost(self):
-        """An old copy of the disk has the counts. Their numbers, and one more count, came after the copy was made."""
-        *others, node = self.three
+class RestoredDisk(Storm):
+    def test_a_count_keeps_its_final_number_when_the_disk_with_its_assignment_is_lost(self):
+        """Restores a copy of the state directory that has two counts, but predates their FINAL numbers and one further
+        count."""
+        *others, node = self.tally_nodes
         ask(node, "load")
         self.stop_etcd()
         for tag in ("plain", "known"):
             ask(node, "load", f"tag={tag}", "wait=0s", *["id=known"] * (tag == "known"))
-        for each in self.three:
+        for each in self.tally_nodes:
             each.kill()
         copy = os.path.join(self.folder, "copy")
         shutil.copytree(node.state, copy, ignore=shutil.ignore_patterns("ipc"))
@@ -97,33 +97,33 @@ class OldCopy(Storm):
         shutil.copytree(copy, node.state)
         for each in (*others, node):
             each.launch()
-        self.heal()
+        self.wait_recovered()
         self.assertIn(self.numbers_of_tags(node), (first, None))
 
     def numbers_of_tags(self, node):
-        """None if one has no number."""
+        """Returns {tag: FINAL number} for the tagged counts, or None if any of them has no number yet."""
         numbers = {count["tag"]: count["final"] for count in counts_of(node) if count["tag"] and "op" not in count}
         return None if None in numbers.values() else numbers
 
 
 class Storms(Storm):
-    def test_whatever_happens_each_caller_counts_once_hears_a_number_of_his_own_and_waits_no_longer_than_he_said(self):
+    def test_under_random_faults_each_caller_counts_once_and_gets_a_unique_number_within_the_wait_time(self):
         syncs = Syncs(self.folder)
         self.addCleanup(syncs.finish)
-        crowd = Crowd(self.three, SEED)
+        crowd = Crowd(self.tally_nodes, SEED)
         self.addCleanup(crowd.finish)
-        trouble = Trouble(self.three, self.members, crowd, SEED)
-        self.addCleanup(trouble.close)
+        injector = Trouble(self.tally_nodes, self.members, crowd, SEED)
+        self.addCleanup(injector.close)
         try:
-            trouble.rage(DURATION)
+            injector.rage(DURATION)
         finally:
-            print("\n".join(f"{after:7.1f} s  {event}" for after, event in trouble.events))
+            print("\n".join(f"{after:7.1f} s  {event}" for after, event in injector.events))
             crowd.finish()
         syncs.finish()
-        self.heal()
-        lost = lost_counts(self.three[0], trouble.wiped)
-        self.assert_no_number_came_twice(crowd, self.three, trouble.lone, lost)
-        self.assert_all_were_counted_once(crowd, self.three, lost)
+        self.wait_recovered()
+        lost = lost_counts(self.tally_nodes[0], injector.wiped)
+        self.assert_no_number_came_twice(crowd, self.tally_nodes, injector.lone, lost)
+        self.assert_all_were_counted_once(crowd, self.tally_nodes, lost)
         self.assert_everybody_was_served(crowd, syncs, lost)
 
 

@@ -1,4 +1,4 @@
-"""tallyctl set and import: counters go on from the numbers of another program, and no call loses a count by it."""
+"""Tests tallyctl set and import: counters continue from another program's totals, and no concurrent count is lost."""
 
 import json
 import os
@@ -17,7 +17,7 @@ def status(node):
 
 
 class Set(ServerTest):
-    def test_the_total_becomes_the_number_and_the_log_says_why(self):
+    def test_set_changes_the_total_and_logs_the_reason(self):
         node = self.node(scripts="").start()
         call(node, "count", ["tickets"])
         done = node.ctl("set", "tickets", "1042", "--reason", "moved from MySQL")
@@ -28,7 +28,7 @@ class Set(ServerTest):
         node.ctl("set", "tickets", "-5")
         self.assertEqual(node.total("tickets"), -5)
 
-    def test_a_total_that_is_there_already_writes_nothing(self):
+    def test_setting_the_current_total_writes_nothing(self):
         node = self.node(scripts="").start()
         node.ctl("set", "tickets", "7")
         before = status(node)["log"]["end"]
@@ -38,14 +38,14 @@ class Set(ServerTest):
                          {"name": "tickets", "was": 7, "amount": 0, "total": 7})
         self.assertEqual(status(node)["log"]["end"], before)
 
-    def test_a_new_counter_is_named_as_new(self):
+    def test_a_new_counter_is_reported_as_new(self):
         node = self.node(scripts="").start()
         call(node, "count", ["tickets"])
         self.assertEqual(node.ctl("set", "ticket", "7").stderr,
                          "tallyctl: ticket is a new counter: did you mean tickets?\n")
         self.assertEqual(node.ctl("set", "hits", "7").stderr, "tallyctl: hits is a new counter\n")
 
-    def test_a_total_of_0_for_a_counter_that_does_not_exist_names_the_one_that_may_be_meant(self):
+    def test_setting_an_unknown_counter_to_0_suggests_a_similar_name(self):
         node = self.node(scripts="").start()
         call(node, "count", ["tickets"])
         for name, hint in (("tickts", ": did you mean tickets?"), ("hits", "")):
@@ -55,7 +55,7 @@ class Set(ServerTest):
         node.ctl("set", "tickets", "0")
         self.assertEqual(node.ctl("set", "tickets", "0").stderr, "")
 
-    def test_calls_that_are_counted_meanwhile_stay_counted(self):
+    def test_concurrent_counts_are_not_lost(self):
         node = self.node(scripts="").start()
         load = subprocess.Popen([AGICALL, "--load", "--calls", "2000", "--concurrency", "4", "--expect", "close",
                                  node.url("count"), "tickets"], stdout=subprocess.DEVNULL)
@@ -69,20 +69,21 @@ class Set(ServerTest):
         node = self.node(scripts="").start()
         for wanted, corrections in ((5000000000, 3), (-20, 3), (1 << 31, 2)):
             before = status(node)["counts"]
-            said = json.loads(node.ctl("--json", "set", "tickets", str(wanted)).stdout)
-            self.assertEqual((said["total"], said["amount"], said["status"]), (wanted, wanted - said["was"], "FINAL"))
+            result = json.loads(node.ctl("--json", "set", "tickets", str(wanted)).stdout)
+            self.assertEqual((result["total"], result["amount"], result["status"]),
+                             (wanted, wanted - result["was"], "FINAL"))
             self.assertEqual(status(node)["counts"] - before, corrections)
         self.assertEqual(node.ctl("set", "tickets", "0").stdout,
                          "tickets: the total was 2147483648 and is now 0 (FINAL)\n")
 
-    def test_what_makes_no_sense_is_refused(self):
+    def test_invalid_arguments_are_rejected(self):
         node = self.node(scripts="").start()
-        for words, code, said in ((["tickets", "x"], 2, "expected a total"), (["tickets", ""], 2, "expected a total"),
+        for args, code, error in ((["tickets", "x"], 2, "expected a total"), (["tickets", ""], 2, "expected a total"),
                                   (["a/b", "1"], 2, "counter's name"), (["tickets", str(1 << 50)], 1, "adds at most"),
                                   (["tickets", "1", "--reason", "a\nb"], 2, "control")):
-            done = node.ctl("set", *words, check=False)
-            self.assertEqual((done.returncode, done.stdout), (code, ""), words)
-            self.assertIn(said, done.stderr)
+            done = node.ctl("set", *args, check=False)
+            self.assertEqual((done.returncode, done.stdout), (code, ""), args)
+            self.assertIn(error, done.stderr)
         self.assertEqual(status(node)["counts"], 0)
 
 
@@ -96,7 +97,7 @@ class Import(ServerTest):
     def totals(self, node):
         return {name: int(total) for name, total in re.findall(r"(\S+) +(-?\d+)", node.ctl("counters").stdout)}
 
-    def test_the_sum_below_a_column_is_left_out_and_named(self):
+    def test_a_sum_row_is_skipped_and_reported(self):
         node = self.node(scripts="").start()
         path = self.file("name;total\nsong-1;12\nsong-2;30\nTotal;42\n")
         left_out = ("line 4 is left out: it is the sum of other lines. "
@@ -125,7 +126,7 @@ Nothing was changed yet: run the same command with --yes.
 """)
         self.assertEqual(self.totals(node), {"votes": 9})
 
-    def test_a_second_time_changes_nothing_also_after_calls_and_a_restart(self):
+    def test_a_second_import_changes_nothing_even_after_calls_and_a_restart(self):
         node = self.node(scripts="").start()
         path = self.file("tickets,1042\nvotes,7\n")
         done = node.ctl("import", path, "--yes")
@@ -140,11 +141,11 @@ Nothing was changed yet: run the same command with --yes.
         self.assertEqual(status(node)["log"]["end"], end)
         self.assertEqual(self.totals(node), {"tickets": 1043, "votes": 7})
 
-    def test_a_line_counts_once_also_if_the_counter_was_lowered_since(self):
+    def test_a_line_is_imported_only_once_even_if_the_counter_was_lowered_since(self):
         node = self.node(scripts="").start()
         path = self.file("tickets,1042\n")
         node.ctl("import", path, "--yes")
-        for lower in ("0", "5"):  # with 0 the correction would be the same one
+        for lower in ("0", "5"):  # From 0, the import would repeat exactly the same correction.
             node.ctl("set", "tickets", lower)
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)
@@ -152,15 +153,16 @@ Nothing was changed yet: run the same command with --yes.
                           "tallyctl set tickets 1042\n", done.stdout)
             self.assertEqual(node.total("tickets"), int(lower))
 
-    def test_several_at_once_that_are_killed_while_callers_count_come_to_the_same(self):
+    def test_concurrent_imports_that_are_killed_under_load_apply_each_line_once(self):
         node = self.node(scripts="").start()
         names = [f"c{i}" for i in range(300)]
-        values = [1000 + i for i in range(299)] + [5000]  # The callers of the last one come to 3000 at most.
+        # The load adds at most 3000 to the last counter, so it stays below its imported total.
+        values = [1000 + i for i in range(299)] + [5000]
         path = self.file("".join(f"{name},{value}\n" for name, value in zip(names, values)))
         load = subprocess.Popen([AGICALL, "--load", "--calls", "3000", "--concurrency", "4", "--expect", "close",
                                  node.url("count"), "c299"], stdout=subprocess.DEVNULL)
 
-        def again():
+        def import_with_kills():
             for pause in (0.02, 0.1, 0.3):
                 one = subprocess.Popen([TALLYCTL, "-d", node.state, "import", path, "--yes"],
                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
@@ -168,7 +170,7 @@ Nothing was changed yet: run the same command with --yes.
                 one.send_signal(signal.SIGKILL)
                 one.wait()
             node.ctl("import", path, "--yes")
-        threads = [threading.Thread(target=again) for _ in range(3)]
+        threads = [threading.Thread(target=import_with_kills) for _ in range(3)]
         for thread in threads:
             thread.start()
         for thread in threads:
@@ -208,7 +210,7 @@ Nothing was changed yet: run the same command with --yes.
         self.assertIn("was lowered since: tallyctl set tickets 5000000000\n",
                       node.ctl("import", path, "--yes", check=False).stdout)
 
-    def test_ctrl_c_stops_behind_a_whole_line_and_says_how_to_go_on(self):
+    def test_ctrl_c_stops_after_a_complete_line_and_says_how_to_resume(self):
         node = self.node(scripts="").start()
         path = self.file("".join(f"c{i},{i + 1}\n" for i in range(200000)))
         one = subprocess.Popen([TALLYCTL, "-d", node.state, "import", path, "--yes"], stdout=subprocess.PIPE,
@@ -221,14 +223,14 @@ Nothing was changed yet: run the same command with --yes.
         self.assertEqual(error, f"tallyctl: stopped before line {done + 1}: run the same command again to go on\n")
         self.assertEqual(len(self.totals(node)), done)
 
-    def test_many_lines_share_a_sync_of_the_disk(self):
+    def test_many_lines_share_one_disk_sync(self):
         node = self.node(scripts="").start()
         before = status(node)["commits"]
         node.ctl("import", self.file("".join(f"c{i},{i + 1}\n" for i in range(5000))), "--yes")
         self.assertEqual(sum(self.totals(node).values()), 5000 * 5001 // 2)
         self.assertLess(status(node)["commits"] - before, 500)
 
-    def test_standard_input_and_json_are_for_programs(self):
+    def test_import_reads_standard_input_and_prints_json(self):
         node = self.node(scripts="").start()
         shown = f"{'/tickets/berlin':50}: {'1042':25}\n{'/cidname/123':50}: {'Ann':25}\n2 results found.\n"
         done = subprocess.run([TALLYCTL, "-d", node.state, "--json", "import", "-", "--yes"], input=shown,
@@ -238,13 +240,13 @@ Nothing was changed yet: run the same command with --yes.
                           {"line": 2, "error": "Ann is no total: expected a whole number from 0 to 2^62"}])
         self.assertEqual((done.returncode, done.stderr), (1, ""))
 
-    def test_a_file_that_cannot_be_imported_is_named_with_the_reason(self):
+    def test_a_file_that_cannot_be_imported_is_reported_with_the_reason(self):
         node = self.node(scripts="").start()
-        for path, said in ((self.folder + "/none", "No such file"), (self.folder, "Is a directory"),
-                           (self.file("\n"), "no line with a counter")):
+        for path, expected in ((self.folder + "/none", "No such file"), (self.folder, "Is a directory"),
+                               (self.file("\n"), "no line with a counter")):
             done = node.ctl("import", path, "--yes", check=False)
             self.assertEqual(done.returncode, 1)
-            self.assertIn(said, done.stderr)
+            self.assertIn(expected, done.stderr)
         with open(self.file("", "wide.csv"), "wb") as file:
             file.write("tickets,1\n".encode("utf-16"))
         self.assertIn("tickets", node.ctl("import", file.name).stdout)

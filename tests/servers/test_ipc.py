@@ -1,4 +1,5 @@
-"""Programs of others ask a running node in nng's protocol; so does tallyctl, of this version and of the first one."""
+"""Tests a running node's IPC sockets, which speak nng's protocol: with third-party API clients, the current tallyctl,
+and the first release's framing."""
 
 import fcntl
 import json
@@ -14,8 +15,8 @@ import unittest
 from harness import BIN, ServerTest, call, die_with_parent, eventually, run, seconds
 
 STATUS = '{"do":"status"}'
-PLACES = 64  # CONTROLS_MAX of replica/state/internal.h
-GREETING = b"\0SP\0\0\x30\0\0"
+CONTROLS_MAX = 64  # connection slots on the control socket, as in replica/state/internal.h
+HANDSHAKE = b"\0SP\0\0\x30\0\0"
 
 
 def message(text, number=1):
@@ -27,7 +28,7 @@ def old_frame(text):
     return struct.pack("<I", len(text)) + text.encode()
 
 
-def exactly(sock, size):
+def recv_exactly(sock, size):
     data = b""
     while len(data) < size:
         more = sock.recv(size - len(data))
@@ -37,21 +38,21 @@ def exactly(sock, size):
     return data
 
 
-def hear_old_frame(sock):
-    return exactly(sock, struct.unpack("<I", exactly(sock, 4))[0])
+def recv_old_frame(sock):
+    return recv_exactly(sock, struct.unpack("<I", recv_exactly(sock, 4))[0])
 
 
 class Workers(ServerTest):
-    def test_a_worker_that_was_idle_while_others_counted_much_counts_its_next_call(self):
+    def test_a_worker_that_was_idle_while_the_deduplication_table_wrapped_counts_its_next_call(self):
         node = self.node().start()
-        # The node remembers 262,144 requests.
+        # Send more counts than the 262,144 request ids that the node remembers for deduplication.
         run(os.path.join(BIN, "bench_ipc"), "load", "--connections", "1", "--each", "1000", "--counts", "270000",
             node.state)
         self.assertEqual([call(node, "count", ["x"]).number for _ in range(4)], [1, 2, 3, 4])
 
 
-class Programs(ServerTest):
-    def counted(self):
+class Clients(ServerTest):
+    def start_with_counts(self):
         node = self.node(scripts="").start()
         for number in range(3):
             for _ in range(number + 1):
@@ -66,59 +67,59 @@ class Programs(ServerTest):
         return json.loads(done.stdout)
 
     def status(self, node):
-        """Asked again for as long as others were first."""
+        """Returns the node's status, retrying while other clients occupy all connection slots."""
         return eventually(lambda: (lambda got: None if "again" in got else got)(self.nngcat(node)), 10, "a status")
 
-    def connect(self, node, *said):
+    def connect(self, node, *chunks):
         sock = socket.socket(socket.AF_UNIX)
         self.addCleanup(sock.close)
         sock.settimeout(seconds(10))
         sock.connect(os.path.join(node.state, "ipc", "control"))
-        for data in said:
+        for data in chunks:
             sock.sendall(data)
         return sock
 
-    def take_all_places(self, node, requests=200):
-        """Programs that ask so often, and read no answer. With many requests the answers do not fit into the sockets,
-        so each program keeps its place."""
-        socks = [self.connect(node, GREETING, message(STATUS) * requests) for _ in range(PLACES)]
+    def fill_all_slots(self, node, requests=200):
+        """Fills every connection slot with a client that sends `requests` requests and does not read the responses.
+        With many requests the responses overflow the socket buffers, so no client becomes idle and loses its slot."""
+        socks = [self.connect(node, HANDSHAKE, message(STATUS) * requests) for _ in range(CONTROLS_MAX)]
         for sock in socks:
-            self.assertEqual(exactly(sock, 9), b"\0SP\0\0\x31\0\0\1")
+            self.assertEqual(recv_exactly(sock, 9), b"\0SP\0\0\x31\0\0\1")
         return socks
 
     def test_nngcat_prints_the_status_of_a_node(self):
-        node = self.counted()
+        node = self.start_with_counts()
         status = self.nngcat(node)
         self.assertEqual((status["running"], status["node"], status["counters"]), (True, "test", 3))
         self.assertEqual(self.nngcat(node, "status")["error"][:8], "not JSON")
 
-    def test_a_program_with_libnng_gets_each_answer_for_its_own_request(self):
-        node = self.counted()
+    def test_a_libnng_client_gets_the_matching_response_to_each_request(self):
+        node = self.start_with_counts()
         names = [f"c{number % 3}" for number in range(50)]
         done = run(os.path.join(BIN, "nng_client"), self.url(node),
                    *(json.dumps({"do": "get", "name": name}) for name in names))
-        answers = [json.loads(line) for line in done.stdout.splitlines()]
-        self.assertEqual([answer["name"] for answer in answers], names)
-        self.assertEqual([answer["total"] for answer in answers], [int(name[1]) + 1 for name in names])
+        responses = [json.loads(line) for line in done.stdout.splitlines()]
+        self.assertEqual([response["name"] for response in responses], names)
+        self.assertEqual([response["total"] for response in responses], [int(name[1]) + 1 for name in names])
 
-    def test_a_request_whose_state_process_is_killed_is_answered_by_the_next(self):
-        node = self.counted()
+    def test_a_request_to_a_killed_state_process_is_answered_by_its_successor(self):
+        node = self.start_with_counts()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         with subprocess.Popen([os.path.join(BIN, "nng_client"), self.url(node), STATUS], stdout=subprocess.PIPE,
-                              preexec_fn=die_with_parent) as asking:
-            # It has asked, or will; both come to the same.
+                              preexec_fn=die_with_parent) as client:
+            # The client may or may not have sent its request yet; the result must be the same.
             os.kill(state, signal.SIGKILL)
-            answer = json.loads(asking.communicate(timeout=seconds(60))[0])
-        self.assertEqual(answer["pid"], node.state_pid())
+            response = json.loads(client.communicate(timeout=seconds(60))[0])
+        self.assertEqual(response["pid"], node.state_pid())
 
-    def test_a_request_that_finds_no_place_hears_so_and_those_who_have_one_keep_it(self):
-        node = self.counted()
-        socks = self.take_all_places(node)
+    def test_a_request_is_rejected_when_all_slots_are_busy_and_existing_clients_keep_theirs(self):
+        node = self.start_with_counts()
+        socks = self.fill_all_slots(node)
         for _ in range(20):
-            answer = self.nngcat(node)
-            self.assertTrue(answer["again"])
-            self.assertIn("too many", answer["error"])
+            response = self.nngcat(node)
+            self.assertTrue(response["again"])
+            self.assertIn("too many", response["error"])
         done = node.ctl("get", "c0", check=False)
         self.assertEqual(done.returncode, 3)
         self.assertIn("Too many programs are connected", done.stderr)
@@ -131,44 +132,44 @@ class Programs(ServerTest):
                 except BlockingIOError:
                     break
 
-    def test_idle_programs_lock_nobody_out_and_stay_connected(self):
-        node = self.counted()
-        socks = self.take_all_places(node, requests=1)
+    def test_idle_clients_lock_nobody_out_and_stay_connected(self):
+        node = self.start_with_counts()
+        socks = self.fill_all_slots(node, requests=1)
         for _ in range(3):
             self.assertEqual(self.nngcat(node)["node"], "test")
         self.assertEqual(node.ctl("get", "c0").stdout, "1\n")
         self.assertNotIn("places are taken", node.log())
         for sock in socks:
-            size, = struct.unpack(">Q", exactly(sock, 8))
-            exactly(sock, size)
+            size, = struct.unpack(">Q", recv_exactly(sock, 8))
+            recv_exactly(sock, size)
             sock.sendall(message(STATUS, 2))
-            self.assertEqual(exactly(sock, 1), b"\1", "it is answered")
+            self.assertEqual(recv_exactly(sock, 1), b"\1", "it is answered")
 
-    def test_tallyctls_wait_for_a_place(self):
-        node = self.counted()
-        socks = self.take_all_places(node)
+    def test_tallyctl_waits_for_a_free_slot(self):
+        node = self.start_with_counts()
+        socks = self.fill_all_slots(node)
         done = []
-        asking = [threading.Thread(target=lambda: done.append(node.ctl("get", "c2", check=False).stdout))
-                  for _ in range(5)]
-        for thread in asking:
+        threads = [threading.Thread(target=lambda: done.append(node.ctl("get", "c2", check=False).stdout))
+                   for _ in range(5)]
+        for thread in threads:
             thread.start()
         eventually(lambda: "is refused" in node.log(), what="there was no place")
         socks[0].close()
-        for thread in asking:
+        for thread in threads:
             thread.join()
         self.assertEqual(done, ["3\n"] * 5)
 
-    def test_slow_silent_endless_and_vanishing_programs_disturb_nobody(self):
-        node = self.counted()
+    def test_slow_silent_flooding_and_disconnecting_clients_do_not_affect_others(self):
+        node = self.start_with_counts()
         for _ in range(100):
             self.connect(node)
-            self.connect(node, GREETING[:5])
-            self.connect(node, GREETING, message(STATUS)[:20])
-            self.connect(node, GREETING, message(STATUS)).close()
+            self.connect(node, HANDSHAKE[:5])
+            self.connect(node, HANDSHAKE, message(STATUS)[:20])
+            self.connect(node, HANDSHAKE, message(STATUS)).close()
             self.connect(node, b"GET / HTTP/1.1\r\n\r\n")
         stop = threading.Event()
         busy = [threading.Thread(target=self.flood, args=(node, stop, *what)) for what in (
-            # A message that never ends, and requests without a look at the answers.
+            # One client sends an endless message; the other sends requests and never reads the responses.
             (b"\1" + struct.pack(">Q", 1 << 60) + b"\x80\0\0\1", b"x" * 65536),
             (b"", message(STATUS) * 100))]
         for thread in busy:
@@ -186,9 +187,9 @@ class Programs(ServerTest):
                 thread.join()
 
     def flood(self, node, stop, first, then):
-        """Whoever is cut off comes again."""
+        """Sends `first`, then repeats `then` until `stop` is set. Reconnects whenever a send fails."""
         while not stop.is_set():
-            with self.connect(node, GREETING, first) as sock:
+            with self.connect(node, HANDSHAKE, first) as sock:
                 sock.settimeout(0.1)
                 try:
                     while not stop.is_set():
@@ -198,27 +199,27 @@ class Programs(ServerTest):
 
 
 class FirstRelease(ServerTest):
-    """Its frames are a length and so many bytes, without a greeting."""
+    """Tests compatibility with the first release's control protocol: length-prefixed frames and no handshake."""
 
-    def ask(self, node):
+    def status_pid(self, node):
         with socket.socket(socket.AF_UNIX) as sock:
             sock.settimeout(seconds(10))
             sock.connect(os.path.join(node.state, "ipc", "control"))
             for _ in range(2):
                 sock.sendall(old_frame(STATUS))
-                answer = json.loads(hear_old_frame(sock))
-            return answer["pid"]
+                response = json.loads(recv_old_frame(sock))
+            return response["pid"]
 
-    def test_a_tallyctl_top_that_was_started_before_the_upgrade_goes_on(self):
+    def test_a_tallyctl_top_started_before_the_upgrade_keeps_working(self):
         node = self.node().start()
-        self.assertEqual(self.ask(node), node.state_pid())
+        self.assertEqual(self.status_pid(node), node.state_pid())
 
-    def test_tallyctl_asks_a_state_process_that_was_not_started_again_yet(self):
+    def test_tallyctl_falls_back_to_the_old_protocol_for_a_state_process_not_yet_restarted(self):
         node = self.node().start()
         node.stop()
         listener = socket.socket(socket.AF_UNIX)
         self.addCleanup(listener.close)
-        # As its state process does: what is longer than 64 KiB ends the connection.
+        # Imitate the first release's state process, which closes the connection on a frame longer than 64 KiB.
         os.unlink(os.path.join(node.state, "ipc", "control"))
         listener.bind(os.path.join(node.state, "ipc", "control"))
         listener.listen()
@@ -228,17 +229,17 @@ class FirstRelease(ServerTest):
             lock.write(f"{os.getpid():<15}\n")
             lock.flush()
             done = []
-            asking = threading.Thread(target=lambda: done.append(node.ctl("get", "x", check=False)))
-            asking.start()
-            greeted, _ = listener.accept()
-            self.assertGreater(struct.unpack("<I", exactly(greeted, 4))[0], 65536)
-            greeted.close()
-            asked, _ = listener.accept()
-            with asked:
-                asked.settimeout(seconds(10))
-                self.assertEqual(json.loads(hear_old_frame(asked)), {"do": "get", "name": "x"})
-                asked.sendall(old_frame('{"name":"x","total":5}'))
-                asking.join()
+            client = threading.Thread(target=lambda: done.append(node.ctl("get", "x", check=False)))
+            client.start()
+            handshake_conn, _ = listener.accept()
+            self.assertGreater(struct.unpack("<I", recv_exactly(handshake_conn, 4))[0], 65536)
+            handshake_conn.close()
+            request_conn, _ = listener.accept()
+            with request_conn:
+                request_conn.settimeout(seconds(10))
+                self.assertEqual(json.loads(recv_old_frame(request_conn)), {"do": "get", "name": "x"})
+                request_conn.sendall(old_frame('{"name":"x","total":5}'))
+                client.join()
         self.assertEqual((done[0].returncode, done[0].stdout), (0, "5\n"), done[0].stderr)
 
 

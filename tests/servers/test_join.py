@@ -1,4 +1,4 @@
-"""tallyctl cluster invite and join: what people type, what they are told, and who stays out."""
+"""Tests tallyctl cluster invite and join: the commands, their messages, and which machines are rejected."""
 
 import json
 import os
@@ -18,7 +18,7 @@ from joined_cluster import Joined, Load, finish, run_on
 from netns import Net, tap
 
 
-def text_of(path):
+def read_text(path):
     with open(path, encoding="utf-8") as file:
         return file.read()
 
@@ -26,18 +26,18 @@ def text_of(path):
 class Joining(Joined):
     def test_two_machines_of_one_name_join_at_the_same_moment_and_no_tally_conf_changes(self):
         nodes = [self.machine(number, "debian") for number in (1, 2, 3)]
-        before = [text_of(node.conf) for node in nodes]
+        before = [read_text(node.conf) for node in nodes]
         self.assertIn("in no cluster", nodes[0].cluster())
         self.join_all(nodes)
         self.assertCountOn(nodes, 1)
-        self.assertEqual([text_of(node.conf) for node in nodes], before)
+        self.assertEqual([read_text(node.conf) for node in nodes], before)
         self.assertEqual(sorted(nodes[2].listed()), ["debian", "debian-2", "debian-3"])
         for node in nodes:
-            said = run(AGICALL, node.url("count"), "names").stdout
-            self.assertIn(f"TALLY_NODE={node.status()['node']}", said.split())
+            output = run(AGICALL, node.url("count"), "names").stdout
+            self.assertIn(f"TALLY_NODE={node.status()['node']}", output.split())
         self.assertRegex(nodes[0].cluster(), r"debian-3 127\.0\.0\.[23]:\d+ connected FINAL works debian")
 
-    def test_the_first_node_s_numbers_go_on_and_its_calls_notice_nothing(self):
+    def test_the_first_node_s_numbers_continue_and_its_calls_are_unaffected(self):
         first, counts = self.machine(1), 1000000 if LONG else 3000
         run(AGICALL, "--load", "--calls", str(counts), "--concurrency", "64", "--expect", "close", first.url("count"),
             "load", limit=600)
@@ -57,47 +57,48 @@ class Joining(Joined):
         for node in nodes:
             eventually(lambda n=node: n.total("load") == total + 1, 20, "each call is counted once")
 
-    def test_a_node_that_has_counted_is_asked_and_its_totals_are_added_once_or_dropped(self):
+    def test_a_node_with_counts_must_choose_to_add_them_once_or_drop_them(self):
         first, adds, drops = (self.machine(number) for number in (1, 2, 3))
         for node in (first, adds, adds, drops):
             node.hear()
         adds.ctl("set", "large", "5000000000", "--reason", "test")
-        words = first.invite(2)
-        self.assertRegex(adds.join(words[0], code=1), "has counted 5000000002 by itself, in 2 counters.*--add.*--drop")
+        invitations = first.invite(2)
+        self.assertRegex(adds.join(invitations[0], code=1),
+                         "has counted 5000000002 by itself, in 2 counters.*--add.*--drop")
         self.assertEqual((first.listed(), adds.hear()), ({}, (3, "FINAL")))
-        self.assertIn("It had counted 5000000003 in 2 counters: that was added.", adds.join(words[0], "--add"))
-        # As if it had been killed before it took the mark away.
+        self.assertIn("It had counted 5000000003 in 2 counters: that was added.", adds.join(invitations[0], "--add"))
+        # Recreate the marker file, as if the node had been killed after adding its old totals but before removing it.
         with open(adds.file("old", "to-add"), "w", encoding="ascii"):
             pass
         adds.wait_problem("is not added yet")
-        adds.join(words[0], "--add")
-        self.assertNotIn("added", drops.join(words[1], "--drop"))
+        adds.join(invitations[0], "--add")
+        self.assertNotIn("added", drops.join(invitations[1], "--drop"))
         self.assertCountOn([first, adds, drops], 5)
         self.assertEqual(drops.total("large"), 5000000000)
         self.assertEqual(run(TALLYCTL, "-d", drops.file("old"), "get", "hits").stdout, "1\n")
 
-    def test_a_join_that_is_killed_at_any_moment_is_typed_again(self):
+    def test_a_join_killed_at_any_step_can_be_rerun(self):
         first, second = self.machine(1), self.machine(2)
         first.hear()
         second.hear()
-        word, = first.invite()
-        signs = [lambda: "has used an invitation" in first.log(), lambda: "stopped, with all" in second.log(),
-                 lambda: "is set aside" in second.log(), lambda: "has joined" in first.log()]
-        for step in range(len(signs)):
-            process = second.begin("join", word, "--add", "--no-install")
+        invitation, = first.invite()
+        steps_reached = [lambda: "has used an invitation" in first.log(), lambda: "stopped, with all" in second.log(),
+                         lambda: "is set aside" in second.log(), lambda: "has joined" in first.log()]
+        for step in range(len(steps_reached)):
+            process = second.begin("join", invitation, "--add", "--no-install")
             end = time.monotonic() + 30
-            # A node that was killed in the middle of a step may do the next one as it starts.
-            while not any(sign() for sign in signs[step:]):
+            # Accept any later step too: a node killed in the middle of a step may perform the next one at startup.
+            while not any(reached() for reached in steps_reached[step:]):
                 self.assertLess(time.monotonic(), end)
             process.kill()
             second.kill()
             finish(process, None)
             second.start()
-        self.assertIn("n2 has joined n1.", second.join(word, "--add"))
+        self.assertIn("n2 has joined n1.", second.join(invitation, "--add"))
         self.assertCountOn([first, second], 3)
         self.assertEqual(sorted(first.listed()), ["n1", "n2"])
 
-    def test_an_entry_that_a_crash_has_left_without_a_log_goes_on(self):
+    def test_a_join_resumes_after_a_crash_that_left_no_log(self):
         first, second = self.made(2)
         state = second.state_pid()
         os.kill(state, signal.SIGSTOP)
@@ -108,10 +109,10 @@ class Joining(Joined):
         eventually(lambda: second.status()["numbers"] == "FINAL", 30, "it is back")
         self.assertCountOn([first, second], 1)
 
-    def test_a_damaged_list_is_named_and_that_of_another_node_takes_its_place(self):
+    def test_a_damaged_roster_is_reported_and_can_be_replaced_by_another_node_s_copy(self):
         first, second = self.made(2)
         second.stop()
-        text = text_of(second.file("nodes"))
+        text = read_text(second.file("nodes"))
         for damaged in (text[:-9], text.replace(first.status()["key"], "0" * 64)):
             with open(second.file("nodes"), "w", encoding="ascii") as file:
                 file.write(damaged)
@@ -120,18 +121,18 @@ class Joining(Joined):
         self.wait_well([first, second.start()])
         eventually(lambda: "TALLY_NODE=n2" in run(AGICALL, second.url("count"), "hits").stdout, 10, "it has its name")
 
-    def test_a_machine_that_was_admitted_and_never_comes_costs_nothing_and_can_be_withdrawn(self):
+    def test_an_admitted_machine_that_never_joins_is_harmless_and_can_be_removed(self):
         first, second = self.machine(1), self.machine(2)
-        word, = first.invite()
-        # It is admitted, and cannot note that.
+        invitation, = first.invite()
+        # A directory in place of the temporary file: the node is admitted, but cannot record that on disk.
         os.mkdir(second.file("entry.add.new"))
-        self.assertIn("cannot write to its state directory", second.join(word, code=1))
+        self.assertIn("cannot write to its state directory", second.join(invitation, code=1))
         self.assertEqual((first.listed(), first.hear()), ({}, (1, "FINAL")))
         os.rmdir(second.file("entry.add.new"))
         first.cluster("remove", "n2")
-        self.assertIn("this invitation has ended", second.join(word, code=1))
+        self.assertIn("this invitation has ended", second.join(invitation, code=1))
 
-    def test_a_copied_machine_gets_a_new_key_and_is_asked_first_if_it_has_counts(self):
+    def test_a_cloned_machine_gets_a_new_key_and_needs_drop_if_it_has_counts(self):
         first = self.machine(1)
         copies = [self.machine(number, start=False) for number in (2, 3)]
         for copy in copies:
@@ -139,11 +140,12 @@ class Joining(Joined):
             shutil.copytree(first.state, copy.state, ignore=shutil.ignore_patterns("ipc"))
             first.start().hear()
             copy.start()
-        words = first.invite(2)
-        self.assertIn("This node has a new key.", copies[0].join(words[0]))
+        invitations = first.invite(2)
+        self.assertIn("This node has a new key.", copies[0].join(invitations[0]))
         for option in ([], ["--add"]):
-            self.assertRegex(copies[1].join(words[1], *option, code=1), "has the key of n1 .* a copy of it.*--drop")
-        self.assertIn("This node has a new key.", copies[1].join(words[1], "--drop"))
+            self.assertRegex(copies[1].join(invitations[1], *option, code=1),
+                             "has the key of n1 .* a copy of it.*--drop")
+        self.assertIn("This node has a new key.", copies[1].join(invitations[1], "--drop"))
         self.assertCountOn([first, *copies], 3)
         self.assertEqual(len({node["key"] for node in first.listed().values()}), 3)
 
@@ -161,31 +163,33 @@ class Refusals(Joined):
         self.assertIn("is no node of Tally", third.join(f"127.0.0.1:{first.port}/{good.partition('/')[2]}", code=1))
         self.assertIn("is in a cluster with n1", second.join(third.invite()[0], code=1))
         first.stop()
-        lines = text_of(first.file("invitations")).splitlines(True)
+        lines = read_text(first.file("invitations")).splitlines(True)
         lines[2] = re.sub(r" (\d{10}) ", lambda made: f" {int(made[1]) - 3600} ", lines[2])
         with open(first.file("invitations"), "w", encoding="ascii") as file:
             file.writelines(lines)
         first.start()
         self.assertIn("this invitation has ended", third.join(old, code=1))
         self.assertEqual((sorted(first.listed()), third.listed()), (["n1", "n2"], {}))
-        # The line as it was printed, from standard input, so that it is in no list of processes.
+        # Pass the invitation as it was printed, on standard input, which keeps the token out of the process list.
         done = subprocess.run([TALLYCTL, "-c", third.conf, "--json", "cluster", "join"], text=True, check=True,
                               input=f"On the new machine:\r\n    tallyctl cluster join {good}\r\n", capture_output=True)
         self.assertEqual(json.loads(done.stdout)["numbers"], "FINAL")
 
-    def test_wrong_words_are_named(self):
+    def test_invalid_arguments_are_reported(self):
         node = self.machine(1)
-        for words, code, said in ((["invit"], 2, "did you mean invite?"), (["invite", "0"], 2, "from 1 to 15"),
-                                  (["invite", "--drop"], 2, "does not take --drop"), (["join"], 2, "needs the line"),
-                                  (["invite", "--address", "a b"], 1, "expected an address of this machine"),
-                                  (["join", "x", "--add", "--drop"], 2, "give one"), (["remove"], 2, "needs the names"),
-                                  (["remove", "n7"], 1, "has no node n7"), (["adopt"], 1, "names no other node")):
-            self.assertIn(said, node.cluster(*words, code=code))
+        for args, code, expected in ((["invit"], 2, "did you mean invite?"), (["invite", "0"], 2, "from 1 to 15"),
+                                     (["invite", "--drop"], 2, "does not take --drop"), (["join"], 2, "needs the line"),
+                                     (["invite", "--address", "a b"], 1, "expected an address of this machine"),
+                                     (["join", "x", "--add", "--drop"], 2, "give one"),
+                                     (["remove"], 2, "needs the names"),
+                                     (["remove", "n7"], 1, "has no node n7"), (["adopt"], 1, "names no other node")):
+            self.assertIn(expected, node.cluster(*args, code=code))
         node.stop()
         self.assertIn("systemctl start tally", node.cluster(code=3))
 
-    def ask_etcd(self, node, port, files):
-        """True if that port answers a client with these files; None: without TLS."""
+    def etcd_responds(self, node, port, files):
+        """Returns True if etcd on this port responds. `files` is the client's (certificate, key), empty for TLS without
+        a certificate, or None for plain HTTP."""
         context = ssl.create_default_context(cafile=node.file("etcd", "roots.pem"))
         if files:
             context.load_cert_chain(*files)
@@ -197,7 +201,7 @@ class Refusals(Joined):
         except OSError:
             return False
 
-    def test_etcd_takes_only_nodes_and_no_longer_one_that_was_removed(self):
+    def test_etcd_accepts_only_current_nodes_and_rejects_a_removed_one(self):
         first, second = self.made(2)
         own = [shutil.copy(second.file("etcd", name), self.folder) for name in ("own.pem", "own.key")]
         self_made = [os.path.join(self.folder, name) for name in ("made.pem", "made.key")]
@@ -205,20 +209,20 @@ class Refusals(Joined):
         run("openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", f"/O={subject}", "-out", self_made[0],
             "-keyout", self_made[1])
         for port in (self.peer_port + 2, self.peer_port + 3):
-            self.assertEqual([self.ask_etcd(first, port, files) for files in (own, self_made, [], None)],
+            self.assertEqual([self.etcd_responds(first, port, files) for files in (own, self_made, [], None)],
                              [True, False, False, False])
         before = first.etcd_pid()
         first.cluster("remove", "n2")
         first.etcd_pid(other_than=before)
         self.wait_well([first])
-        self.assertFalse(self.ask_etcd(first, self.peer_port + 2, own))
+        self.assertFalse(self.etcd_responds(first, self.peer_port + 2, own))
 
 
-class Programs(Joined):
-    def test_without_etcd_status_names_the_command_and_once_it_is_there_it_runs_and_follows_upgrades(self):
+class EtcdProcess(Joined):
+    def test_status_says_how_to_install_etcd_which_starts_once_installed_and_restarts_on_upgrade(self):
         first, second = self.with_own_path(1), self.machine(2)
-        said = second.join(first.invite()[0], code=1)
-        self.assertRegex(said, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
+        output = second.join(first.invite()[0], code=1)
+        self.assertRegex(output, "n2 has joined n1. Numbers are PROVISIONAL.*etcd is not installed on n1.*apt-get")
         self.assertEqual(second.hear(), (1, "PROVISIONAL"))
         with socket.create_server((first.address, self.peer_port + 3)):
             self.stand_in(f'exec {shutil.which("etcd")} "$@"')
@@ -229,16 +233,16 @@ class Programs(Joined):
         first.etcd_pid(other_than=before)
         self.wait_well([first, second])
         self.assertCountOn([first, second], 2)
-        if text_of(first.file("etcd", "seen")) and "landlock" not in self.security_modules():
+        if read_text(first.file("etcd", "seen")) and "landlock" not in self.security_modules():
             self.skipTest("all else is well, but this kernel has no Landlock to keep etcd from the node's key")
-        self.assertEqual(text_of(first.file("etcd", "seen")), "")
+        self.assertEqual(read_text(first.file("etcd", "seen")), "")
 
     @staticmethod
     def security_modules():
         probe = "import ctypes; print('landlock' if ctypes.CDLL(None).syscall(444, 0, 0, 1) > 0 else '')"
         return run("python3", "-c", probe).stdout
 
-    def test_who_names_an_etcd_of_his_own_gets_no_other(self):
+    def test_nodes_configured_with_an_external_etcd_do_not_start_their_own(self):
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
         nodes = self.made(2, more=f"[etcd]\nendpoint = {etcd.url}")
@@ -263,7 +267,7 @@ class OnHosts(Joined):
         self.addCleanup(self.net.close)
         return [self.machine(host.number + 1, host=host) for host in self.net.hosts]
 
-    def test_the_port_opens_for_an_invitation_and_who_reads_the_network_learns_nothing(self):
+    def test_an_invitation_opens_the_peer_port_and_an_eavesdropper_learns_nothing(self):
         first, second = self.hosts(2)
         first.name = "name-of-the-first"
         first.write_conf()
@@ -271,16 +275,16 @@ class OnHosts(Joined):
         first.start()
         self.assertRaises(ConnectionRefusedError, second.host.connect, first.address, 4574, 5)
         self.net.capture(os.path.join(self.folder, "capture"))
-        word, = first.invite()
-        self.assertRegex(word, rf"^{first.address}/[\w-]{{70}}$")
-        second.join(word)
+        invitation, = first.invite()
+        self.assertRegex(invitation, rf"^{first.address}/[\w-]{{70}}$")
+        second.join(invitation)
         self.assertEqual(second.hear("secret-counter"), (1, "FINAL"))
         self.net.figures()
         flows = tap(os.path.join(self.folder, "capture"))
         self.assertLessEqual({4574, 4576}, {ends[3] for ends in flows})
         for secret in (b"name-of-the-first", b"secret-counter", b"tally nodes", b"/v3/"):
             self.assertFalse(any(secret in flow for flow in flows.values()), secret)
-        # All that the machine said for its join, from another one.
+        # Replay attack: resend, from another host, all the bytes that the second node sent in order to join.
         joined = next(flow for ends, flow in flows.items() if ends[3] == 4574 and ends[0] == second.address)
         with first.host.connect("127.0.0.1", 4574, 10) as again:
             again.sendall(joined)
@@ -288,24 +292,24 @@ class OnHosts(Joined):
             self.assertLess(len(b"".join(iter(lambda: again.recv(65536), b""))), 400, "at most greetings come back")
         self.assertEqual(first.log().count("has used an invitation"), 1)
 
-    def test_a_closed_port_is_named_with_the_line_that_opens_it(self):
+    def test_a_firewalled_port_is_reported_with_the_command_that_opens_it(self):
         if not shutil.which("nft"):
             self.skipTest("there is no program nft: install nftables")
         nodes = self.hosts(3)
         rules = "table inet filter { chain input { type filter hook input priority 0; tcp dport 4577 drop; }; }"
         self.assertEqual(run_on(nodes[0], "nft", rules).stderr, "")
-        words = nodes[0].invite(2)
-        nodes[1].join(words[0])
-        said = nodes[2].join(words[1], code=1)
-        self.assertRegex(said, "Numbers are FINAL.*n1 runs, but a firewall closes its port 4577 for n[23].*"
-                               "ufw allow 4574,4576,4577/tcp firewall-cmd")
+        invitations = nodes[0].invite(2)
+        nodes[1].join(invitations[0])
+        output = nodes[2].join(invitations[1], code=1)
+        self.assertRegex(output, "Numbers are FINAL.*n1 runs, but a firewall closes its port 4577 for n[23].*"
+                                 "ufw allow 4574,4576,4577/tcp firewall-cmd")
         nodes[0].wait_problem("closes its port 4577 for n2, port 4577 for n3")
         line = re.search(r"(?m)^ +(nft .*)$", nodes[0].ctl("status", check=False).stdout)[1]
         self.assertEqual(run_on(nodes[0], "sh", "-c", line).stderr, "")
         self.wait_well(nodes)
         self.assertCountOn(nodes, 1)
 
-    def test_a_copy_of_a_member_s_machine_starts_no_second_member_and_becomes_a_node_of_its_own(self):
+    def test_a_clone_of_a_node_starts_no_duplicate_etcd_member_and_can_join_as_a_new_node(self):
         first, second, copy = self.hosts(3)
         self.join_all([first, second])
         self.assertCountOn([first, second], 1)
@@ -316,23 +320,23 @@ class OnHosts(Joined):
         first.start()
         copy.start().wait_problem(f"does not have the node's address, {first.address}. It may be a copy")
         self.assertFalse([title for title in copy.tree().values() if title.endswith("etcd")])
-        word, = second.invite()
-        self.assertIn("has the key of n1", copy.join(word, code=1))
-        self.assertIn("n3 has joined", copy.join(word, "--drop"))
+        invitation, = second.invite()
+        self.assertIn("has the key of n1", copy.join(invitation, code=1))
+        self.assertIn("n3 has joined", copy.join(invitation, "--drop"))
         self.assertCountOn([first, second, copy], 3)
 
-    def test_one_line_lets_the_asterisk_of_another_machine_in(self):
-        node, friend, stranger = self.hosts(3)
+    def test_one_setting_admits_asterisk_from_another_machine(self):
+        node, allowed, denied = self.hosts(3)
 
         def call_from(machine):
             return run_on(machine, AGICALL, f"agi://{node.address}/count", "hits").stdout
-        self.assertNotIn("TALLY_NUMBER=1", call_from(friend))
-        node.more = f"asterisk = {friend.address}"
+        self.assertNotIn("TALLY_NUMBER=1", call_from(allowed))
+        node.more = f"asterisk = {allowed.address}"
         node.write_conf()
         node.master.send_signal(signal.SIGHUP)
         node.wait_log("the new configuration is in force")
-        self.assertNotIn("TALLY_NUMBER=1", call_from(stranger))
-        self.assertIn("TALLY_NUMBER=1", call_from(friend))
+        self.assertNotIn("TALLY_NUMBER=1", call_from(denied))
+        self.assertIn("TALLY_NUMBER=1", call_from(allowed))
         self.assertEqual(node.hear(), (2, "FINAL"))
 
 

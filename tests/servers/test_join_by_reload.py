@@ -1,11 +1,11 @@
-"""A node that counts alone becomes part of a cluster, and is alone again, by reloads of its tally.conf."""
+"""Tests that standalone nodes become a cluster through a reload of their tally.conf."""
 
 from cluster import Cluster, Member
 from harness import eventually
 
 
-class Alone(Member):
-    """Without peer-listen until it knows somebody."""
+class Standalone(Member):
+    """A node whose tally.conf omits peer-listen until it has peers."""
 
     def write_conf(self, *args, **more):
         super().write_conf(*args, **more)
@@ -18,22 +18,22 @@ class Alone(Member):
 
 
 class JoinByReload(Cluster):
-    def alone(self, name):
-        node = Alone(f"{self.folder}/{name}", name)
+    def start_standalone(self, name):
+        node = Standalone(f"{self.folder}/{name}", name)
         self.nodes.append(node)
         node.launch().wait_serving()
         return node
 
     def reload(self, *nodes):
-        """Until the new settings are in force."""
+        """Reloads each node and waits until its new configuration is in force."""
         for node in nodes:
             in_force = "the new configuration is in force"
-            said = node.log().count(in_force)
+            before = node.log().count(in_force)
             node.reload()
-            eventually(lambda n=node, s=said: n.log().count(in_force) > s, 20, in_force)
+            eventually(lambda n=node, s=before: n.log().count(in_force) > s, 20, in_force)
 
-    def test_two_lone_nodes_that_are_made_a_cluster_give_no_number_as_final(self):
-        one, two = self.alone("n1"), self.alone("n2")
+    def test_two_standalone_nodes_reloaded_into_a_cluster_stop_giving_final_numbers(self):
+        one, two = self.start_standalone("n1"), self.start_standalone("n2")
         self.assertEqual(one.count("before")["TALLY_STATUS"], "FINAL")
         one.knows(two)
         two.knows(one)

@@ -1,4 +1,5 @@
-"""A cluster of tallyctl cluster loses members of etcd, machines and data; and one of tally.conf changes over."""
+"""Tests how a cluster formed with `tallyctl cluster` survives the loss of etcd members, machines and data, and how a
+cluster configured in tally.conf migrates to it."""
 
 import concurrent.futures
 import contextlib
@@ -24,7 +25,7 @@ def era_of(node):
 
 class OneOfThree(Joined):
     @alone("it measures how long callers wait, and etcd elects by the clock")
-    def test_each_member_and_each_machine_is_killed_and_numbers_stay_final(self):
+    def test_numbers_stay_final_while_each_etcd_member_and_each_machine_is_killed_in_turn(self):
         nodes = self.made()
         era = era_of(nodes[0])
         for node in nodes:
@@ -36,7 +37,7 @@ class OneOfThree(Joined):
                 self.wait_well(nodes)
             self.assertAllFinal(load, f"the member on {node.name} is killed")
             with Load([other for other in nodes if other is not node]) as load:
-                # Stopped, it is as silent as a machine without power.
+                # SIGSTOP simulates a power failure: the node goes silent without closing its connections.
                 os.killpg(node.master.pid, signal.SIGSTOP)
                 load.wait_more()
                 node.kill()
@@ -46,20 +47,20 @@ class OneOfThree(Joined):
             self.assertAllFinal(load, f"{node.name} is killed")
         self.assertEqual(era_of(nodes[0]), era)
 
-    def test_a_dead_machine_is_replaced_by_one_of_its_name_and_address_whichever_it_was(self):
+    def test_any_dead_machine_can_be_replaced_by_one_with_the_same_name_and_address(self):
         nodes = self.made()
-        for place in (0, 2):
-            others = nodes[:place] + nodes[place + 1:]
+        for index in (0, 2):
+            others = nodes[:index] + nodes[index + 1:]
             with Load(others) as load:
-                nodes[place].kill()
-                others[0].wait_problem(f"If it is lost for good, run: tallyctl cluster remove n{place + 1}")
-                eventually(lambda o=others, p=place: o[0].listed()[f"n{p + 1}"]["etcd"] is None, 20, "it is silent")
-                nodes[place] = self.machine(place + 1)
-                word, = others[1].invite()
-                self.assertIn(f"tallyctl cluster remove n{place + 1}", nodes[place].join(word, code=1))
-                self.assertIn("Keep it off", others[0].cluster("remove", f"n{place + 1}"))
+                nodes[index].kill()
+                others[0].wait_problem(f"If it is lost for good, run: tallyctl cluster remove n{index + 1}")
+                eventually(lambda o=others, p=index: o[0].listed()[f"n{p + 1}"]["etcd"] is None, 20, "it is silent")
+                nodes[index] = self.machine(index + 1)
+                invitation, = others[1].invite()
+                self.assertIn(f"tallyctl cluster remove n{index + 1}", nodes[index].join(invitation, code=1))
+                self.assertIn("Keep it off", others[0].cluster("remove", f"n{index + 1}"))
                 eventually(lambda o=others: len(o[1].listed()) == 2, 10, "the other one hears of it")
-                self.assertIn(f"n{place + 1} has joined", nodes[place].join(word))
+                self.assertIn(f"n{index + 1} has joined", nodes[index].join(invitation))
                 self.wait_well(nodes)
                 load.wait_more()
             self.assertNoneTwice(load)
@@ -68,7 +69,7 @@ class OneOfThree(Joined):
         self.assertEqual(nodes[0].hear("load")[0], nodes[1].total("load"))
         self.assertNotIn("begins anew", "".join(node.log() for node in self.nodes))
 
-    def test_a_member_whose_data_is_gone_or_damaged_gets_it_from_the_others(self):
+    def test_an_etcd_member_with_lost_or_corrupt_data_recovers_it_from_the_others(self):
         nodes = self.made()
         era = era_of(nodes[0])
         shutil.rmtree(nodes[0].file("etcd"))
@@ -84,7 +85,7 @@ class OneOfThree(Joined):
         self.assertCountOn(nodes, 1)
         self.assertEqual(era_of(nodes[0]), era)
 
-    def test_a_node_that_is_removed_while_it_runs_hands_over_its_counts_and_a_fourth_gets_its_member(self):
+    def test_a_node_removed_while_running_hands_over_its_counts_and_a_fourth_replaces_its_etcd_member(self):
         nodes = self.made(4)
         member = next(node for node in nodes[1:] if nodes[0].listed()[node.name]["member"])
         stay = [node for node in nodes if node is not member]
@@ -98,7 +99,8 @@ class OneOfThree(Joined):
         self.assertEqual(stay[0].total("load"), member.total("load"))
         self.assertGreaterEqual(stay[0].total("load"), sum(answer.number is not None for answer in load.answers))
         self.assertIn("which was removed", member.join(stay[1].invite()[0], code=1))
-        # A node that it has never heard of cannot tell it so. The counts that it brings are the cluster's own.
+        # Rejoin through a new node that the removed node has never heard of. Even then, --add must not add the
+        # removed node's counts again, because the cluster already has them.
         eventually(lambda: member.status()["peers"]["connected"] == 0, 20, "it has lost its peers")
         fifth, total = self.machine(5), stay[0].total("load")
         fifth.join(stay[1].invite()[0])
@@ -107,8 +109,8 @@ class OneOfThree(Joined):
         self.assertEqual(member.total("load"), total)
 
 
-class Most(Joined):
-    def test_after_a_power_cut_of_all_numbers_are_final_without_a_command_even_if_etcd_has_lost_its_data(self):
+class QuorumLoss(Joined):
+    def test_after_a_total_power_failure_numbers_become_final_unattended_even_if_etcd_lost_its_data(self):
         nodes = self.made()
         self.assertCountOn(nodes, 1)
         era = era_of(nodes[0])
@@ -125,24 +127,24 @@ class Most(Joined):
             self.assertCountOn(nodes, first)
             self.assertEqual(era_of(nodes[0]) == era, not lost)
 
-    def test_after_the_loss_of_two_the_command_that_status_names_is_enough(self):
+    def test_after_losing_two_of_three_nodes_the_command_suggested_by_status_restores_final_numbers(self):
         nodes = self.made()
         self.assertCountOn(nodes, 1)
         last = nodes[2]
         eventually(lambda: last.total("hits") == 3, 10, "it has all counts")
         for node in nodes[:2]:
             node.kill()
-        named = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? cluster (remove n. n.)")
+        suggestion = last.wait_problem(r"NOT OK: numbers are not FINAL: nothing is heard of .*? cluster (remove n. n.)")
         self.assertEqual(last.hear("hits", "wait=0s"), (4, "PROVISIONAL"))
-        last.cluster(*named[1].split())
+        last.cluster(*suggestion[1].split())
         self.wait_well([last])
         self.assertCountOn([last], 5)
-        # It was not lost after all.
+        # One of the removed nodes was not lost after all, and comes back.
         nodes[0].start().wait_problem("this node was removed from its cluster")
         self.assertEqual(nodes[0].hear(), (None, "UNAVAILABLE"))
         self.assertCountOn([last], 6)
 
-    def test_status_promises_no_final_numbers_when_the_last_member_answers_without_a_majority(self):
+    def test_status_does_not_promise_final_numbers_while_the_last_etcd_member_has_no_quorum(self):
         nodes = self.made()
         for node in nodes[:2]:
             node.kill()
@@ -169,8 +171,8 @@ class Most(Joined):
 
 
 class Database(Joined):
-    def test_a_day_of_100_calls_a_second_with_ids_fits_with_room_to_spare(self):
-        """Each call has a request to etcd of its own, which is the worst case."""
+    def test_a_day_of_100_calls_a_second_with_ids_fits_well_within_the_etcd_quota(self):
+        """Measures the worst case, in which every call makes its own etcd request."""
         nodes, calls = self.made(2), 20000 if LONG else 500
         member = MemberOf(nodes[0])
 
@@ -182,10 +184,10 @@ class Database(Joined):
         print(f"a call with an id takes {disk:.0f} bytes of etcd's database and {memory:.0f} of its memory")
         with open(f"/proc/{member.pid}/environ", encoding="utf-8") as file:
             quota = int(re.search(r"ETCD_QUOTA_BACKEND_BYTES=(\d+)", file.read())[1])
-        # An id stays for 25 hours, and in the history for one more.
+        # An id stays in etcd for 25 hours, and in etcd's history for one more hour.
         self.assertLess(disk * 100 * 26 * 3600, 0.6 * quota)
 
-    def test_a_full_one_begins_anew_and_numbers_go_on(self):
+    def test_etcd_is_bootstrapped_again_when_its_database_is_full_and_numbers_continue(self):
         nodes = self.made(2)
         self.assertCountOn(nodes, 1)
         member = MemberOf(nodes[0])
@@ -195,12 +197,13 @@ class Database(Joined):
         nodes[0].etcd_pid(other_than=member.pid)
         self.wait_well(nodes)
         self.assertCountOn(nodes, 3)
-        # Else status and join say that all is well, and the next caller hears a PROVISIONAL number.
+        # The node must report PROVISIONAL until the new etcd responds. Otherwise status and join would report success
+        # while the next caller hears a PROVISIONAL number.
         since = nodes[0].log().partition("etcd begins anew")[2]
         self.assertIn("numbers are PROVISIONAL", since.partition("etcd answers at")[0])
 
     if LONG:
-        def test_a_large_one_keeps_only_the_last_changes(self):
+        def test_a_large_database_is_compacted_to_its_latest_revisions(self):
             nodes = self.made(2)
             member = MemberOf(nodes[0])
 
@@ -218,7 +221,7 @@ class Database(Joined):
             self.assertCountOn(nodes, 1)
 
         def test_a_member_with_lower_revisions_gets_its_data_from_the_others(self):
-            # The test has to see when a compaction ends.
+            # Raise etcd's log level, so that the test can see when a compaction ends.
             self.stand_in(f'ETCD_LOG_LEVEL=info exec {shutil.which("etcd")} "$@"')
             nodes = self.join_all([self.machine(1), self.machine(2), self.with_own_path(3)])
             for first in range(1, 16, 3):
@@ -232,17 +235,18 @@ class Database(Joined):
             self.skipTest("this version of etcd does not have the fault")
 
 
-class ByHand(Member):
-    """A node whose tally.conf names its peers."""
+class StaticMember(Member):
+    """A node whose peers are listed in tally.conf, with the tallyctl cluster helpers of Joiner."""
 
     begin, cluster, invite, problems, wait_problem = (Joiner.begin, Joiner.cluster, Joiner.invite, Joiner.problems,
                                                       Joiner.wait_problem)
     explained, listed, hear = Joiner.explained, Joiner.listed, Joiner.hear
 
 
-class ChangeOver(Joined):
-    def by_hand(self, etcd):
-        nodes = [ByHand(os.path.join(self.folder, name), name, more=f"[etcd]\nendpoint = {etcd.url}") for name in "abc"]
+class Adoption(Joined):
+    def start_static_cluster(self, etcd):
+        nodes = [StaticMember(os.path.join(self.folder, name), name, more=f"[etcd]\nendpoint = {etcd.url}")
+                 for name in "abc"]
         self.nodes += nodes
         for number, node in enumerate(nodes, 1):
             node.peer_host = node.listen_host = f"127.0.0.{number}"
@@ -256,12 +260,12 @@ class ChangeOver(Joined):
         for node in nodes:
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 60, f"{node.name} gives FINAL numbers")
 
-    def test_a_cluster_of_the_last_release_is_upgraded_goes_on_and_changes_over_without_a_stop(self):
+    def test_a_cluster_of_the_last_release_is_upgraded_and_adopted_without_downtime(self):
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
-        nodes = self.by_hand(etcd)
-        for turn, node in enumerate(nodes):
-            self.assertCountOn(nodes, 3 * turn + 1)
+        nodes = self.start_static_cluster(etcd)
+        for step, node in enumerate(nodes):
+            self.assertCountOn(nodes, 3 * step + 1)
             node.stop()
             node.programs = BIN
             self.wait_final([node.start()])

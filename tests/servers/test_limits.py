@@ -1,5 +1,5 @@
-"""Limits and quotas on one node: what callers hear, what tallyctl, metrics and pages show, and what becomes
-of places after kills."""
+"""Tests limits and quotas on one node: the results that callers get, what tallyctl, metrics and pages show, and what
+happens to slots when processes are killed."""
 
 import json
 import os
@@ -29,12 +29,12 @@ class LimitTest(ServerTest):
         self.addCleanup(holder.caller.close)
         return holder
 
-    def expect(self, node, places, limit=10):
-        eventually(lambda: in_use(node) == places or time.sleep(0.1), limit, f"{places} are in use")
+    def expect(self, node, slots, limit=10):
+        eventually(lambda: in_use(node) == slots or time.sleep(0.1), limit, f"{slots} are in use")
 
 
 class Places(LimitTest):
-    def test_the_third_caller_is_refused_until_one_of_two_has_gone_in_whichever_way(self):
+    def test_a_third_caller_is_denied_until_one_of_two_hangs_up_or_is_disconnected(self):
         node = self.node().start()
         first, second, third = (self.hold(node, "trunk=2") for _ in range(3))
         self.assertEqual([(h.status, h.number, h.holds) for h in (first, second, third)],
@@ -47,14 +47,14 @@ class Places(LimitTest):
             self.assertEqual(self.hold(node, "trunk=2").status, "FINAL")
         self.assertNotRegex(node.log(), "warn|error")
 
-    def test_a_number_has_its_own_places_however_it_is_written_and_a_hidden_one_has_none(self):
+    def test_a_phone_number_has_its_own_slots_in_any_format_and_a_withheld_number_has_none(self):
         node = self.node().start()
         self.assertEqual([self.hold(node, " each = 1 ", f"OF={key}").status
                           for key in ("+49 30 123456", "004930123456", "4930999999", "")],
                          ["FINAL", "DENIED", "FINAL", "ERROR"])
         self.assertEqual(in_use(node), {("each", "4930123456"): 1, ("each", "4930999999"): 1})
 
-    def test_what_makes_no_sense_is_refused_with_the_cause_and_takes_no_place(self):
+    def test_invalid_arguments_are_rejected_with_the_cause_and_take_no_slot(self):
         node = self.node().start()
         for args, cause in (((), "such as trunk1=30"), (("trunk",), "limit [LIMIT=MAX] [of=KEY]"),
                             (("trunk=",), "a number from 0"),
@@ -78,20 +78,20 @@ class Places(LimitTest):
         first.end()
         self.expect(node, {})
 
-    def test_a_script_has_its_places_until_it_ends(self):
+    def test_a_script_holds_its_slots_until_it_ends(self):
         node = self.node(scripts=SCRIPT).start()
         self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"GOT": "FINAL 1"})
         self.expect(node, {})
         self.hold(node, "lines=1")
         self.assertEqual(self.hold(node, "3", path="menu").heard.variables, {"FAILED": "DENIED: all places are taken"})
 
-    def test_agicall_holds_a_place_for_as_long_as_it_thinks(self):
+    def test_agicall_holds_a_slot_for_its_think_time(self):
         node = self.node().start()
-        said = run(AGICALL, "--think", "300ms", node.url("limit"), "trunk=1").stdout
-        self.assertRegex(said, r'(?s)TALLY_STATUS "FINAL".*GOSUB .*HANGUP')
+        output = run(AGICALL, "--think", "300ms", node.url("limit"), "trunk=1").stdout
+        self.assertRegex(output, r'(?s)TALLY_STATUS "FINAL".*GOSUB .*HANGUP')
         self.expect(node, {})
 
-    def test_places_outlast_a_restart_and_the_state_process_and_those_of_a_killed_worker_are_free_after_30_s(self):
+    def test_slots_survive_a_restart_and_a_state_process_kill_and_a_killed_worker_s_expire_after_30_s(self):
         node = KeptNode(os.path.join(self.folder, "n"), workers=1, fastagi="call-time = 2s")
         self.nodes.append(node)
         node.start()
@@ -113,7 +113,7 @@ class Places(LimitTest):
         living.end()
         self.expect(node, {})
 
-    def test_status_metrics_and_a_page_show_the_places_and_who_was_refused(self):
+    def test_status_metrics_and_a_page_show_slots_in_use_and_denied_callers(self):
         metrics, web = free_port(), free_port()
         node = self.node(log=f"[metrics]\nlisten = 127.0.0.1:{metrics}\ncounters = trunk ea* faxes\n"
                              f"[web]\nlisten = 127.0.0.1:{web}\n"
@@ -132,8 +132,8 @@ class Places(LimitTest):
 
         def get(port, path):
             opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-            with opener.open(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
-                return answer.read().decode()
+            with opener.open(f"http://127.0.0.1:{port}{path}", timeout=10) as response:
+                return response.read().decode()
         eventually(lambda: sorted(re.findall(r"(?m)^tally_limit_.*", get(metrics, "/metrics"))) == [
             'tally_limit_max{limit="trunk",kind="calls"} 2', 'tally_limit_places{limit="each",kind="calls"} 1',
             'tally_limit_places{limit="trunk",kind="calls"} 2',
@@ -148,10 +148,10 @@ class Places(LimitTest):
 class Quotas(LimitTest):
     @staticmethod
     def count(node, *args):
-        said = call(node, "count", args).variables
-        return said["TALLY_STATUS"], said["TALLY_NUMBER"]
+        variables = call(node, "count", args).variables
+        return variables["TALLY_STATUS"], variables["TALLY_NUMBER"]
 
-    def test_each_key_has_its_own_quota_which_begins_again_after_its_time(self):
+    def test_each_key_has_its_own_quota_which_resets_after_its_period(self):
         node = self.node().start()
         faxes = ("faxes", "max=3", "for=3s", "by=2")
         self.assertEqual([self.count(node, *faxes, f"of={key}") for key in ("+49 30 123456", "4930123456", "other")],
@@ -177,19 +177,19 @@ class Quotas(LimitTest):
         self.assertEqual((node.total("hourly"), call(node, "get", ["hourly"]).number), (1, 1))
         node.ctl("verify")
 
-    def test_what_a_quota_cannot_do_is_refused_with_the_cause(self):
+    def test_invalid_quota_arguments_are_rejected_with_the_cause(self):
         node = self.node().start()
         for args, cause in ((("of=",), "a caller without a number"), (("for=soon",), "expected a duration"),
                             (("of=x", "tag=web"), "takes by, id and max"),
                             (("for=1h", "once=agi_callerid"), "takes by, id and max")):
-            said = call(node, "count", ["faxes", *args]).variables
-            self.assertEqual(said["TALLY_STATUS"], "ERROR", args)
-            self.assertIn(cause, said["TALLY_ERROR"])
+            variables = call(node, "count", ["faxes", *args]).variables
+            self.assertEqual(variables["TALLY_STATUS"], "ERROR", args)
+            self.assertIn(cause, variables["TALLY_ERROR"])
         self.assertIn("takes by, id and max",
                       node.ctl("count", "faxes", "--of", "x", "--tag", "web", check=False).stderr)
         self.assertEqual(in_use(node), {})
 
-    def test_a_key_of_each_calls_own_fills_its_share_and_leaves_room_for_places_and_other_quotas(self):
+    def test_a_quota_with_too_many_keys_leaves_capacity_for_limits_and_other_quotas(self):
         node = self.node(log="counters = 10").start()
         statuses = [self.count(node, "wrong", f"of=call-{number}")[0] for number in range(14)]
         self.assertEqual(statuses, ["FINAL"] * 10 + ["DENIED"] * 4)

@@ -1,5 +1,5 @@
-"""Limits of several nodes together: FINAL is exact whatever fails, and the places of what has died
-become free by themselves."""
+"""Tests limits shared by several nodes: FINAL grants never exceed the limit under any fault, and slots held by a dead
+process or machine are freed automatically."""
 
 import os
 import random
@@ -17,14 +17,14 @@ from test_upgrade import WITH_VOTES, programs_of
 
 
 def wait_limits(members):
-    """Until each has heard that the others know limits."""
+    """Waits until every node has learned that its peers support limits."""
     for member in members:
         eventually(lambda m=member: Holder(m, "any=0").status == "PROVISIONAL" or time.sleep(0.1), 30,
                    f"{member.name} takes limits")
 
 
 class Nodes(Cluster, LimitTest):
-    def test_a_dead_node_costs_final_answers_and_after_30_s_its_places_also_over_a_restart(self):
+    def test_a_dead_node_makes_grants_provisional_and_its_slots_expire_after_30_s_even_across_a_restart(self):
         a, b, c = members = self.cluster()
         wait_limits(members)
         eventually(lambda: self.hold(c, "trunk=2").holds, 10, "it has a place")
@@ -41,17 +41,17 @@ class Nodes(Cluster, LimitTest):
         self.assertEqual(self.hold(a, "trunk=2").status, "PROVISIONAL")
         self.assertLess(time.monotonic() - begun, 0.45, "a node that is known to be away is not waited for")
 
-    def test_of_callers_who_come_at_all_nodes_at_once_just_so_many_hear_final_and_the_others_are_refused(self):
+    def test_concurrent_callers_on_all_nodes_get_exactly_the_limit_of_final_grants_and_the_rest_are_denied(self):
         members = self.cluster()
         wait_limits(members)
         for member in members:
             eventually(lambda m=member: self.hold(m, "first=99").status == "FINAL", 10, "all nodes answer")
         with ThreadPoolExecutor(12) as pool:
             for trunk in range(10):
-                heard = pool.map(lambda member, name=f"trunk{trunk}=10": self.hold(member, name).status, 8 * members)
-                self.assertEqual(sorted(heard), 14 * ["DENIED"] + 10 * ["FINAL"])
+                statuses = pool.map(lambda member, name=f"trunk{trunk}=10": self.hold(member, name).status, 8 * members)
+                self.assertEqual(sorted(statuses), 14 * ["DENIED"] + 10 * ["FINAL"])
 
-    def change(self, member, programs):
+    def restart_with(self, member, programs):
         member.stop()
         member.programs = programs
         member.start()
@@ -62,15 +62,15 @@ class Nodes(Cluster, LimitTest):
             member.count("hits")
         eventually(lambda: {member.total("hits") for member in members} == {total}, 20, f"all have {total} counts")
 
-    def test_limits_begin_with_the_last_upgrade_and_format_4_is_the_way_back(self):
+    def test_limits_work_once_the_last_node_is_upgraded_and_format_4_allows_a_downgrade(self):
         old = programs_of(WITH_VOTES)
         members = self.cluster(start=False)
         for member in members:
             member.programs = old
         self.acquainted(members)
-        for turn, member in enumerate(members, 1):
-            self.change(member, BIN)
-            self.count_everywhere(members, 3 * turn)
+        for step, member in enumerate(members, 1):
+            self.restart_with(member, BIN)
+            self.count_everywhere(members, 3 * step)
             if member is not members[-1]:
                 self.assertEqual(self.hold(member, "trunk=1").status, "UNAVAILABLE")
         wait_limits(members)
@@ -86,20 +86,20 @@ class Nodes(Cluster, LimitTest):
         eventually(lambda: all(self.hold(m, "trunk=0").status == "UNAVAILABLE" for m in members), 10,
                    "the setting is in force")
         eventually(lambda: all(peer["behind"] == 0 for m in members for peer in m.all_peers()), 20, "all hold the same")
-        for turn, member in enumerate(members, 4):
+        for step, member in enumerate(members, 4):
             member.ctl("checkpoint")
             member.stop()
             member.more, member.programs = "", old
             member.write_conf()
             member.start()
             self.wait_counting(member)
-            self.count_everywhere(members, 3 * turn)
+            self.count_everywhere(members, 3 * step)
         self.wait_same(members)
         self.assertNotRegex("".join(member.log() for member in members), "alarm")
 
 
 class Remote(Node):
-    """Its callers are on another host."""
+    """A node that accepts calls from other hosts."""
 
     def write_conf(self, *_, **__):
         with open(self.conf, "w", encoding="utf-8") as file:
@@ -107,15 +107,16 @@ class Remote(Node):
                        "allow = 10.77.0.0/24\ncommand-time = 5m\n")
 
 
-class From:
-    """A node as the callers of another host reach it."""
+class SeenFrom:
+    """Stands in for a node, so that callers connect to it from another host."""
 
     def __init__(self, host, node):
         self.url, self.connect = node.url, lambda limit: host.connect(node.host.address, 4573, limit)
 
 
-class Unheard(Holder):
-    """Its machine is lost while a command is on its way."""
+class StalledHolder(Holder):
+    """A caller that stops before answering SET VARIABLE TALLY_STATUS, so that the test can cut the network while the
+    node's next command is in flight."""
 
     def talk(self):
         while "TALLY_STATUS" not in (command := self.caller.command()):
@@ -126,17 +127,17 @@ class Faults(Networked, LimitTest):
     CALLS, RATE = (10000, 50) if LONG else (1200, 80)
     SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
-    def test_the_places_of_an_asterisk_that_has_lost_its_power_are_free_after_25_s(self):
+    def test_the_slots_of_an_asterisk_that_lost_power_are_freed_after_25_s(self):
         here, there = self.network(2).hosts
         node = Remote(os.path.join(self.folder, "n"), port=4573)
         node.host = here
         self.nodes.append(node)
         node.start()
-        self.hold(From(there, node), "silent=1")
-        unheard = Unheard(From(there, node), "unheard=1")
-        self.addCleanup(unheard.caller.close)
+        self.hold(SeenFrom(there, node), "silent=1")
+        stalled = StalledHolder(SeenFrom(there, node), "unheard=1")
+        self.addCleanup(stalled.caller.close)
         self.net.way(here, there, cut=True)
-        unheard.caller.reply("200 result=1")
+        stalled.caller.reply("200 result=1")
         time.sleep(0.2)
         self.net.way(there, here, cut=True)
         begun = time.monotonic()
@@ -146,7 +147,7 @@ class Faults(Networked, LimitTest):
         print(f"free after {took:.1f} s")
         self.assertTrue(20 < took < 28, took)
 
-    def strike(self, rng, members, ledger):
+    def inject_fault(self, rng, members, ledger):
         member, kind = rng.choice(members), rng.choice(("asterisk", "worker", "state", "node", "link", "link"))
         if kind == "asterisk":
             ledger.kill_asterisk(member)
@@ -164,14 +165,14 @@ class Faults(Networked, LimitTest):
                 os.kill(pid, signal.SIGKILL)
         return kind
 
-    def test_final_is_never_told_to_more_than_30_whatever_is_killed_and_then_all_30_places_are_free(self):
+    def test_final_grants_never_exceed_30_under_random_faults_and_all_30_slots_are_freed_afterwards(self):
         members, rng, faults = self.hosts(), random.Random(self.SEED), []
         wait_limits(members)
         ledger = Ledger(members, "trunk=30", self.CALLS, self.RATE, self.SEED)
         self.addCleanup(ledger.finish)
         eventually(lambda: ledger.most_final == 30, 30, "the limit is reached")
         while ledger.left > 0:
-            faults.append(self.strike(rng, members, ledger))
+            faults.append(self.inject_fault(rng, members, ledger))
             last = time.monotonic()
             time.sleep(rng.uniform(1, 10 if LONG else 2))
         ledger.finish()

@@ -1,6 +1,5 @@
-"""`listen` is changed while tallyd runs and callers come in: nobody is refused, lost or cut.
-
-Each node has a network namespace to itself in which loopback is all there is, so 0.0.0.0 reaches nobody else."""
+"""Tests changing `listen` while tallyd is taking calls: no call is refused, lost or dropped.
+Each node runs in a network namespace that has only loopback, so listening on 0.0.0.0 exposes nothing."""
 
 import os
 import re
@@ -13,7 +12,7 @@ from netns import Host, Namespace
 
 
 class Loopback(Host):
-    """A host that has loopback and nothing else."""
+    """A network namespace whose only interface is loopback."""
 
     def __init__(self):
         if os.geteuid() != 0:
@@ -30,8 +29,8 @@ class Loopback(Host):
 
 
 class Listen(ServerTest):
-    def alone(self, *addresses, host=None, name="n", **settings):
-        """A node that listens on these addresses, on a host of its own; PORT stands for its port."""
+    def isolated_node(self, *addresses, host=None, name="n", **settings):
+        """Creates a node that listens on these addresses, by default in a new namespace. "PORT" stands for its port."""
         node = self.node(name, **settings)
         if not host:
             host = Loopback()
@@ -41,7 +40,7 @@ class Listen(ServerTest):
         return node
 
     def configure(self, node, *addresses):
-        """Write the listen lines of tally.conf."""
+        """Replaces the listen lines in the node's tally.conf."""
         with open(node.conf, encoding="utf-8") as file:
             text = file.read()
         lines = "".join(f"listen = {address}\n" for address in addresses).replace("PORT", str(node.port))
@@ -50,12 +49,12 @@ class Listen(ServerTest):
             file.write(text)
 
     def reload(self, node, *addresses):
-        """Have the node listen on these from now on; it must take them."""
+        """Reloads the node with these listen addresses and asserts that it accepts the new configuration."""
         self.configure(node, *addresses)
-        begin = len(node.log())
+        offset = len(node.log())
         node.master.send_signal(signal.SIGHUP)
-        said = node.wait_log("is in force|stays", 20, begin)
-        self.assertEqual(said.group(), "is in force", node.log()[begin:])
+        outcome = node.wait_log("is in force|stays", 20, offset)
+        self.assertEqual(outcome.group(), "is in force", node.log()[offset:])
 
     def assertRefused(self, node, address):
         def refused():
@@ -66,50 +65,50 @@ class Listen(ServerTest):
             return False
         eventually(refused, 5, f"{address} refuses callers")
 
-    def assertChangesHarmNobody(self, one, every):
-        node = self.alone("127.0.0.1:PORT", "[::1]:PORT").start()
+    def assertReloadsFailNoCall(self, loopback, wildcard):
+        node = self.isolated_node("127.0.0.1:PORT", "[::1]:PORT").start()
         changes = 0
         with subprocess.Popen([AGICALL, "--load", "--concurrency", "16", "--duration", "1s",
-                               f"agi://{one}:{node.port}/fast"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                               f"agi://{loopback}:{node.port}/fast"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, preexec_fn=node.enter) as load:
             while load.poll() is None:
-                for address in (every, one):
+                for address in (wildcard, loopback):
                     self.reload(node, f"{address}:PORT")
                 changes += 1
             self.assertEqual(load.returncode, 0, load.stdout.read())
         self.assertGreater(changes, 0)
 
-    def test_a_node_is_opened_to_other_machines_and_closed_again_and_every_call_goes_well(self):
-        self.assertChangesHarmNobody("127.0.0.1", "0.0.0.0")
+    def test_switching_between_loopback_and_wildcard_addresses_fails_no_call(self):
+        self.assertReloadsFailNoCall("127.0.0.1", "0.0.0.0")
 
-    def test_the_same_over_ipv6(self):
-        self.assertChangesHarmNobody("[::1]", "[::]")
+    def test_switching_between_ipv6_loopback_and_wildcard_addresses_fails_no_call(self):
+        self.assertReloadsFailNoCall("[::1]", "[::]")
 
     def test_two_addresses_become_one_and_one_becomes_two(self):
-        node = self.alone("127.0.0.1:PORT", "127.0.0.2:PORT").start()
+        node = self.isolated_node("127.0.0.1:PORT", "127.0.0.2:PORT").start()
         for addresses in (["0.0.0.0:PORT"], ["127.0.0.2:PORT", "127.0.0.1:PORT"], ["127.0.0.1:PORT", "0.0.0.0:PORT"],
                           ["0.0.0.0:PORT", "127.0.0.1:PORT"], ["127.0.0.1:PORT"]):
             self.reload(node, *addresses)
             self.assertTrue(call(node, "get", ["x"]).ended, addresses)
         self.assertRefused(node, "127.0.0.2")
 
-    def test_another_tallyd_on_the_port_is_still_another_program(self):
-        first = self.alone("127.0.0.1:PORT").start()
+    def test_a_reload_cannot_take_a_port_from_another_tallyd(self):
+        first = self.isolated_node("127.0.0.1:PORT").start()
         self.reload(first, "0.0.0.0:PORT")
-        second = self.alone("127.0.0.1:PORT", host=first.host, name="second").start()
+        second = self.isolated_node("127.0.0.1:PORT", host=first.host, name="second").start()
         for address in ("127.0.0.1", "0.0.0.0"):
             self.configure(second, f"127.0.0.1:{second.port}", f"{address}:{first.port}")
-            begin = len(second.log())
+            offset = len(second.log())
             second.master.send_signal(signal.SIGHUP)
-            second.wait_log("another program serves there.*\n.*stays", 20, begin)
+            second.wait_log("another program serves there.*\n.*stays", 20, offset)
         call(first, "count", ["first"])
         self.assertEqual(first.total("first"), 1)
 
-    def test_who_waits_at_an_address_that_goes_is_taken_by_the_next_worker_though_the_old_one_is_full(self):
+    def test_a_caller_queued_at_a_removed_address_is_accepted_by_the_new_worker_if_the_old_one_is_full(self):
         for addresses in (["0.0.0.0:PORT"], ["127.0.0.1:PORT"], ["127.0.0.2:PORT"]):
             with self.subTest(addresses):
                 if not self.nodes:
-                    node = self.alone("127.0.0.1:PORT", workers=1, fastagi="calls = 1").start()
+                    node = self.isolated_node("127.0.0.1:PORT", workers=1, fastagi="calls = 1").start()
                 with Caller(node) as first, Caller(node, "count", ["x"]) as waiting:
                     first.expect("ANSWER")
                     self.reload(node, *addresses)
@@ -118,8 +117,8 @@ class Listen(ServerTest):
                     first.expect("STREAM FILE .*")
         self.assertRefused(node, "127.0.0.1")
 
-    def test_an_address_that_went_refuses_callers_and_comes_back_though_an_old_worker_stands_still(self):
-        node = self.alone("127.0.0.1:PORT", "127.0.0.2:PORT", workers=1).start()
+    def test_a_removed_address_refuses_callers_and_can_be_added_back_while_an_old_worker_is_paused(self):
+        node = self.isolated_node("127.0.0.1:PORT", "127.0.0.2:PORT", workers=1).start()
         for _ in range(2):
             old, = node.workers(1)
             os.kill(old, signal.SIGSTOP)

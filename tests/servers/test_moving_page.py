@@ -1,5 +1,7 @@
-"""deploy/MOVING.md: its commands bring counters over from AstDB, MySQL and Redis, and print what the page shows.
-Redis is a real one. In place of Asterisk and MySQL, programs print in their formats, and SQLite runs the SQL."""
+"""Tests that the commands in deploy/MOVING.md migrate counters from AstDB, MySQL and Redis, and print what the page
+shows.
+
+Redis is real. Asterisk and MySQL are stubs that print the same output formats; SQLite runs the SQL."""
 
 import os
 import re
@@ -13,9 +15,9 @@ from page import blocks_of, pattern
 
 PAGE = "deploy/MOVING.md"
 VALUES = "Forwards, blacklists and other values"
-REDIS = "/usr/bin/redis-check-rdb"  # Debian's redis-tools: the server's program, under another name
+REDIS = "/usr/bin/redis-check-rdb"  # In Debian's redis-tools, this is the redis-server binary under another name.
 
-# "%-50s: %-25s" and the last line are those of Asterisk's main/db.c.
+# A stub for the asterisk command. The "%-50s: %-25s" format and the last line come from Asterisk's main/db.c.
 ASTERISK = """#!/bin/sh
 case "$*" in
 "-rx database show counter") printf '%-50s: %-25s\\n' /counter/tickets 1042 ;;
@@ -37,21 +39,21 @@ for row in db.execute(words[3]):
 
 
 class Page(ServerTest):
-    def program(self, name, text):
+    def write_script(self, name, text):
         path = os.path.join(self.folder, name)
         with open(path, "w", encoding="utf-8") as file:
             file.write(text)
         os.chmod(path, 0o755)
 
-    def redis(self):
-        """A Redis of the test's own, at a socket in its folder."""
+    def start_redis(self):
+        """Starts a private Redis on a UNIX socket in the test's directory, with counter:tickets at 1042."""
         path = os.path.join(self.folder, "redis.socket")
         server = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", path, "--save", "",
                                    "--dir", self.folder], executable=REDIS, stdin=subprocess.DEVNULL,
                                   stdout=subprocess.DEVNULL, preexec_fn=die_with_parent)
         self.addCleanup(server.wait)
         self.addCleanup(server.kill)
-        self.program("redis-cli", f"#!/bin/sh\nexec /usr/bin/redis-cli -s '{path}' \"$@\"\n")
+        self.write_script("redis-cli", f"#!/bin/sh\nexec /usr/bin/redis-cli -s '{path}' \"$@\"\n")
         eventually(lambda: os.path.exists(path), 10, "Redis runs")
         self.assertEqual(self.shell("redis-cli set counter:tickets 1041; redis-cli incr counter:tickets").stdout,
                          "OK\n1042\n")
@@ -61,35 +63,35 @@ class Page(ServerTest):
                               check=False, timeout=seconds(60), cwd=self.folder,
                               env={**os.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"})
 
-    def test_each_source_gives_the_file_that_the_page_imports(self):
+    def test_each_source_produces_the_file_that_the_page_imports(self):
         blocks = [block for block in blocks_of(PAGE) if block.place[0] != VALUES]
         sources = [block for block in blocks if block.kind == "sh" and ">counters.txt" in block.text]
         rest = blocks[len(sources):]
         self.assertEqual([block.text.split()[0] for block in sources], ["asterisk", "mysql", "mysql", "redis-cli"])
-        self.program("asterisk", ASTERISK)
-        self.program("mysql", MYSQL)
+        self.write_script("asterisk", ASTERISK)
+        self.write_script("mysql", MYSQL)
         for source in sources:
             with self.subTest(source=source.text):
                 if "redis" in source.text:
                     if not os.path.exists(REDIS):
                         self.skipTest(f"{REDIS} is not there")
-                    self.redis()
+                    self.start_redis()
                 self.assertEqual(self.shell(source.text).returncode, 0)
-                self.follow(rest)
+                self.run_import(rest)
 
-    def test_values_of_asterisk_s_database_are_notes_afterwards(self):
+    def test_astdb_values_are_imported_as_notes(self):
         command, shown = (block for block in blocks_of(PAGE) if block.place[0] == VALUES)
         node = self.node(scripts="").start()
-        self.program("asterisk", ASTERISK)
-        self.program("tallyctl", f'#!/bin/sh\nexec {BIN}/tallyctl -d {node.state} "$@"\n')
+        self.write_script("asterisk", ASTERISK)
+        self.write_script("tallyctl", f'#!/bin/sh\nexec {BIN}/tallyctl -d {node.state} "$@"\n')
         self.assertEqual(self.shell(command.text).stdout, shown.text)
         self.assertEqual(self.shell("tallyctl notes --import values.txt --yes").returncode, 0)
         self.assertEqual(call(node, "recall", ["CF", "of=201"]).variables["CF"], "0301234567")
 
-    def follow(self, blocks):
-        """Import counters.txt into a new node as the page does."""
+    def run_import(self, blocks):
+        """Imports counters.txt into a new node by running the page's commands, and checks their output."""
         node, done = self.node(state=tempfile.mktemp(prefix="state-", dir=self.folder), scripts="").start(), None
-        self.program("tallyctl", f'#!/bin/sh\nexec {BIN}/tallyctl -d {node.state} "$@"\n')
+        self.write_script("tallyctl", f'#!/bin/sh\nexec {BIN}/tallyctl -d {node.state} "$@"\n')
         self.assertEqual([block.kind for block in blocks], ["sh", "text", "sh", "text"])
         for block in blocks:
             if block.kind == "sh":

@@ -1,4 +1,4 @@
-"""Notes over real nodes: calls and tallyctl read and write the same ones, whatever is killed."""
+"""Tests notes (stored key-value pairs) on real nodes: calls and tallyctl share the same notes, which survive kills."""
 
 import json
 import os
@@ -11,13 +11,13 @@ from harness import AGICALL, call, eventually, run
 
 
 def variables(node, script, *arguments, callerid="+4930123456"):
-    """The channel variables that a call has set."""
+    """Makes one call with agicall and returns the channel variables that it set."""
     done = run(AGICALL, "--json", "--callerid", callerid, node.url(script), *arguments, check=False)
     return json.loads(done.stdout)["variables"]
 
 
 class Notes(Cluster):
-    def test_a_note_survives_kills_and_is_whole_in_a_backup(self):
+    def test_a_note_survives_kills_and_is_included_in_a_backup(self):
         node = self.node(scripts="").start()
         self.assertEqual(variables(node, "remember", "agent=201", "of=agi_callerid")["TALLY_STATUS"], "FINAL")
         node.ctl("remember", "greeting=Gr\u00fc\u00df Gott, \"you\"", "--for", "30d")
@@ -41,7 +41,7 @@ class Notes(Cluster):
     def tallyctl(self, node):
         return os.path.join(node.programs, "tallyctl")
 
-    def test_every_node_reads_what_one_has_written_also_when_it_was_away(self):
+    def test_a_note_replicates_to_every_node_even_one_that_was_down(self):
         first, second, third = self.cluster(3)
         eventually(lambda: variables(first, "remember", "night=on")["TALLY_STATUS"] == "FINAL", 20,
                    "all nodes know notes")
@@ -53,7 +53,7 @@ class Notes(Cluster):
         third.start()
         eventually(lambda: variables(third, "recall", "night").get("night") == "", 20, "it is forgotten there, too")
 
-    def test_a_note_ends_by_itself(self):
+    def test_a_note_expires(self):
         node = self.node(scripts="").start()
         node.ctl("remember", "code=7", "--for", "5s")
         self.assertEqual(node.ctl("recall", "code").stdout, "7\n")
@@ -61,26 +61,27 @@ class Notes(Cluster):
         self.assertEqual(node.ctl("recall", "code", check=False).returncode, 1)
         self.assertEqual(node.ctl("notes").stdout, "")
 
-    def test_who_looks_for_what_is_not_there_hears_where_it_may_be(self):
+    def test_looking_up_a_missing_note_suggests_where_it_may_be(self):
         node = self.node(scripts="").start()
         node.ctl("remember", "cf=1", "--of", "201")
-        said = "nothing is stored as cf, but there are notes of keys: tallyctl notes cf\n"
-        self.assertEqual(node.ctl("forget", "cf").stdout, said)
+        message = "nothing is stored as cf, but there are notes of keys: tallyctl notes cf\n"
+        self.assertEqual(node.ctl("forget", "cf").stdout, message)
         done = node.ctl("recall", "cf", check=False)
-        self.assertEqual((done.returncode, done.stdout, done.stderr), (1, "", f"tallyctl: {said}"))
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (1, "", f"tallyctl: {message}"))
         self.assertIn("no note that is called night",
-                      node.ctl("notes", "night", "--import", self.file("shown", "/cf/1 : 2\n"), check=False).stderr)
+                      node.ctl("notes", "night", "--import", self.write_file("shown", "/cf/1 : 2\n"),
+                               check=False).stderr)
         self.assertEqual(node.ctl("remember", "path=C:\\x \u00fc").stdout, "C:\\x \u00fc\n")
 
-    def file(self, name, text):
+    def write_file(self, name, text):
         path = os.path.join(self.folder, name)
         with open(path, "w", encoding="utf-8") as file:
             file.write(text)
         return path
 
-    def test_notes_of_a_file_are_shown_and_then_written_and_a_number_is_found_in_any_spelling(self):
+    def test_an_import_is_previewed_then_written_and_a_phone_number_matches_in_any_format(self):
         node = self.node(scripts="").start()
-        numbers = self.file("numbers.csv", "Nummer;Ziel\n+49 30 123456;201\n4,93012E+11;202\n")
+        numbers = self.write_file("numbers.csv", "Nummer;Ziel\n+49 30 123456;201\n4,93012E+11;202\n")
         node.ctl("remember", "forward=7", "--of", "0049 30 123456")
         shown = node.ctl("notes", "forward", "--import", numbers, check=False)
         self.assertEqual((shown.returncode, shown.stderr), (1, ""))
@@ -94,12 +95,12 @@ class Notes(Cluster):
                          {"line": 2, "name": "forward", "of": "+49 30 123456", "was": "7", "value": "201"})
         self.assertEqual(variables(node, "recall", "forward", "of=agi_callerid")["forward"], "201")
 
-    def test_what_is_exported_is_the_same_once_it_is_imported_elsewhere(self):
+    def test_notes_round_trip_through_export_and_import(self):
         first, second = self.node(name="a", scripts="").start(), self.node(name="b", scripts="").start()
-        for value, words in (("=1+1", ["--of", "'x\\"]), ('a "b", c', ["--of", "201", "--for", "30d"]), ("on", [])):
-            first.ctl("remember", f"odd={value}", *words)
+        for value, args in (("=1+1", ["--of", "'x\\"]), ('a "b", c', ["--of", "201", "--for", "30d"]), ("on", [])):
+            first.ctl("remember", f"odd={value}", *args)
         first.ctl("remember", "other=1")
-        exported = self.file("notes.csv", first.ctl("notes", "--format", "csv").stdout)
+        exported = self.write_file("notes.csv", first.ctl("notes", "--format", "csv").stdout)
         self.assertEqual(second.ctl("notes", "odd", "--import", exported, "--yes").stdout.splitlines()[-1],
                          "3 written, 0 refused.")
 
@@ -119,9 +120,9 @@ class Notes(Cluster):
                        if "ends_ms" in line] for node in (first, second))
         self.assertLess(abs(end[0] - again[0]), 1000)
 
-    def test_only_the_notes_of_a_name_are_listed_however_many_others_there_are(self):
+    def test_listing_by_name_returns_only_that_name_however_many_other_notes_exist(self):
         node = self.node(scripts="").start()
-        many = self.file("many.csv", "".join(f"{number},{number}\n" for number in range(1000, 2200)))
+        many = self.write_file("many.csv", "".join(f"{number},{number}\n" for number in range(1000, 2200)))
         for name in ("b", "a", "b-more", "b."):
             node.ctl("notes", name, "--import", many, "--yes")
         lines = node.ctl("notes", "b").stdout.splitlines()
@@ -129,9 +130,9 @@ class Notes(Cluster):
                          [["b", str(number), str(number)] for number in range(1000, 2200)])
         self.assertEqual(len(node.ctl("notes").stdout.splitlines()), 4800)
 
-    def test_all_notes_of_a_name_are_forgotten_at_once_and_no_others(self):
+    def test_forget_all_deletes_every_note_of_one_name_and_no_others(self):
         node = self.node(scripts="").start()
-        many = self.file("many.csv", "".join(f"{number},{number}\n" for number in range(1000, 3500)))
+        many = self.write_file("many.csv", "".join(f"{number},{number}\n" for number in range(1000, 3500)))
         for name in ("wrong", "right"):
             node.ctl("notes", name, "--import", many, "--yes")
         node.ctl("remember", "wrong=alone")
@@ -143,52 +144,53 @@ class Notes(Cluster):
         self.assertEqual(len(node.ctl("notes", "right").stdout.splitlines()), 2500)
         self.assertEqual(node.ctl("forget", "wrong", "--all", check=False).returncode, 1)
 
-    def test_a_key_of_each_calls_own_takes_no_room_of_other_names(self):
+    def test_a_name_with_too_many_keys_leaves_capacity_for_other_names(self):
         node = self.node(scripts="", log="counters = 10\n").start()
-        said = [variables(node, "remember", "agent=201", f"of=call-{number}")["TALLY_STATUS"] for number in range(11)]
-        self.assertEqual(said, 10 * ["FINAL"] + ["DENIED"])
+        statuses = [variables(node, "remember", "agent=201", f"of=call-{number}")["TALLY_STATUS"]
+                    for number in range(11)]
+        self.assertEqual(statuses, 10 * ["FINAL"] + ["DENIED"])
         self.assertEqual(variables(node, "remember", "night=on")["TALLY_STATUS"], "FINAL")
         eventually(lambda: 'there are 10 called "agent"' in node.log(), 5, "the log says so")
 
-    def test_a_command_runs_for_each_change_and_again_until_it_succeeds(self):
+    def test_watch_runs_a_command_for_each_change_and_retries_until_it_succeeds(self):
         first, second = self.cluster(2)
         eventually(lambda: variables(first, "remember", "night=on")["TALLY_STATUS"] == "FINAL", 20,
                    "both nodes know notes")
         ran = os.path.join(self.folder, "ran")
-        lamp = self.file("lamp", f'echo "$TALLY_NOTE/$TALLY_OF=$TALLY_VALUE" >>{ran}\n'
-                         '[ "$TALLY_VALUE" != bad ] || [ -e good ]\n')
+        lamp = self.write_file("lamp", f'echo "$TALLY_NOTE/$TALLY_OF=$TALLY_VALUE" >>{ran}\n'
+                               '[ "$TALLY_VALUE" != bad ] || [ -e good ]\n')
         watch = subprocess.Popen([self.tallyctl(second), "-d", second.state,
                                   "watch", "--notes", "night", "--run", f"sh {lamp}"],
                                  cwd=self.folder, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         self.addCleanup(watch.kill)
 
-        def told():
+        def runs():
             if not os.path.exists(ran):
                 return []
             with open(ran, encoding="utf-8") as file:
                 return file.read().split()
 
-        def tells(*lines):
-            eventually(lambda: told()[-len(lines):] == list(lines), 20, f"{lines} are told")
-        tells("night/=on")
+        def wait_runs(*lines):
+            eventually(lambda: runs()[-len(lines):] == list(lines), 20, f"{lines} are told")
+        wait_runs("night/=on")
         first.ctl("remember", "night=off", "--of", "201")
-        tells("night/201=off")
+        wait_runs("night/201=off")
         first.ctl("remember", "night=x", "--of", "201", "--for", "3s")
-        tells("night/201=x", "night/201=")
+        wait_runs("night/201=x", "night/201=")
         second.stop()
         second.start()
         first.ctl("remember", "night=bad")
-        tells("night/=bad", "night/=bad")
+        wait_runs("night/=bad", "night/=bad")
         first.ctl("remember", "night=on", "--of", "202")
-        eventually(lambda: "night/202=on" in told(), 3, "others go on")
-        self.file("good", "")
+        eventually(lambda: "night/202=on" in runs(), 3, "others go on")
+        self.write_file("good", "")
         first.ctl("forget", "night")
-        tells("night/=")
+        wait_runs("night/=")
         watch.send_signal(signal.SIGTERM)
         self.assertIn("the command for night ended with 1: trying again in 1 s", watch.communicate(timeout=20)[1])
         self.assertEqual(watch.returncode, 0)
 
-    def test_one_of_two_gets_what_exists_once(self):
+    def test_only_the_first_of_two_conditional_writes_succeeds(self):
         node = self.node(scripts="").start()
         node.ctl("remember", "voucher=new", "--of", "4711")
         first, second = (variables(node, "remember", "voucher=used", "of=4711", "if=new") for _ in range(2))

@@ -1,4 +1,4 @@
-"""Programs count beside callers: into the same numbers, with the same promises, and in nobody's way."""
+"""Tests API clients ([programs]): they share counters and guarantees with callers, and cannot disrupt calls."""
 
 import contextlib
 import grp
@@ -20,34 +20,34 @@ from harness import (AGICALL, LONG, SCRIPTS, TALLYCTL, TALLYD, Node, ServerTest,
                      eventually, raise_descriptor_limit, run, seconds)
 from api_client import Program, ask, count
 
-GROUP = "games"  # of Debian's, with no member
+GROUP = "games"  # a standard Debian group that has no members
 GID = grp.getgrnam(GROUP).gr_gid
-MEMBER, OTHER = 20001, 20002  # users without a name
+MEMBER, OTHER = 20001, 20002  # uids without a passwd entry
 
 
-class Counts(ServerTest):
+class ProgramsTest(ServerTest):
     def setUp(self):
         super().setUp()
-        # Not below TALLY_TMP, which others may not be able to enter.
-        self.place = tempfile.mkdtemp(prefix="tally-programs-")
-        self.addCleanup(shutil.rmtree, self.place, True)
-        os.chmod(self.place, 0o755)
-        self.socket = os.path.join(self.place, "programs", "socket")
+        # Not under TALLY_TMP, which other users may be unable to access.
+        self.base_dir = tempfile.mkdtemp(prefix="tally-programs-")
+        self.addCleanup(shutil.rmtree, self.base_dir, True)
+        os.chmod(self.base_dir, 0o755)
+        self.socket = os.path.join(self.base_dir, "programs", "socket")
         self.programs = f"[programs]\ngroup = {self.group()}\nsocket = {self.socket}\n"
 
     def group(self):
-        """One that tallyd may give a socket to, whoever runs the tests."""
+        """Returns a group that tallyd may assign its socket to, whichever user runs the tests."""
         return GROUP if os.geteuid() == 0 else grp.getgrgid(os.getegid()).gr_name
 
-    def serving(self, **settings):
+    def start_node(self, **settings):
         node = self.node(scripts=self.programs + SCRIPTS, **settings).start()
         node.wait_log("programs of group .* count at")
         return node
 
 
-class Numbers(Counts):
-    def test_programs_and_callers_count_into_the_same_numbers(self):
-        node = self.serving()
+class Numbers(ProgramsTest):
+    def test_api_clients_and_callers_share_one_number_sequence(self):
+        node = self.start_node()
         self.assertEqual(count(self.socket, "votes", "a"), {"number": 1, "total": 1, "status": "FINAL"})
         self.assertEqual(call(node, "count", ["votes"]).number, 2)
         self.assertEqual(count(self.socket, "votes", "b", by=3, tag="web")["number"], 5)
@@ -55,12 +55,12 @@ class Numbers(Counts):
         last = json.loads(node.ctl("--json", "log", "--limit", "1").stdout.splitlines()[-1])
         self.assertEqual((last["counter"], last["amount"], last["number"], last["tag"]), ("votes", 3, 5, "web"))
 
-    def test_nobody_counts_beyond_the_most_that_he_names_whoever_he_is(self):
-        node = self.serving()
+    def test_max_is_enforced_for_api_clients_callers_and_tallyctl(self):
+        node = self.start_node()
         self.assertEqual(count(self.socket, "orders", "a", by=48, max=50)["number"], 48)
         with ThreadPoolExecutor(8) as pool:
             calls = pool.map(lambda _: call(node, "count", ["orders", "max=50"]).variables, range(8))
-        self.assertEqual(sorted((said["TALLY_STATUS"], said["TALLY_NUMBER"]) for said in calls),
+        self.assertEqual(sorted((variables["TALLY_STATUS"], variables["TALLY_NUMBER"]) for variables in calls),
                          6 * [("DENIED", "50")] + [("FINAL", "49"), ("FINAL", "50")])
         self.assertEqual(count(self.socket, "orders", "b", max=50)["status"], "DENIED")
         refused = node.ctl("count", "orders", "--max", "50", check=False)
@@ -69,8 +69,8 @@ class Numbers(Counts):
         self.assertEqual(node.ctl("count", "orders", "--max", "51").stdout, "51\n")
         self.assertEqual(call(node, "count", ["orders", "fax=50"]).number, 52, "what is no option is not looked at")
 
-    def test_a_call_and_a_program_with_one_id_are_one_request(self):
-        node = self.serving()
+    def test_a_call_and_an_api_request_with_the_same_id_count_once(self):
+        node = self.start_node()
         self.assertEqual(call(node, "count", ["votes", "id=order-1"]).number, 1)
         self.assertEqual(count(self.socket, "votes", "order-1")["number"], 1)
         self.assertEqual(count(self.socket, "votes", "order-2")["number"], 2)
@@ -78,8 +78,8 @@ class Numbers(Counts):
         self.assertEqual(count(self.socket, "votes", "order-1", by=2)["status"], "ERROR")
         self.assertEqual(node.total("votes"), 2)
 
-    def test_a_repeat_gets_the_first_number_also_when_all_was_killed_meanwhile(self):
-        node = self.serving()
+    def test_a_retry_returns_the_original_number_even_after_the_node_was_killed(self):
+        node = self.start_node()
         first = count(self.socket, "votes", "a")
         count(self.socket, "votes", "b")
         os.kill(node.state_pid(), signal.SIGKILL)
@@ -88,13 +88,13 @@ class Numbers(Counts):
         node.start()
         self.assertEqual(count(self.socket, "votes", "a"), {**first, "total": 2, "repeat": True})
 
-    def test_no_number_is_lost_or_doubled_while_the_state_process_is_killed_again_and_again(self):
-        node = self.serving()
-        numbers, over = {}, threading.Event()
+    def test_no_number_is_lost_or_duplicated_while_the_state_process_is_killed_repeatedly(self):
+        node = self.start_node()
+        numbers, stop = {}, threading.Event()
 
         def program(name):
             for i in range(100000):
-                if over.is_set():
+                if stop.is_set():
                     return
                 numbers[name, i] = count(self.socket, "votes", f"{name}-{i}")["number"]
         threads = [threading.Thread(target=program, args=(name,)) for name in range(4)]
@@ -106,29 +106,29 @@ class Numbers(Counts):
             had = len(numbers)
             eventually(lambda had=had: len(numbers) > had + 20, 60, "programs count")
             os.kill(state, signal.SIGKILL)
-        over.set()
+        stop.set()
         for thread in threads:
             thread.join()
         self.assertEqual(sorted(numbers.values()), list(range(1, len(numbers) + 1)))
 
-    def test_answers_come_as_they_are_ready_and_reading_waits_for_no_count(self):
-        node = self.serving()
+    def test_pipelined_counts_and_reads_each_get_their_own_response(self):
+        node = self.start_node()
         with Program(self.socket) as program:
             begun = [program.begin({"do": "count", "counter": "votes", "id": str(i)}) for i in range(20)]
             reading = program.begin({"do": "status"})
-            answers = dict(program.answer() for _ in range(21))
-        self.assertEqual(sorted(answers[one]["number"] for one in begun), list(range(1, 21)))
-        self.assertEqual(answers[reading]["node"], "test")
+            responses = dict(program.answer() for _ in range(21))
+        self.assertEqual(sorted(responses[one]["number"] for one in begun), list(range(1, 21)))
+        self.assertEqual(responses[reading]["node"], "test")
         self.assertEqual(node.total("votes"), 20)
 
     @alone("it holds thousands of calls")
-    def test_programs_and_callers_in_progress_share_the_numbers(self):
+    def test_an_api_client_and_many_concurrent_calls_share_one_number_sequence(self):
         calls = 10000 if LONG else 500
         raise_descriptor_limit(calls + 100)
-        node = self.serving(fastagi=f"calls = {calls}")
-        said = os.path.join(self.folder, "numbers")
+        node = self.start_node(fastagi=f"calls = {calls}")
+        numbers_path = os.path.join(self.folder, "numbers")
         load = subprocess.Popen([AGICALL, "--load", "--calls", str(calls), "--concurrency", str(calls), "--think", "5s",
-                                 "--numbers", said, node.url("fast/votes")], stdin=subprocess.DEVNULL,
+                                 "--numbers", numbers_path, node.url("fast/votes")], stdin=subprocess.DEVNULL,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, preexec_fn=die_with_parent)
         numbers = []
         with Program(self.socket, 60) as program:
@@ -137,54 +137,54 @@ class Numbers(Counts):
             output = load.communicate()[0]
             self.assertEqual(load.returncode, 0, output)
             numbers.append(program.count("votes", "last")["number"])
-        with open(said, encoding="ascii") as file:
+        with open(numbers_path, encoding="ascii") as file:
             numbers += [int(line.split()[-1]) for line in file]
         self.assertEqual(sorted(numbers), list(range(1, calls + 1002)))
 
 
-class Trouble(Counts):
-    def test_programs_that_are_silent_slow_or_hostile_disturb_nobody(self):
-        node = self.serving()
+class Faults(ProgramsTest):
+    def test_silent_slow_or_hostile_clients_do_not_affect_others(self):
+        node = self.start_node()
         with contextlib.ExitStack() as stack:
-            def guest():
+            def connect():
                 sock = stack.enter_context(socket.socket(socket.AF_UNIX))
                 sock.connect(self.socket)
                 return sock
             for _ in range(300):
-                guest()  # says nothing
-            guest().sendall(b"GET / HTTP/1.1\r\n\r\n")
-            guest().sendall(b"\0SP\0\0\x30\0\0\1" + b"\xff" * 8)  # 2^64 bytes are to come
+                connect()  # connects and sends nothing
+            connect().sendall(b"GET / HTTP/1.1\r\n\r\n")
+            connect().sendall(b"\0SP\0\0\x30\0\0\1" + b"\xff" * 8)  # announces a message of 2^64 - 1 bytes
             huge = stack.enter_context(Program(self.socket))
             self.assertIn("error", huge.ask(b"x" * (1 << 20)))
-            deaf = stack.enter_context(Program(self.socket))
-            deaf.sock.settimeout(0.2)
+            never_reads = stack.enter_context(Program(self.socket))
+            never_reads.sock.settimeout(0.2)
             with contextlib.suppress(OSError):
                 for _ in range(20000):
-                    deaf.begin({"do": "counters"})
+                    never_reads.begin({"do": "counters"})
             self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
-            heard = call(node, "count", ["votes"])
-            self.assertEqual(heard.number, 2)
-            self.assertLess(heard.seconds, seconds(1))
+            result = call(node, "count", ["votes"])
+            self.assertEqual(result.number, 2)
+            self.assertLess(result.seconds, seconds(1))
             self.assertIn("OK", node.ctl("status").stdout)
 
-    def test_when_all_places_are_taken_a_newcomer_is_refused_and_nobody_else(self):
-        node = self.serving()
+    def test_when_all_slots_are_in_use_only_new_api_clients_are_rejected(self):
+        node = self.start_node()
         with contextlib.ExitStack() as stack:
-            guests = [stack.enter_context(Program(self.socket)) for _ in range(256)]
-            for i, guest in enumerate(guests):
-                self.assertEqual(guest.count("votes", f"guest-{i}")["number"], i + 1)
-            said = ask(self.socket, {"do": "count", "counter": "votes", "id": "one more"})
-            self.assertEqual((said["status"], said["again"]), ("UNAVAILABLE", True))
-            for guest in guests:
-                self.assertEqual(guest.count("votes", "guest-0")["number"], 1)
-            # Places of their own.
+            clients = [stack.enter_context(Program(self.socket)) for _ in range(256)]
+            for i, client in enumerate(clients):
+                self.assertEqual(client.count("votes", f"guest-{i}")["number"], i + 1)
+            response = ask(self.socket, {"do": "count", "counter": "votes", "id": "one more"})
+            self.assertEqual((response["status"], response["again"]), ("UNAVAILABLE", True))
+            for client in clients:
+                self.assertEqual(client.count("votes", "guest-0")["number"], 1)
+            # tallyctl and calls do not use the API clients' connection slots.
             self.assertEqual(node.ctl("count", "votes").stdout, "257\n")
             self.assertEqual(call(node, "count", ["votes"]).number, 258)
-            guests[0].close()
+            clients[0].close()
             eventually(lambda: count(self.socket, "votes", "one more").get("number") == 259, 10, "there is a place")
 
-    def test_a_state_process_that_stands_still_keeps_a_program_waiting_and_loses_nothing(self):
-        node = self.serving()
+    def test_a_paused_state_process_delays_a_client_and_loses_nothing(self):
+        node = self.start_node()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         self.addCleanup(lambda: os.path.exists(f"/proc/{state}") and os.kill(state, signal.SIGCONT))
@@ -195,12 +195,12 @@ class Trouble(Counts):
         self.assertEqual(node.total("votes"), 1)
 
 
-class NoRoom(ServerTest):
-    """On a disk that is full."""
+class DiskFull(ServerTest):
+    """Tests API clients against a node whose disk is full."""
 
     fill, count_until_full = test_disk.FullDisk.fill, test_disk.FullDisk.count_until_full
 
-    def test_a_program_is_told_that_nothing_was_counted_and_counting_resumes(self):
+    def test_a_client_is_told_that_nothing_was_counted_and_counting_resumes_when_space_is_freed(self):
         disk = self.small_disk(12 << 20)
         node = self.node(state=os.path.join(disk, "state"), log="segment-size = 1m").start()
         control = os.path.join(node.state, "ipc", "control")
@@ -216,27 +216,27 @@ class NoRoom(ServerTest):
         eventually(lambda: count(control, "tickets", "second").get("number") == total + 1, 10, "counting resumes")
 
 
-class Settings(Counts):
+class Settings(ProgramsTest):
     def check(self, programs):
         node = self.node(scripts=programs)
         done = run(TALLYD, "-n", "-c", node.conf, check=False)
         return done.returncode, done.stderr
 
-    def test_the_check_names_what_is_wrong_and_what_to_do(self):
+    def test_the_config_check_reports_each_error_and_its_fix(self):
         self.assertEqual(self.check(self.programs), (0, ""))
-        os.mkdir(os.path.join(self.place, "open"))
-        os.chmod(os.path.join(self.place, "open"), 0o777)
-        for programs, said in (
+        os.mkdir(os.path.join(self.base_dir, "open"))
+        os.chmod(os.path.join(self.base_dir, "open"), 0o777)
+        for programs, expected in (
                 ("[programs]\ngroup = no-such-group\n", "there is no such group: make it (addgroup"),
                 (f"[programs]\nsocket = {self.socket}\n", "expected group = NAME"),
                 (f"[programs]\ngroup = {GROUP}\nsocket = /run/{'x' * 120}\n", "at most 107 bytes"),
-                (f"[programs]\ngroup = {GROUP}\nsocket = {self.place}/open/socket\n", "others than its owner may"),
+                (f"[programs]\ngroup = {GROUP}\nsocket = {self.base_dir}/open/socket\n", "others than its owner may"),
                 (f"[programs]\ngruop = {GROUP}\n", "did you mean group?")):
             with self.subTest(programs=programs):
                 code, stderr = self.check(programs)
                 self.assertEqual(code, 2)
                 self.assertRegex(stderr, r"tally.conf:\d+: ")
-                self.assertIn(said, stderr)
+                self.assertIn(expected, stderr)
 
     def reload(self, node, programs):
         start = len(node.log())
@@ -244,8 +244,8 @@ class Settings(Counts):
         node.master.send_signal(signal.SIGHUP)
         return start
 
-    def test_the_group_reads_and_writes_notes_as_tally_conf_says(self):
-        node = self.serving()
+    def test_the_notes_setting_controls_the_group_s_access_to_notes(self):
+        node = self.start_node()
         write = {"do": "remember", "name": "agent", "value": "201", "of": "+49 30 123456"}
         read = {"do": "recall", "name": "agent", "of": "004930123456"}
         refused = "notes = write in [programs]"
@@ -263,7 +263,7 @@ class Settings(Counts):
         self.assertFalse(os.path.exists(self.socket))
         node.wait_log("count at", start=self.reload(node, self.programs))
         self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
-        moved = os.path.join(self.place, "moved", "socket")
+        moved = os.path.join(self.base_dir, "moved", "socket")
         node.wait_log("count at", start=self.reload(node, self.programs.replace(self.socket, moved)))
         self.assertEqual(count(moved, "votes", "a")["number"], 1)
         self.assertFalse(os.path.exists(self.socket))
@@ -272,9 +272,9 @@ class Settings(Counts):
         self.assertEqual(call(node, "count", ["votes"]).number, 2)
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
-    def test_a_folder_that_cannot_be_made_keeps_no_caller_waiting(self):
-        # Where that user can read tally.conf.
-        node = Node(os.path.join(self.place, "n"), scripts=self.programs, node="user = nobody")
+    def test_an_unusable_socket_directory_does_not_block_calls(self):
+        # Put the node in a directory where the user nobody can read tally.conf.
+        node = Node(os.path.join(self.base_dir, "n"), scripts=self.programs, node="user = nobody")
         self.nodes.append(node)
         os.mkdir(os.path.dirname(self.socket), 0o755)
         node.start()
@@ -291,8 +291,8 @@ class Settings(Counts):
         node.wait_log("programs of group .* count at", start=start)
         self.assertEqual(count(self.socket, "votes", "a")["number"], 2)
 
-    def test_a_socket_of_another_node_is_left_to_it(self):
-        self.serving()
+    def test_a_node_does_not_take_over_another_node_s_socket(self):
+        self.start_node()
         other = self.node("other", scripts=self.programs).start()
         other.wait_log("cannot count: .*: another node serves there")
         self.assertEqual(count(self.socket, "votes", "a")["number"], 1)
@@ -300,8 +300,8 @@ class Settings(Counts):
 
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can become two other users")
-class Rights(Counts):
-    """As two ordinary users, of whom one is in the group."""
+class Permissions(ProgramsTest):
+    """Tests access control with two unprivileged users, only one of whom is in the [programs] group."""
 
     PROGRAM = ("import socket, sys\ns = socket.socket(socket.AF_UNIX)\ns.connect(sys.argv[1])\n"
                "s.sendall(b'\\0SP\\0\\0\\x30\\0\\0')\nprint(s.recv(8))")
@@ -316,18 +316,18 @@ class Rights(Counts):
         self.assertIn("SP", self.run_as(MEMBER, "/usr/bin/python3", "-c", self.PROGRAM, path, group=GID).stdout)
         self.assertIn("PermissionError", self.run_as(OTHER, "/usr/bin/python3", "-c", self.PROGRAM, path).stderr)
 
-    def test_members_of_the_group_may_count_and_read_and_nobody_else_may_anything(self):
-        self.serving()
+    def test_only_group_members_can_connect_and_they_cannot_run_admin_requests(self):
+        self.start_node()
         self.assertOnlyMembers(self.socket)
         for request in ("retire", "checkpoint", "peers"):
             self.assertIn("is not for programs", ask(self.socket, {"do": request})["error"])
 
-    def test_an_ordinary_user_of_the_group_shares_a_node_of_its_own(self):
-        programs = os.path.join(self.place, "bin")
+    def test_an_unprivileged_user_can_share_a_node_with_the_group(self):
+        programs = os.path.join(self.base_dir, "bin")
         os.mkdir(programs)
         for program in (TALLYD, TALLYCTL):
             shutil.copy(program, programs)
-        home = os.path.join(self.place, "home")
+        home = os.path.join(self.base_dir, "home")
         os.mkdir(home, 0o755)
         os.chown(home, MEMBER, MEMBER)
         node = Node(home, scripts=f"[programs]\ngroup = {GROUP}\nsocket = run/socket\n")
@@ -339,13 +339,13 @@ class Rights(Counts):
         node.groups.append(node.master.pid)
         node.wait_log("programs of group games count at")
         self.assertOnlyMembers(os.path.join(home, "run", "socket"))
-        # Another member has no way into the state directory, and needs none.
+        # Another user in the group can count without access to the state directory.
         ctl = [os.path.join(programs, "tallyctl"), "-c", node.conf]
         done = self.run_as(OTHER, *ctl, "count", "votes", "--id", "a", group=GID)
         self.assertEqual((done.stdout, done.stderr), ("1\n", ""))
         self.assertEqual(self.run_as(OTHER, *ctl, "get", "votes", group=GID).stdout, "1\n")
         self.assertIn("Permission denied", self.run_as(OTHER, *ctl, "retire", "votes", group=GID).stderr)
-        # Who is in no group is told which one it takes.
+        # A user outside the group is told which group to join.
         done = self.run_as(OTHER, *ctl, "--json", "count", "votes")
         self.assertEqual((done.returncode, done.stdout, done.stderr),
                          (3, "", "tallyctl: nothing was counted: only members of the group games may count and read "
@@ -362,38 +362,38 @@ class Rights(Counts):
 
 
 class Tallyctl(ServerTest):
-    def test_it_prints_the_number_and_a_repeat_with_the_id_prints_it_again(self):
+    def test_count_prints_the_number_and_a_retry_with_the_same_id_prints_it_again(self):
         node = self.node(scripts="").start()
         self.assertEqual(node.ctl("count", "votes").stdout, "1\n")
         self.assertEqual(node.ctl("count", "votes", "--by", "5", "--id", "a", "--tag", "script").stdout, "6\n")
         self.assertEqual(node.ctl("count", "votes", "--by", "5", "--id", "a").stdout, "6\n")
-        said = json.loads(node.ctl("--json", "count", "votes").stdout)
-        self.assertRegex(said.pop("id"), "^[0-9a-f]{32}$")
-        self.assertEqual(said, {"name": "votes", "amount": 1, "number": 7, "total": 7, "status": "FINAL"})
+        response = json.loads(node.ctl("--json", "count", "votes").stdout)
+        self.assertRegex(response.pop("id"), "^[0-9a-f]{32}$")
+        self.assertEqual(response, {"name": "votes", "amount": 1, "number": 7, "total": 7, "status": "FINAL"})
         self.assertEqual(call(node, "count", ["votes", "by=5", "id=a"]).number, 6)
 
-    def refused(self, node, status, cause, *words):
-        """The count is refused with one message, and JSON has the status."""
-        for json_too in (), ("--json",):
-            done = node.ctl(*json_too, "count", *words, check=False)
+    def assert_refused(self, node, status, cause, *args):
+        """Asserts that tallyctl count fails with one error message, and that its --json output has this status."""
+        for json_option in (), ("--json",):
+            done = node.ctl(*json_option, "count", *args, check=False)
             self.assertEqual(done.returncode, 1, done.stderr)
             self.assertRegex(done.stderr, rf"\Atallyctl: nothing was counted: {cause}.*\n\Z")
-            if json_too:
-                said = json.loads(done.stdout)
-                self.assertEqual((said["name"], said["status"], "number" in said), (words[0], status, False))
+            if json_option:
+                response = json.loads(done.stdout)
+                self.assertEqual((response["name"], response["status"], "number" in response), (args[0], status, False))
             else:
                 self.assertEqual(done.stdout, "")
 
     def test_a_refusal_is_one_message_with_its_cause_and_json_has_the_status(self):
         node = self.node(scripts="", log="counters = 1").start()
         node.ctl("count", "votes", "--id", "a")
-        self.refused(node, "ERROR", "the id was used", "votes", "--id", "a", "--by", "3")
-        self.refused(node, "DENIED", ".* as many counters", "songs")
+        self.assert_refused(node, "ERROR", "the id was used", "votes", "--id", "a", "--by", "3")
+        self.assert_refused(node, "DENIED", ".* as many counters", "songs")
         node.ctl("close", "votes")
-        self.refused(node, "DENIED", "the vote is closed", "votes", "--once", "030123456")
+        self.assert_refused(node, "DENIED", "the vote is closed", "votes", "--once", "030123456")
         self.assertEqual(node.total("votes"), 1)
 
-    def test_a_count_without_an_answer_says_how_to_repeat_it(self):
+    def test_a_count_that_times_out_says_how_to_retry_it(self):
         node = self.node(scripts="").start()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
@@ -405,29 +405,29 @@ class Tallyctl(ServerTest):
         os.kill(state, signal.SIGCONT)
         self.assertEqual(node.ctl("count", "votes", "--id", "a").stdout, "1\n")
 
-    def test_a_state_process_that_is_started_again_meanwhile_is_asked_again(self):
+    def test_count_is_retried_when_the_state_process_restarts(self):
         node = self.node(scripts="").start()
         state = node.state_pid()
         os.kill(state, signal.SIGSTOP)
         done = []
-        asking = threading.Thread(target=lambda: done.append(node.ctl("count", "votes", check=False)))
-        asking.start()
+        thread = threading.Thread(target=lambda: done.append(node.ctl("count", "votes", check=False)))
+        thread.start()
         os.kill(state, signal.SIGKILL)
-        asking.join()
+        thread.join()
         self.assertEqual((done[0].returncode, done[0].stdout), (0, "1\n"), done[0].stderr)
 
-    def test_what_makes_no_sense_is_refused_with_what_is_expected(self):
+    def test_invalid_arguments_are_rejected_with_the_expected_form(self):
         node = self.node(scripts="").start()
-        for words, said in ((["a b"], "counter's name"), (["votes", "--by", "0"], "from 1 to"),
-                            (["votes", "--by", "-3"], "tallyctl add"), (["votes", "--id", ""], "no other count"),
-                            (["votes", "--tag", "x" * 65], "at most 64"), (["votes", "3"], "too many"),
-                            (["votes", "--once", "anonymous"], "this names nobody"),
-                            (["votes", "--once", "0000000000"], "this names nobody"),
-                            (["votes", "--id", "$ORDER"], "the same for everybody")):
-            with self.subTest(words=words):
-                done = node.ctl("count", *words, check=False)
+        for args, expected in ((["a b"], "counter's name"), (["votes", "--by", "0"], "from 1 to"),
+                               (["votes", "--by", "-3"], "tallyctl add"), (["votes", "--id", ""], "no other count"),
+                               (["votes", "--tag", "x" * 65], "at most 64"), (["votes", "3"], "too many"),
+                               (["votes", "--once", "anonymous"], "this names nobody"),
+                               (["votes", "--once", "0000000000"], "this names nobody"),
+                               (["votes", "--id", "$ORDER"], "the same for everybody")):
+            with self.subTest(args=args):
+                done = node.ctl("count", *args, check=False)
                 self.assertEqual(done.returncode, 2, done.stderr)
-                self.assertIn(said, done.stderr)
+                self.assertIn(expected, done.stderr)
         node.stop()
         done = node.ctl("count", "votes", check=False)
         self.assertEqual((done.returncode, done.stdout), (3, ""))

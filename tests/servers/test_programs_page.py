@@ -1,4 +1,4 @@
-"""deploy/PROGRAMS.md: each example, run as it stands there, prints what stands below it."""
+"""Tests that each example in deploy/PROGRAMS.md, run verbatim, prints the output shown below it."""
 
 import ctypes
 import os
@@ -15,8 +15,8 @@ CLONE_NEWNS = 0x20000
 _libc = ctypes.CDLL(None, use_errno=True)
 
 
-class Run:
-    """A mount namespace with a /run of its own: the page's paths are this machine's, too."""
+class MountNamespace:
+    """A mount namespace with a private /run, so that the page's socket paths cannot clash with this machine's."""
 
     def __init__(self):
         self.holder = subprocess.Popen(
@@ -33,7 +33,7 @@ class Run:
         self.holder.communicate()
 
     def enter(self):
-        """For a child between fork and exec."""
+        """Enters the namespace. Call it in a child process, between fork and exec."""
         die_with_parent()
         if _libc.setns(self.fd, CLONE_NEWNS) != 0:
             raise OSError(ctypes.get_errno(), "setns")
@@ -47,22 +47,23 @@ class Run:
 class Page(ServerTest):
     def setUp(self):
         super().setUp()
-        self.run = Run()
-        self.addCleanup(self.run.close)
+        self.namespace = MountNamespace()
+        self.addCleanup(self.namespace.close)
 
     def shell(self, script):
         return subprocess.run(["sh", "-euc", f"cd '{self.folder}'\n{script}"], stdin=subprocess.DEVNULL,
                               capture_output=True, text=True, check=False, timeout=seconds(60),
-                              preexec_fn=self.run.enter,
+                              preexec_fn=self.namespace.enter,
                               env={**os.environ, "PATH": f"{self.folder}:{BIN}:{os.environ['PATH']}"})
 
     def test_each_example_prints_what_the_page_shows(self):
-        # The node of the page, but for the place of its state: there the socket has the name that it gets by default.
+        # Configure the node as on the page, except for its state directory. That is still named "tally", because the
+        # default socket path is derived from the name.
         node = self.node(state=os.path.join(self.folder, "tally"), scripts="[programs]\ngroup = www-data\n")
-        node.host = self.run
+        node.host = self.namespace
         node.start()
         node.wait_log("programs of group www-data count at /run/tally/www-data/socket")
-        # As /etc/tally/tally.conf is found without a word.
+        # Wrap tallyctl so that it needs no -c option, as if the configuration were in /etc/tally/tally.conf.
         with open(os.path.join(self.folder, "tallyctl"), "w", encoding="utf-8") as file:
             file.write(f'#!/bin/sh\nexec {BIN}/tallyctl -c {node.conf} "$@"\n')
         os.chmod(file.name, 0o755)
@@ -78,7 +79,7 @@ class Page(ServerTest):
                     ran += 1
                 else:
                     self.assertEqual(block.kind, "text")
-                    # nngcat ends no line.
+                    # nngcat prints no trailing newline.
                     printed = done.stdout.rstrip("\n") + "\n"
                     self.assertTrue(re.fullmatch(pattern(block.text), printed), printed + done.stderr)
         self.assertEqual(ran, 4)

@@ -1,4 +1,4 @@
-"""The page for browsers behind a real nginx, and in a frame of another site."""
+"""Tests the node's web pages behind a real nginx, and embedded in a frame on another site."""
 
 import http.client
 import os
@@ -13,16 +13,16 @@ from nginx import Nginx
 
 
 class ProxyTest(ServerTest):
-    def serving(self, more=""):
-        """A node whose page has `more` settings."""
-        self.page = free_port()
+    def start_node(self, more=""):
+        """Starts a node that serves web pages, with `more` appended to its [web] section."""
+        self.web_port = free_port()
         return self.node(log=self.settings(more)).start()
 
     def settings(self, more):
-        return f"[web]\nlisten = 127.0.0.1:{self.page}\ncounters = song-*\n{more}\n"
+        return f"[web]\nlisten = 127.0.0.1:{self.web_port}\ncounters = song-*\n{more}\n"
 
-    def proxy(self, site, above=""):
-        nginx = Nginx(os.path.join(self.folder, "nginx"), site, above)
+    def proxy(self, site, http_config=""):
+        nginx = Nginx(os.path.join(self.folder, "nginx"), site, http_config)
         self.addCleanup(nginx.close)
         return nginx.port
 
@@ -34,9 +34,9 @@ class ProxyTest(ServerTest):
 
 
 class Proxied(ProxyTest):
-    def test_a_call_is_in_the_stream_at_once_though_nginx_buffers(self):
-        node = self.serving()
-        stream = self.get(self.proxy(f"location / {{ proxy_pass http://127.0.0.1:{self.page}; }}"), "/api/events")
+    def test_a_call_reaches_the_event_stream_promptly_despite_nginx_buffering(self):
+        node = self.start_node()
+        stream = self.get(self.proxy(f"location / {{ proxy_pass http://127.0.0.1:{self.web_port}; }}"), "/api/events")
         for number in (1, 2):
             call(node, "count", ["song-1"])
             begun = time.monotonic()
@@ -44,41 +44,41 @@ class Proxied(ProxyTest):
                 pass
             self.assertLess(time.monotonic() - begun, seconds(3))
 
-    def test_a_name_that_the_proxy_passes_on_is_refused_with_the_setting_that_allows_it(self):
-        node = self.serving()
+    def test_an_unknown_host_header_is_rejected_with_the_setting_that_allows_it(self):
+        node = self.start_node()
         port = self.proxy("proxy_set_header Host votes.example.org;\n"
-                          f"location / {{ proxy_pass http://127.0.0.1:{self.page}; }}")
-        answer = self.get(port)
-        said = answer.read().decode()
-        self.assertEqual(answer.status, 421)
-        setting, = [line.strip() for line in said.splitlines() if line.startswith("    ")]
+                          f"location / {{ proxy_pass http://127.0.0.1:{self.web_port}; }}")
+        response = self.get(port)
+        body = response.read().decode()
+        self.assertEqual(response.status, 421)
+        setting, = [line.strip() for line in body.splitlines() if line.startswith("    ")]
         node.write_conf(log=self.settings(setting))
         node.master.send_signal(signal.SIGHUP)
         eventually(lambda: self.get(port).status == 200, 10, "the page is there")
 
-    def test_a_path_that_the_proxy_leaves_is_refused_with_the_cause(self):
-        self.serving()
-        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.page}; }}")
+    def test_a_path_prefix_that_the_proxy_does_not_strip_is_rejected_with_the_cause(self):
+        self.start_node()
+        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}; }}")
         self.assertIn("a / at the end of proxy_pass", self.get(port, "/votes/").read().decode())
 
-    def test_a_proxy_set_up_as_the_page_says_asks_once_a_second_for_all_viewers(self):
-        node = self.serving("[page final]\ncounter = song-1\n")
+    def test_the_documented_proxy_setup_fetches_once_a_second_for_all_viewers(self):
+        node = self.start_node("[page final]\ncounter = song-1\n")
         with open(os.path.join(ROOT, "deploy", "PAGES.md"), encoding="utf-8") as file:
             text = file.read()
-        above, = re.findall(r"(?m)^    (proxy_cache_path .*;)$", text)
+        http_config, = re.findall(r"(?m)^    (proxy_cache_path .*;)$", text)
         site, = re.findall(r"(?ms)^        (location / \{.*?^        \})$", text)
-        port = self.proxy("add_header X-Cache $upstream_cache_status;\n" + site.replace(":8080", f":{self.page}"),
-                          above.replace("/var/cache/nginx", self.folder))
+        port = self.proxy("add_header X-Cache $upstream_cache_status;\n" + site.replace(":8080", f":{self.web_port}"),
+                          http_config.replace("/var/cache/nginx", self.folder))
         eventually(lambda: self.get(port, "/final.json").status == 200, 10, "the page is there")
-        begun, answers = time.monotonic(), [self.get(port, "/final.json").getheader("X-Cache") for _ in range(200)]
-        asked = len(answers) - answers.count("HIT")
-        self.assertLessEqual(asked, 2 * (time.monotonic() - begun) + 2, answers)
+        begun, statuses = time.monotonic(), [self.get(port, "/final.json").getheader("X-Cache") for _ in range(200)]
+        misses = len(statuses) - statuses.count("HIT")
+        self.assertLessEqual(misses, 2 * (time.monotonic() - begun) + 2, statuses)
         call(node, "count", ["song-1"])
         eventually(lambda: '"total":1' in self.get(port, "/final.json").read().decode(), 4, "the call is seen")
 
 
-class Shown(ProxyTest):
-    """The same in a browser."""
+class InBrowser(ProxyTest):
+    """Tests proxied and framed pages in a real browser."""
 
     @classmethod
     def setUpClass(cls):
@@ -90,19 +90,19 @@ class Shown(ProxyTest):
     def text(self):
         return self.window.run("return document.body ? document.body.innerText : ''")
 
-    def test_a_call_is_seen_soon_under_a_path_of_a_site(self):
-        node = self.serving()
-        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.page}/; }}")
+    def test_a_call_appears_promptly_under_a_path_prefix(self):
+        node = self.start_node()
+        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
         self.window.open(f"http://127.0.0.1:{port}/votes/")
         eventually(lambda: "OK" in self.text(), 10, "the page is shown")
         call(node, "count", ["song-1", "by=4711"])
         eventually(lambda: "4,711" in self.text(), 3, "the call is seen")
         self.assertEqual(self.window.complaints(), [])
 
-    def test_a_page_of_one_s_own_is_shown_under_a_path_and_leads_there_from_a_slash(self):
-        node = self.serving("overview = no\n[page final]\ncounter = song-1\n")
-        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.page}/; }}")
-        self.window.complaints()  # of the page before, whose node is gone
+    def test_a_custom_page_and_its_redirects_work_under_a_path_prefix(self):
+        node = self.start_node("overview = no\n[page final]\ncounter = song-1\n")
+        port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
+        self.window.complaints()  # Discard console errors from the previous page, whose node has stopped.
         for path in ("final/?look=dark", ""):
             self.window.open(f"http://127.0.0.1:{port}/votes/{path}")
             self.assertEqual(self.window.run("return location.pathname"), "/votes/final")
@@ -110,19 +110,20 @@ class Shown(ProxyTest):
         eventually(lambda: "4,711" in self.text(), 4, "the call is seen")
         self.assertEqual(self.window.complaints(), [])
 
-    def test_it_says_that_its_address_lacks_the_last_slash(self):
-        self.serving()
-        port = self.proxy(f"location = /votes {{ proxy_pass http://127.0.0.1:{self.page}/; }}")
+    def test_a_url_without_its_trailing_slash_shows_a_hint(self):
+        self.start_node()
+        port = self.proxy(f"location = /votes {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
         self.window.open(f"http://127.0.0.1:{port}/votes")
         self.assertIn("a / has to be at its end", self.text())
         self.window.complaints()
 
-    def test_only_a_site_that_is_set_shows_it_in_a_frame(self):
-        node = self.serving()
+    def test_only_a_configured_site_can_embed_the_page_in_a_frame(self):
+        node = self.start_node()
         call(node, "count", ["song-1", "by=4711"])
         site = f"http://127.0.0.1:{self.proxy(self.frame())}"
         self.window.open(site)
-        eventually(lambda: any("frame-ancestors" in said for said in self.window.complaints()), 5, "it is forbidden")
+        eventually(lambda: any("frame-ancestors" in message for message in self.window.complaints()), 5,
+                   "it is forbidden")
         node.write_conf(log=self.settings(f"embed = https://www.example.org {site}/"))
         node.master.send_signal(signal.SIGHUP)
         eventually(lambda: site in self.policy(), 10, "it is allowed")
@@ -131,15 +132,15 @@ class Shown(ProxyTest):
         eventually(lambda: "4,711" in self.text(), 10, "the frame shows the totals")
 
     def policy(self):
-        """The page's, or "" while a reload replaces the process that serves it."""
+        """Returns the page's Content-Security-Policy, or "" while a reload is replacing the web process."""
         try:
-            return self.get(self.page).getheader("Content-Security-Policy")
+            return self.get(self.web_port).getheader("Content-Security-Policy")
         except (OSError, http.client.HTTPException):
             return ""
 
     def frame(self):
         return f"""location / {{ default_type text/html;
-                   return 200 '<iframe src="http://127.0.0.1:{self.page}/"></iframe>'; }}"""
+                   return 200 '<iframe src="http://127.0.0.1:{self.web_port}/"></iframe>'; }}"""
 
 
 if __name__ == "__main__":

@@ -1,4 +1,5 @@
-"""Every place that tells whether all is well gives one answer: why nobody is served, and what to do."""
+"""Tests that every health report (status, doctor, top, the web page, systemd, /healthz and metrics) gives the same
+reason why a node is not serving calls."""
 
 import concurrent.futures
 import http.client
@@ -19,14 +20,14 @@ from test_service import Manager
 TALLYCTL = os.path.join(os.environ.get("TALLY_BIN", "build/bin"), "tallyctl")
 
 
-class Watched(Member):
-    """A node with all the places that tell how it is."""
+class MonitoredNode(Member):
+    """A node with every health report enabled: metrics, the web page and systemd notifications."""
 
     def __init__(self, folder: str, more: str = "", log: str = "") -> None:
-        self.figures, self.page = free_port(), free_port()
+        self.metrics_port, self.web_port = free_port(), free_port()
         super().__init__(folder, os.path.basename(folder), more=more,
-                         log=f"{log}\n[metrics]\nlisten = 127.0.0.1:{self.figures}\n"
-                             f"[web]\nlisten = 127.0.0.1:{self.page}\n")
+                         log=f"{log}\n[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n"
+                             f"[web]\nlisten = 127.0.0.1:{self.web_port}\n")
         self.manager = Manager(os.path.join(folder, "notify"))
         self.env = self.manager.env
 
@@ -34,27 +35,27 @@ class Watched(Member):
         connection = http.client.HTTPConnection("127.0.0.1", port, timeout=seconds(10))
         try:
             connection.request("GET", path)
-            answer = connection.getresponse()
-            return answer.status, answer.read().decode()
+            response = connection.getresponse()
+            return response.status, response.read().decode()
         finally:
             connection.close()
 
 
-def joined(text: str) -> str:
-    """Without the line breaks that a narrow terminal needs."""
+def unwrap(text: str) -> str:
+    """Collapses whitespace, to undo line wrapping for the terminal."""
     return " ".join(text.split())
 
 
-# ---- the states: each function starts a node and brings it there ----
+# ---- Failure states: each function starts a node and puts it into one state ----
 
-def hangs(test: "Served") -> Watched:
-    node = test.watched().start()
+def hangs(test: "Served") -> MonitoredNode:
+    node = test.monitored_node().start()
     os.kill(node.state_pid(), signal.SIGSTOP)
     return node
 
 
-def stops(test: "Served") -> Watched:
-    node = test.watched().start()
+def stops(test: "Served") -> MonitoredNode:
+    node = test.monitored_node().start()
     caller = Caller(node, "count", ["votes"])
     test.addCleanup(caller.close)
     caller.expect("SET VARIABLE.*")
@@ -62,9 +63,9 @@ def stops(test: "Served") -> Watched:
     return node
 
 
-def has_a_full_disk(test: "Served") -> Watched:
+def has_a_full_disk(test: "Served") -> MonitoredNode:
     disk = test.small_disk("12m")
-    node = test.watched(log="segment-size = 2m\ncheckpoint-size = 2m")
+    node = test.monitored_node(log="segment-size = 2m\ncheckpoint-size = 2m")
     node.state = os.path.join(disk, "state")
     node.write_conf()
     node.start()
@@ -80,19 +81,19 @@ def has_a_full_disk(test: "Served") -> Watched:
     return node
 
 
-def joins(test: "Served") -> Watched:
-    node = test.watched(more="join-wait = 1h")
+def joins(test: "Served") -> MonitoredNode:
+    node = test.monitored_node(more="join-wait = 1h")
     return node.knows(node, test.member("away")).launch()
 
 
-def lacks_copies(test: "Served") -> Watched:
-    node = test.watched()
+def has_too_few_replicas(test: "Served") -> MonitoredNode:
+    node = test.monitored_node()
     node.more = "copies = 2\njoin-wait = 0s"
     return node.knows(node, test.member("away")).launch()
 
 
-def refuses_all(test: "Served") -> Watched:
-    node = test.watched()
+def refuses_all(test: "Served") -> MonitoredNode:
+    node = test.monitored_node()
     with open(node.conf, encoding="utf-8") as file:
         text = file.read()
     with open(node.conf, "w", encoding="utf-8") as file:
@@ -104,8 +105,8 @@ def refuses_all(test: "Served") -> Watched:
     return node
 
 
-def has_no_descriptors(test: "Served") -> Watched:
-    node = test.watched().start()
+def has_no_descriptors(test: "Served") -> MonitoredNode:
+    node = test.monitored_node().start()
     pid = node.workers(1)[0]
     used = len(os.listdir(f"/proc/{pid}/fd"))
     resource.prlimit(pid, resource.RLIMIT_NOFILE, (used, resource.prlimit(pid, resource.RLIMIT_NOFILE)[1]))
@@ -114,8 +115,8 @@ def has_no_descriptors(test: "Served") -> Watched:
     return node
 
 
-def has_a_broken_disk(test: "Served") -> Watched:
-    node = test.watched()
+def has_a_broken_disk(test: "Served") -> MonitoredNode:
+    node = test.monitored_node()
     orders = Orders(os.path.join(test.folder, "orders"))
     test.addCleanup(orders.map.close)
     node.env = {**node.env, "LD_PRELOAD": FAULTY, "FAULTY": orders.path}
@@ -126,14 +127,14 @@ def has_a_broken_disk(test: "Served") -> Watched:
     return node
 
 
-# The reason in /healthz and the figures, and how a node gets there. test_readiness.c has all states; those that
-# take long to bring about are there alone.
-STATES: list[tuple[str, Callable[["Served"], Watched]]] = [
+# Pairs of (reason reported by /healthz and metrics, function that puts a node into that state). The unit tests in
+# test_readiness.c cover all states, including those that take too long to reach here.
+STATES: list[tuple[str, Callable[["Served"], MonitoredNode]]] = [
     ("hanging", hangs),
     ("stopping", stops),
     ("disk-full", has_a_full_disk),
     ("joining", joins),
-    ("copies", lacks_copies),
+    ("copies", has_too_few_replicas),
     ("refused", refuses_all),
     ("descriptors", has_no_descriptors),
     ("starting", has_a_broken_disk),
@@ -141,72 +142,73 @@ STATES: list[tuple[str, Callable[["Served"], Watched]]] = [
 
 
 class Served(Cluster):
-    def watched(self, **settings: str) -> Watched:
-        node = Watched(os.path.join(self.folder, "n1"), **settings)
+    def monitored_node(self, **settings: str) -> MonitoredNode:
+        node = MonitoredNode(os.path.join(self.folder, "n1"), **settings)
         self.addCleanup(node.manager.close)
         self.nodes.append(node)
         return node
 
-    # Each of these asks one place, and returns when that names the problem.
+    # Each assert_*_reports method checks that one health report names the problem `what`.
 
-    def status(self, node: Watched, what: str) -> None:
-        def said() -> bool:
+    def assert_status_reports(self, node: MonitoredNode, what: str) -> None:
+        def reported() -> bool:
             done = run(TALLYCTL, "-d", node.state, "status", check=False)
-            return done.returncode in (1, 3) and joined(done.stdout).startswith(f"NOT OK: {what}")
-        eventually(said, 20, "status says it")
+            return done.returncode in (1, 3) and unwrap(done.stdout).startswith(f"NOT OK: {what}")
+        eventually(reported, 20, "status says it")
 
-    def doctor(self, node: Watched, what: str) -> None:
+    def assert_doctor_reports(self, node: MonitoredNode, what: str) -> None:
         done = run(TALLYCTL, "-d", node.state, "doctor", check=False)
-        self.assertIn(f"CHANGE serving {what} -> ", joined(done.stdout))
+        self.assertIn(f"CHANGE serving {what} -> ", unwrap(done.stdout))
         self.assertEqual(done.returncode, 1)
 
-    def top(self, node: Watched, what: str) -> None:
+    def assert_top_reports(self, node: MonitoredNode, what: str) -> None:
         terminal = Terminal(f"exec {TALLYCTL} -d {node.state} top", columns=200)
         try:
-            terminal.shows(lambda text: what in joined(text))
+            terminal.shows(lambda text: what in unwrap(text))
         finally:
             terminal.close()
 
-    def page(self, node: Watched, what: str) -> None:
-        def said() -> bool:
-            now = json.loads(node.get(node.page, "/api/now")[1])
+    def assert_page_reports(self, node: MonitoredNode, what: str) -> None:
+        def reported() -> bool:
+            now = json.loads(node.get(node.web_port, "/api/now")[1])
             return now["verdict"] == "not ok" and now["problems"][0]["what"] == what
-        eventually(said, 10, "the page says it")
+        eventually(reported, 10, "the page says it")
 
-    def manager(self, node: Watched, what: str) -> None:
+    def assert_systemd_reports(self, node: MonitoredNode, what: str) -> None:
         eventually(lambda: what in (node.manager.said() or {}).get("STATUS", ""), 10, "systemd is told")
 
-    def agree(self, reason: str, begin: Callable[["Served"], Watched]) -> None:
-        node = begin(self)
+    def assert_reports_agree(self, reason: str, provoke: Callable[["Served"], MonitoredNode]) -> None:
+        node = provoke(self)
         node.wait_log("figures on http")
 
         def health() -> str | None:
-            status, text = node.get(node.figures, "/healthz")
+            status, text = node.get(node.metrics_port, "/healthz")
             return text if status == 503 and text.startswith(f"{reason}: ") else None
         what = eventually(health, 20, f"/healthz says {reason}").split("\n")[0].partition(": ")[2]
-        figures = node.get(node.figures, "/metrics")[1]
-        self.assertIn("\ntally_serving 0\n", figures)
-        self.assertEqual(re.findall(r'tally_not_serving\{reason="([\w-]+)"\} 1', figures), [reason])
+        metrics = node.get(node.metrics_port, "/metrics")[1]
+        self.assertIn("\ntally_serving 0\n", metrics)
+        self.assertEqual(re.findall(r'tally_not_serving\{reason="([\w-]+)"\} 1', metrics), [reason])
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            places = [pool.submit(place, node, what)
-                      for place in (self.status, self.doctor, self.top, self.page, self.manager)]
-            for place in places:
-                place.result()
+            checks = [pool.submit(check, node, what)
+                      for check in (self.assert_status_reports, self.assert_doctor_reports, self.assert_top_reports,
+                                    self.assert_page_reports, self.assert_systemd_reports)]
+            for check in checks:
+                check.result()
 
-    def test_a_node_that_serves_says_so_everywhere(self) -> None:
-        node = self.watched().start()
-        eventually(lambda: node.get(node.figures, "/healthz") == (200, "ok\n"), 5, "all is well")
-        self.assertIn("\ntally_serving 1\n", node.get(node.figures, "/metrics")[1])
+    def test_a_healthy_node_is_reported_as_serving_everywhere(self) -> None:
+        node = self.monitored_node().start()
+        eventually(lambda: node.get(node.metrics_port, "/healthz") == (200, "ok\n"), 5, "all is well")
+        self.assertIn("\ntally_serving 1\n", node.get(node.metrics_port, "/metrics")[1])
         self.assertRegex(run(TALLYCTL, "-d", node.state, "status").stdout, "^OK: ")
-        self.assertIn("ok serving ", joined(run(TALLYCTL, "-d", node.state, "doctor", check=False).stdout))
+        self.assertIn("ok serving ", unwrap(run(TALLYCTL, "-d", node.state, "doctor", check=False).stdout))
         self.assertIn("Serving FastAGI on", node.manager.next()["STATUS"])
-        eventually(lambda: json.loads(node.get(node.page, "/api/now")[1])["verdict"] == "ok", 5, "the page says it")
+        eventually(lambda: json.loads(node.get(node.web_port, "/api/now")[1])["verdict"] == "ok", 5, "the page says it")
 
 
-for _reason, _begin in STATES:
-    def _test(self: Served, reason: str = _reason, begin: Callable[[Served], Watched] = _begin) -> None:
-        self.agree(reason, begin)
-    setattr(Served, f"test_all_places_agree_about_a_node_that_{_begin.__name__}", _test)
+for _reason, _provoke in STATES:
+    def _test(self: Served, reason: str = _reason, provoke: Callable[[Served], MonitoredNode] = _provoke) -> None:
+        self.assert_reports_agree(reason, provoke)
+    setattr(Served, f"test_all_health_reports_agree_about_a_node_that_{_provoke.__name__}", _test)
 
 
 if __name__ == "__main__":

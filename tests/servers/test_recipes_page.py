@@ -1,5 +1,6 @@
-"""deploy/RECIPES.md: its commands and programs as they are. tests/asterisk/test_recipes.py has its dialplans,
-test_screenshots.py its pages for a screen, and tests/package/test_package.py its backup."""
+"""Runs the commands and programs in deploy/RECIPES.md verbatim. Its dialplans are tested in
+tests/asterisk/test_recipes.py, its display pages in test_screenshots.py, and its backup in
+tests/package/test_package.py."""
 
 import os
 import re
@@ -10,7 +11,7 @@ from harness import BIN, ROOT, ServerTest, call, eventually, free_port, seconds
 from page import blocks_of
 
 PAGE = "deploy/RECIPES.md"
-# The other side of the message is away at first.
+# A stub for curl that fails once, as if the server were down, and then records its arguments.
 CURL = """#!/bin/sh
 [ -e tried ] || { : >tried; exit 7; }
 echo "$@" >sent
@@ -24,11 +25,11 @@ class Page(ServerTest):
         for block in blocks_of(PAGE):
             self.blocks.setdefault(block.place[0], []).append(block)
         self.node_ = self.node(scripts="").start()
-        self.program("tallyctl", f"#!/bin/sh\nexec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\"\n")
-        self.program("systemd-run", "#!/bin/sh\nexec \"$@\"\n")
-        self.program("curl", CURL)
+        self.write_script("tallyctl", f"#!/bin/sh\nexec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\"\n")
+        self.write_script("systemd-run", "#!/bin/sh\nexec \"$@\"\n")
+        self.write_script("curl", CURL)
 
-    def program(self, name, text):
+    def write_script(self, name, text):
         path = os.path.join(self.folder, name)
         with open(path, "w", encoding="utf-8") as file:
             file.write(text)
@@ -38,36 +39,36 @@ class Page(ServerTest):
         block, = (block for block in self.blocks[heading] if block.kind == kind)
         return block.text
 
-    def begin(self, *words):
-        process = subprocess.Popen(words, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+    def spawn(self, *args):
+        process = subprocess.Popen(args, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, text=True,
                                    env={**os.environ, "PATH": f"{self.folder}:{os.environ['PATH']}"})
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process
 
-    def end(self, process):
+    def wait_success(self, process):
         out, _ = process.communicate(timeout=seconds(60))
         self.assertEqual(process.returncode, 0, out)
         return out
 
     def shell(self, heading):
-        return self.begin("sh", "-euc", self.text(heading, "sh"))
+        return self.spawn("sh", "-euc", self.text(heading, "sh"))
 
-    def test_a_message_is_sent_at_the_thousandth_call_although_nobody_takes_it_at_first(self):
-        waits = self.shell("A message when a counter reaches 1,000")
+    def test_a_message_is_sent_at_the_thousandth_call_even_if_the_first_attempt_fails(self):
+        process = self.shell("A message when a counter reaches 1,000")
         call(self.node_, "count", ["hits", "by=999"])
         call(self.node_, "count", ["hits"])
-        self.end(waits)
+        self.wait_success(process)
         with open(os.path.join(self.folder, "sent"), encoding="utf-8") as file:
             self.assertEqual(file.read(), "-f -d Caller 1000! https://ntfy.example.org/radio\n")
 
-    def test_a_vote_ends_and_test_calls_are_taken_back(self):
+    def test_a_vote_is_closed_and_test_calls_are_subtracted(self):
         call(self.node_, "count", ["tickets", "by=5"])
         call(self.node_, "count", ["contest", "by=5"])
-        self.end(self.shell("Take test calls back"))
+        self.wait_success(self.shell("Take test calls back"))
         self.assertEqual([self.node_.total(name) for name in ("tickets", "contest")], [2, 0])
-        self.assertIn("songs is now closed", self.end(self.shell("End the vote")))
+        self.assertIn("songs is now closed", self.wait_success(self.shell("End the vote")))
 
     def test_php_reads_the_totals(self):
         port = free_port()
@@ -77,13 +78,14 @@ class Page(ServerTest):
         call(self.node_, "count", ["tickets", "by=42"])
         with open(os.path.join(self.folder, "total.php"), "w", encoding="utf-8") as file:
             file.write(self.text("Read a total in PHP", "php").replace("8080", str(port)))
-        eventually(lambda: self.end(self.begin("php", "total.php")) == "tickets: 42\n", 10, "the total is read")
+        eventually(lambda: self.wait_success(self.spawn("php", "total.php")) == "tickets: 42\n", 10,
+                   "the total is read")
 
-    def test_yesterday_s_calls_are_in_a_file_by_hour(self):
+    def test_yesterday_s_calls_are_exported_by_hour(self):
         block = self.text("Yesterday's calls by hour in a spreadsheet", "sh")
         call(self.node_, "count", ["hits", "by=3"])
         block = block.replace("--until today", "--until tomorrow").replace("yesterday", "today")
-        self.end(self.begin("sh", "-euc", block))
+        self.wait_success(self.spawn("sh", "-euc", block))
         with open(os.path.join(self.folder, "calls.csv"), encoding="utf-16") as file:
             self.assertRegex(file.read(), r"hits\W+1\W+3\b")
 
@@ -93,12 +95,12 @@ class Page(ServerTest):
                 self.assertLessEqual(sum(len(block.text.splitlines()) for block in blocks), 10)
                 self.assertFalse({block.kind for block in blocks} - {"dialplan", "ini", "sh", "php"})
 
-    def test_the_table_at_the_top_leads_to_each_recipe(self):
+    def test_the_table_of_contents_links_to_each_recipe(self):
         with open(os.path.join(ROOT, PAGE), encoding="utf-8") as file:
             table, _, recipes = file.read().partition("\n## ")
-        places = [re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")  # as GitHub makes them
-                  for heading in re.findall(r"(?m)^### (.*)$", recipes)]
-        self.assertEqual(re.findall(r"\(#(.*?)\)", table), places)
+        anchors = [re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-")  # GitHub's rule for heading anchors
+                   for heading in re.findall(r"(?m)^### (.*)$", recipes)]
+        self.assertEqual(re.findall(r"\(#(.*?)\)", table), anchors)
 
 
 if __name__ == "__main__":

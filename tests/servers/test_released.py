@@ -1,9 +1,11 @@
-"""What released versions stored opens whole, and what the first one offered to programs is still offered.
+"""Tests backward compatibility: data written by released versions opens completely, and the first release's JSON
+members and metrics still exist.
 
-tests/released/ has, of the first release, a state directory of a node that was killed, a backup of it, and the names of
-its metrics and of the members of its JSON. cluster-1 is of the first release that knew votes and etcd: three nodes that
-were killed, and the data of one member of their etcd, which has all. votes-1 is of a node
-of the same release that was killed in the middle of a vote."""
+Fixtures in tests/released/:
+state-1             first release: the state directory of a killed node, and a backup of it
+json/, metrics.txt  first release: the names of its JSON members and metrics
+cluster-1           first release with votes and etcd: three killed nodes, and one up-to-date etcd member's data
+votes-1             same release as cluster-1: a node killed in the middle of a vote"""
 
 import json
 import os
@@ -23,9 +25,9 @@ CLUSTER = {"heat-1": 3, "hits": 9, "load": 1000, "old": 3, "round-1": 3, "song-1
 COMMANDS = ("status", "counters", "get hits", "log", "key", "doctor", "verify", "fsck", "checkpoint")
 
 
-def unpack(name, folder):
+def unpack(name, directory):
     with tarfile.open(os.path.join(RELEASED, name)) as packed:
-        packed.extractall(folder)
+        packed.extractall(directory)
 
 
 def names_in(*path):
@@ -34,7 +36,7 @@ def names_in(*path):
 
 
 def members(value, prefix=""):
-    """The names of all members, those of members with a dot."""
+    """Returns the names of all members of a JSON value, with nested members as "outer.inner"."""
     found = set()
     if isinstance(value, list):
         for item in value:
@@ -52,7 +54,7 @@ class Released(ServerTest):
         self.metrics_port = free_port()
         self.node_ = self.node("one", log=f"[metrics]\nlisten = 127.0.0.1:{self.metrics_port}\n")
 
-    def test_a_state_directory_of_the_first_release_opens_whole_and_counts_on(self):
+    def test_a_state_directory_of_the_first_release_opens_completely_and_counting_continues(self):
         node = self.node_.start()
         self.assertEqual({name: node.total(name) for name in TOTALS}, TOTALS)
         repeated = call(node, "count", ["tickets", "id=call-1", "by=3", "tag=web"])
@@ -61,18 +63,19 @@ class Released(ServerTest):
         node.stop()
         run(TALLYCTL, "-d", node.state, "verify")
 
-    def assertKnown(self, node, counter, number):
-        heard = call(node, "count", [counter, f"once={number}", "vote=final"])
-        self.assertEqual((heard.number, heard.variables["TALLY_REPEAT"]), (1, "1"), number)
+    def assertRepeatVote(self, node, counter, number):
+        result = call(node, "count", [counter, f"once={number}", "vote=final"])
+        self.assertEqual((result.number, result.variables["TALLY_REPEAT"]), (1, "1"), number)
 
-    def test_a_vote_that_was_open_at_the_upgrade_knows_its_voters_however_their_numbers_are_written_now(self):
+    def test_a_vote_open_during_the_upgrade_recognises_its_voters_in_any_number_format(self):
         with tarfile.open(os.path.join(RELEASED, "votes-1.tar.xz")) as packed:
             packed.extractall(self.folder)
         node = self.node("votes", node="country = 49").start()
-        for voter in range(1, 5):  # each was counted for another song, and under another spelling
+        # In the fixture, each voter chose a different song and used a different number format.
+        for voter in range(1, 5):
             for number in (f"+4930111000{voter}", f"004930111000{voter}", f"4930111000{voter}", f"030 111000{voter}"):
-                self.assertKnown(node, f"song-{voter}", number)
-        self.assertKnown(node, "song-5", "+49 30 1110005")  # as it was typed then
+                self.assertRepeatVote(node, f"song-{voter}", number)
+        self.assertRepeatVote(node, "song-5", "+49 30 1110005")  # exactly as written in the original vote
         self.assertEqual([node.total(f"song-{voter}") for voter in range(1, 6)], [1] * 5)
 
     def test_a_backup_of_the_first_release_is_restored(self):
@@ -83,20 +86,20 @@ class Released(ServerTest):
         node.start()
         self.assertEqual({name: node.total(name) for name in TOTALS}, TOTALS)
 
-    def test_programs_that_read_json_and_metrics_find_all_that_they_found(self):
+    def test_all_json_members_and_metrics_of_the_first_release_still_exist(self):
         node = self.node_.start()
         for command in COMMANDS:
             with self.subTest(command=command):
-                said = node.ctl("--json", *command.split(), check=False).stdout.splitlines()
-                told = set().union(*(members(json.loads(line)) for line in said))
-                self.assertEqual(names_in("json", command.split()[0] + ".txt") - told, set())
+                lines = node.ctl("--json", *command.split(), check=False).stdout.splitlines()
+                present = set().union(*(members(json.loads(line)) for line in lines))
+                self.assertEqual(names_in("json", command.split()[0] + ".txt") - present, set())
         with urllib.request.urlopen(f"http://127.0.0.1:{self.metrics_port}/metrics", timeout=10) as page:
             text = page.read().decode()
         self.assertEqual({name for name in names_in("metrics.txt") if f"# TYPE {name} " not in text}, set())
 
 
 class ReleasedCluster(Cluster):
-    def test_a_cluster_goes_on_with_its_votes_and_ids_and_with_the_FINAL_numbers_of_its_etcd(self):
+    def test_a_released_cluster_keeps_its_votes_ids_and_final_numbers(self):
         unpack("cluster-1.tar.xz", self.folder)
         etcd = Etcd(os.path.join(self.folder, "etcd"), "--force-new-cluster", name="node-1").start()
         self.addCleanup(etcd.kill)
@@ -105,19 +108,20 @@ class ReleasedCluster(Cluster):
         for node in nodes:
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 30, f"{node.name} gives FINAL numbers")
             self.assertEqual({name: node.total(name) for name in CLUSTER}, CLUSTER)
-        for node, counter, word, wanted in (
+        for node, counter, args, wanted in (
                 (0, "hits", "tag=new", ("FINAL", 10, False)),
-                (1, "tickets", "id=order-0", ("FINAL", 1, True)),  # node-1 counted it
+                (1, "tickets", "id=order-0", ("FINAL", 1, True)),  # originally counted on node-1
                 (2, "tickets", "id=order-1", ("FINAL", 2, True)),
                 (1, "song-2", "once=493001 vote=final", ("FINAL", 1, True)),
                 (0, "song-1", "once=493022 vote=final", ("FINAL", 3, True)),
                 (0, "song-1", "once=493077 vote=final", ("FINAL", 4, False)),
                 (2, "heat-1", "once=49312 vote=heat", ("FINAL", 2, True)),
-                (2, "heat-1", "once=49319 vote=heat", ("DENIED", None, False)),  # it is closed
-                (0, "round-1", "once=49329 vote=round", ("DENIED", None, False))):  # and its voters are forgotten
-            with self.subTest(counter=counter, word=word):
-                answer = ask(nodes[node], counter, *word.split())
-                self.assertEqual((answer.status, answer.number, answer.repeat), wanted)
+                (2, "heat-1", "once=49319 vote=heat", ("DENIED", None, False)),  # this vote is closed
+                # this vote is closed and its voters are forgotten
+                (0, "round-1", "once=49329 vote=round", ("DENIED", None, False))):
+            with self.subTest(counter=counter, args=args):
+                response = ask(nodes[node], counter, *args.split())
+                self.assertEqual((response.status, response.number, response.repeat), wanted)
         for node in nodes:
             node.ctl("verify")
 

@@ -1,5 +1,5 @@
-"""A reload is all or nothing: either all that the new tally.conf asks for is open and every process has it, or nothing
-has changed."""
+"""Tests that a reload is atomic: either every socket in the new tally.conf is open and every process has the new
+settings, or nothing changes."""
 
 import contextlib
 import os
@@ -19,21 +19,21 @@ from test_listen import Loopback
 RELOADS = 500 if LONG else 20
 SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
-HOME = 4573  # Calls are always taken at this port, whatever else changes.
-POOL = range(8001, 8005)  # Calls, figures and the page take these from each other.
-PEERS = (4574, 4575)
-TAKEN = 9999  # Another program's.
+FIXED_PORT = 4573  # FastAGI port that stays open in every configuration
+PORT_POOL = range(8001, 8005)  # ports that reloads move between FastAGI, metrics and web
+PEER_PORTS = (4574, 4575)
+BUSY_PORT = 9999  # port held by another program
 
 
 class PathSocket(socket.socket):
-    """A UNIX socket for a Caller, who sets options of TCP."""
+    """A UNIX socket that ignores setsockopt(), because Caller sets TCP options."""
 
     def setsockopt(self, *_):
         pass
 
 
-class Place:
-    """An address or a path at which somebody is served, and what it takes to call there."""
+class Endpoint:
+    """A TCP address or UNIX socket path that the node serves. It can stand in for a node in call()."""
 
     def __init__(self, host, at):
         self.host, self.at = host, at
@@ -55,7 +55,7 @@ class Place:
         return f"agi://localhost/{path}"
 
     def is_open(self):
-        """True if somebody takes connections."""
+        """Returns True if the endpoint accepts connections."""
         try:
             self.connect(5).close()
         except OSError:
@@ -69,7 +69,7 @@ class Place:
             return False
 
     def serves(self, path):
-        """True if a browser gets this path."""
+        """Returns True if an HTTP GET of this path succeeds."""
         try:
             with self.connect(5) as sock:
                 sock.sendall(f"GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
@@ -79,12 +79,12 @@ class Place:
 
 
 class Load:
-    """Threads that place one call after another. Each call has to go well."""
+    """Calls each endpoint in a loop, one thread per endpoint, and records failed calls in `lost`."""
 
-    def __init__(self, *places):
+    def __init__(self, *endpoints):
         self.lost, self.calls = [], 0
-        self._over, self._lock = threading.Event(), threading.Lock()
-        self._threads = [threading.Thread(target=self._run, args=[place], daemon=True) for place in places]
+        self._stop, self._lock = threading.Event(), threading.Lock()
+        self._threads = [threading.Thread(target=self._run, args=[endpoint], daemon=True) for endpoint in endpoints]
 
     def __enter__(self):
         for thread in self._threads:
@@ -92,37 +92,38 @@ class Load:
         return self
 
     def __exit__(self, *_):
-        self._over.set()
+        self._stop.set()
         for thread in self._threads:
             thread.join()
 
-    def _run(self, place):
-        while not self._over.is_set():
+    def _run(self, endpoint):
+        while not self._stop.is_set():
             try:
-                number, why = call(place, "count", ["load"], limit=30).number, "no number"
+                number, why = call(endpoint, "count", ["load"], limit=30).number, "no number"
             except (OSError, AssertionError) as error:
                 number, why = None, repr(error)
             with self._lock:
                 self.calls += number is not None
                 if number is None:
-                    self.lost.append(f"{place.at}: {why}")
+                    self.lost.append(f"{endpoint.at}: {why}")
 
 
 class Settings:
-    """What a tally.conf asks for."""
+    """A random tally.conf: listen addresses, socket paths and the number of workers."""
 
     def __init__(self, rng, own):
-        ports = rng.sample(POOL, 4)
-        address = {port: f"{rng.choice(('127.0.0.1', '0.0.0.0'))}:{port}" for port in (HOME, *PEERS, *POOL)}
-        self.calls = [address[HOME], f"{own}/agi"] + [address[port] for port in ports[2:2 + rng.randrange(3)]]
+        ports = rng.sample(PORT_POOL, 4)
+        address = {port: f"{rng.choice(('127.0.0.1', '0.0.0.0'))}:{port}"
+                   for port in (FIXED_PORT, *PEER_PORTS, *PORT_POOL)}
+        self.calls = [address[FIXED_PORT], f"{own}/agi"] + [address[port] for port in ports[2:2 + rng.randrange(3)]]
         if rng.random() < 0.5:
             self.calls.append(f"{own}/agi-{rng.randrange(2)}")
         self.metrics = rng.choice((address[ports[0]], ""))
         self.web = rng.choice((address[ports[1]], ""))
-        self.peers = rng.choice((address[PEERS[0]],) * 6 + (address[PEERS[1]], ""))
+        self.peers = rng.choice((address[PEER_PORTS[0]],) * 6 + (address[PEER_PORTS[1]], ""))
         self.programs = rng.choice((f"{own}/programs-{rng.randrange(2)}/socket", ""))
         self.workers = rng.randrange(1, 4)
-        self.more = ""  # further sections
+        self.more = ""  # extra sections, as text
 
     def set(self, name, value):
         if name == "calls":
@@ -140,19 +141,19 @@ class Settings:
 
 @unittest.skipUnless(os.geteuid() == 0, "only root can become another user")
 class Storm(ServerTest):
-    """The node runs as the user nobody, who may not read every file. It has a host of its own, so that 0.0.0.0 reaches
-    nobody else."""
+    """Tests random reloads under load. The node runs as the user nobody, so that some files are unreadable, and in its
+    own network namespace, so that listening on 0.0.0.0 exposes nothing."""
 
     def setUp(self):
         super().setUp()
-        self.place = tempfile.mkdtemp(prefix="tally-reload-")
-        self.addCleanup(shutil.rmtree, self.place, ignore_errors=True)
-        os.chmod(self.place, 0o755)
-        self.own = os.path.join(self.place, "own")
+        self.base_dir = tempfile.mkdtemp(prefix="tally-reload-")
+        self.addCleanup(shutil.rmtree, self.base_dir, ignore_errors=True)
+        os.chmod(self.base_dir, 0o755)
+        self.own = os.path.join(self.base_dir, "own")
         os.mkdir(self.own, 0o755)
         nobody = pwd.getpwnam("nobody")
         os.chown(self.own, nobody.pw_uid, nobody.pw_gid)
-        self.secret = os.path.join(self.place, "secret")
+        self.secret = os.path.join(self.base_dir, "secret")
         with open(self.secret, "w", encoding="ascii") as file:
             file.write("word\n")
         os.chmod(self.secret, 0o600)
@@ -160,7 +161,7 @@ class Storm(ServerTest):
         self.addCleanup(self.host.close)
 
     def start(self, settings):
-        node = Node(os.path.join(self.place, "n"), port=HOME, state=os.path.join(self.own, "state"))
+        node = Node(os.path.join(self.base_dir, "n"), port=FIXED_PORT, state=os.path.join(self.own, "state"))
         node.host = self.host
         self.nodes.append(node)
         self.write(node, settings.text(node.state))
@@ -172,35 +173,35 @@ class Storm(ServerTest):
         os.chmod(node.conf, mode)
 
     def reload(self, node):
-        """True if the new configuration is in force, False if the old one stays."""
-        begin = os.path.getsize(node.log_path)
+        """Reloads the node. Returns True if it applied the new configuration, False if it kept the old one."""
+        offset = os.path.getsize(node.log_path)
 
-        def said():
+        def outcome():
             with open(node.log_path, encoding="utf-8", errors="replace") as file:
-                file.seek(begin)
+                file.seek(offset)
                 text = file.read()
             return next((word for word in ("is in force", "in force stays") if word in text), None)
         node.master.send_signal(signal.SIGHUP)
-        return eventually(said, 30, "the reload ends") == "is in force"
+        return eventually(outcome, 30, "the reload ends") == "is in force"
 
     def at(self, address):
-        return Place(self.host, address)
+        return Endpoint(self.host, address)
 
-    def mistakes(self):
-        """(setting, value) that cannot be put in force."""
+    def invalid_settings(self):
+        """Returns (setting, value) pairs that a reload must reject."""
         etcd = "[etcd]\nendpoint = https://127.0.0.1:1\n"
         sections = ("calls", "metrics", "web", "peers")
         return [("more", "[log]\nsegment-size = many\n"), ("more", "[script x]\nstep = no-such-step\n"),
                 ("more", f"{etcd}user = u\npassword-file = {self.secret}\n"),
                 ("more", f"{etcd}ca = {self.secret}\n"),
-                ("web", f"0.0.0.0:{HOME}"), ("peers", f"0.0.0.0:{HOME}"), ("web", "127.0.0.1:80"),
-                ("calls", f"{self.place}/no-folder/agi"), ("calls", f"{self.place}/agi"), ("calls", self.secret),
-                ("programs", f"{self.place}/programs/socket"),
-                *((name, f"{address}:{TAKEN}") for name in sections for address in ("127.0.0.1", "0.0.0.0")),
+                ("web", f"0.0.0.0:{FIXED_PORT}"), ("peers", f"0.0.0.0:{FIXED_PORT}"), ("web", "127.0.0.1:80"),
+                ("calls", f"{self.base_dir}/no-folder/agi"), ("calls", f"{self.base_dir}/agi"), ("calls", self.secret),
+                ("programs", f"{self.base_dir}/programs/socket"),
+                *((name, f"{address}:{BUSY_PORT}") for name in sections for address in ("127.0.0.1", "0.0.0.0")),
                 *((name, "192.0.2.1:8000") for name in sections)]
 
-    def places(self, settings):
-        """(name, check) of all that is open with these settings."""
+    def endpoints(self, settings):
+        """Yields (address, function that probes it) for every endpoint that these settings open."""
         for at in settings.calls:
             yield at, self.at(at).takes_calls
         for at, path in ((settings.metrics, "/metrics"), (settings.web, "/")):
@@ -210,20 +211,20 @@ class Storm(ServerTest):
             if at:
                 yield at, self.at(at).is_open
 
-    def assertTaken(self, settings):
-        """All is open that the settings ask for, and nothing else."""
-        wanted = dict(self.places(settings))
+    def assertApplied(self, settings):
+        """Asserts that exactly the endpoints in these settings are open."""
+        wanted = dict(self.endpoints(settings))
         for name, check in wanted.items():
             eventually(check, 10, f"{name} is served")
         ports = {at.rpartition(":")[2] for at in wanted}
-        for port in (*POOL, *PEERS):
+        for port in (*PORT_POOL, *PEER_PORTS):
             if str(port) not in ports:
                 eventually(lambda port=port: not self.at(f"127.0.0.1:{port}").is_open(), 10, f"{port} is closed")
         left = {f"{self.own}/{name}" for name in os.listdir(self.own) if name.startswith("agi")} - set(wanted)
         self.assertFalse(left, "sockets that nobody asked for")
 
-    def remove_one(self, rng, settings):
-        """Removes the file of a socket; returns its path. That of the callers stays."""
+    def maybe_unlink_socket(self, rng, settings):
+        """Sometimes unlinks a socket file, but never the one under load. Returns its path, or None."""
         paths = [at for at in (*settings.calls[2:], settings.programs) if at.startswith("/")]
         if not paths or rng.random() < 0.7:
             return None
@@ -235,17 +236,17 @@ class Storm(ServerTest):
         return [node.pids(role) for role in ("state", "metrics", "web")]
 
     def one_reload(self, rng, node, settings):
-        """Returns the settings that are in force then."""
-        removed = self.remove_one(rng, settings)
+        """Reloads with a random configuration, valid or invalid. Returns the settings in force afterwards."""
+        removed = self.maybe_unlink_socket(rng, settings)
         new = settings if removed and rng.random() < 0.5 else Settings(rng, self.own)
         if rng.random() < 0.5:
             new = Settings(rng, self.own)
-            new.set(*rng.choice(self.mistakes()))
+            new.set(*rng.choice(self.invalid_settings()))
             self.write(node, new.text(node.state), 0o644 if rng.random() < 0.9 else 0)
             processes = self.processes(node)
             self.assertFalse(self.reload(node), "it was taken")
             self.assertEqual(self.processes(node), processes, "their clients notice nothing")
-            for name, check in self.places(settings):
+            for name, check in self.endpoints(settings):
                 self.assertTrue(name == removed or check(), f"{name} is not open any more")
             self.write(node, settings.text(node.state))
             if removed is None:
@@ -253,18 +254,18 @@ class Storm(ServerTest):
             new = settings
         self.write(node, new.text(node.state))
         self.assertTrue(self.reload(node), "it was refused")
-        self.assertTaken(new)
+        self.assertApplied(new)
         return new
 
-    def test_a_refused_reload_leaves_all_open_and_a_good_one_opens_all_and_no_call_is_lost(self):
+    def test_a_rejected_reload_changes_nothing_an_accepted_one_opens_everything_and_no_call_is_lost(self):
         rng = random.Random(SEED)
         settings = Settings(rng, self.own)
         node = self.start(settings)
         with self.host.namespace:
-            taken = socket.create_server(("127.0.0.1", TAKEN))
+            taken = socket.create_server(("127.0.0.1", BUSY_PORT))
         self.addCleanup(taken.close)
-        home = self.at(f"127.0.0.1:{HOME}")
-        with Load(home, home, self.at(f"{self.own}/agi")) as load:
+        fixed = self.at(f"127.0.0.1:{FIXED_PORT}")
+        with Load(fixed, fixed, self.at(f"{self.own}/agi")) as load:
             for number in range(RELOADS):
                 try:
                     settings = self.one_reload(rng, node, settings)
@@ -277,21 +278,21 @@ class Storm(ServerTest):
         self.assertNotRegex(node.log(), r"\(pid \d+\) (exited|was killed)|calls are lost")
 
 
-class Settled(ServerTest):
-    """What a reload does to processes that go on."""
+class RunningProcesses(ServerTest):
+    """Tests the effect of a reload on processes that keep running."""
 
-    def reload(self, node, said="is in force"):
-        begin = len(node.log())
+    def reload(self, node, pattern="is in force"):
+        offset = len(node.log())
         node.master.send_signal(signal.SIGHUP)
-        node.wait_log(said, 20, begin)
+        node.wait_log(pattern, 20, offset)
 
     def get(self, port, path):
         url = f"http://127.0.0.1:{port}{path}"
-        with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=seconds(5)) as answer:
-            return answer.read().decode()
+        with contextlib.suppress(OSError), urllib.request.urlopen(url, timeout=seconds(5)) as response:
+            return response.read().decode()
         return ""
 
-    def test_a_replaced_worker_that_finishes_its_call_takes_the_new_log_level(self):
+    def test_a_replaced_worker_that_is_finishing_its_call_uses_the_new_log_level(self):
         node = self.node(workers=1).start()
         with Caller(node, "get", ["x"]) as caller:
             caller.expect("SET VARIABLE .*")
@@ -300,7 +301,7 @@ class Settled(ServerTest):
             self.assertNotIn("the connection closed in the middle of the call", node.log())
         node.wait_log("worker 1: debug: .*the connection closed in the middle of the call", 10)
 
-    def test_a_state_process_that_stood_still_during_many_reloads_has_the_last_settings(self):
+    def test_a_state_process_paused_during_many_reloads_gets_the_latest_settings(self):
         port = free_port()
         node = self.node(workers=0)
         node.launch()
@@ -314,7 +315,7 @@ class Settled(ServerTest):
         eventually(lambda: 'tally_totals{counter="c-9"}' in self.get(port, "/metrics"), 10, "it has the last settings")
         self.assertEqual(node.state_pid(), state)
 
-    def test_a_port_of_calls_goes_to_peers_at_once_and_back_in_two_steps(self):
+    def test_a_port_moves_from_fastagi_to_peers_in_one_reload_and_back_in_two(self):
         port = free_port()
         peers, calls = f"peer-listen = 127.0.0.1:{port}", f"listen = 127.0.0.1:{port}"
         node = self.node(fastagi=calls).start()
@@ -328,7 +329,7 @@ class Settled(ServerTest):
             self.reload(node)
         socket.create_connection(("127.0.0.1", port), timeout=seconds(5)).close()
 
-    def test_a_page_whose_process_stands_still_moves_all_the_same(self):
+    def test_the_web_port_can_be_changed_while_the_web_process_is_paused(self):
         node = self.node(log=f"[web]\nlisten = 127.0.0.1:{free_port()}").start()
         os.kill(eventually(lambda: node.pids("web"), 10, "the page has a process")[0], signal.SIGSTOP)
         port = free_port()
@@ -338,30 +339,30 @@ class Settled(ServerTest):
 
 
 class Check(ServerTest):
-    """tallyd -n says beforehand what would hinder a start or a reload."""
+    """Tests that tallyd -n reports in advance what would make a start or a reload fail."""
 
-    def assertBad(self, pattern, **settings):
+    def assertCheckFails(self, pattern, **settings):
         node = self.node(**settings)
         done = run(TALLYD, "-n", "-c", node.conf, check=False)
         self.assertEqual((done.returncode, done.stdout), (2, ""), done.stderr)
         self.assertRegex(done.stderr, pattern)
 
-    def test_an_address_that_the_machine_lacks_is_named_in_every_section(self):
+    def test_a_non_local_address_is_reported_in_every_section(self):
         for section in ("fastagi", "metrics", "web"):
             with self.subTest(section=section):
-                self.assertBad(r"tally.conf:\d+: listen = 192.0.2.1:80: this machine has no such address",
-                               log=f"[{section}]\nlisten = 192.0.2.1:80")
+                self.assertCheckFails(r"tally.conf:\d+: listen = 192.0.2.1:80: this machine has no such address",
+                                      log=f"[{section}]\nlisten = 192.0.2.1:80")
 
-    def test_a_file_that_tallyd_cannot_read_is_named(self):
-        self.assertBad(r"tally.conf:\d+: ca = /no/such/file: tallyd cannot read this file: No such file",
-                       log="[etcd]\nendpoint = https://127.0.0.1:1\nca = /no/such/file")
+    def test_an_unreadable_file_is_reported(self):
+        self.assertCheckFails(r"tally.conf:\d+: ca = /no/such/file: tallyd cannot read this file: No such file",
+                              log="[etcd]\nendpoint = https://127.0.0.1:1\nca = /no/such/file")
 
     @unittest.skipUnless(os.geteuid() == 0, "only root can tell")
-    def test_a_user_who_does_not_exist_or_may_not_read_the_file_is_named(self):
-        self.assertBad("user = nobody-here: there is no such user here", node="user = nobody-here")
-        self.assertBad("this user may not read .*tally.conf", node="user = nobody")
+    def test_a_user_that_does_not_exist_or_cannot_read_tally_conf_is_reported(self):
+        self.assertCheckFails("user = nobody-here: there is no such user here", node="user = nobody-here")
+        self.assertCheckFails("this user may not read .*tally.conf", node="user = nobody")
 
-    def test_addresses_that_are_there_are_good_also_while_the_node_has_them(self):
+    def test_local_addresses_pass_even_while_the_node_is_listening_on_them(self):
         web, calls = free_port(), free_port()
         node = self.node(log=f"[web]\nlisten = 127.0.0.1:{web}\n[fastagi]\nlisten = [::1]:{calls}").start()
         self.assertEqual(run(TALLYD, "-n", "-c", node.conf).stdout, f"{node.conf}: good\n")

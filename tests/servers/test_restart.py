@@ -1,4 +1,4 @@
-"""Workers outlive a restart: what happens between two masters, and what the second one makes of old workers."""
+"""Tests workers that outlive a restart: what happens while no master runs, and how the new master treats them."""
 
 import datetime
 import os
@@ -13,12 +13,12 @@ from fake_systemd import TALK, KeptNode, Talker
 
 ANSWER_S = 2
 SHORT = f"answer-time = {ANSWER_S}s\n"
-# nng's greeting and the head of a message, then a WELCOME of version 5.
+# An nng handshake and message header, followed by a WELCOME message with protocol version 5.
 WELCOME_5 = b"\0SP\0\0\x10\0\0" + b"\1" + (30).to_bytes(8, "big") + bytes([2, 0, 1, 0, 5, 0]) + bytes(24)
 
 
 class Restart(ServerTest):
-    def kept(self, **settings):
+    def kept_node(self, **settings):
         node = KeptNode(os.path.join(self.folder, "n"), **settings)
         self.nodes.append(node)
         return node
@@ -31,8 +31,8 @@ class Restart(ServerTest):
     def assertWaits(self, talker, wait_s):
         self.assertEqual(select.select([talker.sock], [], [], wait_s)[0], [], "it was told something")
 
-    def test_status_names_old_workers_until_their_last_calls_end(self):
-        node = self.kept(workers=1).start()
+    def test_status_lists_old_workers_until_their_last_calls_end(self):
+        node = self.kept_node(workers=1).start()
         worker, = node.workers(1)
         first, begun = self.talker(node), time.monotonic()
         time.sleep(0.5)
@@ -54,8 +54,8 @@ class Restart(ServerTest):
         self.assertEqual(second.finish().number, 2)
         eventually(lambda: not alive(worker) and node.calls()["old_workers"] == [], 20, "it has ended")
 
-    def test_between_two_masters_counts_outlast_answer_time_and_new_callers_wait(self):
-        node = self.kept(fastagi=SHORT).start()
+    def test_while_no_master_runs_counts_wait_beyond_answer_time_and_new_callers_queue(self):
+        node = self.kept_node(fastagi=SHORT).start()
         talker = self.talker(node)
         node.master.kill()
         node.master.wait()
@@ -67,15 +67,15 @@ class Restart(ServerTest):
             newcomer.expect("EXEC .*")
         self.assertEqual(talker.finish().number, 1)
 
-    def test_a_count_outlasts_answer_time_during_a_recovery_but_not_later(self):
-        node = self.kept(fastagi=SHORT).start()
+    def test_a_count_waits_beyond_answer_time_during_recovery_but_not_afterwards(self):
+        node = self.kept_node(fastagi=SHORT).start()
         early, late = self.talker(node), self.talker(node)
         for _ in range(50):
             node.leave()
-            begin = len(node.log())
+            offset = len(node.log())
             state = node.launch().state_pid()
             os.kill(state, signal.SIGSTOP)
-            if "recovered" not in node.log()[begin:]:
+            if "recovered" not in node.log()[offset:]:
                 break
             os.kill(state, signal.SIGCONT)
         else:
@@ -87,8 +87,8 @@ class Restart(ServerTest):
         os.kill(state, signal.SIGSTOP)
         self.assertEqual(late.finish().variables, {"FAILED": "UNKNOWN"})
 
-    def test_a_start_that_fails_refuses_new_callers_and_leaves_old_ones_to_the_next_start(self):
-        node = self.kept().start()
+    def test_a_failed_start_refuses_new_callers_and_keeps_old_calls_for_the_next_start(self):
+        node = self.kept_node().start()
         talker = self.talker(node)
         node.leave()
         key = os.path.join(node.state, "node.key")
@@ -100,8 +100,8 @@ class Restart(ServerTest):
         node.start().old_workers(1)
         self.assertEqual(talker.finish().number, 1)
 
-    def test_a_stop_lets_old_workers_calls_end_for_drain_time_however_soon_after_the_start_it_comes(self):
-        node = self.kept(fastagi="drain-time = 1h\n").start()
+    def test_a_stop_drains_the_calls_of_old_workers_however_soon_after_the_start_it_comes(self):
+        node = self.kept_node(fastagi="drain-time = 1h\n").start()
         quick, slow = self.talker(node), self.talker(node)
         node.leave()
         node.launch().state_pid()
@@ -113,8 +113,8 @@ class Restart(ServerTest):
         node.stop()
         self.assertIsNone(slow.command())
 
-    def test_sigint_is_a_stop_unless_the_service_manager_of_a_unit_that_keeps_calls_sends_it(self):
-        node = self.kept(fastagi="drain-time = 0s\n")
+    def test_sigint_stops_the_node_unless_sent_by_the_service_manager_of_a_unit_that_keeps_calls(self):
+        node = self.kept_node(fastagi="drain-time = 0s\n")
         for by_hand in (True, False):
             node.start()
             talker = self.talker(node)
@@ -127,8 +127,8 @@ class Restart(ServerTest):
             self.assertEqual(node.sockets(), [])
             node.env.pop("TALLY_KEEP", None)
 
-    def test_a_socket_that_a_reload_has_opened_is_kept_and_one_that_it_has_closed_is_not(self):
-        node = self.kept().start()
+    def test_a_socket_opened_by_a_reload_survives_a_restart_and_a_closed_one_does_not(self):
+        node = self.kept_node().start()
         before, node.port = node.port, free_port()
         node.write_conf(scripts=TALK)
         node.master.send_signal(signal.SIGHUP)
@@ -140,16 +140,16 @@ class Restart(ServerTest):
             node.start()
             caller.expect("EXEC .*")
 
-    def test_a_restart_with_other_addresses_serves_all_who_wait_at_old_ones_and_then_closes_those(self):
-        stays, goes = (os.path.join(self.folder, name) for name in ("stays", "goes"))
-        node = self.kept(fastagi=f"listen = {stays}\nlisten = {goes}\n").start()
+    def test_a_restart_with_new_addresses_serves_callers_queued_at_the_old_ones_before_closing_them(self):
+        kept_path, removed_path = (os.path.join(self.folder, name) for name in ("stays", "goes"))
+        node = self.kept_node(fastagi=f"listen = {kept_path}\nlisten = {removed_path}\n").start()
         node.leave()
         eventually(lambda: not node.tree(), 20, "idle workers have ended")
         waiting = [node.connect(20), socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)]
-        for sock, path in zip(waiting[1:], (stays, goes)):
+        for sock, path in zip(waiting[1:], (kept_path, removed_path)):
             sock.connect(path)
         before, node.port = node.port, free_port()
-        node.write_conf(fastagi=f"listen = {stays}\n", scripts=TALK)
+        node.write_conf(fastagi=f"listen = {kept_path}\n", scripts=TALK)
         node.start()
         for sock in waiting:
             with sock:
@@ -157,12 +157,12 @@ class Restart(ServerTest):
                 sock.sendall(environment(node, "talk").encode())
                 self.assertTrue(sock.recv(100).startswith(b"EXEC"))
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.1", before))
-        self.assertEqual([os.path.exists(path) for path in (stays, goes)], [True, False])
+        self.assertEqual([os.path.exists(path) for path in (kept_path, removed_path)], [True, False])
         eventually(lambda: len(node.sockets()) == 2, 20, "the new sockets are kept")
 
-    def test_an_old_worker_takes_the_time_zone_of_the_new_master(self):
-        node = self.kept(scripts='[script hour]\ncounter = at-%d-%H\nstep = exec Dial "7"\nstep = count\n'
-                                 "step = set-variable AT ${counter}\n")
+    def test_an_old_worker_adopts_the_time_zone_of_the_new_master(self):
+        node = self.kept_node(scripts='[script hour]\ncounter = at-%d-%H\nstep = exec Dial "7"\nstep = count\n'
+                                      "step = set-variable AT ${counter}\n")
         node.env["TZ"] = "WEST+11"
         talker = self.talker(node.start(), "hour")
         node.env["TZ"], east = "EAST-14", datetime.timezone(datetime.timedelta(hours=14))
@@ -171,18 +171,18 @@ class Restart(ServerTest):
         counter = talker.finish().variables["AT"]
         self.assertIn(counter, [moment.strftime("at-%d-%H") for moment in (before, datetime.datetime.now(east))])
 
-    def test_a_state_process_that_does_not_speak_a_worker_s_version_ends_none_of_its_calls(self):
-        node = self.kept().start()
+    def test_a_worker_keeps_its_calls_when_the_state_process_does_not_support_its_version(self):
+        node = self.kept_node().start()
         talker = self.talker(node)
         node.leave()
         eventually(lambda: len(node.tree()) == 1, 20, "only the worker with the call is left")
         path = os.path.join(node.state, "ipc", "workers")
         os.unlink(path)
-        with socket.socket(socket.AF_UNIX) as door:
-            door.settimeout(seconds(20))
-            door.bind(path)
-            door.listen()
-            with door.accept()[0] as worker:
+        with socket.socket(socket.AF_UNIX) as listener:
+            listener.settimeout(seconds(20))
+            listener.bind(path)
+            listener.listen()
+            with listener.accept()[0] as worker:
                 worker.sendall(WELCOME_5)
                 node.wait_log("does not speak this worker's version")
         node.start()

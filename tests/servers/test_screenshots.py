@@ -1,7 +1,7 @@
-"""What the pages of deploy/RECIPES.md look like on a phone, a desktop, a wall and over a video. A real browser takes
-pictures of them, and compares them with those in tests/golden/pages.
+"""Screenshot tests for the pages in deploy/RECIPES.md, on a phone, a desktop, a wall display and as a video overlay. A
+real browser takes the screenshots and compares them with the golden files in tests/golden/pages.
 
-After a change that is meant to be seen, renew them, and look at each:
+After an intended visual change, regenerate the golden files and review each one:
 
     TALLY_PICTURES=renew python3 -B tests/servers/run.py test_screenshots
 """
@@ -17,16 +17,16 @@ from harness import AGICALL, ROOT, TMP, ServerTest, call, eventually, free_port,
 from page import blocks_of
 from test_browser import DESKTOP, PHONE, WALL
 
-KEPT = os.path.join(ROOT, "tests", "golden", "pages")
+GOLDEN = os.path.join(ROOT, "tests", "golden", "pages")
 NEW = os.path.join(TMP, "pictures")
 RENEW = os.environ.get("TALLY_PICTURES") == "renew"
 
 VIDEO = (1920, 1080)
 SCREENS = {"phone": PHONE, "desktop": DESKTOP, "wall": WALL, "video": VIDEO}
 
-# Compares the mean colours of blocks, and returns the parts of the page that differ. Another version of the fonts or of
-# the browser moves edges by a pixel or two, so a block may lie that far away. All that a page can lack is larger than a
-# few blocks.
+# JavaScript that compares two screenshots by the mean colour of each block, and returns the page elements that differ.
+# Another font or browser version moves edges by a pixel or two, so a block may match at that offset. Fewer than FEW
+# differing blocks are ignored, since any missing element is larger than that.
 COMPARE = """
 const BLOCK = 15, REACH = [0, 1, -1, 2, -2]; // pixels
 const MOST = 14; // of 255
@@ -69,8 +69,8 @@ return Promise.all([pixels(arguments[0]), pixels(arguments[1])]).then(([kept, ta
 });"""
 
 
-class Look(ServerTest):
-    """At the page of a recipe, on different screens."""
+class ScreenshotTest(ServerTest):
+    """Base class: sets up a recipe's page and takes screenshots of it at several screen sizes."""
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -78,10 +78,10 @@ class Look(ServerTest):
             raise unittest.SkipTest(why)
         cls.window = browser.Browser()
         cls.addClassCleanup(cls.window.close)
-        cls.window.put_behind(200, 90, 40)  # in place of a video
+        cls.window.put_behind(200, 90, 40)  # a solid colour that stands in for the video
 
     def serve(self, recipe: str, *before: tuple[str, int], keys: str = "1") -> None:
-        """Do what the recipe says. So much was counted before; then somebody calls for each of the keys."""
+        """Sets up the recipe, adds the (counter, total) pairs in `before`, then makes one call per DTMF key."""
         lines = {block.kind: block.text for block in blocks_of("deploy/RECIPES.md") if block.place[0] == recipe}
         self.page, = re.findall(r"(?m)^\[page (\w+)\]$", lines["ini"])
         self.url = f"{self.show(lines['ini'])}/{self.page}"
@@ -92,7 +92,7 @@ class Look(ServerTest):
             self.call(path, key)
 
     def show(self, lines: str) -> str:
-        """Have a node with these lines in its tally.conf. Returns where its pages are."""
+        """Starts a node with these lines in its tally.conf. Returns the base URL of its pages."""
         port = free_port()
         self.node_ = self.node(log=lines.replace("0.0.0.0:8080", f"127.0.0.1:{port}")).start()
         return f"http://127.0.0.1:{port}"
@@ -104,64 +104,65 @@ class Look(ServerTest):
         run(AGICALL, "--keys", key, self.node_.url(path))
 
     def open(self, screen: str, total: int) -> None:
-        """Look at the page there, once it shows so much."""
+        """Opens the page at the named screen size and waits until its counters add up to `total`."""
         self.window.resize(*SCREENS[screen])
         self.window.open(self.url + ("?look=clear" if screen == "video" else ""))
         eventually(lambda: self.window.run(
             "return page && page.counters.reduce((sum, one) => sum + one.total, 0)") == total, 10, "all is shown")
 
-    def take(self, screen: str) -> bytes:
-        """A picture of it, a few hundred pixels wide."""
+    def screenshot(self, screen: str) -> bytes:
+        """Returns a PNG screenshot, scaled down to a few hundred pixels wide."""
         self.window.run("document.getAnimations().forEach(animation => animation.finish())")
         return self.window.picture(SCREENS[screen][0] // 2 if screen == "phone" else 480)
 
-    def differences(self, kept: bytes, taken: bytes) -> list[str]:
-        """The parts of the page in which they differ."""
+    def differences(self, golden: bytes, actual: bytes) -> list[str]:
+        """Returns the names of the page elements that differ between two screenshots."""
         return self.window.of_session("POST", "execute/sync", {
-            "script": COMPARE, "args": [base64.b64encode(picture).decode() for picture in (kept, taken)]})
+            "script": COMPARE, "args": [base64.b64encode(picture).decode() for picture in (golden, actual)]})
 
-    def look(self, total: int) -> None:
-        """At the page, on all screens."""
+    def assert_matches_golden(self, total: int) -> None:
+        """Compares the page with its golden file at every screen size, or regenerates the files if RENEW is set."""
         for screen in SCREENS:
             with self.subTest(page=self.page, screen=screen):
                 self.open(screen, total)
-                taken, name = self.take(screen), f"{self.page}-{screen}.png"
-                kept = os.path.join(KEPT, name)
+                actual, name = self.screenshot(screen), f"{self.page}-{screen}.png"
+                golden = os.path.join(GOLDEN, name)
                 if RENEW:
-                    write(kept, taken)
+                    write(golden, actual)
                     continue
-                with open(kept, "rb") as file:
-                    found = self.differences(file.read(), taken)
+                with open(golden, "rb") as file:
+                    found = self.differences(file.read(), actual)
                 if found:
-                    write(os.path.join(NEW, name), taken)
-                    self.fail(f"{', '.join(found)} looked otherwise: {os.path.join(NEW, name)} is new, {kept} was kept")
+                    write(os.path.join(NEW, name), actual)
+                    self.fail(f"{', '.join(found)} looked otherwise: {os.path.join(NEW, name)} is new, "
+                              f"{golden} was kept")
         if RENEW:
-            self.skipTest(f"there are new pictures in {KEPT}: look at them")
+            self.skipTest(f"there are new pictures in {GOLDEN}: look at them")
 
 
-class Pictures(Look):
-    def test_a_televote_looks_as_it_should(self) -> None:
+class Pictures(ScreenshotTest):
+    def test_a_televote_matches_its_golden_screenshots(self) -> None:
         self.serve("A televote", ("song-1", 4119), ("song-2", 3987), ("song-3", 2203), keys="123")
-        self.look(10312)
+        self.assert_matches_golden(10312)
 
-    def test_a_waiting_room_looks_as_it_should(self) -> None:
+    def test_a_waiting_room_matches_its_golden_screenshots(self) -> None:
         self.serve("A waiting room", (time.strftime("served-%Y%m%d"), 116))
-        self.look(117)
+        self.assert_matches_golden(117)
 
-    def test_a_meter_to_a_goal_looks_as_it_should(self) -> None:
+    def test_a_meter_to_a_goal_matches_its_golden_screenshots(self) -> None:
         self.serve("A meter to a goal", ("euros", 11245))
-        self.look(11250)
+        self.assert_matches_golden(11250)
 
-    def test_a_contest_looks_as_it_should(self) -> None:
+    def test_a_contest_matches_its_golden_screenshots(self) -> None:
         self.serve("A contest that the hundredth caller wins", ("winner", 86))
-        self.look(87)
+        self.assert_matches_golden(87)
 
 
-class Comparison(Look):
-    def test_what_a_page_lacks_is_noticed_and_slightly_other_letters_are_not(self) -> None:
+class Comparison(ScreenshotTest):
+    def test_a_missing_element_is_detected_and_small_font_differences_are_not(self) -> None:
         self.serve("A meter to a goal", ("euros", 11245))
         self.open("wall", 11250)
-        whole = self.take("wall")
+        whole = self.screenshot("wall")
         for rule, part in ((".bar { visibility: hidden }", "bar"), (":root { --accent: #888888 !important }", "bar"),
                            (".large { visibility: hidden }", "large"), ("h1 { visibility: hidden }", "title"),
                            (".aim { visibility: hidden }", "aim"), ("body { letter-spacing: 0.005em }", ""),
@@ -169,7 +170,7 @@ class Comparison(Look):
             with self.subTest(rule=rule):
                 self.window.run("const style = document.styleSheets[0];"
                                 f"style.insertRule('{rule}', style.cssRules.length); fit()")
-                found = self.differences(whole, self.take("wall"))
+                found = self.differences(whole, self.screenshot("wall"))
                 self.window.run("const style = document.styleSheets[0]; style.deleteRule(style.cssRules.length - 1)")
                 self.assertIn(part, found or [""])
 

@@ -1,6 +1,7 @@
-"""The simulated store (tests/simulation/etcd/store.h) answers as a real etcd does: both get the same random requests.
+"""Differential test: the simulated store (tests/simulation/etcd/store.h) and a real etcd get the same random requests,
+and must give the same responses.
 
-A run says its seed when it fails. TALLY_SEED repeats it."""
+A failing run prints its seed. Set TALLY_SEED to reproduce it."""
 
 import json
 import os
@@ -17,52 +18,52 @@ import harness
 from harness import BIN, LONG, die_with_parent, eventually, free_port, seconds
 
 REQUESTS = 50000 if LONG else 4000
-OPS_MAX, BYTES_MAX = 128, 2**20  # of replica/core/kv.h
-# Few, so that requests meet; some are prefixes of others, or hold bytes that a text does not.
+OPS_MAX, BYTES_MAX = 128, 2**20  # the transaction limits in replica/core/kv.h
+# Keys in hex. There are few, so that requests collide; some are prefixes of others or contain non-text bytes.
 KEYS = ("61", "6100", "6162", "616263", "61ff", "62", "6262", "ff", "ff61")
 VALUES = ("-", "31", "32", "00ff")
-# No key is above all that begin with this one, so etcd gets a range without an end. It does not notice if such a range
-# deletes a key that is put. The simulated store does.
-NO_END = "ff"
+# This prefix has no upper bound, so etcd gets an open-ended range. etcd fails to reject a transaction that deletes such
+# a range and also puts a key in it, but the simulated store rejects it, so the generator avoids that case.
+UNBOUNDED_PREFIX = "ff"
 ETCD = shutil.which("etcd")
 
 
 class Etcd:
-    """A member that is a cluster of its own, on loopback. It ends with its test."""
+    """A single-member etcd cluster on loopback, killed when the test ends."""
 
     def __init__(self, test):
         os.makedirs(harness.TMP, exist_ok=True)
-        folder = tempfile.mkdtemp(prefix="etcd-", dir=harness.TMP)
-        test.addCleanup(shutil.rmtree, folder)
+        directory = tempfile.mkdtemp(prefix="etcd-", dir=harness.TMP)
+        test.addCleanup(shutil.rmtree, directory)
         port = free_port(2)
         self.url, peers = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{port + 1}"
-        with open(os.path.join(folder, "log"), "wb") as log:
+        with open(os.path.join(directory, "log"), "wb") as log:
             self._process = subprocess.Popen(
-                [ETCD, "--data-dir", os.path.join(folder, "data"), "--unsafe-no-fsync",
+                [ETCD, "--data-dir", os.path.join(directory, "data"), "--unsafe-no-fsync",
                  "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
                  "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
                  "--initial-cluster", f"default={peers}"],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, preexec_fn=die_with_parent)
         test.addCleanup(self._end)
-        eventually(self._is_there, 30, "etcd answers")
+        eventually(self._is_healthy, 30, "etcd answers")
 
     def _end(self):
         self._process.kill()
         self._process.wait()
 
-    def _is_there(self):
+    def _is_healthy(self):
         try:
-            with urllib.request.urlopen(f"{self.url}/health", timeout=seconds(5)) as answer:
-                return json.load(answer)["health"] == "true"
+            with urllib.request.urlopen(f"{self.url}/health", timeout=seconds(5)) as response:
+                return json.load(response)["health"] == "true"
         except (OSError, ValueError):
             return False
 
-    def ctl(self, *words):
-        """What etcdctl prints."""
-        return harness.run("etcdctl", f"--endpoints={self.url}", *words).stdout
+    def ctl(self, *args):
+        """Runs etcdctl and returns its output."""
+        return harness.run("etcdctl", f"--endpoints={self.url}", *args).stdout
 
     def compact(self, revision):
-        """As store_client answers it."""
+        """Compacts up to the revision. Returns "done" or "refused", as store_client does."""
         body = json.dumps({"revision": str(revision)}).encode()
         try:
             with urllib.request.urlopen(f"{self.url}/v3/kv/compaction", body, timeout=seconds(10)):
@@ -72,8 +73,8 @@ class Etcd:
             return "refused"
 
 
-class Asked:
-    """A program that answers lines (tests/lib/kv_lines.h)."""
+class LineClient:
+    """A child process that speaks the line protocol of tests/lib/kv_lines.h."""
 
     def __init__(self, test, *command):
         self._process = subprocess.Popen([os.path.join(BIN, command[0]), *command[1:]], stdin=subprocess.PIPE,
@@ -86,15 +87,15 @@ class Asked:
         self._process.stdout.close()
         self._process.wait(seconds(30))
 
-    def ask(self, line):
-        """The answer to one request."""
+    def request(self, line):
+        """Sends one request line and returns the response line."""
         self._process.stdin.write(line + "\n")
         self._process.stdin.flush()
         return self._process.stdout.readline().rstrip("\n")
 
 
-class Requests:
-    """Random requests. What was heard makes some comparisons hold."""
+class RequestGenerator:
+    """Generates random requests. It tracks key versions from the responses, so that some comparisons succeed."""
 
     def __init__(self, seed):
         self._random = random.Random(seed)
@@ -102,18 +103,18 @@ class Requests:
         self._leases = 0
         self.revision = 1
 
-    def hear(self, answer):
-        """Learns how often keys were put."""
-        words = answer.split()
+    def observe(self, response):
+        """Records the store's revision and the key versions in a response."""
+        words = response.split()
         if words[0] in ("then", "else", "lease"):
             self.revision = int(words[1])
-        for result in answer.split(" |")[1:]:
+        for result in response.split(" |")[1:]:
             pairs = result.removesuffix(" more").split()
             for at in range(0, len(pairs), 5):
                 self._versions[pairs[at]] = pairs[at + 4]
 
     def next(self):
-        """A line."""
+        """Returns the next request line."""
         drawn = self._random.random()
         if drawn < 0.01:
             self._leases += 1
@@ -126,13 +127,13 @@ class Requests:
         return " ".join(["txn", *compares, "then", *self._ops(), "else", *self._ops()])
 
     def _count(self, most):
-        """Now and then about as many as a store takes."""
+        """Returns a random count up to `most`, or occasionally one within 1 of the OPS_MAX limit."""
         if self._random.random() < 0.003:
             return self._random.randint(OPS_MAX - 1, OPS_MAX + 1)
         return self._random.randint(0, most)
 
     def _old_revision(self):
-        """Few of them are compacted, and fewer are still to come."""
+        """Returns a recent revision. A few are already compacted, and fewer still are in the future."""
         return max(1, self.revision + 1 - int(self._random.expovariate(1 / 30)))
 
     def _compare(self):
@@ -144,18 +145,18 @@ class Requests:
         return f"at {key} {self._random.randint(0, 5)}"
 
     def _ops(self):
-        """A list of ops. Its puts and deletes seldom meet, since a store refuses that."""
-        careless = self._random.random() < 0.02
+        """Returns random ops. Their puts and deletes rarely overlap, because a store rejects such a transaction."""
+        allow_overlap = self._random.random() < 0.02
         ops, put, deleted = [], set(), set()
         for _ in range(self._count(6)):
             kind = self._random.choice(("put", "put", "get", "all", "del"))
             key = self._random.choice(KEYS)
             if kind == "put":
-                if careless or not (key in put or key.startswith(tuple(deleted))):
+                if allow_overlap or not (key in put or key.startswith(tuple(deleted))):
                     ops.append(f"put {key} {self._random.choice(VALUES)} {self._lease()}")
                     put.add(key)
             elif kind == "del":
-                if key != NO_END if careless else not any(other.startswith(key) for other in put):
+                if key != UNBOUNDED_PREFIX if allow_overlap else not any(other.startswith(key) for other in put):
                     ops.append(f"del {key}")
                     deleted.add(key)
             else:
@@ -179,54 +180,54 @@ class Requests:
 class Store(unittest.TestCase):
     def setUp(self):
         self.etcd = Etcd(self)
-        self.real = Asked(self, "kv_client", self.etcd.url)
-        self.simulated = Asked(self, "store_client")
+        self.real = LineClient(self, "kv_client", self.etcd.url)
+        self.simulated = LineClient(self, "store_client")
 
-    def both(self, line, why=""):
-        """The answer, which has to be the same."""
+    def compare(self, line, why=""):
+        """Sends the request to etcd and to the simulated store, asserts equal responses, and returns the response."""
         if line.startswith("compact "):
             real = self.etcd.compact(line.split()[1])
         else:
-            real = self.real.ask(line)
-        simulated = self.simulated.ask(line)
+            real = self.real.request(line)
+        simulated = self.simulated.request(line)
         self.assertEqual(simulated, real, f"{why}{line[:2000]}")
         return real
 
     def test_the_simulated_store_answers_random_requests_as_etcd_does(self):
         seed = int(os.environ.get("TALLY_SEED") or random.randrange(2**32))
-        requests, seen = Requests(seed), {}
+        requests, seen = RequestGenerator(seed), {}
         for number in range(REQUESTS):
-            answer = self.both(requests.next(), f"seed {seed}, request {number}: ")
-            requests.hear(answer)
-            word = answer.split()[0]
-            seen[word] = seen.get(word, 0) + 1
+            response = self.compare(requests.next(), f"seed {seed}, request {number}: ")
+            requests.observe(response)
+            outcome = response.split()[0]
+            seen[outcome] = seen.get(outcome, 0) + 1
         print(f"seed {seed}: {seen}")
-        for word in ("then", "else", "compacted", "refused", "too-many", "lease-gone", "lease", "done"):
-            self.assertGreater(seen.get(word, 0), 0, f"seed {seed}: no request was answered with {word}")
+        for outcome in ("then", "else", "compacted", "refused", "too-many", "lease-gone", "lease", "done"):
+            self.assertGreater(seen.get(outcome, 0), 0, f"seed {seed}: no request was answered with {outcome}")
 
-    def test_the_end_of_a_lease_leaves_the_same_keys_and_revision(self):
+    def test_lease_expiry_leaves_the_same_keys_and_revision(self):
         everything = "txn then all - 0 - 0 else"
-        self.both("grant 1")
-        self.both("txn then put 61 - 1 put 62 - 1 put 63 - 0 else")
-        self.both("txn then put 62 - 0 else")
-        eventually(lambda: " 61 " not in self.real.ask(everything), 30, "the lease ends")
-        self.simulated.ask("time 2000")
-        self.both(everything)
-        self.both("txn then put 64 - 1 else")
+        self.compare("grant 1")
+        self.compare("txn then put 61 - 1 put 62 - 1 put 63 - 0 else")
+        self.compare("txn then put 62 - 0 else")
+        eventually(lambda: " 61 " not in self.real.request(everything), 30, "the lease ends")
+        self.simulated.request("time 2000")
+        self.compare(everything)
+        self.compare("txn then put 64 - 1 else")
 
-    def test_members_keep_their_ids_while_others_come_and_go(self):
-        self.assertEqual(self.both("members"), "members 1")
-        # A learner, since a member that never starts would cost the other one its majority.
+    def test_members_keep_their_ids_while_others_are_added_and_removed(self):
+        self.assertEqual(self.compare("members"), "members 1")
+        # Add a learner: a voting member that never starts would cost the cluster its quorum.
         added = self.etcd.ctl("member", "add", "second", "--learner", f"--peer-urls=http://127.0.0.1:{free_port()}")
-        self.simulated.ask("have 2")
-        self.assertEqual(self.both("members"), "members 1 2")
+        self.simulated.request("have 2")
+        self.assertEqual(self.compare("members"), "members 1 2")
         self.etcd.ctl("member", "remove", re.search("Member +([0-9a-f]+) added", added).group(1))
-        self.simulated.ask("have 1")
-        self.assertEqual(self.both("members"), "members 1")
+        self.simulated.request("have 1")
+        self.assertEqual(self.compare("members"), "members 1")
 
-    def test_the_largest_value_is_the_same(self):
-        for size, word in ((BYTES_MAX - 1, "then"), (BYTES_MAX, "too-many")):
-            self.assertEqual(self.both(f"txn then put 61 {'00' * size} 0 else").split()[0], word)
+    def test_the_value_size_limit_is_the_same(self):
+        for size, outcome in ((BYTES_MAX - 1, "then"), (BYTES_MAX, "too-many")):
+            self.assertEqual(self.compare(f"txn then put 61 {'00' * size} 0 else").split()[0], outcome)
 
 
 if __name__ == "__main__":

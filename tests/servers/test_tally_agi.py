@@ -1,4 +1,5 @@
-"""tally-agi joins the pipes of Asterisk's AGI() with a node: no port, and the next node if the first one is down."""
+"""Tests tally-agi, which relays the pipes of Asterisk's AGI() to a node. It needs no TCP port, and fails over to the
+next node if the first is down."""
 
 import contextlib
 import os
@@ -14,12 +15,12 @@ from harness import BIN, ServerTest, answer_of, environment, free_port, seconds
 
 
 class PipeCall:
-    """Asterisk's side of AGI(tally-agi,...), as res_agi.c plays it to a program on its own machine."""
+    """Plays Asterisk's side of AGI(tally-agi,...), as res_agi.c does for a local program."""
 
-    def __init__(self, *words, env=None):
-        self.process = subprocess.Popen([os.path.join(BIN, "tally-agi"), *words], stdin=subprocess.PIPE,
+    def __init__(self, *args, env=None):
+        self.process = subprocess.Popen([os.path.join(BIN, "tally-agi"), *args], stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, bufsize=1)
-        lines = environment(self, "", words, {"agi_request": "tally-agi"} | (env or {}))
+        lines = environment(self, "", args, {"agi_request": "tally-agi"} | (env or {}))
         self.send(lines.replace("agi_network: yes\n", ""))
 
     @staticmethod
@@ -27,7 +28,7 @@ class PipeCall:
         return "tally-agi"
 
     def send(self, text):
-        """It may have ended before: with a mistake in its configuration, or when the caller hung up."""
+        """Writes to tally-agi, which may already have exited after a configuration error or a hangup."""
         with contextlib.suppress(BrokenPipeError):
             self.process.stdin.write(text)
             self.process.stdin.flush()
@@ -36,7 +37,7 @@ class PipeCall:
         return self.process.stdout.readline().rstrip("\n")
 
     def play(self):
-        """To the end: the commands that came."""
+        """Answers AGI commands until the call ends, and returns the commands."""
         commands = []
         while command := self.command():
             commands.append(command)
@@ -44,13 +45,13 @@ class PipeCall:
         return commands
 
     def end(self, limit=10):
-        """The exit code, and what Asterisk's console shows."""
+        """Waits for tally-agi to exit. Returns its exit code and its stderr, which Asterisk's console would show."""
         code = self.process.wait(seconds(limit))
-        said = self.process.stderr.read()
+        stderr = self.process.stderr.read()
         for file in (self.process.stdin, self.process.stdout, self.process.stderr):
             with contextlib.suppress(BrokenPipeError):
                 file.close()
-        return code, said
+        return code, stderr
 
 
 class TallyAgi(ServerTest):
@@ -61,7 +62,7 @@ class TallyAgi(ServerTest):
         return path
 
     def node_at_socket(self, more=""):
-        """A node that takes calls at a socket only. more: of its configuration."""
+        """Starts a node that listens only on a UNIX socket. `more` is appended to its tally.conf."""
         node = self.node()
         node.socket = os.path.join(self.folder, "agi")
         with open(node.conf, encoding="utf-8") as file:
@@ -80,20 +81,20 @@ class TallyAgi(ServerTest):
             self.assertEqual(call.end(), (0, ""))
         self.assertIn("a b", node.ctl("log").stdout)
 
-    def test_the_configuration_of_the_node_itself_names_it(self):
+    def test_the_node_s_own_tally_conf_is_enough_to_find_it(self):
         node = self.node_at_socket()
         call = PipeCall("-c", node.conf, "count", "tickets")
         self.assertIn('SET VARIABLE TALLY_NUMBER "1"', call.play())
         self.assertEqual(call.end(), (0, ""))
 
-    def test_a_wait_for_an_application_at_a_unix_socket_writes_no_error_into_the_log(self):
+    def test_waiting_for_an_application_over_a_unix_socket_logs_no_error(self):
         node = self.node_at_socket("[script ring]\nstep = exec Dial PJSIP/7\n")
         call = PipeCall("-c", node.conf, "ring")
         self.assertEqual(call.play(), ['EXEC Dial PJSIP/7'])
         self.assertEqual(call.end(), (0, ""))
         self.assertNotRegex(node.log(), ": (error|warn): ")
 
-    def test_the_log_names_no_address_and_port_for_a_call_over_a_unix_socket(self):
+    def test_the_log_shows_no_address_or_port_for_a_call_over_a_unix_socket(self):
         node = self.node_at_socket()
         call = PipeCall("-c", node.conf, "nosuch")
         call.play()
@@ -106,13 +107,13 @@ class TallyAgi(ServerTest):
         call = PipeCall("-c", self.conf(os.path.join(self.folder, "nobody"), down, f"127.0.0.1:{node.port}"),
                         "count", "tickets")
         self.assertIn('SET VARIABLE TALLY_NUMBER "1"', call.play())
-        code, said = call.end()
+        code, stderr = call.end()
         self.assertEqual(code, 0)
-        self.assertRegex(said, "cannot reach the node at .*/nobody: No such file or directory\n"
-                               f".*cannot reach the node at {down}: Connection refused\n$")
+        self.assertRegex(stderr, "cannot reach the node at .*/nobody: No such file or directory\n"
+                                 f".*cannot reach the node at {down}: Connection refused\n$")
 
-    def listener(self, serve):
-        """The address of one that takes a connection, does this with it, and closes it."""
+    def fake_node(self, serve):
+        """Starts a fake node that accepts one connection, passes it to serve(), and closes it. Returns its address."""
         server = socket.create_server(("127.0.0.1", 0))
 
         def run():
@@ -132,7 +133,7 @@ class TallyAgi(ServerTest):
 
     @staticmethod
     def serve(connection):
-        """Read the greeting, and send one command."""
+        """Reads the AGI greeting, sends one command, and reads its result."""
         with connection.makefile("rw") as file:
             while file.readline().strip():
                 pass
@@ -141,68 +142,69 @@ class TallyAgi(ServerTest):
             file.readline()
 
     def test_the_next_node_takes_the_call_if_the_first_ones_close_without_reading_it(self):
-        at_once = self.listener(lambda connection: None)
-        unread = self.listener(lambda connection: select.select([connection], [], []))
-        call = PipeCall("-c", self.conf(at_once, unread, self.listener(self.serve)), "count", "tickets")
+        at_once = self.fake_node(lambda connection: None)
+        unread = self.fake_node(lambda connection: select.select([connection], [], []))
+        call = PipeCall("-c", self.conf(at_once, unread, self.fake_node(self.serve)), "count", "tickets")
         self.assertEqual(call.play(), ["NOOP"])
-        code, said = call.end()
+        code, stderr = call.end()
         self.assertEqual(code, 0)
-        self.assertRegex(said, f"^tally-agi: the node at {at_once} refuses the call: .*\n"
-                               f"tally-agi: the node at {unread} refuses")
+        self.assertRegex(stderr, f"^tally-agi: the node at {at_once} refuses the call: .*\n"
+                                 f"tally-agi: the node at {unread} refuses")
 
     def test_agistatus_is_failure_if_all_nodes_refuse_the_call(self):
-        node = self.listener(lambda connection: None)
+        node = self.fake_node(lambda connection: None)
         call = PipeCall("-c", self.conf(node), "count", "tickets")
         self.assertEqual(call.play(), [])
-        code, said = call.end()
+        code, stderr = call.end()
         self.assertEqual(code, 1)
-        self.assertIn(f"the node at {node} refuses the call: is this machine in allow= of its [fastagi]?", said)
+        self.assertIn(f"the node at {node} refuses the call: is this machine in allow= of its [fastagi]?", stderr)
 
-    def test_a_node_that_read_the_call_and_says_nothing_may_have_counted_and_no_other_one_is_asked(self):
+    def test_no_failover_after_a_node_has_read_the_call_because_it_may_have_counted(self):
         def read(connection):
             with connection.makefile() as file:
                 while file.readline().strip():
                     pass
-        call = PipeCall("-c", self.conf(self.listener(read), self.listener(self.serve)), "silent")
+        call = PipeCall("-c", self.conf(self.fake_node(read), self.fake_node(self.serve)), "silent")
         self.assertEqual(call.play(), [])
         self.assertEqual(call.end(), (0, ""))
 
-    def test_a_mistake_elsewhere_in_the_configuration_is_told_and_the_call_is_served(self):
-        path = self.conf(self.listener(self.serve))
+    def test_an_unrelated_configuration_error_is_reported_and_the_call_is_served(self):
+        path = self.conf(self.fake_node(self.serve))
         with open(path, "a", encoding="utf-8") as file:
             file.write("[log]\nlevel = loud\n")
         call = PipeCall("-c", path, "count", "tickets")
         self.assertEqual(call.play(), ["NOOP"])
-        code, said = call.end()
+        code, stderr = call.end()
         self.assertEqual(code, 0)
-        self.assertRegex(said, "^tally-agi: .*asterisk.conf:4: level = loud: expected .*\n$")
+        self.assertRegex(stderr, "^tally-agi: .*asterisk.conf:4: level = loud: expected .*\n$")
 
     def test_agistatus_is_failure_if_no_node_can_be_reached(self):
         begun = time.monotonic()
         call = PipeCall("-c", self.conf(f"127.0.0.1:{free_port()}"), "count", "tickets")
         self.assertEqual(call.play(), [])
-        code, said = call.end()
-        self.assertEqual((code, said.count("\n")), (1, 1), said)
+        code, stderr = call.end()
+        self.assertEqual((code, stderr.count("\n")), (1, 1), stderr)
         self.assertLess(time.monotonic() - begun, seconds(2))
 
-    def test_a_mistake_in_the_configuration_is_named_and_the_call_is_not_lost_in_silence(self):
+    def test_an_invalid_node_setting_is_reported_and_fails_the_call(self):
         call = PipeCall("-c", self.conf("localhost:"), "hits")
-        code, said = call.end()
+        code, stderr = call.end()
         self.assertEqual(code, 1)
-        self.assertIn("asterisk.conf:2: node = localhost:: expected where a node takes calls", said)
+        self.assertIn("asterisk.conf:2: node = localhost:: expected where a node takes calls", stderr)
 
-    def test_the_node_hears_that_the_caller_has_hung_up(self):
+    def test_a_hangup_is_forwarded_to_the_node(self):
         node = self.node_at_socket()
         call = PipeCall("-c", node.conf, "hits")
         self.assertEqual(call.command(), "ANSWER")
-        call.process.send_signal(signal.SIGHUP)  # As Asterisk does it, before it answers the command.
+        # On a hangup, Asterisk sends SIGHUP before it answers the pending command.
+        call.process.send_signal(signal.SIGHUP)
         call.send("200 result=-1\n")
         call.play()
         self.assertEqual(call.end()[0], 0)
         node.stop()
         self.assertRegex(node.log(), r"ended: 1 connections taken, .* 1 hangups")
 
-    def test_it_ends_when_asterisk_closes_its_pipes(self):
+    def test_tally_agi_exits_when_asterisk_closes_its_pipes(self):
         node = self.node_at_socket()
         call = PipeCall("-c", node.conf, "hits")
         self.assertEqual(call.command(), "ANSWER")
@@ -211,6 +213,6 @@ class TallyAgi(ServerTest):
         call.process.stdout.close()
         call.process.stderr.close()
 
-    def test_help_says_how_it_stands_in_the_dialplan(self):
+    def test_help_shows_the_dialplan_syntax(self):
         done = subprocess.run([os.path.join(BIN, "tally-agi"), "--help"], capture_output=True, text=True, check=True)
         self.assertIn("AGI(tally-agi,", done.stdout)

@@ -1,4 +1,4 @@
-"""Clusters of released versions are upgraded node by node, while calls go on."""
+"""Tests rolling upgrades from released versions, one node at a time, while calls continue."""
 
 import fcntl
 import os
@@ -14,13 +14,13 @@ from cluster_callers import VOTE, Crowd, ask
 from invariants import Sums, Syncs
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
-WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first one that knows votes and etcd
-# The first version whose workers outlive an upgrade, and each release after it for as long as msg.h keeps it.
+WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
+# The first version whose workers outlive an upgrade, and every later release whose protocol msg.h still supports.
 KEEP_CALLS = ("5989c6124c12a1bcece121e3b82695c35d528bee",)
 
 
 def programs_of(release):
-    """The folder of its programs, which are built once, also if several tests ask at the same time."""
+    """Returns the directory of a release's binaries, building them if needed. A lock serialises concurrent tests."""
     releases = os.path.join(ROOT, "build", "releases")
     os.makedirs(releases, exist_ok=True)
     with open(os.path.join(releases, f"{release[:7]}.lock"), "w", encoding="utf-8") as lock:
@@ -28,29 +28,30 @@ def programs_of(release):
         return build_release(release, os.path.join(releases, release[:7]))
 
 
-def build_release(release, folder):
-    programs = os.path.join(folder, "build", "bin")
+def build_release(release, directory):
+    programs = os.path.join(directory, "build", "bin")
     if os.path.exists(os.path.join(programs, "tallyctl")):
         return programs
     git = ["git", "-C", ROOT, "archive", release]
     source = subprocess.run(git, capture_output=True, check=False)
     if source.returncode != 0:
         raise unittest.SkipTest(f"release {release[:7]} is not in this repository's history")
-    shutil.rmtree(folder, ignore_errors=True)
-    os.makedirs(folder)
-    subprocess.run(["tar", "x", "-C", folder], input=source.stdout, check=True)
-    # Without debug symbols they are there sooner.
+    shutil.rmtree(directory, ignore_errors=True)
+    os.makedirs(directory)
+    subprocess.run(["tar", "x", "-C", directory], input=source.stdout, check=True)
+    # A build without debug symbols is faster.
     for command in (["cmake", "--preset", "release", "-DCMAKE_BUILD_TYPE=Release"],
                     ["ninja", "-C", "build", "tallyd", "tallyctl"]):
-        subprocess.run(command, cwd=folder, stdout=subprocess.DEVNULL, check=True)
+        subprocess.run(command, cwd=directory, stdout=subprocess.DEVNULL, check=True)
     return programs
 
 
 class OldWorkers(ServerTest):
-    """Only with TALLY_LONG=1, since each version has to be built. test_worker_versions.c has their messages."""
+    """Tests workers of released versions with the current state process. Runs only with TALLY_LONG=1, because each
+    version has to be built. test_worker_versions.c tests their message formats."""
 
     if LONG:
-        def test_the_workers_of_each_released_version_count_through_this_state_process_and_end_at_a_stop(self):
+        def test_workers_of_each_released_version_count_through_this_state_process_and_exit_on_stop(self):
             for release in KEEP_CALLS:
                 node = KeptNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
                 self.nodes.append(node)
@@ -76,26 +77,27 @@ class Upgrade(ServerTest):
         self.count()
 
     def count(self):
-        """One call at each node, whatever version that has; all come to the same total."""
+        """Counts once on each node, whatever version it runs, and waits until all nodes have the same total."""
         for node in self.nodes:
             eventually(lambda n=node: n.count("hits")["TALLY_STATUS"] in ("PROVISIONAL", "FINAL"), 20,
-                       f"{node.name} counts")  # UNAVAILABLE, until it has met another one, counts nothing
+                       # A node answers UNAVAILABLE, and counts nothing, until it has reached a peer.
+                       f"{node.name} counts")
         self.total += len(self.nodes)
         for node in self.nodes:
             eventually(lambda n=node: n.total("hits") == self.total, 20, f"{node.name} has all {self.total} counts")
 
-    def change(self, node, programs):
+    def restart_with(self, node, programs):
         node.stop()
         node.programs = programs
         node.start()
         self.count()
 
-    def test_old_and_new_nodes_count_side_by_side_and_one_upgrade_can_be_taken_back(self):
+    def test_old_and_new_nodes_count_side_by_side_and_one_upgrade_can_be_rolled_back(self):
         self.cluster()
         first, new = Member.programs, BIN
         a, b, c = self.nodes
         for node, programs in ((a, new), (a, first), (a, new), (b, new), (c, new)):
-            self.change(node, programs)
+            self.restart_with(node, programs)
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
         for node in self.nodes:
@@ -107,13 +109,13 @@ class Upgrade(ServerTest):
             eventually(lambda n=node: n.status()["numbers"] == "FINAL", 30, f"{node.name} gives FINAL numbers")
         for node in self.nodes:
             self.total += 1
-            said = node.count("hits")
-            self.assertEqual((said["TALLY_STATUS"], said["TALLY_NUMBER"]), ("FINAL", str(self.total)))
+            variables = node.count("hits")
+            self.assertEqual((variables["TALLY_STATUS"], variables["TALLY_NUMBER"]), ("FINAL", str(self.total)))
             self.assertIn("good", node.ctl("verify").stdout)
 
 
 class MidVote(Sums):
-    def test_voters_of_before_an_upgrade_are_known_at_every_node_and_callers_are_served_meanwhile(self):
+    def test_earlier_voters_are_recognised_on_every_node_and_calls_are_served_during_the_upgrade(self):
         old = programs_of(WITH_VOTES)
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
@@ -135,12 +137,12 @@ class MidVote(Sums):
                 node.launch()
             self.wait_final([node])
             crowd.wait_numbers()
-            self.assert_known(voters, nodes)
+            self.assert_repeat_votes(voters, nodes)
         voters = self.voters(crowd)
         crowd.finish()
         syncs.finish()
         self.wait_same(nodes, 60)
-        self.assert_known(voters, nodes)
+        self.assert_repeat_votes(voters, nodes)
         self.assert_no_number_came_twice(crowd, nodes)
         self.assert_all_were_counted_once(crowd, nodes)
         self.assert_everybody_was_served(crowd, syncs)
@@ -151,19 +153,21 @@ class MidVote(Sums):
 
     @staticmethod
     def voters(crowd):
-        """Up to 20 who have heard one FINAL number: once=... -> that. The released version tells some of them two."""
-        heard = {}
-        for _, answer in crowd.answers():
-            for word in answer.words:
-                if answer.is_final and word.startswith("once="):
-                    heard.setdefault(word, set()).add(answer.number)
-        return dict([(once, numbers.pop()) for once, numbers in heard.items() if len(numbers) == 1][-20:])
+        """Returns {"once=..." argument: FINAL number} for up to 20 voters. Skips voters who got two different numbers,
+        which the released version sometimes gives."""
+        numbers_by_voter = {}
+        for _, response in crowd.answers():
+            for word in response.words:
+                if response.is_final and word.startswith("once="):
+                    numbers_by_voter.setdefault(word, set()).add(response.number)
+        return dict([(once, numbers.pop()) for once, numbers in numbers_by_voter.items() if len(numbers) == 1][-20:])
 
-    def assert_known(self, voters, nodes):
-        """Whoever votes again, also for another song, hears his first number."""
+    def assert_repeat_votes(self, voters, nodes):
+        """Asserts that on every node a repeat vote, even for another song, returns the voter's original number."""
         for node in nodes:
             again = {once: ask(node, "song-9", once, f"vote={VOTE}") for once in voters}
-            self.assertEqual({once: (answer.status, answer.number, answer.repeat) for once, answer in again.items()},
+            self.assertEqual({once: (response.status, response.number, response.repeat)
+                              for once, response in again.items()},
                              {once: ("FINAL", number, True) for once, number in voters.items()}, node.name)
 
 

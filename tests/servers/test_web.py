@@ -1,4 +1,4 @@
-"""The page for browsers, as programs see it: its JSON, its events, its headers, and whom it refuses."""
+"""Tests the node's overview page over plain HTTP: its JSON, event stream and headers, and which requests it rejects."""
 
 import contextlib
 import http.client
@@ -14,22 +14,22 @@ from test_kills import Load
 
 
 class Web(ServerTest):
-    def serving(self, counters="song-*", **settings):
+    def start_node(self, counters="song-*", **settings):
         self.port = free_port()
         return self.node(log=f"[web]\nlisten = 127.0.0.1:{self.port}\ncounters = {counters}\n", **settings).start()
 
     def get(self, path="/api/now", method="GET", host=None):
-        """(status, headers, body)."""
+        """Makes one HTTP request and returns (status, headers, body)."""
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=seconds(10))
         try:
             connection.request(method, path, headers={"Host": host} if host is not None else {})
-            answer = connection.getresponse()
-            return answer.status, answer.headers, answer.read().decode()
+            response = connection.getresponse()
+            return response.status, response.headers, response.read().decode()
         finally:
             connection.close()
 
     def now(self):
-        """What is shown, or {} if nothing is served."""
+        """Returns the JSON from /api/now, or {} if it is not being served."""
         try:
             status, _, body = self.get()
         except OSError:
@@ -40,7 +40,7 @@ class Web(ServerTest):
         return {counter["name"]: counter["total"] for counter in self.now().get("counters", [])}
 
     def stream(self, receive_bytes=0):
-        """A connection that has asked for events."""
+        """Returns a socket that has requested /api/events. A nonzero `receive_bytes` sets its receive buffer size."""
         sock = socket.socket()
         self.addCleanup(sock.close)
         if receive_bytes:
@@ -50,8 +50,8 @@ class Web(ServerTest):
         sock.sendall(b"GET /api/events HTTP/1.1\r\nHost: localhost\r\n\r\n")
         return sock
 
-    def test_it_shows_the_counters_that_are_named_and_no_other(self):
-        node = self.serving("vote song-*")
+    def test_only_the_configured_counters_are_shown(self):
+        node = self.start_node("vote song-*")
         for name in ("song-1", "song-2", "song-2", "secret"):
             call(node, "count", [name])
         eventually(lambda: self.totals() == {"vote": 0, "song-1": 1, "song-2": 2}, 10, "the totals are shown")
@@ -60,8 +60,8 @@ class Web(ServerTest):
         self.assertGreaterEqual(sum(calls or 0 for calls in shown["calls"]["hour"]), 3)
         self.assertNotIn("secret", self.get()[2])
 
-    def test_a_reload_changes_what_is_shown_and_where_and_ends_it(self):
-        node = self.serving("")
+    def test_a_reload_changes_the_counters_and_the_port_or_disables_the_page(self):
+        node = self.start_node("")
         call(node, "count", ["secret"])
         eventually(lambda: self.now().get("counters") == [], 10, "no counter is shown")
         for address, counters in ((self.port, "secret"), (free_port(), "secret")):
@@ -75,29 +75,29 @@ class Web(ServerTest):
 
     def reload(self, node, lines):
         node.write_conf(log=f"[web]\n{lines}\n")
-        begin = len(node.log())
+        offset = len(node.log())
         node.master.send_signal(signal.SIGHUP)
-        node.wait_log("is in force", 20, begin)
+        node.wait_log("is in force", 20, offset)
 
-    def test_events_tell_each_change(self):
-        node = self.serving()
+    def test_the_event_stream_reports_each_change(self):
+        node = self.start_node()
         connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=seconds(20))
         self.addCleanup(connection.close)
         connection.request("GET", "/api/events")
-        answer = connection.getresponse()
-        self.assertEqual(answer.headers["Content-Type"], "text/event-stream")
+        response = connection.getresponse()
+        self.assertEqual(response.headers["Content-Type"], "text/event-stream")
         for number in (1, 2):
             call(node, "count", ["song-1"])
             while True:
-                line = answer.readline().decode()
+                line = response.readline().decode()
                 if not line.strip():
                     continue
                 self.assertTrue(line.startswith("data: "), line)
                 if json.loads(line[6:])["counters"] == [{"name": "song-1", "total": number}]:
                     break
 
-    def test_a_browser_is_told_to_run_nothing_of_others(self):
-        self.serving()
+    def test_security_headers_forbid_third_party_scripts(self):
+        self.start_node()
         eventually(self.now, 10, "it is served")
         for path, kind in (("/", "text/html"), ("/page.js", "text/javascript"), ("/page.css", "text/css"),
                            ("/api/now", "application/json"), ("/nothing", "text/plain")):
@@ -108,8 +108,8 @@ class Web(ServerTest):
             self.assertEqual(headers["X-Content-Type-Options"], "nosniff")
             self.assertEqual(headers["Referrer-Policy"], "no-referrer")
 
-    def test_what_is_not_asked_for_rightly_is_refused(self):
-        node = self.serving()
+    def test_invalid_requests_are_rejected(self):
+        node = self.start_node()
         eventually(self.now, 10, "it is served")
         self.assertEqual(self.get("/", host="site.example")[0], 421)
         self.assertEqual(self.get("/api/events", host=f"site.example:{self.port}")[0], 421)
@@ -118,20 +118,20 @@ class Web(ServerTest):
         self.assertEqual(self.get("/", "POST")[0], 405)
         self.assertEqual(self.get("/", "HEAD")[::2], (200, ""))
         self.assertEqual(self.get("/api/events", "HEAD")[0], 404)
-        for nonsense in (b"\0" * 1000, b"GET " + b"x" * 100000, b"\r\n" * 5000, os.urandom(5000)):
+        for garbage in (b"\0" * 1000, b"GET " + b"x" * 100000, b"\r\n" * 5000, os.urandom(5000)):
             sock = socket.create_connection(("127.0.0.1", self.port), seconds(5))
             self.addCleanup(sock.close)
-            with contextlib.suppress(OSError):  # It was cut off.
-                sock.sendall(nonsense)
+            with contextlib.suppress(OSError):  # The server may close the connection early.
+                sock.sendall(garbage)
                 sock.shutdown(socket.SHUT_WR)
         self.assertEqual(self.get()[0], 200)
         self.assertNotIn("web (pid", node.log(), "it did not die of it")
 
-    def test_while_the_state_process_recovers_the_totals_stay_and_say_so(self):
-        node = self.serving()
+    def test_while_the_state_process_recovers_the_last_totals_are_served_and_marked_not_ok(self):
+        node = self.start_node()
         call(node, "count", ["song-1"])
         eventually(lambda: self.totals() == {"song-1": 1}, 10, "the total is shown")
-        # It cannot start again without this folder.
+        # Without its ipc directory, the state process cannot restart.
         os.rename(os.path.join(node.state, "ipc"), os.path.join(node.state, "away"))
         os.kill(node.state_pid(), signal.SIGKILL)
         eventually(lambda: self.now()["verdict"] == "not ok", 10, "the end is noticed")
@@ -139,8 +139,8 @@ class Web(ServerTest):
         os.rename(os.path.join(node.state, "away"), os.path.join(node.state, "ipc"))
         eventually(lambda: self.now()["running"], 20, "it is back")
 
-    def test_it_says_that_the_state_process_hangs(self):
-        node = self.serving()
+    def test_a_hung_state_process_is_reported(self):
+        node = self.start_node()
         eventually(lambda: self.now()["verdict"] == "ok", 10, "all is well")
         os.kill(node.state_pid(), signal.SIGSTOP)
         eventually(lambda: self.now()["verdict"] == "not ok", 20, "it is noticed")
@@ -148,8 +148,8 @@ class Web(ServerTest):
         os.kill(node.state_pid(), signal.SIGCONT)
         eventually(lambda: self.now()["verdict"] == "ok", 10, "it goes on")
 
-    def test_its_process_may_die_and_the_next_one_knows_the_calls(self):
-        node = self.serving()
+    def test_the_call_history_survives_the_death_of_the_web_process(self):
+        node = self.start_node()
         call(node)
         eventually(lambda: sum(calls or 0 for calls in self.now()["calls"]["hour"]) > 0, 10, "the call is shown")
         before = self.now()["calls"]["hour"]
@@ -162,8 +162,8 @@ class Web(ServerTest):
                                 sum(calls or 0 for calls in before))
         node.stop()
 
-    def test_its_process_has_neither_key_nor_log_nor_lock_open(self):
-        node = self.serving()
+    def test_the_web_process_has_no_key_log_or_lock_file_open(self):
+        node = self.start_node()
         eventually(self.now, 10, "it is served")
         pid = node.pids("web")[0]
         links = [os.readlink(f"/proc/{pid}/fd/{fd}") for fd in os.listdir(f"/proc/{pid}/fd")]
@@ -175,7 +175,7 @@ class Web(ServerTest):
         self.assertIn("CapEff:\t0000000000000000", status)
 
     def test_viewers_that_read_nothing_are_dropped(self):
-        node = self.serving("*")
+        node = self.start_node("*")
         for number in range(100):
             call(node, "count", [f"{number:-<64}"])
         eventually(lambda: len(self.totals()) == 100, 10, "a long text is shown")
@@ -186,15 +186,15 @@ class Web(ServerTest):
         eventually(lambda: len(os.listdir(f"/proc/{pid}/fd")) >= before + 20, 10, "all are connected")
 
         def dropped():
-            call(node, "count", [f"{0:-<64}"])  # so that there is something to send
+            call(node, "count", [f"{0:-<64}"])  # Change a total, so that the server has an event to send.
             time.sleep(0.2)
             return len(os.listdir(f"/proc/{pid}/fd")) <= before
         eventually(dropped, 60, "none is left")
         self.assertEqual(self.get()[0], 200)
 
-    def test_connections_that_send_a_byte_at_a_time_keep_nobody_from_the_page(self):
+    def test_connections_with_unfinished_requests_do_not_lock_out_other_clients(self):
         raise_descriptor_limit(2000)
-        self.serving()
+        self.start_node()
         eventually(self.now, 10, "it is served")
         for _ in range(1400):
             sock = socket.create_connection(("127.0.0.1", self.port), seconds(5))
@@ -207,7 +207,7 @@ class Web(ServerTest):
     @alone("takes all of the machine, and looks at how calls fare")
     def test_a_thousand_viewers_disturb_no_call_and_one_more_is_refused(self):
         raise_descriptor_limit(2000)
-        node = self.serving()
+        node = self.start_node()
         eventually(self.now, 10, "it is served")
         viewers = [self.stream() for _ in range(1000)]
         for viewer in viewers:
@@ -220,9 +220,9 @@ class Web(ServerTest):
         self.assertEqual((code, result["failed"]), (0, 0), result)
         eventually(lambda: self.totals() == {"song-1": 5000}, 10, "the total is shown")
         for viewer in viewers:
-            heard = b""
-            while b'"total":5000' not in heard:
-                heard = heard[-20:] + viewer.recv(65536)
+            received = b""
+            while b'"total":5000' not in received:
+                received = received[-20:] + viewer.recv(65536)
         self.assertLess(memory_kib(node.pids("web")[0]), seconds(100 * 1024), "a sanitizer takes more")
 
 
