@@ -1,9 +1,9 @@
 #!/bin/sh
-# Starts a node of cluster.yaml: tells the other nodes its key, waits for theirs, and becomes tallyd.
+# Entry point for a node in cluster.yaml: publishes its public key, waits for the other nodes' keys, and execs tallyd.
 #
 #   join.sh NODE...
 #
-# Each NODE is the host name of a container. All of them share the folder /run/tally.
+# Each NODE is the host name of a container. The containers exchange keys through the shared directory /run/tally.
 set -eu
 
 conf=/tmp/tally.conf keys=/run/tally name=$(hostname)

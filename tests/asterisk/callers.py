@@ -1,5 +1,6 @@
-"""Three machines, each with its tallyd and a real Asterisk 22, which runs deploy/asterisk/extensions.conf as it is
-and asks DNS for the records of deploy/CLUSTER.md. Needs root; ASTERISK_DIR is where rig.sh has installed Asterisk."""
+"""Test fixture: three machines, each running tallyd and a real Asterisk 22. Asterisk uses
+deploy/asterisk/extensions.conf unmodified and finds the nodes through the DNS records in deploy/CLUSTER.md.
+Requires root. ASTERISK_DIR is the directory into which rig.sh installed Asterisk."""
 
 import atexit
 import os
@@ -20,7 +21,7 @@ DIRECTORY = os.environ.get("ASTERISK_DIR", os.path.join(BUILD, "asterisk"))
 
 
 def digits(number):
-    """The sounds that Asterisk says a number below 1000 with."""
+    """Return the sound files that Asterisk plays to say a number below 1000."""
     if number >= 100:
         return [f"digits/{number // 100}", "digits/hundred"] + (digits(number % 100) if number % 100 else [])
     if number <= 20 or number % 10 == 0:
@@ -29,7 +30,7 @@ def digits(number):
 
 
 def classic(number):
-    """What a caller of 31415 hears."""
+    """Return the sound files that a caller of extension 31415 hears: "you are caller number N"."""
     return ["queue-thereare", *digits(number), "vm-goodbye"]
 
 
@@ -37,7 +38,7 @@ SORRY = ["please-try-call-later"]
 
 
 class Rig:
-    """The Asterisk of one machine."""
+    """Controls the Asterisk on one machine through rig.sh."""
 
     def __init__(self, site, name, dialplan):
         self.site, self.machine = site, site.machines[name]
@@ -46,18 +47,18 @@ class Rig:
                         RIG_ENTER=" ".join(self.machine.network()),
                         RIG_RESOLV=os.path.join(site.folder, "resolv.conf"))
         self.folder = os.path.join(DIRECTORY, "srv", "rig-" + self.env["AMI_PORT"])
-        self.mark = 0
+        self.log_offset = 0
         atexit.register(self.end)
         self.run("start")
 
-    def command(self, verb, *words):
-        return ["bash", RIG, verb, DIRECTORY, *map(str, words)]
+    def command(self, verb, *args):
+        return ["bash", RIG, verb, DIRECTORY, *map(str, args)]
 
-    def run(self, verb, *words):
+    def run(self, verb, *args):
         out = os.path.join(self.site.folder, f"{self.machine.name}-{verb}.out")
-        # Asterisk keeps what it gets as standard output for as long as it runs: a file.
+        # Asterisk holds the inherited stdout open while it runs, so use a file: a pipe would never reach EOF.
         with open(out, "w", encoding="utf-8") as file:
-            code = subprocess.run(self.command(verb, *words), env=self.env, stdout=file,
+            code = subprocess.run(self.command(verb, *args), env=self.env, stdout=file,
                                   stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                   timeout=300, check=False).returncode
         with open(out, encoding="utf-8", errors="replace") as file:
@@ -69,7 +70,7 @@ class Rig:
     def restart(self):
         self.run("stop")
         self.run("start")
-        self.mark = 0
+        self.log_offset = 0
 
     def end(self):
         subprocess.run(self.command("stop"), env=self.env, stdin=subprocess.DEVNULL, check=True,
@@ -77,47 +78,47 @@ class Rig:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def log(self):
-        """What Asterisk has said since forget()."""
+        """Return what Asterisk has logged since the last call to forget()."""
         try:
             with open(os.path.join(self.folder, "log", "full"), encoding="utf-8", errors="replace") as file:
-                file.seek(self.mark)
+                file.seek(self.log_offset)
                 return file.read()
         except FileNotFoundError:
             return ""
 
     def said(self):
-        """The numbers that callers heard, of Tally's own script and of the dialplan."""
+        """Return the numbers spoken to callers, whether by Tally's SAY NUMBER or by the dialplan's SayNumber()."""
         return [int(a or b) for a, b in
                 re.findall(r'AGI Rx << SAY NUMBER (\d+)|SayNumber\("\S+?", "(\d+)"\)', self.log())]
 
     def heard(self):
-        """The names of the sounds that each caller heard, in the order in which calls began to be heard."""
+        """Return one list of played sound files per caller, ordered by each call's first playback."""
         callers = {}
         for channel, sound in re.findall(r"<(\S+)> Playing '([\w/-]+)\.", self.log()):
             callers.setdefault(channel, []).append(sound)
         return list(callers.values())
 
     def nodes(self):
-        """Who counted the tickets, in the order of said()."""
+        """Return, for each number spoken by the dialplan's SayNumber(), the name of the node that issued it."""
         node, found = {}, []
         for line in self.log().splitlines():
-            told = re.search(r'<(\S+)>AGI Rx << SET VARIABLE TALLY_NODE "(\S+)"', line)
-            said = re.search(r'SayNumber\("(\S+?)", ', line)
-            if told:
-                node[told.group(1)] = told.group(2)
-            elif said:
-                found.append(node[said.group(1)])
+            node_set = re.search(r'<(\S+)>AGI Rx << SET VARIABLE TALLY_NODE "(\S+)"', line)
+            spoken = re.search(r'SayNumber\("(\S+?)", ', line)
+            if node_set:
+                node[node_set.group(1)] = node_set.group(2)
+            elif spoken:
+                found.append(node[spoken.group(1)])
         return found
 
     def forget(self):
-        self.mark = os.path.getsize(os.path.join(self.folder, "log", "full"))
+        self.log_offset = os.path.getsize(os.path.join(self.folder, "log", "full"))
 
 
 class SiteCalls(unittest.TestCase):
-    """What the tests of a site's callers share."""
+    """Base class for tests that place calls on a three-node site."""
 
     has_etcd = False
-    dialplan = None  # in place of that of deploy/asterisk
+    dialplan = None  # Dialplan text to use instead of deploy/asterisk/extensions.conf
 
     @classmethod
     def setUpClass(cls):
@@ -155,24 +156,25 @@ class SiteCalls(unittest.TestCase):
         self.before = {counter: self.total(counter) for counter in ("hits", "tickets")}
 
     def total(self, counter):
-        """The same at all nodes."""
+        """Wait until all nodes agree on the counter's total, and return it."""
         totals = []
 
-        def met():
+        def converged():
             totals[:] = self.site.totals(counter).values()
             return len(set(totals)) == 1
-        eventually(met, 30, f"the nodes agree on {counter}")
+        eventually(converged, 30, f"the nodes agree on {counter}")
         return int(totals[0]) if totals[0].isdigit() else 0
 
     def counted(self, counter):
         return self.total(counter) - self.before[counter]
 
     def call(self, *calls):
-        """Place (machine, extension, calls, at once) all at the same time; every call must end by itself."""
-        running = [subprocess.Popen(self.rigs[name].command("call", *words), env=self.rigs[name].env,
+        """Start batches of calls in parallel, each given as (machine, extension, number of calls, concurrency). Return
+        the processes to pass to finish(). Every call must end on its own."""
+        running = [subprocess.Popen(self.rigs[name].command("call", *args), env=self.rigs[name].env,
                                     stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                     stderr=subprocess.STDOUT, text=True, preexec_fn=die_with_parent)
-                   for name, *words in calls]
+                   for name, *args in calls]
         return running
 
     def finish(self, running):
@@ -184,7 +186,8 @@ class SiteCalls(unittest.TestCase):
         self.finish(self.call(*calls))
 
     def kill(self, name):
-        """All of its tallyd's processes; its Asterisk stays. Some end with the first one, before they are named."""
+        """Kill all tallyd processes on the machine, but not its Asterisk. Errors from kill are ignored, because
+        children may exit with the master before they are signalled."""
         machine = self.site.machines[name]
         machine.sh("kill -9 $(ps -o pid= -C tallyd) || :")
         eventually(lambda: "tallyd" not in machine.sh("ps -o comm=,stat= -A | grep -v Z"), 10, "it is gone")

@@ -1,5 +1,5 @@
-"""A test with a node and a real Asterisk 22 that calls it. Needs root; ASTERISK_DIR is where rig.sh has installed
-Asterisk."""
+"""Test fixture: one Tally node and a real Asterisk 22 that calls it.
+Requires root. ASTERISK_DIR is the directory into which rig.sh installed Asterisk."""
 
 import atexit
 import os
@@ -18,10 +18,10 @@ class AsteriskTest(ServerTest):
         self.assertTrue(DIRECTORY, "ASTERISK_DIR is not set: use `sh tests/run.sh --only asterisk`")
         super().setUp()
         self.node_ = self.node(scripts="").start()
-        # The manager's port names the rig, so that two test runs may share one installation.
+        # Each rig's directory is named after its AMI port, so two test runs can share one installation.
         self.env = dict(os.environ, AGI_PORT=str(self.node_.port), AMI_PORT=str(free_port()))
         self.addCleanup(self.end)
-        # For a run that is interrupted; Asterisk does not end with who started it.
+        # Also stop Asterisk if the run is interrupted: it does not exit with its parent.
         atexit.register(self.end)
         self.rig("start")
 
@@ -33,14 +33,14 @@ class AsteriskTest(ServerTest):
     def rig_folder(self):
         return os.path.join(DIRECTORY, "srv", "rig-" + self.env["AMI_PORT"])
 
-    def command(self, verb, *words):
-        return ["bash", RIG, verb, DIRECTORY, *map(str, words)]
+    def command(self, verb, *args):
+        return ["bash", RIG, verb, DIRECTORY, *map(str, args)]
 
-    def rig(self, verb, *words, **env):
-        # Asterisk itself keeps what it gets as standard output for as long as it runs: a file.
+    def rig(self, verb, *args, **env):
+        # Asterisk holds the inherited stdout open while it runs, so use a file: a pipe would never reach EOF.
         out_path = os.path.join(self.folder, f"rig-{verb}.out")
         with open(out_path, "w", encoding="utf-8") as out:
-            code = subprocess.run(self.command(verb, *words), env=self.env | env, stdout=out,
+            code = subprocess.run(self.command(verb, *args), env=self.env | env, stdout=out,
                                   stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL,
                                   timeout=300).returncode
         with open(out_path, encoding="utf-8", errors="replace") as out:
@@ -56,27 +56,27 @@ class AsteriskTest(ServerTest):
         return [int(n) for n in re.findall(r"AGI Rx << SAY NUMBER (\d+)", self.log())]
 
     def use(self, dialplan):
-        """Start Asterisk again with this in place of the rig's, and the node's port in it."""
+        """Restart Asterisk with this dialplan instead of the default, adding the node's port to its AGI URLs."""
         self.env["RIG_DIALPLAN"] = os.path.join(self.folder, "extensions.conf")
         with open(self.env["RIG_DIALPLAN"], "w", encoding="utf-8") as file:
             file.write(dialplan.replace("127.0.0.1/", f"127.0.0.1:{self.node_.port}/"))
         self.end()
         self.rig("start")
 
-    def heard(self, *words, **env):
-        """Place calls one after another: what each caller heard."""
-        mark = len(self.log())
-        self.rig("call", *words, **env)
-        return self.sounds(self.log()[mark:])
+    def heard(self, *args, **env):
+        """Place calls one after another, and return the sound files played to each caller."""
+        offset = len(self.log())
+        self.rig("call", *args, **env)
+        return self.sounds(self.log()[offset:])
 
     def heard_side_by_side(self, *extensions):
-        """Call them all at the same time: what the caller of each heard."""
-        mark = len(self.log())
+        """Call all the extensions concurrently, and return {extension: sound files played to its callers}."""
+        offset = len(self.log())
         running = [self.begin_call(extension) for extension in extensions]
         for caller in running:
             out, _ = caller.communicate(timeout=60)
             self.assertEqual(caller.returncode, 0, out)
-        log = self.log()[mark:]
+        log = self.log()[offset:]
         return {extension: self.sounds("\n".join(re.findall(rf".*<Local/{extension}@.*", log)))
                 for extension in extensions}
 
@@ -85,7 +85,7 @@ class AsteriskTest(ServerTest):
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
 
     def sounds(self, log):
-        """Of each channel, as the names of Asterisk's sounds."""
+        """Return one list of played sound files per channel in the log. Fail if a sound file was missing."""
         callers = {}
         for channel, sound in re.findall(r"<(\S+)> Playing '([\w/-]+)\.", log):
             callers.setdefault(channel, []).append(sound)
@@ -93,15 +93,17 @@ class AsteriskTest(ServerTest):
         return list(callers.values())
 
     def put_tally_agi(self, *nodes):
-        """Into Asterisk's chroot, with the library that it needs: the command for AGI()."""
-        own = self.rig_folder()
+        """Install tally-agi, libsodium and a configuration listing `nodes` into Asterisk's chroot. The dialplan runs it
+        through the wrapper script `agi` in the rig's directory."""
+        rig_dir = self.rig_folder()
         library, = re.findall(r"libsodium\S+ => (\S+)", subprocess.run(
             ["ldd", os.path.join(BIN, "tally-agi")], capture_output=True, text=True, check=True).stdout)
-        shutil.copy(os.path.join(BIN, "tally-agi"), own)
-        shutil.copy(library, own)
-        inside = own.removeprefix(DIRECTORY.rstrip("/"))
-        with open(os.path.join(own, "agi"), "w", encoding="utf-8") as file:
-            file.write(f'#!/bin/sh\nLD_LIBRARY_PATH={inside} exec {inside}/tally-agi -c {inside}/agi.conf "$@"\n')
-        os.chmod(os.path.join(own, "agi"), 0o755)
-        with open(os.path.join(own, "agi.conf"), "w", encoding="utf-8") as file:
+        shutil.copy(os.path.join(BIN, "tally-agi"), rig_dir)
+        shutil.copy(library, rig_dir)
+        in_chroot = rig_dir.removeprefix(DIRECTORY.rstrip("/"))
+        with open(os.path.join(rig_dir, "agi"), "w", encoding="utf-8") as file:
+            file.write(f'#!/bin/sh\nLD_LIBRARY_PATH={in_chroot} '
+                       f'exec {in_chroot}/tally-agi -c {in_chroot}/agi.conf "$@"\n')
+        os.chmod(os.path.join(rig_dir, "agi"), 0o755)
+        with open(os.path.join(rig_dir, "agi.conf"), "w", encoding="utf-8") as file:
             file.write("[tally-agi]\n" + "".join(f"node = {node}\n" for node in nodes))

@@ -1,4 +1,4 @@
-"""Callers of three Asterisks, each with a Tally node and a member of etcd on its machine, hear FINAL numbers."""
+"""Tests FINAL numbers end to end, on three machines that each run Asterisk, a Tally node and an etcd member."""
 
 import json
 import re
@@ -19,15 +19,15 @@ class FinalCalls(SiteCalls):
         return "".join(rig.log() for rig in self.rigs.values())
 
     def assertAllFinal(self):
-        """Each count has a number from etcd, and no number was given twice."""
+        """Assert that etcd assigned a number to every count, and no number twice."""
         counted = self.total("hits") + self.total("tickets")
         for name, machine in self.site.machines.items():
             report = json.loads(machine.sh("tallyctl --json verify"))
             self.assertEqual((report["finals"], report["doubled"]), (counted, None), name)
 
-    def test_callers_of_three_asterisks_hear_consecutive_numbers_though_some_have_the_same_uniqueid(self):
+    def test_three_asterisks_get_consecutive_numbers_despite_colliding_uniqueids(self):
         for rig in self.rigs.values():
-            rig.restart()  # All number their calls from 0 again, and none has a system name.
+            rig.restart()  # Provoke UNIQUEID collisions: call numbering restarts at 0, and no system name is set.
         calls, shared = 0, 0
         for _ in range(ROUNDS):
             self.place(*((name, 31416, 10, 5) for name in NAMES))
@@ -46,7 +46,7 @@ class FinalCalls(SiteCalls):
             self.assertEqual(set(rig.nodes()), {name}, "each Asterisk asks the node on its machine")
         self.assertAllFinal()
 
-    def test_a_caller_whose_node_dies_before_it_says_the_number_hears_it_from_the_next_node(self):
+    def test_next_node_says_the_same_number_if_the_first_dies_before_saying_it(self):
         rig = self.rigs["tally-3"]
         running = self.call(("tally-3", 31415))
         eventually(lambda: "AGI Rx << STREAM FILE queue-thereare" in rig.log(), 40, "tally-1 has counted")
@@ -55,7 +55,7 @@ class FinalCalls(SiteCalls):
         self.finish(running)
         self.start("tally-1")
         first = self.before["hits"] + 1
-        # On a slow machine the node may have said the number, too, before it was killed.
+        # Compare only the tail: on a slow machine, tally-1 may also have said the number before it was killed.
         heard, = rig.heard()
         self.assertEqual(heard[-len(classic(first)):], classic(first))
         self.assertEqual(set(rig.said()), {first})
@@ -63,7 +63,7 @@ class FinalCalls(SiteCalls):
         self.assertEqual(self.counted("hits"), 2)
         self.assertAllFinal()
 
-    def test_a_ticket_whose_node_dies_after_it_counted_is_the_same_at_the_next_node(self):
+    def test_next_node_returns_the_same_ticket_if_the_first_dies_after_counting(self):
         machine, rig = self.site.machines["tally-1"], self.rigs["tally-1"]
         machine.sh("pkill -STOP -f '^tallyd: state'")
         running = self.call(("tally-1", 31416))

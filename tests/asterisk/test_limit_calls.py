@@ -1,4 +1,5 @@
-"""A real Asterisk 22 keeps places for its calls, whatever becomes of them, and never dials anybody twice."""
+"""Tests limits with a real Asterisk 22: a call holds its slot until it ends, however it is transferred or interrupted,
+and no destination is dialled twice."""
 
 import contextlib
 import json
@@ -13,7 +14,7 @@ from harness import eventually
 from fake_systemd import KeptNode
 from one_asterisk import AsteriskTest
 
-# A caller of out-NAME@calls takes a place and dials NAME@phones. "mark" lines in the log tell what was run.
+# A call to out-NAME@calls acquires a slot and dials NAME@phones. The "mark" log lines trace which steps ran.
 DIALPLAN = r"""
 [tally]
 
@@ -129,10 +130,10 @@ class LimitCalls(AsteriskTest):
         self.put_tally_agi(f"127.0.0.1:{self.node_.port}")
         self.manager = socket.create_connection(("127.0.0.1", int(self.env["AMI_PORT"]))).makefile("rw", newline="\r\n")
         self.addCleanup(self.manager.close)
-        self.mark = 0
-        self.act("Login", Username="rig", Secret="rig", Events="off")
+        self.log_offset = 0
+        self.ami_action("Login", Username="rig", Secret="rig", Events="off")
 
-    def act(self, action, **fields):
+    def ami_action(self, action, **fields):
         self.manager.write("".join(f"{name}: {value}\n" for name, value in {"Action": action, **fields}.items()) + "\n")
         self.manager.flush()
         reply = ""
@@ -141,8 +142,8 @@ class LimitCalls(AsteriskTest):
         self.assertIn("Response: Success", reply)
 
     def dial(self, extension):
-        self.act("Originate", Channel=f"Local/{extension}@calls/n", Application="Wait", Data="120", Async="true",
-                 CallerID="<4930123456>", Timeout="120000")
+        self.ami_action("Originate", Channel=f"Local/{extension}@calls/n", Application="Wait", Data="120", Async="true",
+                        CallerID="<4930123456>", Timeout="120000")
 
     def channel(self, pattern):
         def find():
@@ -151,49 +152,49 @@ class LimitCalls(AsteriskTest):
         return eventually(find, 10, f"there is a channel {pattern}")
 
     def hang_up(self, pattern):
-        self.act("Hangup", Channel=self.channel(pattern))
+        self.ami_action("Hangup", Channel=self.channel(pattern))
 
     def marks(self):
-        return re.findall(r"(?:app_verbose.c|res_agi.c: \S+): mark (.*)", self.log()[self.mark:])
+        return re.findall(r"(?:app_verbose.c|res_agi.c: \S+): mark (.*)", self.log()[self.log_offset:])
 
     def expect(self, *marks):
-        """These, and no others, since the last time."""
-        with contextlib.suppress(AssertionError):  # The next line says more.
+        """Assert that the dialplan logged exactly these marks since the previous expect()."""
+        with contextlib.suppress(AssertionError):  # On a timeout, assertEqual() below gives a better message.
             eventually(lambda: len(self.marks()) >= len(marks), 20)
-        self.assertEqual(self.marks(), list(marks), self.log()[self.mark:][-6000:])
-        self.mark = len(self.log())
+        self.assertEqual(self.marks(), list(marks), self.log()[self.log_offset:][-6000:])
+        self.log_offset = len(self.log())
 
-    def places(self, node=None):
+    def slots(self, node=None):
         limits = map(json.loads, (node or self.node_).ctl("--json", "limits").stdout.splitlines())
         return {limit["name"]: limit["used"] for limit in limits}
 
-    def expect_places(self, **places):
-        eventually(lambda: self.places() == places, 10, f"{places} are in use, and not {self.places()}")
+    def expect_slots(self, **slots):
+        eventually(lambda: self.slots() == slots, 10, f"{slots} are in use, and not {self.slots()}")
 
     def expect_end(self, *marks):
-        """No channel is left, nor a place, and nothing more was run."""
+        """Assert that all calls end, that only `marks` were logged, and that all slots are released."""
         eventually(lambda: not self.rig("cli", "core show channels concise").strip(), 20, "all calls have ended")
         self.expect(*marks)
-        self.expect_places()
+        self.expect_slots()
 
-    def talk(self, extension="out-talks"):
+    def start_call(self, extension="out-talks"):
         self.dial(extension)
         self.expect("status FINAL 1", "rings")
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
 
-    def test_a_place_is_free_after_busy_no_answer_and_a_hang_up_while_it_rings(self):
+    def test_slot_is_released_after_busy_no_answer_or_hangup_while_ringing(self):
         self.dial("out-busy")
         self.expect_end("status FINAL 1", "rings", "dialled BUSY", "end out")
         self.dial("out-away")
         self.expect_end("status FINAL 1", "rings", "dialled NOANSWER", "end out")
-        self.talk("out-rings")
+        self.start_call("out-rings")
         self.hang_up(r"Local/out-rings@.*;1")
         self.expect_end("end out")
         self.dial("last")
         self.expect_end("end las")
 
-    def test_the_third_caller_hears_congestion_until_one_of_two_has_ended(self):
-        self.talk()
+    def test_third_caller_gets_congestion_until_one_of_two_calls_ends(self):
+        self.start_call()
         self.dial("out-rings")
         self.expect("status FINAL 2", "rings")
         self.dial("out-talks")
@@ -201,87 +202,87 @@ class LimitCalls(AsteriskTest):
         self.assertRegex(self.node_.ctl("limits").stdout, r"(?s)^trunk: 2 of 2 in use\n.*Local/out-rings@calls-\w+;2\n")
         self.hang_up(r"Local/talks@.*;2")
         self.expect("end out")
-        self.expect_places(trunk=1)
+        self.expect_slots(trunk=1)
         self.dial("out-talks")
         self.expect("status FINAL 2", "rings")
 
-    def test_a_caller_who_dials_a_comma_does_not_choose_where_the_dialplan_goes_on(self):
+    def test_comma_in_the_dialled_number_cannot_change_where_the_dialplan_resumes(self):
         self.dial("out-talks,5")
         self.expect_end("status DENIED ", "end out")
 
-    def test_a_caller_keeps_his_place_when_he_is_redirected_or_transferred(self):
+    def test_call_keeps_its_slot_across_a_redirect_or_blind_transfer(self):
         for action, fields in (("Redirect", {"Channel": r"Local/out-.*;2", "Priority": "1"}),
                                ("BlindTransfer", {"Channel": r"Local/talks@.*;1"})):
-            self.talk()
+            self.start_call()
             self.wait_bridged()
-            self.act(action, Exten="elsewhere", Context="calls",
-                     **fields | {"Channel": self.channel(fields["Channel"])})
+            self.ami_action(action, Exten="elsewhere", Context="calls",
+                            **fields | {"Channel": self.channel(fields["Channel"])})
             self.expect("elsewhere")
-            self.assertEqual(self.places(), {"trunk": 1})
+            self.assertEqual(self.slots(), {"trunk": 1})
             self.hang_up(r"Local/out-.*;1")
             self.expect_end("end out")
 
     def wait_bridged(self):
         eventually(lambda: re.search(r"simple_bridge +2|2 basic", self.rig("cli", "bridge show all")), 10, "they talk")
 
-    def test_a_caller_keeps_his_place_in_an_attended_transfer(self):
-        self.talk()
+    def test_call_keeps_its_slot_across_an_attended_transfer(self):
+        self.start_call()
         self.wait_bridged()
         called = self.channel(r"Local/talks@.*;1")
-        self.act("Atxfer", Channel=called, Exten="2", Context="phones")
+        self.ami_action("Atxfer", Channel=called, Exten="2", Context="phones")
         self.expect("rings")
-        self.act("Hangup", Channel=called)
+        self.ami_action("Hangup", Channel=called)
         eventually(lambda: called not in self.rig("cli", "core show channels concise"), 10, "the transfer is complete")
         self.wait_bridged()
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
         self.hang_up(r"Local/out-.*;1")
         self.expect_end("end out")
 
-    def test_a_parked_call_keeps_its_place_until_its_talk_is_over(self):
+    def test_parked_call_keeps_its_slot_until_it_ends(self):
         self.dial("park")
         eventually(lambda: "Local/park@" in self.rig("cli", "parking show default"), 10, "it is parked")
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
         self.dial("fetch")
         self.wait_bridged()
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
         self.hang_up(r"Local/fetch@.*;1")
         eventually(lambda: sorted(self.marks()) == ["end fet", "end par"], 10, "both have ended")
-        self.expect_places()
+        self.expect_slots()
 
-    def test_a_call_has_two_limits_by_one_connection_and_gives_one_back(self):
+    def test_call_holds_two_limits_on_one_connection_and_releases_one(self):
         self.dial("two")
         self.expect("both FINAL")
-        self.assertEqual(self.places(), {"customer": 1, "trunk": 1})
+        self.assertEqual(self.slots(), {"customer": 1, "trunk": 1})
         self.assertEqual(self.log().count("Rx << GOSUB"), 1)
         eventually(lambda: "Accepting a maximum of 1 digits" in self.log(), 10, "it waits for a key")
-        self.act("PlayDTMF", Channel=self.channel(r"Local/two@.*;1"), Digit="1")
+        self.ami_action("PlayDTMF", Channel=self.channel(r"Local/two@.*;1"), Digit="1")
         self.expect("freed FINAL")
-        self.expect_places(customer=1)
+        self.expect_slots(customer=1)
         self.hang_up(r"Local/two@.*;1")
         self.expect_end("end two")
 
-    def test_a_menu_that_is_passed_99_times_takes_one_place_and_one_connection(self):
+    def test_looping_through_a_menu_99_times_uses_one_slot_and_one_connection(self):
         self.dial("menu")
         self.expect("rounds 99")
-        self.assertEqual((self.places(), self.log().count("Rx << GOSUB")), ({"trunk": 1}, 1))
+        self.assertEqual((self.slots(), self.log().count("Rx << GOSUB")), ({"trunk": 1}, 1))
         self.hang_up(r"Local/menu@.*;1")
         self.expect_end("end men")
 
-    def test_a_limit_in_a_subroutine_holds_for_the_dial_after_it(self):
+    def test_slot_acquired_in_a_subroutine_is_still_held_after_it_returns(self):
         self.dial("sub")
         self.expect(*[r'inner kept a \\ b/"c,d"/2'] * 2, "outer x FINAL", 'returned say "yes" <>', "rings")
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
         self.hang_up(r"Local/talks@.*;2")
         self.expect_end("end sub")
 
-    def test_a_subroutine_takes_places_at_two_nodes_and_returns(self):
+    def test_subroutine_acquires_slots_on_two_nodes_and_returns(self):
         self.dial("nodes")
         self.expect("returned both")
-        self.assertEqual((self.places(), self.places(self.other)), ({"trunk": 1}, {"trunk": 1}))
+        self.assertEqual((self.slots(), self.slots(self.other)), ({"trunk": 1}, {"trunk": 1}))
         self.hang_up(r"Local/nodes@.*;1")
-        eventually(lambda: (self.places(), self.places(self.other)) == ({}, {}), 10, "both are free")
+        eventually(lambda: (self.slots(), self.slots(self.other)) == ({}, {}), 10, "both are free")
 
-    def test_in_a_subroutine_that_dial_runs_it_is_refused_with_the_cause_and_they_talk(self):
+    def test_limit_in_a_subroutine_run_by_dial_fails_with_a_reason_and_the_call_connects(self):
         refused = ("ERROR: limit cannot keep a place in a subroutine that Dial() runs (options b and U): "
                    "put it before Dial()")
         for extension, marks in (("before", (refused, "rings")), ("after", ("rings", refused))):
@@ -291,33 +292,33 @@ class LimitCalls(AsteriskTest):
             self.hang_up(r"Local/talks@.*;2")
             self.expect_end(f"end {extension[:3]}")
 
-    def test_the_trunks_own_leg_and_tally_agi_keep_places_too(self):
-        self.talk("leg")
+    def test_slots_are_also_held_on_the_outbound_leg_and_through_tally_agi(self):
+        self.start_call("leg")
         self.hang_up(r"Local/talks@.*;2")
         eventually(lambda: sorted(self.marks()) == ["end leg", "end out"], 10, "both have ended")
-        self.expect_places()
-        self.mark = len(self.log())
-        self.talk("relayed")
+        self.expect_slots()
+        self.log_offset = len(self.log())
+        self.start_call("relayed")
         self.hang_up(r"Local/talks@.*;2")
         self.expect_end("end rel")
 
-    def test_a_script_that_dials_has_its_place_for_the_talk_and_ends_without_an_error(self):
+    def test_script_that_dials_holds_its_slot_during_the_call_and_ends_without_error(self):
         self.dial("script")
         self.expect("rings")
         self.wait_bridged()
-        self.assertEqual(self.places(), {"trunk": 1})
+        self.assertEqual(self.slots(), {"trunk": 1})
         self.hang_up(r"Local/talks@.*;2")
         self.expect_end("end scr")
 
-    def test_nobody_is_dialled_twice_when_tally_is_killed_in_the_middle_of_a_call(self):
-        self.talk("out-rings")
+    def test_destination_is_not_dialled_twice_if_tally_is_killed_mid_call(self):
+        self.start_call("out-rings")
         self.node_.kill()
         self.hang_up(r"Local/rings@.*;2")
         eventually(lambda: "end out" in self.marks(), 20, "the call has ended")
         self.assertEqual([mark.split()[0] for mark in self.marks()], ["dialled", "end"])
 
-    def test_a_call_keeps_its_place_when_the_state_process_and_the_workers_are_replaced(self):
-        self.talk()
+    def test_call_keeps_its_slot_when_the_state_process_and_workers_are_replaced(self):
+        self.start_call()
         state = self.node_.state_pid()
         os.kill(state, signal.SIGKILL)
         self.node_.state_pid(other_than=state)
@@ -327,10 +328,10 @@ class LimitCalls(AsteriskTest):
         self.expect("status FINAL 2", "rings")
         self.hang_up(r"Local/talks@.*;2")
         self.expect("end out")
-        self.expect_places(trunk=1)
+        self.expect_slots(trunk=1)
 
-    def test_a_call_goes_on_and_keeps_its_place_when_tally_is_upgraded(self):
-        self.talk()
+    def test_call_survives_an_upgrade_and_keeps_its_slot(self):
+        self.start_call()
         newer = os.path.join(self.folder, "newer")
         os.mkdir(newer)
         for program in ("tallyd", "tallyctl"):
@@ -341,7 +342,7 @@ class LimitCalls(AsteriskTest):
         self.expect("status FINAL 2", "rings")
         self.hang_up(r"Local/talks@.*;2")
         self.expect("end out")
-        self.expect_places(trunk=1)
+        self.expect_slots(trunk=1)
         self.node_.old_workers(0)
 
 

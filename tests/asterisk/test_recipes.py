@@ -1,4 +1,5 @@
-"""Callers of a real Asterisk 22 hear what deploy/RECIPES.md says, by its dialplans and its lines for tally.conf."""
+"""Runs the dialplans and tally.conf snippets from deploy/RECIPES.md on a real Asterisk 22, and checks that callers hear
+what the document promises."""
 
 import datetime
 import os
@@ -15,7 +16,7 @@ from page import blocks_of
 SORRY = ["please-try-call-later"]
 
 
-def all_of(kind):
+def code_blocks(kind):
     return "\n".join(block.text for block in blocks_of("deploy/RECIPES.md") if block.kind == kind)
 
 
@@ -23,29 +24,29 @@ class Recipes(AsteriskTest):
     def setUp(self):
         super().setUp()
         web = "[web]\nlisten = 0.0.0.0:8080\n"
-        settings = web + all_of("ini").replace(web, "")  # once, as the page says
+        settings = web + code_blocks("ini").replace(web, "")  # RECIPES.md says to include [web] only once.
         self.node_.write_conf(scripts=settings.replace("0.0.0.0:8080", f"127.0.0.1:{free_port()}"))
         self.node_.stop()
         self.node_.start()
-        self.use("[tally]\n" + all_of("dialplan"))
+        self.use("[tally]\n" + code_blocks("dialplan"))
 
     def today(self, counter):
         return f"{counter}-{datetime.date.today():%Y%m%d}"
 
-    def test_callers_hear_their_numbers_their_tickets_and_totals(self):
+    def test_callers_hear_their_caller_number_ticket_number_and_totals(self):
         call(self.node_, "count", [self.today("tickets"), "by=6"])
         self.assertEqual(self.heard_side_by_side(31401, 31402, 31407),
                          {31401: [["queue-thereare", "digits/1", "vm-goodbye"]],
                           31402: [["queue-thereare", "digits/7", "vm-goodbye"]], 31407: [["digits/1"]]})
         self.assertEqual(self.heard(31403), [["digits/7"]])
 
-    def test_the_fiftieth_ticket_is_the_last_and_the_hundredth_caller_wins(self):
+    def test_orders_stop_after_the_fiftieth_and_the_hundredth_caller_wins(self):
         call(self.node_, "count", [self.today("orders"), "by=49"])
         call(self.node_, "count", ["contest", "by=98"])
         self.assertEqual(self.heard(31404, 2), [["digits/50"], ["im-sorry", "vm-goodbye"]])
         self.assertEqual(self.heard(31405, 2), [["vm-goodbye"], ["auth-thankyou", "vm-goodbye"]])
 
-    def test_who_votes_again_is_not_counted_again_and_nobody_is_after_the_end(self):
+    def test_repeated_votes_and_votes_after_closing_are_not_counted(self):
         vote = {"CALL_DTMF": "wwwwww2wwwwwwww"}
         for _ in range(2):
             self.assertEqual(self.heard(31406, CALL_ID='"A" <4930123>', **vote), [["vm-press", "auth-thankyou"]])
@@ -53,38 +54,38 @@ class Recipes(AsteriskTest):
         self.node_.ctl("close", "songs")
         self.assertEqual(self.heard(31406, CALL_ID='"B" <4930124>', **vote), [["vm-press", *SORRY]])
 
-    def test_a_voucher_is_good_for_one_call(self):
+    def test_voucher_is_valid_for_one_call(self):
         self.node_.ctl("remember", "voucher=new", "--of", "48151")
         right, wrong = ["agent-pass", "auth-thankyou"], ["agent-pass", "agent-incorrect", "vm-goodbye"]
         for code, heard in (("48152", wrong), ("48151", right), ("48151", wrong)):
             self.assertEqual(self.heard(31417, CALL_DTMF="wwww" + code + 24 * "w"), [heard])
 
     def dialled(self, extension, **env):
-        """What the caller of this extension has rung."""
-        mark = len(self.log())
+        """Call the extension, and return the destinations that the dialplan passed to Dial()."""
+        offset = len(self.log())
         self.rig("call", extension, **env)
-        return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[mark:])
+        return re.findall(r'Executing \[\S+ Dial\("[^"]*", "([^",]*)', self.log()[offset:])
 
-    def test_a_full_trunk_and_a_customer_with_two_calls_dial_nobody_until_a_call_ends(self):
+    def test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends(self):
         phone = {"CALL_ID": '"Anna" <4930123>'}
-        for extension, places, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
-            holders = [Holder(self.node_, *arguments) for _ in range(places)]
+        for extension, slots, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
+            holders = [Holder(self.node_, *arguments) for _ in range(slots)]
             self.assertEqual(self.dialled(extension, **phone), [])
             holders.pop().end()
             self.assertEqual(self.dialled(extension, **phone), ["PJSIP/301@trunk1"])
             for holder in holders:
                 holder.end()
 
-    def test_a_sim_card_is_used_until_its_minutes_are_and_each_minute_that_has_begun_counts(self):
+    def test_sim_card_is_used_until_its_minutes_run_out_and_partial_minutes_round_up(self):
         card = f"sim7-{datetime.date.today():%Y%m}"
-        self.use("[tally]\n" + all_of("dialplan").replace("PJSIP/${EXTEN:1}@sim7", "Local/s@answers/n") +
+        self.use("[tally]\n" + code_blocks("dialplan").replace("PJSIP/${EXTEN:1}@sim7", "Local/s@answers/n") +
                  "\n[answers]\nexten => s,1,Answer()\n same => n,Wait(2.1)\n")
         call(self.node_, "count", [card, "by=2999"])
         self.assertEqual(self.dialled(7301), ["Local/s@answers/n"])
         eventually(lambda: self.node_.total(card) == 3000, 10, "the minute is counted")
         self.assertEqual(self.dialled(7301), ["PJSIP/301@trunk1"])
 
-    def test_no_asterisk_rings_a_phone_that_is_not_to_be_disturbed_or_any_at_night(self):
+    def test_do_not_disturb_and_night_mode_keep_phones_from_ringing(self):
         phone = {"CALL_ID": '"Anna" <203>'}
         self.assertEqual(self.dialled(203), ["PJSIP/203"])
         self.assertEqual(self.heard(31412, **phone), [["activated"]])
@@ -96,7 +97,7 @@ class Recipes(AsteriskTest):
         self.assertEqual(self.heard(31414), [["de-activated"]])
         self.assertEqual(self.dialled(31416), ["PJSIP/201&PJSIP/202"])
 
-    def test_the_lamp_of_the_night_switch_is_lit_whoever_has_switched_it(self):
+    def test_night_mode_lamp_follows_changes_made_by_phone_or_tallyctl(self):
         for name, text in (("tallyctl", f"exec '{BIN}/tallyctl' -d '{self.node_.state}' \"$@\""),
                            ("systemd-run", 'exec "$@"'),
                            ("asterisk", f'shift; exec {shlex.join(self.command("cli"))} "$@"')):
@@ -111,16 +112,16 @@ class Recipes(AsteriskTest):
         self.addCleanup(watch.wait)
         self.addCleanup(watch.terminate)
 
-        def lamp(state):
+        def expect_lamp(state):
             eventually(lambda: re.search(rf"State:{state}\b", self.rig("cli", "core show hint 31414")), 20,
                        f"{state} is shown")
-        lamp("Idle")
+        expect_lamp("Idle")
         self.assertEqual(self.heard(31414), [["activated"]])
-        lamp("InUse")
+        expect_lamp("InUse")
         self.node_.ctl("forget", "night")
-        lamp("Idle")
+        expect_lamp("Idle")
 
-    def test_callers_change_the_pages_on_a_screen_and_the_hundredth_wins(self):
+    def test_calls_update_the_counters_shown_on_web_pages_and_the_hundredth_caller_wins(self):
         call(self.node_, "count", ["winner", "by=98"])
         self.assertEqual(self.heard(31408, CALL_DTMF="wwwwww2wwwwwwww"), [["vm-press", "auth-thankyou", "vm-goodbye"]])
         self.assertEqual(self.heard_side_by_side(31409, 31410),
@@ -128,10 +129,10 @@ class Recipes(AsteriskTest):
         self.assertEqual([self.node_.total(name) for name in ("song-2", self.today("served"), "euros")], [1, 1, 5])
         self.assertEqual(self.heard(31411, 3), [["vm-goodbye"], ["auth-thankyou"], ["vm-goodbye"]])
 
-    def test_without_a_node_callers_hear_that_they_shall_call_later(self):
+    def test_callers_are_told_to_try_later_if_the_node_is_down(self):
         self.node_.kill()
         self.assertEqual(self.heard_side_by_side(31404, 31407, 31410), dict.fromkeys((31404, 31407, 31410), [SORRY]))
-        # So Asterisk says it if nobody picked up: such a caller hears it ring, or nothing.
+        # Asterisk logs this if a call was never answered. That caller would hear ringing or silence, not the message.
         self.assertNotIn("Call failed to go through", self.log())
 
 

@@ -1,11 +1,11 @@
-"""A long line on loopback: what is sent to its port reaches another port later, and so does the answer."""
+"""A TCP proxy on loopback that adds a fixed latency in each direction, to simulate a long-distance link."""
 
 import asyncio
 import contextlib
 import threading
 
 
-class Line:
+class DelayProxy:
     def __init__(self, to_port: int, one_way_s: float) -> None:
         self._to_port, self._one_way_s = to_port, one_way_s
         self._loop = asyncio.new_event_loop()
@@ -13,7 +13,7 @@ class Line:
         self._thread = threading.Thread(target=self._loop.run_forever)
         self.port: int = self._server.sockets[0].getsockname()[1]
 
-    def __enter__(self) -> "Line":
+    def __enter__(self) -> "DelayProxy":
         self._thread.start()
         return self
 
@@ -24,19 +24,19 @@ class Line:
         self._loop.close()
 
     async def _close(self) -> None:
-        """Both ends of each connection have closed by now."""
+        """Stop listening and wait for the relay tasks. Both ends of every connection must already be closed."""
         self._server.close()
         await asyncio.gather(*asyncio.all_tasks() - {asyncio.current_task()})
 
     async def _serve(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         try:
             far_reader, far_writer = await asyncio.open_connection("127.0.0.1", self._to_port)
-        except ConnectionError:  # The node does not listen yet. Its peer tries again.
+        except ConnectionError:  # The target node is not listening yet; its peer will reconnect.
             writer.close()
             return
-        await asyncio.gather(self._carry(reader, far_writer), self._carry(far_reader, writer))
+        await asyncio.gather(self._relay(reader, far_writer), self._relay(far_reader, writer))
 
-    async def _carry(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _relay(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with contextlib.suppress(ConnectionError):
             while data := await reader.read(1 << 16):
                 self._loop.call_later(self._one_way_s, writer.write, data)

@@ -1,9 +1,8 @@
-"""FINAL numbers: three nodes that share an etcd of three members, beside a bare client that asks the same etcd.
+"""Benchmark: FINAL numbers from three nodes sharing a three-member etcd, compared with a bare client of that etcd.
 
-The bare client (bare_etcd.c) does what three nodes need etcd for, and no more. Each of three clients has one
-transaction under way, which claims numbers for all counts that a node has outstanding. A node also syncs them, tells
-its peers, and logs their numbers before it answers.
-"""
+The baseline (bare_etcd.c) does only the etcd work that three nodes need: each of its three clients keeps one
+transaction in flight, which claims numbers for all of a node's outstanding counts. A real node also syncs the counts to
+disk, sends them to its peers, and logs their numbers before it responds."""
 
 import os
 import shutil
@@ -16,11 +15,11 @@ from rivals import BENCH_IPC, new_folder
 from harness import BIN, eventually, free_port, run
 
 MEMBERS = 3
-GOAL_RATE, GOAL_DELAY = "0.70 or more", "1.50 or less"
+GOAL_RATE, GOAL_LATENCY = "0.70 or more", "1.50 or less"
 
 
 def missing():
-    """Why there is no etcd, or None."""
+    """Return the reason why etcd cannot run here, or None if it can."""
     for program in ("etcd", "etcdctl"):
         if not shutil.which(program):
             return f"{program} is not installed (Debian's etcd-server and etcd-client)"
@@ -28,7 +27,7 @@ def missing():
 
 
 class Etcd:
-    """Three members on loopback, which sync what they write."""
+    """A three-member etcd cluster on loopback, with fsync enabled."""
 
     def __init__(self):
         self.folder = new_folder("etcd")
@@ -38,13 +37,13 @@ class Etcd:
         self._processes = []
 
     def __enter__(self):
-        everybody = ",".join(f"m{i}={peer}" for i, peer in enumerate(self._peers))
+        initial_cluster = ",".join(f"m{i}={peer}" for i, peer in enumerate(self._peers))
         for i, (url, peer) in enumerate(zip(self.urls, self._peers)):
             with open(os.path.join(self.folder, f"m{i}.log"), "wb") as log:
                 self._processes.append(subprocess.Popen(
                     ["etcd", f"--name=m{i}", f"--data-dir={self.folder}/m{i}", f"--listen-client-urls={url}",
                      f"--advertise-client-urls={url}", f"--listen-peer-urls={peer}",
-                     f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={everybody}"],
+                     f"--initial-advertise-peer-urls={peer}", f"--initial-cluster={initial_cluster}"],
                     stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": os.environ["PATH"]},
                     start_new_session=True, preexec_fn=die_with_parent))
         health = ["etcdctl", f"--endpoints={','.join(self.urls)}", "endpoint", "health"]
@@ -57,12 +56,12 @@ class Etcd:
         shutil.rmtree(self.folder, ignore_errors=True)
 
     def section(self):
-        """For tally.conf."""
+        """Return the [etcd] section of tally.conf for this cluster."""
         return "[etcd]\n" + "".join(f"endpoint = {url}\n" for url in self.urls)
 
 
-def counts(cluster, each, seconds):
-    """So many counts outstanding at each node, all of them answered with FINAL numbers."""
+def run_nodes(cluster, each, seconds):
+    """Keep `each` counts outstanding on every node, and return the results. Fail unless all numbers are FINAL."""
     results = output([begin(BENCH_IPC, "load", "--connections", CONNECTIONS, "--each", each // CONNECTIONS, "--seconds",
                             seconds, folder) for folder in cluster.folders()])
     if any(result["finals"] != result["counts"] for result in results):
@@ -70,13 +69,13 @@ def counts(cluster, each, seconds):
     return results
 
 
-def bare(etcd, each, seconds):
+def run_baseline(etcd, each, seconds):
     return output([begin(os.path.join(BIN, "bare_etcd"), "--clients", MEMBERS, "--batch", each, "--seconds", seconds,
                          etcd.urls[0])])
 
 
-def delay(results):
-    """The median of several programs' answers, in ms: they have about as many each."""
+def latency_ms(results):
+    """Return the mean of the load generators' median latencies, in ms. They all have about equally many samples."""
     return sum(result["p50_us"] for result in results) / len(results) / 1000
 
 
@@ -88,17 +87,18 @@ def finals(report, settings):
         for member in cluster.members:
             eventually(lambda m=member: m.status()["numbers"] == "FINAL", 30, f"{member.name} gives FINAL numbers")
         for outstanding in (64, 512):
-            rows(report, settings, etcd, cluster, outstanding)
+            report_rows(report, settings, etcd, cluster, outstanding)
 
 
-def rows(report, settings, etcd, cluster, outstanding):
+def report_rows(report, settings, etcd, cluster, outstanding):
     each = outstanding // MEMBERS // CONNECTIONS * CONNECTIONS
-    rates, delays = (Series(), Series()), (Series(), Series())
+    rates, latencies = (Series(), Series()), (Series(), Series())
     for number in range(settings.rounds):
         report.say(f"FINAL numbers, {outstanding} outstanding, round {number + 1} of {settings.rounds}")
-        for whose, results in enumerate((counts(cluster, each, settings.seconds), bare(etcd, each, settings.seconds))):
-            rates[whose].add(rate(results))
-            delays[whose].add(delay(results))
+        for index, results in enumerate((run_nodes(cluster, each, settings.seconds),
+                                         run_baseline(etcd, each, settings.seconds))):
+            rates[index].add(rate(results))
+            latencies[index].add(latency_ms(results))
     what = f"three nodes with etcd, {outstanding} outstanding in all"
     report.row("finals", f"{what}: FINAL counts/s", *rates, "bare client", GOAL_RATE)
-    report.row("finals", f"{what}: p50", *delays, "bare client", GOAL_DELAY, "ms")
+    report.row("finals", f"{what}: p50", *latencies, "bare client", GOAL_LATENCY, "ms")

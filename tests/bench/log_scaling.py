@@ -1,4 +1,5 @@
-"""What reads the whole log, with ten times the counters: a start after a kill, and `verify` and `fsck` of tallyctl."""
+"""Benchmark: how operations that read the whole log scale with ten times as many counters. Measures startup after a
+kill, `tallyctl verify` and `tallyctl fsck`."""
 
 import time
 
@@ -14,27 +15,27 @@ def start(node):
     node.kill()
 
 
-# Each leaves the log as it is.
+# None of these operations changes the log, so they can be repeated on the same node.
 READERS = {"start": start, "verify": lambda node: node.ctl("verify"), "fsck": lambda node: node.ctl("fsck")}
 
 
-def seconds(what, node):
-    begun = time.monotonic()
-    what(node)
-    return time.monotonic() - begun
+def time_of(operation, node):
+    started = time.monotonic()
+    operation(node)
+    return time.monotonic() - started
 
 
 def growth(report, settings):
     few = 100000 if settings.full else 10000
-    took = {names: {what: Series() for what in READERS} for names in (few, 10 * few)}
+    took = {names: {operation: Series() for operation in READERS} for names in (few, 10 * few)}
     for names, series in took.items():
         with Tally() as node:
             fill(node, names)
             node.kill()
             for number in range(settings.rounds):
                 report.say(f"reading {names:,} counters, round {number + 1} of {settings.rounds}")
-                for name, what in READERS.items():
-                    series[name].add(seconds(what, node))
+                for name, operation in READERS.items():
+                    series[name].add(time_of(operation, node))
     for name in READERS:
         report.row("growth", f"{name} with a log of {10 * few:,} counters", took[10 * few][name], took[few][name],
                    f"{few:,} counters:", GOAL, "s")

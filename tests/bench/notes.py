@@ -1,4 +1,4 @@
-"""Notes: a read beside one of a counter, how late another node has them, and what a million of them cost."""
+"""Benchmark for notes: read throughput compared with counters, replication lag, and the cost of a million notes."""
 
 import os
 import time
@@ -9,25 +9,25 @@ from processes import begin, output, resident_kib
 from replication import Cluster
 from rivals import Measured, Tally, milliseconds
 
-AT_ONCE = 64
-KEY = 49300000000  # the first of the telephone numbers that have notes
+CONCURRENCY = 64
+FIRST_KEY = 49300000000  # first of the consecutive phone numbers used as note keys
 
 
 def read_load(node: Measured, script: str, *arguments: str, seconds: float) -> dict:
-    """Calls that only read, as many at a time as keep both workers busy."""
-    load = begin(AGICALL, "--load", "--json", "--concurrency", AT_ONCE, "--duration", milliseconds(seconds),
+    """Run read-only calls with enough concurrency to saturate both workers, and return agicall's report."""
+    load = begin(AGICALL, "--load", "--json", "--concurrency", CONCURRENCY, "--duration", milliseconds(seconds),
                  node.url(script), *arguments)
     return output([load], (0, 1, 4))[0]
 
 
 def fill(node: Measured, count: int) -> float:
-    """So many notes of ten bytes, as a file that is imported. Returns the seconds that it took."""
+    """Import `count` ten-byte notes from a CSV file, and return how long the import took, in seconds."""
     path = os.path.join(node.folder, "notes.csv")
     with open(path, "w", encoding="ascii") as file:
-        file.writelines(f"{KEY + number},{number:010}\n" for number in range(count))
-    begun = time.monotonic()
+        file.writelines(f"{FIRST_KEY + number},{number:010}\n" for number in range(count))
+    started = time.monotonic()
     node.ctl("notes", "agent", "--import", path, "--yes")
-    return time.monotonic() - begun
+    return time.monotonic() - started
 
 
 def reads(report, settings) -> None:
@@ -38,25 +38,26 @@ def reads(report, settings) -> None:
         for number in range(settings.rounds):
             report.say(f"recall and get, round {number + 1} of {settings.rounds}")
             rate["get"].add(read_load(node, "get", "hits", seconds=settings.seconds)["rate"])
-            rate["recall"].add(read_load(node, "recall", "agent", f"of={KEY}", seconds=settings.seconds)["rate"])
-    report.row("notes", f"`recall`, {AT_ONCE} at a time: calls/s", rate["recall"], rate["get"], "`get`", "0.90 or more")
+            rate["recall"].add(read_load(node, "recall", "agent", f"of={FIRST_KEY}", seconds=settings.seconds)["rate"])
+    report.row("notes", f"`recall`, {CONCURRENCY} at a time: calls/s", rate["recall"], rate["get"], "`get`",
+               "0.90 or more")
 
 
-def delay(report, settings) -> None:
-    """From the end of `remember` at one node until another one reads it."""
-    late = Series()
+def replication_lag(report, settings) -> None:
+    """Measure the time from `remember` returning on one node until another node returns the new value."""
+    lag = Series()
     with Cluster(3) as cluster:
         first, second, _ = cluster.members
         eventually(lambda: first.ctl("remember", "night=0", check=False).returncode == 0, 20, "all nodes know notes")
         for number in range(1, 20 * settings.rounds):
             first.ctl("remember", f"night={number}")
-            begun = time.monotonic()
+            started = time.monotonic()
             eventually(lambda wanted=f"{number}\n": second.ctl("recall", "night").stdout == wanted, 10, "it arrives")
-            late.add(1000 * (time.monotonic() - begun))
-    report.row("notes", "written at one node, read at another by `tallyctl`", late, goal="below 50 ms", unit="ms")
+            lag.add(1000 * (time.monotonic() - started))
+    report.row("notes", "written at one node, read at another by `tallyctl`", lag, goal="below 50 ms", unit="ms")
 
 
-def million(report, settings) -> None:
+def million_notes(report, settings) -> None:
     count = 1000000 if settings.full else 50000
     took, memory, start = Series(), Series(), Series()
     with Tally() as node:
@@ -65,9 +66,9 @@ def million(report, settings) -> None:
         memory.add((resident_kib(node.processes()) - empty) / 1024)
         node.kill()
         for _ in range(settings.few_rounds):
-            begun = time.monotonic()
+            started = time.monotonic()
             node.start()
-            start.add(time.monotonic() - begun)
+            start.add(time.monotonic() - started)
             node.kill()
     report.row("notes", f"{count:,} notes of 10 bytes: import", took, unit="s")
     report.row("notes", "the same: memory", memory, goal="below 150 MiB" if settings.full else "", unit="MiB")
@@ -75,5 +76,5 @@ def million(report, settings) -> None:
 
 
 def notes(report, settings) -> None:
-    for part in (reads, delay, million):
+    for part in (reads, replication_lag, million_notes):
         part(report, settings)

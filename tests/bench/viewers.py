@@ -1,4 +1,5 @@
-"""A page on 1,000 screens while calls are counted: how late calls and screens are, and what it costs."""
+"""Benchmark: 1,000 viewers poll a web page while calls are counted. Measures call latency, the delay until viewers see
+a count, and the CPU usage of the web process."""
 
 import http.client
 import json
@@ -15,7 +16,7 @@ from rivals import Tally, milliseconds
 from harness import AGICALL, call, eventually, free_port
 
 VIEWERS = 1000
-RATE = 1000  # calls a second, all counted on the page
+RATE = 1000  # calls per second, all to counters shown on the page
 LENGTH = re.compile(rb"Content-Length: (\d+)")
 PAGE = """
 [web]
@@ -28,32 +29,32 @@ order = listed
 """
 
 
-class Screens(threading.Thread):
-    """Viewers that ask as screen.js does, each on a connection of its own."""
+class Viewers(threading.Thread):
+    """Simulates viewers that poll as screen.js does, each on its own connection."""
 
     def __init__(self, port):
         super().__init__(daemon=True)
-        self.port, self.ends, self.answers = port, False, 0
-        self.markers = []  # when a call was answered that counted on `marker`
-        self.delays = []   # of each of those on each screen, in seconds
-        self.choose = selectors.DefaultSelector()
+        self.port, self.stopping, self.responses = port, False, 0
+        self.markers = []  # start time of each call that incremented the counter `marker`
+        self.delays = []   # seconds until a viewer saw a marker call; one entry per viewer and call
+        self.selector = selectors.DefaultSelector()
         self.connected = threading.Event()
 
     def open(self):
         sock = socket.create_connection(("127.0.0.1", self.port), 10)
-        self.choose.register(sock, selectors.EVENT_READ)
+        self.selector.register(sock, selectors.EVENT_READ)
         return sock
 
-    def answer(self, sock):
-        """The answer on this connection, which may come in parts."""
-        got = sock.recv(65536)
-        while b"\r\n\r\n" not in got or len(got.partition(b"\r\n\r\n")[2]) < int(LENGTH.search(got)[1]):
+    def read_response(self, sock):
+        """Read one HTTP response, which may arrive in several parts, and return its JSON body."""
+        data = sock.recv(65536)
+        while b"\r\n\r\n" not in data or len(data.partition(b"\r\n\r\n")[2]) < int(LENGTH.search(data)[1]):
             more = sock.recv(65536)
             if not more:
-                raise Failed(f"a viewer was cut off after {got!r}")
-            got += more
-        self.answers += 1
-        return json.loads(got.partition(b"\r\n\r\n")[2])
+                raise Failed(f"a viewer was cut off after {data!r}")
+            data += more
+        self.responses += 1
+        return json.loads(data.partition(b"\r\n\r\n")[2])
 
     def run(self):
         request = b"GET /final.json HTTP/1.1\r\nHost: localhost\r\n\r\n"
@@ -61,17 +62,17 @@ class Screens(threading.Thread):
         due = {self.open(): now + random.random() for _ in range(VIEWERS)}
         seen = dict.fromkeys(due, 0)
         self.connected.set()
-        while not self.ends:
+        while not self.stopping:
             now = time.monotonic()
             for sock, when in due.items():
                 if when <= now:
                     due[sock] = float("inf")
                     sock.sendall(request)
-            for key, _ in self.choose.select(0.002):
-                answer = self.answer(key.fileobj)
+            for key, _ in self.selector.select(0.002):
+                response = self.read_response(key.fileobj)
                 now = time.monotonic()
-                due[key.fileobj] = now + answer["again"] / 1000
-                total = answer["counters"][2]["total"]
+                due[key.fileobj] = now + response["again"] / 1000
+                total = response["counters"][2]["total"]
                 self.delays += [now - self.markers[number] for number in range(seen[key.fileobj], total)]
                 seen[key.fileobj] = total
         for sock in due:
@@ -88,42 +89,42 @@ def page_served(port):
 
 
 def load(node, seconds):
-    """The p99 of calls at this rate, in ms, half of them for each song."""
+    """Place RATE calls per second, split evenly between two counters. Return (p99 latency in ms, failed calls)."""
     loads = [begin(AGICALL, "--json", "--load", "--rate", RATE / 2, "--duration", milliseconds(seconds),
                    node.url(f"count/song-{song}")) for song in (1, 2)]
     results = output(loads, (0, 1, 4))
     return max(r["latency_us"]["whole_call"]["p99"] for r in results) / 1000, sum(r["failed"] for r in results)
 
 
-def watched(node, port, seconds):
-    """The same with viewers: (p99, calls that failed, screens, CPU of the process that serves pages, in percent)."""
-    screens, marking = Screens(port), threading.Event()
+def load_with_viewers(node, port, seconds):
+    """Run load() while viewers poll. Return (p99 in ms, failed calls, Viewers, web process's CPU usage in percent)."""
+    clients, stop_marking = Viewers(port), threading.Event()
 
     def mark():
-        while not marking.wait(0.3):
-            # Before it: a screen may show the count before the caller has heard of it.
-            screens.markers.append(time.monotonic())
+        while not stop_marking.wait(0.3):
+            # Record the time before calling: a viewer may see the count before call() returns.
+            clients.markers.append(time.monotonic())
             call(node, "count", ["marker"])
     marker = threading.Thread(target=mark, daemon=True)
-    screens.start()
-    if not screens.connected.wait(30):
+    clients.start()
+    if not clients.connected.wait(30):
         raise Failed("the viewers cannot connect")
-    pids, begun = node.pids("web"), time.monotonic()
+    pids, started = node.pids("web"), time.monotonic()
     used = cpu_seconds(pids)
     marker.start()
-    late, failed = load(node, seconds)
-    used = (cpu_seconds(pids) - used) / (time.monotonic() - begun)
-    marking.set()
+    p99, failed = load(node, seconds)
+    used = (cpu_seconds(pids) - used) / (time.monotonic() - started)
+    stop_marking.set()
     marker.join()
-    wanted = VIEWERS * len(screens.markers)
-    eventually(lambda: len(screens.delays) == wanted, 10, "all screens show all of it")
-    screens.ends = True
-    screens.join()
-    return late, failed, screens, 100 * used
+    wanted = VIEWERS * len(clients.markers)
+    eventually(lambda: len(clients.delays) == wanted, 10, "all screens show all of it")
+    clients.stopping = True
+    clients.join()
+    return p99, failed, clients, 100 * used
 
 
 def viewers(report, settings):
-    alone, late, cpu, delays, most = Series(), Series(), Series(), Series(), Series()
+    baseline, with_viewers, cpu, delays, max_delays = Series(), Series(), Series(), Series(), Series()
     for number in range(settings.few_rounds):
         report.say(f"{VIEWERS} viewers, round {number + 1} of {settings.few_rounds}")
         port = free_port()
@@ -132,16 +133,16 @@ def viewers(report, settings):
             node.stop()
             node.start()
             eventually(lambda: page_served(port), 10, "the page is served")
-            alone.add(load(node, settings.seconds)[0])
-            p99, failed, screens, used = watched(node, port, settings.seconds)
+            baseline.add(load(node, settings.seconds)[0])
+            p99, failed, clients, used = load_with_viewers(node, port, settings.seconds)
         if failed:
             report.note(f"{failed} calls failed beside {VIEWERS} viewers")
-        late.add(p99)
+        with_viewers.add(p99)
         cpu.add(used)
-        delays.add(sorted(screens.delays)[len(screens.delays) // 2])
-        most.add(max(screens.delays))
+        delays.add(sorted(clients.delays)[len(clients.delays) // 2])
+        max_delays.add(max(clients.delays))
     what = f"{VIEWERS:,} viewers of a page, {RATE:,} calls/s"
-    report.row("pages", f"{what}: p99 of a call", late, alone, "no viewer", "", "ms")
+    report.row("pages", f"{what}: p99 of a call", with_viewers, baseline, "no viewer", "", "ms")
     report.row("pages", f"{what}: from a call to a screen, median", delays, unit="s")
-    report.row("pages", f"{what}: from a call to the last screen", most, goal="2 or less", unit="s")
+    report.row("pages", f"{what}: from a call to the last screen", max_delays, goal="2 or less", unit="s")
     report.row("pages", f"{what}: CPU of the process that serves them", cpu, unit="%")

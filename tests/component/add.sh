@@ -1,9 +1,10 @@
 #!/bin/sh
-# Adds a component, sets of names, to a copy of the source, as replica/COMPONENTS.md says, and builds that without optimisation.
+# Follows replica/COMPONENTS.md to add an example component (sets of names) to a copy of the source tree, and builds
+# the copy without optimisation.
 #
-#   sh tests/component/add.sh FOLDER
+#   sh tests/component/add.sh DIR
 #
-# FOLDER becomes a git repository whose last commit adds the component. The programs are in FOLDER/build/bin.
+# DIR becomes a git repository whose last commit adds the component. The binaries are in DIR/build/bin.
 set -eu
 
 here=$(cd "$(dirname "$0")" && pwd)
@@ -14,7 +15,7 @@ commit() {
     git -C "$copy" -c user.name=tests -c user.email=tests@localhost -c commit.gpgsign=false commit -q -m "$1"
 }
 
-# Files keep their times, so a second run builds little.
+# Keep the build directory and preserve modification times, so that a second run rebuilds little.
 find "$copy" -mindepth 1 -maxdepth 1 ! -name build -exec rm -rf {} +
 (cd "$here/../.." && tar -c .gitignore CMakeLists.txt CMakePresets.json LICENSE README.md common deploy replica server tests) |
     tar -x -C "$copy"

@@ -1,4 +1,4 @@
-"""The dashboard for Grafana: a real Prometheus scrapes a node under a little load, and answers each of its queries."""
+"""Tests the Grafana dashboard: a real Prometheus scrapes a lightly loaded node and evaluates every panel's query."""
 
 import json
 import math
@@ -20,39 +20,39 @@ SAMPLES = os.path.join(ROOT, "deploy", "monitoring")
 with open(os.path.join(SAMPLES, "grafana.json"), encoding="utf-8") as file:
     DASHBOARD = json.load(file)
 
-# Of what is well and what is not there: no alert fires, and the etcd of this test does not run.
-QUIET = ("ALERTS", "etcd_answer_seconds")
+# Queries on these metrics may return no data: no alert fires in this test, and its etcd is not running.
+MAY_BE_EMPTY = ("ALERTS", "etcd_answer_seconds")
 
 
 def queries():
-    """(panel, query), with a value for each of Grafana's variables."""
+    """Yield (panel title, query) for each dashboard query, with Grafana's variables substituted."""
     for panel in DASHBOARD["panels"]:
         for target in panel["targets"]:
             yield panel["title"], target["expr"].replace("$node", ".*").replace("$__rate_interval", "10s")
 
 
 class Dashboard(unittest.TestCase):
-    def test_it_fits_one_screen_and_no_panel_covers_another(self):
+    def test_panels_fill_one_screen_without_overlapping(self):
         taken = set()
         for panel in DASHBOARD["panels"]:
             at = panel["gridPos"]
-            places = {(x, y) for x in range(at["x"], at["x"] + at["w"]) for y in range(at["y"], at["y"] + at["h"])}
-            self.assertFalse(taken & places, panel["title"])
-            taken |= places
+            cells = {(x, y) for x in range(at["x"], at["x"] + at["w"]) for y in range(at["y"], at["y"] + at["h"])}
+            self.assertFalse(taken & cells, panel["title"])
+            taken |= cells
         self.assertEqual(taken, {(x, y) for x in range(24) for y in range(22)})
 
-    def test_each_query_goes_to_the_prometheus_that_the_viewer_chooses(self):
+    def test_every_query_uses_the_selected_data_source(self):
         variables = {variable["name"]: variable for variable in DASHBOARD["templating"]["list"]}
         chosen = variables["datasource"]
         self.assertEqual((chosen["type"], chosen["query"]), ("datasource", "prometheus"))
-        asking = [variables["node"]] + DASHBOARD["panels"] + [t for p in DASHBOARD["panels"] for t in p["targets"]]
-        for one in asking:
-            self.assertEqual(one["datasource"], {"type": "prometheus", "uid": "${datasource}"})
+        users = [variables["node"]] + DASHBOARD["panels"] + [t for p in DASHBOARD["panels"] for t in p["targets"]]
+        for user in users:
+            self.assertEqual(user["datasource"], {"type": "prometheus", "uid": "${datasource}"})
 
 
 class Queries(Cluster):
-    def prometheus(self, target):
-        """Start one that scrapes this node, with the alert rules."""
+    def start_prometheus(self, target):
+        """Start a Prometheus that scrapes `target` (host:port) and evaluates Tally's alert rules."""
         folder, self.port = os.path.join(self.folder, "prometheus"), free_port()
         os.makedirs(folder)
         config = os.path.join(folder, "prometheus.yml")
@@ -69,11 +69,11 @@ class Queries(Cluster):
         self.addCleanup(process.kill)
 
     def get(self, path, **parameters):
-        """The data of the answer; None while Prometheus is starting."""
+        """Call the Prometheus HTTP API, and return the response's "data", or None while Prometheus is starting."""
         url = f"http://127.0.0.1:{self.port}/api/v1/{path}?{urllib.parse.urlencode(parameters)}"
         try:
-            with urllib.request.urlopen(url, timeout=seconds(10)) as answer:
-                return json.load(answer)["data"]
+            with urllib.request.urlopen(url, timeout=seconds(10)) as response:
+                return json.load(response)["data"]
         except urllib.error.HTTPError as error:
             if error.code == 503:
                 return None
@@ -81,22 +81,22 @@ class Queries(Cluster):
         except OSError:
             return None
 
-    def is_answered(self, query):
+    def has_result(self, query):
         found = self.get("query", query=query)
-        if found is None or any(quiet in query for quiet in QUIET):
+        if found is None or any(metric in query for metric in MAY_BE_EMPTY):
             return found is not None
         return any(math.isfinite(float(series["value"][1])) for series in found["result"])
 
-    def test_each_query_is_answered_with_a_number(self):
+    def test_every_query_returns_a_number(self):
         port = free_port()
-        self.prometheus(f"127.0.0.1:{port}")
+        self.start_prometheus(f"127.0.0.1:{port}")
         node = self.member("n1", log=f"[metrics]\nlisten = 127.0.0.1:{port}\ncounters = tickets\n"
                                      f"[etcd]\nendpoint = http://127.0.0.1:{free_port()}")
         self.acquainted([node, self.member("n2")])
         load = Load(node, 100000, None, path="count/tickets", rate=20)
         self.addCleanup(load.close)
         for panel, query in queries():
-            eventually(lambda query=query: self.is_answered(query), 15, f"{panel}: {query} is answered")
+            eventually(lambda query=query: self.has_result(query), 15, f"{panel}: {query} is answered")
         metric, label = re.fullmatch(r"label_values\((\w+), (\w+)\)",
                                      DASHBOARD["templating"]["list"][1]["query"]["query"]).groups()
         self.assertEqual(self.get(f"label/{label}/values", **{"match[]": metric}), [f"127.0.0.1:{port}"])

@@ -1,11 +1,11 @@
-"""Plays an Asterisk whose callers talk to somebody between two counts, and tells what each of them heard.
+"""Simulates an Asterisk with long calls: each call is counted, stays in Dial() for a while, and is counted again.
 
-  long_calls.py NAME FROM hold CALLS SECONDS   CALLS callers talk until standard input ends, and end within SECONDS then
-  long_calls.py NAME FROM come RATE SECONDS    RATE callers come each second until then; each talks up to SECONDS
+  long_calls.py NAME FROM hold CALLS SECONDS   hold CALLS calls until EOF on stdin, then end them over SECONDS
+  long_calls.py NAME FROM come RATE SECONDS    start RATE calls per second until EOF; each lasts up to SECONDS
 
-They call script `talk` of SCRIPT at 127.0.0.1:4573, from address FROM. NAME begins their unique ids. The first line of
-output says that all talk, or that the first has come. The second one is a JSON list of the calls.
-"""
+The calls run the script `talk` (see SCRIPT) at 127.0.0.1:4573, from source address FROM. NAME is the prefix of their
+unique ids. The first output line, "begun", means that all calls are in Dial() (hold) or that calls are starting (come).
+The second line is a JSON list with the result of each call."""
 
 import asyncio
 import json
@@ -24,15 +24,15 @@ step = count ended tag=${uniqueid}
 step = set-variable ended "${number} ${status}"
 step = hangup
 """
-AT_ONCE = 200  # callers that are on their way to the talk: fewer than a socket's queue holds
+SETUP_BATCH = 200  # calls being set up at once; must be less than the listen backlog
 
 
-class Talkers:
-    """This program, in the network of a machine."""
+class CallGenerator:
+    """Runs this file as a subprocess in a machine's network namespace."""
 
-    def __init__(self, machine, *words, preexec_fn):
+    def __init__(self, machine, *args, preexec_fn):
         self.process = subprocess.Popen(
-            ["nsenter", "--target", str(machine.pid), "--net", "--", sys.executable, "-B", __file__, *map(str, words)],
+            ["nsenter", "--target", str(machine.pid), "--net", "--", sys.executable, "-B", __file__, *map(str, args)],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, preexec_fn=preexec_fn)
         assert self.process.stdout.readline() == "begun\n"
 
@@ -40,8 +40,12 @@ class Talkers:
         self.process.stdin.close()
 
     def calls(self):
-        """Once all have ended. Each has "id", "came" (time.monotonic()), and if it got so far, "begun" and "ended":
-        [number, status], and "waits": seconds for each of the two. "error" tells why a connection failed."""
+        """Release the calls, wait for them to end, and return one dict per call:
+          "id"               the unique id
+          "came"             the start time, from time.monotonic()
+          "begun", "ended"   [number, status] of the first and the second count, if the call got that far
+          "waits"            the latency of each of those counts, in seconds
+          "error"            the reason, if the connection failed"""
         self.release()
         return json.loads(self.process.stdout.readline())
 
@@ -52,7 +56,7 @@ class Talkers:
         self.process.stdout.close()
 
 
-async def play(source, uniqueid, talk):
+async def simulate_call(source, uniqueid, talk):
     call = {"id": uniqueid, "came": time.monotonic(), "waits": []}
     since = call["came"]
     try:
@@ -75,16 +79,16 @@ async def play(source, uniqueid, talk):
 
 async def hold(name, source, count, seconds, released):
     tasks = []
-    for first in range(0, count, AT_ONCE):
+    for first in range(0, count, SETUP_BATCH):
         arrivals = []
-        for number in range(first, min(first + AT_ONCE, count)):
+        for number in range(first, min(first + SETUP_BATCH, count)):
             arrived = asyncio.Event()
 
             async def talk(arrived=arrived, delay=seconds * number / count):
                 arrived.set()
                 await released.wait()
                 await asyncio.sleep(delay)
-            tasks.append(asyncio.create_task(play(source, f"{name}.{number}", talk)))
+            tasks.append(asyncio.create_task(simulate_call(source, f"{name}.{number}", talk)))
             tasks[-1].add_done_callback(lambda _, arrived=arrived: arrived.set())
             arrivals.append(arrived)
         for arrived in arrivals:
@@ -98,18 +102,18 @@ async def come(name, source, rate, seconds, released):
     print("begun", flush=True)
     while not released.is_set():
         tasks.append(asyncio.create_task(
-            play(source, f"{name}.{len(tasks)}", lambda: asyncio.sleep(random.uniform(0, seconds)))))
+            simulate_call(source, f"{name}.{len(tasks)}", lambda: asyncio.sleep(random.uniform(0, seconds)))))
         await asyncio.sleep(1 / rate)
     return tasks
 
 
-async def main(name, source, how, number, seconds):
+async def main(name, source, mode, number, seconds):
     released, loop = asyncio.Event(), asyncio.get_running_loop()
     loop.add_reader(sys.stdin, lambda: (loop.remove_reader(sys.stdin), released.set()))
-    crowd = {"hold": hold, "come": come}[how]
-    tasks = await crowd(name, source, int(number), float(seconds), released)
+    generator = {"hold": hold, "come": come}[mode]
+    tasks = await generator(name, source, int(number), float(seconds), released)
     await released.wait()
-    # A call that hangs fails the test, and does not keep it waiting.
+    # The timeout makes a stuck call fail the test instead of hanging it.
     print(json.dumps(await asyncio.wait_for(asyncio.gather(*tasks), float(seconds) + 120)))
 
 

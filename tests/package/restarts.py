@@ -1,5 +1,5 @@
-"""What the tests of restarts on booted machines share: the four kinds of restart, callers, and what has to hold for
-them. With TALLY_LONG=1 they have their full size, run alone, and bound how long callers wait."""
+"""Shared code for the restart tests on booted machines: the four kinds of restart, call generators and assertions. With
+TALLY_LONG=1 the tests run at full scale, one at a time, and also check an upper bound on call latency."""
 
 import json
 import os
@@ -8,13 +8,14 @@ import unittest
 
 from harness import LONG, TMP, die_with_parent, eventually, raise_descriptor_limit
 from machine import Machine
-from long_calls import Talkers
+from long_calls import CallGenerator
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
-WAITING, COUNTERS, RATE = (10000, 100000, 50) if LONG else (100, 1000, 10)
-# Seconds. Waiting calls talk on for longer than drain-time after a restart, and then end one after another.
-DRAIN, ENDING = (30, 20) if LONG else (1, 1)
+HELD_CALLS, COUNTERS, RATE = (10000, 100000, 50) if LONG else (100, 1000, 10)
+# In seconds. Held calls stay up for longer than drain-time (DRAIN) after a restart. Their hangups are then spread over
+# HANGUP_SPREAD.
+DRAIN, HANGUP_SPREAD = (30, 20) if LONG else (1, 1)
 LONGEST_WAIT = 2
 
 
@@ -23,20 +24,20 @@ def install(machine, deb):
                 limit=120)
 
 
-def master_of(machine, unit="tally"):
+def master_pid(machine, unit="tally"):
     return machine.run("systemctl", "show", "--value", "--property", "MainPID", unit).stdout.strip()
 
 
-def status_of(machine, *options):
-    """None while the node does not say it."""
-    done = machine.run("tallyctl", *options, "--json", "status", check=False)
-    status = json.loads(done.stdout or "{}")
+def node_status(machine, *options):
+    """Return the output of `tallyctl status` as a dict, or None if the node is not responding yet."""
+    result = machine.run("tallyctl", *options, "--json", "status", check=False)
+    status = json.loads(result.stdout or "{}")
     return status if "calls" in status else None
 
 
-def old_calls(machine, *options):
-    """How many calls old workers have."""
-    status = status_of(machine, *options)
+def old_worker_calls(machine, *options):
+    """Return the number of calls still served by workers from before a restart."""
+    status = node_status(machine, *options)
     return sum(worker["calls"] for worker in status["calls"]["old_workers"]) if status else 0
 
 
@@ -49,7 +50,7 @@ def restart(machine):
 
 
 def kill_master(machine):
-    before = master_of(machine)
+    before = master_pid(machine)
     machine.sh(f"""kill -KILL {before}
         until [ $(systemctl show --value -p MainPID tally) != {before} ] && systemctl -q is-active tally; do
             sleep 0.1
@@ -57,7 +58,7 @@ def kill_master(machine):
 
 
 def restart_twenty_times(machine):
-    """Each follows at once when the one before has ended."""
+    """Restart the service twenty times back to back."""
     machine.sh("for _ in $(seq 20); do systemctl restart tally; done", limit=200)
 
 
@@ -69,10 +70,10 @@ class RestartTest(unittest.TestCase):
 
     def setUp(self):
         os.makedirs(TMP, exist_ok=True)
-        raise_descriptor_limit(WAITING + 1000)
-        self.crowds, self.events = [], []
+        raise_descriptor_limit(HELD_CALLS + 1000)
+        self.generators, self.events = [], []
         if LONG:
-            os.nice(-15)  # Other parts of the suite may still compute. Each test has a process of its own.
+            os.nice(-15)  # Other parts of the suite may still use the CPU. Only this test's process is affected.
 
     def switch_on(self, name):
         machine = Machine(BASE, name, os.path.join(TMP, "restarts.log"))
@@ -80,27 +81,28 @@ class RestartTest(unittest.TestCase):
         machine.switch_on()
         return machine
 
-    def fill(self, machine):
+    def create_counters(self, machine):
         machine.sh(f"seq -f 'counter-%.0f,7' {COUNTERS} | tallyctl import - --yes >/dev/null", limit=300)
 
-    def talkers(self, machine, how, number, seconds):
-        """Each crowd has an address of its own, and so ports enough."""
-        crowd = Talkers(machine, f"crowd{len(self.crowds)}", f"127.0.0.{len(self.crowds) + 2}", how, number, seconds,
-                        preexec_fn=die_with_parent)
-        self.addCleanup(crowd.close)
-        self.crowds.append(crowd)
-        return crowd
+    def start_calls(self, machine, mode, number, seconds):
+        """Start a CallGenerator. Each one gets its own source address, so that ephemeral ports do not run out."""
+        generator = CallGenerator(machine, f"crowd{len(self.generators)}", f"127.0.0.{len(self.generators) + 2}",
+                                  mode, number, seconds, preexec_fn=die_with_parent)
+        self.addCleanup(generator.close)
+        self.generators.append(generator)
+        return generator
 
-    def go_through(self, machine, event, waiting):
-        """The event replaces the master, and the new one names old workers with at least so many calls."""
-        before, begun = master_of(machine), time.monotonic()
+    def run_event(self, machine, event, held):
+        """Run `event`. Assert that it replaces the master, and that old workers still serve at least `held` calls."""
+        before, started = master_pid(machine), time.monotonic()
         event(machine)
-        self.events.append((f"{machine.name}, {event.__name__}", begun, time.monotonic()))
-        self.assertNotIn(master_of(machine), ("0", before))
-        eventually(lambda: old_calls(machine) >= waiting, 20, f"old workers have {waiting} calls")
+        self.events.append((f"{machine.name}, {event.__name__}", started, time.monotonic()))
+        self.assertNotIn(master_pid(machine), ("0", before))
+        eventually(lambda: old_worker_calls(machine) >= held, 20, f"old workers have {held} calls")
 
     def assertLogged(self, machine, counter, heard):
-        """heard: (tag, number) of each count. In a cluster, the log gets FINAL numbers after their counts."""
+        """Assert that the log holds exactly the (tag, number) pairs in `heard`. This polls, because a cluster logs
+        FINAL numbers later than their counts."""
         def final():
             lines = machine.sh(f"tallyctl export --format json --counter {counter}", limit=200).splitlines()
             counts = [(count["tag"], count["number"] if count["numbers"] == "FINAL" else count.get("final"))
@@ -110,11 +112,11 @@ class RestartTest(unittest.TestCase):
         self.assertEqual(sorted(set(logged) ^ set(heard))[:10], [], f"in the log of {counter}, or heard, but not both")
         self.assertEqual(len(logged), len(heard))
 
-    def assertWhole(self, machine, calls):
-        """Each call went on to its end, was counted once on each counter, and heard its FINAL numbers in the log."""
-        harmed = [call for call in calls if "error" in call or
+    def assertCallsIntact(self, machine, calls):
+        """Assert that every call completed, was counted once per counter, and got the FINAL numbers in the log."""
+        failed = [call for call in calls if "error" in call or
                   [call.get(counter, [""])[-1] for counter in ("begun", "ended")] != ["FINAL", "FINAL"]]
-        self.assertFalse(harmed[:5], f"{len(harmed)} of {len(calls)} calls were harmed; events: {self.events}\n" +
+        self.assertFalse(failed[:5], f"{len(failed)} of {len(calls)} calls were harmed; events: {self.events}\n" +
                          machine.sh("journalctl -u tally -p warning -o short-monotonic | grep -v eft-over | tail"))
         for counter in ("begun", "ended"):
             heard = sorted((call["id"], int(call[counter][0])) for call in calls)
@@ -122,13 +124,13 @@ class RestartTest(unittest.TestCase):
             self.assertLogged(machine, counter, heard)
             self.assertEqual(machine.run("tallyctl", "get", counter).stdout.strip(), str(len(calls)))
 
-    def assertNobodyWaitedLong(self, newcomers):
-        """Prints the figures, too."""
-        for name, begun, ended in self.events:
-            waits = [call["waits"][0] for call in newcomers if begun <= call["came"] <= ended]
-            print(f"{name}: {ended - begun:.1f} s, {len(waits)} new callers, "
+    def assertLatencyBounded(self, new_calls):
+        """Print the latency of new calls during each event. In a long run, assert that none exceeded LONGEST_WAIT."""
+        for name, started, ended in self.events:
+            waits = [call["waits"][0] for call in new_calls if started <= call["came"] <= ended]
+            print(f"{name}: {ended - started:.1f} s, {len(waits)} new callers, "
                   f"longest wait {max(waits, default=0):.2f} s")
-        longest = max(wait for call in newcomers for wait in call["waits"])
-        print(f"{len(newcomers)} new callers in all, longest wait for either number {longest:.2f} s")
+        longest = max(wait for call in new_calls for wait in call["waits"])
+        print(f"{len(new_calls)} new callers in all, longest wait for either number {longest:.2f} s")
         if LONG:
             self.assertLessEqual(longest, LONGEST_WAIT)

@@ -1,6 +1,6 @@
-"""deploy/BY_HAND.md and deploy/RECOVERY.md, as an administrator follows them: on bare Debian machines with a network
-of their own, by nothing but what the pages say, each from its first block to its last. The tests are steps of one way,
-in the order in which they stand."""
+"""Follows deploy/BY_HAND.md and deploy/RECOVERY.md as an administrator would: on fresh Debian machines in a private
+network, running every code block in order and using only what the documents say. The tests are consecutive steps of one
+scenario and run in source order."""
 
 import json
 import os
@@ -20,22 +20,22 @@ from page import Desk, Walk, blocks_of
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
 NAMES = ("tally-1", "tally-2", "tally-3")
-ALL_WELL = "until each tallyctl status; do sleep 1; done"
-ALONE = ("The disk is lost", "The key is missing")  # of RECOVERY.md, for a lone machine
+WAIT_HEALTHY = "until each tallyctl status; do sleep 1; done"
+SINGLE_MACHINE = ("The disk is lost", "The key is missing")  # RECOVERY.md sections for a single machine
 
 
 def load_tests(loader, _tests, _pattern):
-    """In the order in which they are written."""
-    return unittest.TestSuite(kind(name) for kind in (FromBareMachinesOn, Alone) for name in vars(kind)
+    """Run the tests in source order instead of alphabetically."""
+    return unittest.TestSuite(kind(name) for kind in (ManualCluster, SingleMachine) for name in vars(kind)
                               if name.startswith("test_"))
 
 
-class FromBareMachinesOn(unittest.TestCase):
+class ManualCluster(unittest.TestCase):
     broken = False
 
     @classmethod
     def setUpClass(cls):
-        cls.lan = Lan()  # First, for it may raise SkipTest.
+        cls.lan = Lan()  # Create the network first, because this may raise SkipTest.
         cls.addClassCleanup(cls.lan.close)
         os.makedirs(TMP, exist_ok=True)
         cls.folder = tempfile.mkdtemp(prefix="page-", dir=TMP)
@@ -63,8 +63,8 @@ class FromBareMachinesOn(unittest.TestCase):
         cls.desk.reach(name, machine.pid)
 
     @classmethod
-    def put_in_place(cls, name, address, hostname=None):
-        """A bare machine, in place of one whose power is cut."""
+    def replace_machine(cls, name, address, hostname=None):
+        """Boot a fresh machine as `name`, first powering off any existing machine of that name."""
         if name in cls.machines:
             cls.machines[name].close()
         cls.switch_on(name, hostname)
@@ -74,8 +74,8 @@ class FromBareMachinesOn(unittest.TestCase):
         self.assertFalse(self.broken, "a step before this one failed")
         type(self).broken = True
 
-    def done(self):
-        """Each step ends with it: all nodes are well and have the same."""
+    def finish_step(self):
+        """End a step: check that all nodes agree on the total and pass `tallyctl verify`, and let the next step run."""
         self.total()
         for name in self.machines:
             self.machines[name].sh("tallyctl verify")
@@ -85,116 +85,116 @@ class FromBareMachinesOn(unittest.TestCase):
         self.machines[name].sh(f"agicall agi://127.0.0.1/count {counter}")
 
     def total(self, counter="hits"):
-        """The same at all nodes."""
+        """Wait until all nodes agree on the counter's total, and return it."""
         totals = {}
 
-        def met():
+        def converged():
             totals.update({name: self.machines[name].sh(f"tallyctl get {counter}", check=False).strip()
                            for name in self.machines})
             return len(set(totals.values())) == 1
         try:
-            eventually(met, 30, "all nodes have the same total")
+            eventually(converged, 30, "all nodes have the same total")
         except AssertionError as error:
-            said = "".join(f"--- {name}\n" + machine.sh("tallyctl peers; journalctl -u tally -n 40 --no-pager",
-                                                        check=False) for name, machine in self.machines.items())
-            raise AssertionError(f"{error}: {totals}\n{said}") from None
+            output = "".join(f"--- {name}\n" + machine.sh("tallyctl peers; journalctl -u tally -n 40 --no-pager",
+                                                          check=False) for name, machine in self.machines.items())
+            raise AssertionError(f"{error}: {totals}\n{output}") from None
         return int(next(iter(totals.values())))
 
-    def test_three_bare_machines_become_a_cluster(self):
+    def test_three_fresh_machines_form_a_cluster(self):
         for machine in self.machines.values():
             self.assertFalse(os.path.exists(machine.path("/usr/sbin/tallyd")))
         self.walk.follow("A cluster by hand, and an etcd of your own")
         for step in ("1. Install", "2. Configure", "3. Firewall", "4. Start"):
             self.walk.follow(step)
         self.assertEqual(self.total(), 3)
-        self.done()
+        self.finish_step()
 
-    def knock(self, address, port):
-        """From a machine that the firewall's line does not name: whether somebody opens."""
-        knock = f"import socket; socket.create_connection(('{address}', {port}), 1)"
-        return subprocess.run([*self.lan.enter(), sys.executable, "-c", knock], check=False, timeout=60,
+    def outsider_can_connect(self, address, port):
+        """Return True if a host that is not on the firewall's allowlist can connect to this address and port."""
+        script = f"import socket; socket.create_connection(('{address}', {port}), 1)"
+        return subprocess.run([*self.lan.enter(), sys.executable, "-c", script], check=False, timeout=60,
                               stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
-    def test_who_does_not_stand_in_the_firewall_s_line_is_not_let_in(self):
+    def test_firewall_rejects_hosts_that_are_not_on_its_allowlist(self):
         machine = self.machines["tally-1"]
         for port in (4573, 4574):
-            self.assertFalse(self.knock("192.0.2.1", port))
+            self.assertFalse(self.outsider_can_connect("192.0.2.1", port))
             self.machines["tally-2"].sh(f"bash -c 'exec 3<>/dev/tcp/192.0.2.1/{port}'")
-        # It is the rule that keeps the stranger out, and it is there after the next boot, too.
+        # Check that it is the nftables rule that blocks the host, and that the service restores it, as at boot.
         machine.sh("nft delete table inet tally")
-        self.assertTrue(self.knock("192.0.2.1", 4574))
+        self.assertTrue(self.outsider_can_connect("192.0.2.1", 4574))
         machine.sh("systemctl start nftables")
-        self.assertFalse(self.knock("192.0.2.1", 4574))
-        self.done()
+        self.assertFalse(self.outsider_can_connect("192.0.2.1", 4574))
+        self.finish_step()
 
-    def test_nodes_and_a_witness_come_and_go_and_nothing_is_restarted_for_it(self):
-        processes = {name: self.process(name) for name in NAMES}
+    def test_adding_and_removing_a_node_and_adding_a_witness_need_no_restart(self):
+        pids = {name: self.master_pid(name) for name in NAMES}
         self.walk.follow("Change the file")
         self.switch_on("tally-4")
         self.plug_in("tally-4", "192.0.2.4")
-        for bold in ("Install it", "Let it through the firewall", "Tell the nodes of each other"):
-            self.walk.follow("Add a node", bold)
-        for bold in ("Give it a key", "Start it"):
-            self.walk.follow("Add a witness", bold)
+        for step_title in ("Install it", "Let it through the firewall", "Tell the nodes of each other"):
+            self.walk.follow("Add a node", step_title)
+        for step_title in ("Give it a key", "Start it"):
+            self.walk.follow("Add a witness", step_title)
         witness = self.machines["tally-1"]
         self.assertEqual(witness.sh("systemctl show --value -p StatusText tally@witness"),
                          "A witness, which takes no calls\n")
         self.assertEqual(witness.sh("stat -c '%U %a' /var/lib/tally-witness/ /var/lib/tally-witness/node.key"),
                          "tally 700\ntally 600\n")
         self.count("tally-4")
-        for bold in ("Empty it", "Take it out"):
-            self.walk.follow("Remove a node", bold)
+        for step_title in ("Empty it", "Take it out"):
+            self.walk.follow("Remove a node", step_title)
         self.machines.pop("tally-4").close()
         eventually(lambda: self.status("tally-1")["peers"]["count"] == 3, 10, "it is out, and the witness is in")
         self.assertEqual(self.total(), 4)
-        self.assertEqual({name: self.process(name) for name in NAMES}, processes)
-        self.done()
+        self.assertEqual({name: self.master_pid(name) for name in NAMES}, pids)
+        self.finish_step()
 
     def status(self, name):
         return json.loads(self.machines[name].sh("tallyctl --json status", check=False))
 
-    def process(self, name):
+    def master_pid(self, name):
         return self.machines[name].sh("systemctl show --value -p MainPID tally")
 
-    def keep_calling(self, name, heard, end):
-        """One call after another, as the dialplan does it: to the node of this machine, and where that says no number
-        to the others. What was heard goes to `heard`, None where nobody said a number."""
+    def keep_calling(self, name, heard, stop):
+        """Place calls from machine `name` until `stop` is set. Like the dialplan, try the local node first and then
+        fail over to the others. Append (node, number) to `heard` for each call, or None if no node gave a number."""
         nodes = sorted(NAMES, key=lambda node: node != name)
-        while not end.is_set():
+        while not stop.is_set():
             for node in nodes:
-                said = self.machines[name].run("agicall", "--json", "--think", "300ms",
-                                               f"agi://192.0.2.{node[-1]}/hits", check=False).stdout
-                number = re.search(r'"number":(\d+)', said)
+                output = self.machines[name].run("agicall", "--json", "--think", "300ms",
+                                                 f"agi://192.0.2.{node[-1]}/hits", check=False).stdout
+                number = re.search(r'"number":(\d+)', output)
                 if number:
                     break
             heard.append((node, int(number[1])) if number else None)
 
-    def test_an_upgrade_of_one_after_another_loses_no_call(self):
+    def test_rolling_upgrade_loses_no_calls(self):
         before = self.total()
         os.remove(os.path.join(self.folder, "tally_1.deb"))
         shutil.copy(NEWER_DEB, os.path.join(self.folder, "tally_2.deb"))
-        processes = {name: self.process(name) for name in NAMES}
-        heard, end = [], threading.Event()
-        callers = [threading.Thread(target=self.keep_calling, args=(name, heard, end)) for name in NAMES * 2]
+        pids = {name: self.master_pid(name) for name in NAMES}
+        heard, stop = [], threading.Event()
+        callers = [threading.Thread(target=self.keep_calling, args=(name, heard, stop)) for name in NAMES * 2]
         for caller in callers:
             caller.start()
         try:
             eventually(lambda: len(heard) >= 6, 30, "calls go on")
-            said = self.walk.follow("Upgrade")[-1]
+            output = self.walk.follow("Upgrade")[-1]
         finally:
-            end.set()
+            stop.set()
             for caller in callers:
                 caller.join()
-        self.assertEqual(len(re.findall(r"(?m)^tally\s+\S+newer$", said)), 3, said)
-        for name, process in processes.items():
-            self.assertNotEqual(self.process(name), process)
+        self.assertEqual(len(re.findall(r"(?m)^tally\s+\S+newer$", output)), 3, output)
+        for name, pid in pids.items():
+            self.assertNotEqual(self.master_pid(name), pid)
         self.assertNotIn(None, heard, "every caller hears a number")
         self.assertEqual({node for node, _ in heard}, set(NAMES))
         self.assertEqual(len(set(heard)), len(heard), "no node says a number twice")
         self.assertEqual(self.total(), before + len(heard), "whoever is counted hears his number")
-        self.done()
+        self.finish_step()
 
-    def test_a_backup_is_restored_and_meets_the_others(self):
+    def test_node_restored_from_a_backup_catches_up_with_its_peers(self):
         self.count("tally-2")
         self.walk.follow("Back up")
         self.count("tally-2")
@@ -204,51 +204,51 @@ class FromBareMachinesOn(unittest.TestCase):
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
         self.count("tally-2")
         self.assertEqual(self.total(), before + 1)
-        self.done()
+        self.finish_step()
 
-    def lose(self, name):
-        """The machine breaks, and a bare one comes in its place."""
+    def lose_machine(self, name):
+        """Destroy the machine, count once while it is gone, and boot a fresh one. Return the expected total."""
         self.count(name)
         total = self.total()
         self.machines[name].close()
         self.count("tally-1")
-        self.put_in_place(name, f"192.0.2.{name[-1]}")
+        self.replace_machine(name, f"192.0.2.{name[-1]}")
         return total + 1
 
-    def test_a_machine_that_is_lost_with_its_disk_gets_everything_back(self):
-        total = self.lose("tally-3")
+    def test_replacement_machine_with_the_old_key_recovers_all_counts(self):
+        total = self.lose_machine("tally-3")
         key = self.machines["tally-1"].sh("sed -n '/^.peer tally-3/,/^key/p' /etc/tally/tally.conf")
         self.walk.follow("Replace a lost machine", "Install it")
         self.walk.follow("Replace a lost machine", "If you have its key")
         self.assertIn(self.machines["tally-3"].sh("tallyctl --json key")[8:72], key)
         self.count("tally-3")
         self.assertEqual(self.total(), total + 1)
-        self.done()
+        self.finish_step()
 
-    def test_a_machine_that_is_lost_with_its_key_gets_everything_back(self):
-        total = self.lose("tally-3")
+    def test_replacement_machine_with_a_new_key_recovers_all_counts(self):
+        total = self.lose_machine("tally-3")
         self.walk.again("Replace a lost machine", "Install it")
         self.walk.follow("Replace a lost machine", "If its key is lost, too")
         self.count("tally-3")
         self.assertEqual(self.total(), total + 1)
-        self.done()
+        self.finish_step()
 
-    def test_an_old_backup_of_the_directory_is_started_as_it_is(self):
+    def test_node_started_from_an_old_copy_of_its_state_directory_catches_up(self):
         machine = self.machines["tally-2"]
         machine.sh("systemctl stop tally; cp -a /var/lib/tally /var/lib/tally-old; systemctl start tally")
-        self.desk.run(ALL_WELL)
+        self.desk.run(WAIT_HEALTHY)
         self.count("tally-2")
         before = self.total()
         machine.sh("systemctl stop tally; rm -r /var/lib/tally; mv /var/lib/tally-old /var/lib/tally; "
                    "systemctl start tally")
-        self.desk.run(ALL_WELL)
+        self.desk.run(WAIT_HEALTHY)
         self.count("tally-2")
         self.assertEqual(self.total(), before + 1)
-        self.done()
+        self.finish_step()
 
-    def test_a_copied_machine_is_noticed_and_what_both_counted_stands(self):
+    def test_cloned_machine_is_detected_and_counts_from_both_copies_are_kept(self):
         before = self.total()
-        self.put_in_place("192.0.2.9", "192.0.2.9", hostname="tally-3")
+        self.replace_machine("192.0.2.9", "192.0.2.9", hostname="tally-3")
         self.desk.run("""
             scp tally_*.deb root@192.0.2.9:/var/tmp/tally.deb
             ssh root@192.0.2.9 'apt-get install -y /var/tmp/tally.deb; systemctl stop tally'
@@ -269,12 +269,12 @@ class FromBareMachinesOn(unittest.TestCase):
         self.walk.follow("A machine was copied", "Stop the copy, and lead them back")
         copy.close()
         self.assertEqual(self.total(), before + 2)
-        self.done()
+        self.finish_step()
 
-    def test_what_only_a_node_that_is_set_aside_has_counted_is_found_and_put_back(self):
+    def test_unreplicated_counts_of_a_stuck_node_are_found_and_restored(self):
         before = self.total()
-        # What it counts last reaches nobody: it is cut off until it is started again. The connections are reset, so
-        # that what they hold is not sent again afterwards.
+        # Partition tally-2 until its next start, so that its last count is not replicated. Reject with a TCP reset, so
+        # that buffered data is not retransmitted after the partition heals.
         self.machines["tally-2"].sh("""
             nft 'table inet cut { chain cut { type filter hook output priority 0;
                 tcp dport { 4574, 4575 } reject with tcp reset; tcp sport 4574 reject with tcp reset; }; }'
@@ -284,93 +284,94 @@ class FromBareMachinesOn(unittest.TestCase):
             systemctl daemon-reload""")
         eventually(lambda: self.status("tally-2")["peers"]["connected"] == 0, 30, "it reaches nobody")
         self.count("tally-2")
-        self.recovery.pass_over(*ALONE)
-        for bold in ("Save its counts", "List the counts that the log of tally-1 does not have",
-                     "Put back what they lack"):
-            self.recovery.follow("A node is stuck", bold)
+        self.recovery.pass_over(*SINGLE_MACHINE)
+        for step_title in ("Save its counts", "List the counts that the log of tally-1 does not have",
+                           "Put back what they lack"):
+            self.recovery.follow("A node is stuck", step_title)
         self.assertEqual(self.total(), before + 1)
-        self.done()
+        self.finish_step()
 
-    def test_etcd_gives_the_callers_of_all_nodes_final_numbers(self):
+    def test_all_nodes_give_final_numbers_once_etcd_is_set_up(self):
         before = self.total()
-        for bold in ("Name its members", "Close its ports", "Install it", "Use it"):
-            self.walk.follow("FINAL numbers with etcd", bold)
-        self.assertFalse(self.knock("192.0.2.1", 2379))
-        self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
-        self.done()
+        for step_title in ("Name its members", "Close its ports", "Install it", "Use it"):
+            self.walk.follow("FINAL numbers with etcd", step_title)
+        self.assertFalse(self.outsider_can_connect("192.0.2.1", 2379))
+        self.assertEqual(self.call_each_node(), [(before + i, "FINAL") for i in (1, 2, 3)])
+        self.finish_step()
 
-    def test_etcd_starts_though_its_machine_gets_its_address_late(self):
-        """As it may at a boot."""
+    def test_etcd_starts_even_if_its_ip_address_is_assigned_late(self):
+        """At boot, etcd may start before the network interface has its address."""
         machine = self.machines["tally-1"]
         address = ["nsenter", "-t", str(machine.pid), "--net", "ip", "address"]
-        # It is stopped first: without the address, it would wait for its connections to end.
+        # Stop etcd before removing the address; otherwise it would wait for its connections to close.
         machine.sh("systemctl stop etcd")
         subprocess.run([*address, "del", "192.0.2.1/24", "dev", "eth0"], check=True)
         machine.sh("systemctl start --no-block etcd")
         eventually(lambda: machine.sh("systemctl show -P Result etcd") == "exit-code\n", 60, "etcd ends")
         subprocess.run([*address, "add", "192.0.2.1/24", "dev", "eth0"], check=True)
         eventually(lambda: machine.sh("systemctl is-active etcd", check=False) == "active\n", 60, "etcd is back")
-        self.desk.run(ALL_WELL)
-        self.done()
+        self.desk.run(WAIT_HEALTHY)
+        self.finish_step()
 
-    def hear(self):
-        """What a caller hears at each node."""
+    def call_each_node(self):
+        """Place one call on each node, and return the (number, status) of each."""
         heard = []
         for name in NAMES:
-            said = self.machines[name].sh("agicall --json agi://127.0.0.1/count hits")
-            heard.append((int(re.search(r'"number":(\d+)', said)[1]), re.search(r'"TALLY_STATUS":"(\w+)"', said)[1]))
+            output = self.machines[name].sh("agicall --json agi://127.0.0.1/count hits")
+            heard.append((int(re.search(r'"number":(\d+)', output)[1]),
+                          re.search(r'"TALLY_STATUS":"(\w+)"', output)[1]))
         return heard
 
-    def test_no_number_comes_twice_after_etcd_lost_its_data_or_was_restored(self):
+    def test_no_number_is_repeated_after_etcd_loses_its_data_or_is_restored(self):
         before = self.total()
         self.desk.run("""
             ssh root@tally-1 'apt-get install -y etcd-client'
             ssh root@tally-1 'export ETCDCTL_ENDPOINTS=192.0.2.1:2379; etcdctl put /others/key kept
                 etcdctl snapshot save backup.db'
             scp root@tally-1:backup.db etcd.db""")
-        heard = self.hear()
+        heard = self.call_each_node()
         self.walk.follow("etcd lost its data")
-        heard += self.hear()
-        for bold in ("Remove Tally's keys", "Restore the rest", "Tell one node"):
-            self.walk.follow("etcd is restored from a backup", bold)
-        heard += self.hear()
+        heard += self.call_each_node()
+        for step_title in ("Remove Tally's keys", "Restore the rest", "Tell one node"):
+            self.walk.follow("etcd is restored from a backup", step_title)
+        heard += self.call_each_node()
         self.assertEqual(heard, [(before + i, "FINAL") for i in range(1, 10)])
-        said = self.machines["tally-3"].sh("etcdctl --endpoints=http://192.0.2.3:2379 get /others/key")
-        self.assertEqual(said, "/others/key\nkept\n")
-        self.done()
+        output = self.machines["tally-3"].sh("etcdctl --endpoints=http://192.0.2.3:2379 get /others/key")
+        self.assertEqual(output, "/others/key\nkept\n")
+        self.finish_step()
 
-    def test_a_member_of_etcd_is_replaced_and_numbers_stay_final(self):
-        before, members = self.total(), self.members_of_etcd()
+    def test_numbers_stay_final_after_an_etcd_member_is_replaced(self):
+        before, members = self.total(), self.etcd_members()
         self.walk.follow("Replace a member of etcd")
-        self.assertEqual(self.hear(), [(before + i, "FINAL") for i in (1, 2, 3)])
-        now = self.members_of_etcd()
+        self.assertEqual(self.call_each_node(), [(before + i, "FINAL") for i in (1, 2, 3)])
+        now = self.etcd_members()
         self.assertEqual(sorted(now), list(NAMES))
         self.assertEqual([name for name in NAMES if now[name] != members[name]], ["tally-3"])
-        self.done()
+        self.finish_step()
 
-    def members_of_etcd(self):
-        """{name: id} of those that have started."""
-        said = self.machines["tally-1"].sh("etcdctl --endpoints=192.0.2.1:2379 member list")
-        return {name: number for number, name in re.findall(r"(?m)^(\w+), started, ([\w-]+),", said)}
+    def etcd_members(self):
+        """Return {name: member id} for the etcd members that have started."""
+        output = self.machines["tally-1"].sh("etcdctl --endpoints=192.0.2.1:2379 member list")
+        return {name: number for number, name in re.findall(r"(?m)^(\w+), started, ([\w-]+),", output)}
 
-    def test_the_cluster_changes_over_to_tallyctl_cluster_and_its_etcd_without_a_stop(self):
-        before, processes = self.total(), {name: self.process(name) for name in NAMES}
+    def test_cluster_migrates_to_tallyctl_cluster_and_managed_etcd_without_a_restart(self):
+        before, pids = self.total(), {name: self.master_pid(name) for name in NAMES}
         self.walk.follow("Change over")
-        heard = self.hear()
+        heard = self.call_each_node()
         self.walk.follow("Change over", "To let Tally run etcd")
-        self.assertEqual(heard + self.hear(), [(before + i, "FINAL") for i in range(1, 7)])
-        self.assertEqual({name: self.process(name) for name in NAMES}, processes)
+        self.assertEqual(heard + self.call_each_node(), [(before + i, "FINAL") for i in range(1, 7)])
+        self.assertEqual({name: self.master_pid(name) for name in NAMES}, pids)
         self.assertEqual(self.machines["tally-1"].sh("tallyctl cluster").count(" works "), 3)
-        self.done()
+        self.finish_step()
 
-    def test_nothing_on_the_pages_is_left_out(self):
+    def test_every_code_block_in_the_documents_was_run(self):
         for page in (self.walk, self.recovery):
             self.assertIsNone(page.next(), str(page.next()))
-        self.done()
+        self.finish_step()
 
 
-class Alone(unittest.TestCase):
-    def test_a_lone_machine_goes_on_from_its_backup_and_with_its_key_or_a_new_one(self) -> None:
+class SingleMachine(unittest.TestCase):
+    def test_single_machine_recovers_from_a_backup_with_its_old_key_or_a_new_one(self) -> None:
         os.makedirs(TMP, exist_ok=True)
         machine = Machine(BASE, "vm", os.path.join(TMP, "machine.log"))
         self.addCleanup(machine.close)
@@ -382,14 +383,14 @@ class Alone(unittest.TestCase):
         self.assertEqual(number(), 1)
         machine.sh(next(block.text for block in blocks_of("deploy/RECIPES.md")
                         if block.place[0] == "Back up and restore one machine"))
-        steps = [block for block in blocks_of("deploy/RECOVERY.md") if block.place[0] in ALONE]
+        steps = [block for block in blocks_of("deploy/RECOVERY.md") if block.place[0] in SINGLE_MACHINE]
         self.assertEqual(len(steps), 3)
-        for step, then in zip(steps, (502, 503, 504)):
+        for step, expected in zip(steps, (502, 503, 504)):
             if step.place[0] == "The key is missing":
                 machine.sh("rm /var/lib/tally/node.key; systemctl restart tally || :")
                 self.assertIn("its node's key is missing", machine.run("journalctl", "-u", "tally").stdout)
             machine.sh(step.text.replace("2026-12-24", "*"))
-            self.assertEqual(number(), then, step)
+            self.assertEqual(number(), expected, step)
         self.assertEqual(machine.sh("find /var/lib/tally ! -user tally"), "")
 
 

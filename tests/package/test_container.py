@@ -1,7 +1,6 @@
-"""The containers of deploy/container, run by podman: one node without a network, and three with etcd.
+"""Tests the containers in deploy/container with podman: one node without a network, and three nodes with etcd.
 
-The part `package` sets podman up.
-"""
+The test suite's `package` part (tests/parts/65-package.sh) sets up podman."""
 
 import json
 import os
@@ -18,12 +17,12 @@ ETCD_IMAGE = os.environ.get("TALLY_ETCD_IMAGE", "")
 URL = "agi://127.0.0.1/hits"
 
 
-def podman(*words, check=True):
-    done = subprocess.run(["podman", *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120,
-                          check=False)
-    if check and done.returncode != 0:
-        raise AssertionError(f"podman {' '.join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}")
-    return done
+def podman(*args, check=True):
+    result = subprocess.run(["podman", *args], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=120,
+                            check=False)
+    if check and result.returncode != 0:
+        raise AssertionError(f"podman {' '.join(args)}: exit code {result.returncode}\n{result.stdout}{result.stderr}")
+    return result
 
 
 class Container(unittest.TestCase):
@@ -44,14 +43,14 @@ class Container(unittest.TestCase):
     def number(self):
         return json.loads(self.run_inside("agicall", "--json", URL).stdout)["number"]
 
-    def test_a_container_runs_as_no_root_and_the_next_one_goes_on_counting(self):
+    def test_container_runs_as_non_root_and_its_replacement_continues_counting(self):
         self.assertEqual(self.run_inside("id", "-un").stdout, "tally\n")
         self.assertEqual(self.number(), 1)
         podman("rm", "--force", "--time", "60", self.name)
         self.start("--read-only", "--cap-drop", "all", "--security-opt", "no-new-privileges")
         self.assertEqual(self.number(), 2)
 
-    def test_a_stop_lets_a_call_end(self):
+    def test_stopping_the_container_lets_a_call_in_progress_finish(self):
         pid = podman("inspect", "--format", "{{.State.Pid}}", self.name).stdout.strip()
         call = subprocess.Popen(
             ["nsenter", "--target", pid, "--net", os.path.join(BIN, "agicall"), "--json", "--think", "3s", URL],
@@ -61,13 +60,13 @@ class Container(unittest.TestCase):
         self.assertEqual(json.loads(call.communicate()[0])["number"], 1)
         self.assertEqual(podman("inspect", "--format", "{{.State.ExitCode}}", self.name).stdout, "0\n")
 
-    def test_a_container_whose_node_counts_is_healthy(self):
+    def test_health_check_passes_while_the_node_is_serving(self):
         podman("healthcheck", "run", self.name)
 
 
 @unittest.skipUnless(shutil.which("podman-compose"), "podman-compose is not installed")
-class ContainersOfCluster(unittest.TestCase):
-    """cluster.yaml, but for the names of its images and the ports of this machine."""
+class ContainerCluster(unittest.TestCase):
+    """Runs cluster.yaml, changing only its image names and host ports."""
 
     def setUp(self):
         self.folder = self.enterContext(tempfile.TemporaryDirectory(dir=os.environ.get("TALLY_TMP")))
@@ -81,17 +80,17 @@ class ContainersOfCluster(unittest.TestCase):
         with open(os.path.join(self.folder, "cluster.yaml"), "w", encoding="utf-8") as file:
             file.write(text)
 
-    def compose(self, *words):
-        return subprocess.run(["podman-compose", "-p", "tally-test", "-f", "cluster.yaml", *words],
+    def compose(self, *args):
+        return subprocess.run(["podman-compose", "-p", "tally-test", "-f", "cluster.yaml", *args],
                               cwd=self.folder, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=300,
                               check=False)
 
     def final_number(self, port):
-        """None until the cluster gives final numbers."""
-        done = subprocess.run([os.path.join(BIN, "agicall"), "--json", f"agi://127.0.0.1:{port}/count,demo"],
-                              stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-        said = json.loads(done.stdout)["variables"] if done.returncode == 0 else {}
-        return int(said["TALLY_NUMBER"]) if said.get("TALLY_STATUS") == "FINAL" else None
+        """Place a call and return its FINAL number, or None if the cluster is not issuing FINAL numbers yet."""
+        result = subprocess.run([os.path.join(BIN, "agicall"), "--json", f"agi://127.0.0.1:{port}/count,demo"],
+                                stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        variables = json.loads(result.stdout)["variables"] if result.returncode == 0 else {}
+        return int(variables["TALLY_NUMBER"]) if variables.get("TALLY_STATUS") == "FINAL" else None
 
     def test_callers_of_three_nodes_hear_consecutive_final_numbers(self):
         self.addCleanup(self.compose, "down", "-v", "-t", "5")

@@ -1,4 +1,5 @@
-"""From source on a booted Debian: a node as a service, as deploy/INSTALL.md says, and a cluster to try (run.sh)."""
+"""Tests using Tally from source on a booted Debian machine: installing it as a service by following deploy/INSTALL.md,
+and starting a demo cluster with deploy/run.sh."""
 
 import os
 import shutil
@@ -20,13 +21,13 @@ class Install(unittest.TestCase):
         self.addCleanup(self.machine.close)
 
     def copy(self, folder, *names, to):
-        """Put files into the machine."""
+        """Copy the named files (by default all) from `folder` to the directory `to` on the machine."""
         names = names or os.listdir(folder)
         packed = subprocess.run(["tar", "-C", folder, "-c", *names], check=True, capture_output=True).stdout
         self.machine.run("mkdir", "-p", to)
         subprocess.run(self.machine.words(["tar", "-C", to, "-x", "--no-same-owner"]), input=packed, check=True)
 
-    def test_installed_from_source_below_another_prefix_it_serves_as_the_page_says(self):
+    def test_source_install_under_usr_local_serves_calls_as_documented(self):
         building, starting = (block.text for block in blocks_of("deploy/INSTALL.md") if block.kind == "sh")
         install = building.splitlines()[-1].replace(" build ", f" {os.path.dirname(BIN)} ")
         run("env", f"DESTDIR={self.folder}/tree", *install.split())
@@ -41,8 +42,8 @@ class Install(unittest.TestCase):
         self.assertIn("/usr/local/sbin/tallyd", self.machine.run("systemctl", "cat", "tally").stdout)
         self.assertIn("OK", self.machine.run("/usr/local/bin/tallyctl", "status").stdout)
 
-    def offer_etcd(self):
-        """apt-get reaches a mirror that has nothing but the package that was put into the machine."""
+    def set_up_etcd_repository(self):
+        """Point apt at a local repository that holds only the etcd-server package cached on the machine."""
         self.machine.sh("""
             mkdir /srv/mirror
             cp /var/cache/apt/archives/etcd-server_*.deb /srv/mirror/etcd.deb
@@ -50,15 +51,15 @@ class Install(unittest.TestCase):
             echo 'deb [trusted=yes] file:/srv/mirror ./' >/etc/apt/sources.list
             apt-get update""")
 
-    def test_a_clone_shows_a_cluster_whose_callers_hear_final_numbers_and_leaves_nothing_outside_of_build(self):
+    def test_demo_cluster_in_a_fresh_clone_gives_final_numbers_and_writes_only_to_build(self):
         self.machine.boot()
         self.copy(ROOT, *run("git", "-C", ROOT, "ls-files").stdout.splitlines(), to="/srv/tally")
-        # Building works as it does here, and takes a minute.
+        # Copy the host's binaries: building on the machine would be no different, and takes a minute.
         self.copy(BIN, "tallyd", "tallyctl", "agicall", to="/srv/tally/build/bin")
-        self.offer_etcd()
+        self.set_up_etcd_repository()
         self.machine.sh("touch /srv/begun")
-        said = self.machine.sh("cd /srv/tally\nsh deploy/run.sh --nodes 3 --once --no-build")
-        self.assertIn("    node-1  1  FINAL\n    node-2  2  FINAL\n    node-3  3  FINAL\n", said)
+        output = self.machine.sh("cd /srv/tally\nsh deploy/run.sh --nodes 3 --once --no-build")
+        self.assertIn("    node-1  1  FINAL\n    node-2  2  FINAL\n    node-3  3  FINAL\n", output)
         self.assertEqual(self.machine.sh("pgrep -l 'etcd|tally'", check=False), "")
         self.assertEqual(self.machine.sh("systemctl list-unit-files etcd.service", check=False).count("enabled"), 0)
         self.assertEqual(self.machine.sh("find /etc /usr /var/lib/etcd /root /srv -newer /srv/begun -type f "

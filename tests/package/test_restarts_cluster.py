@@ -1,5 +1,6 @@
-"""Upgrades and restarts in a cluster with FINAL numbers, node by node, while a real Asterisk has calls on each node.
-Only with TALLY_LONG=1. Needs a Debian that has etcd-server to offer. Asterisk is put into ASTERISK_DIR if need be."""
+"""Tests rolling upgrades and restarts of a cluster with FINAL numbers, while a real Asterisk has calls on every node.
+Runs only with TALLY_LONG=1, and needs a Debian image in which etcd-server can be installed. Installs Asterisk into
+ASTERISK_DIR if it is missing."""
 
 import json
 import os
@@ -14,11 +15,11 @@ import unittest
 from callers import DIRECTORY, RIG, Rig
 from harness import LONG, ROOT, TMP, die_with_parent, eventually, run
 from machines import Lan
-from restarts import COUNTERS, DEB, DRAIN, ENDING, EVENTS, RATE, WAITING, RestartTest, restart, status_of
+from restarts import COUNTERS, DEB, DRAIN, EVENTS, HANGUP_SPREAD, HELD_CALLS, RATE, RestartTest, node_status, restart
 from site_of_nodes import ETCD, NAMES
 from long_calls import SCRIPT
 
-HELD = 10  # calls of the Asterisk that stay on each node
+PBX_CALLS = 10  # long-running Asterisk calls per node
 MENU = """
 [script menu]
 step = answer
@@ -29,7 +30,7 @@ step = count pbx tag=${arg1}
 step = say-number
 step = set-variable SECOND "${number} ${status}"
 """
-# 1N stays on node N until it is released, and 2N for a second.
+# Extension 1N holds a call on node N until the global RELEASED is set; extension 2N holds it for one second.
 DIALPLAN = """
 [tally]
 exten => _[12]X,1,AGI(agi://192.0.2.${EXTEN:1}/menu,${UNIQUEID},${EXTEN:0:1})
@@ -47,8 +48,8 @@ def load_tests(_loader, tests, _pattern):
     return tests if LONG else unittest.TestSuite()
 
 
-class Switchboard:
-    """What a Rig needs of a site and its machine: this Asterisk is on the network itself."""
+class StandaloneSite:
+    """Stands in for the site and the machine that Rig expects, so that Asterisk runs in the LAN's own namespace."""
 
     name = "pbx"
 
@@ -70,7 +71,7 @@ class Cluster(RestartTest):
         dialplan = os.path.join(folder, "extensions.conf")
         with open(dialplan, "w", encoding="ascii") as file:
             file.write(DIALPLAN)
-        self.rig = Rig(Switchboard(self.lan, folder), Switchboard.name, dialplan)
+        self.rig = Rig(StandaloneSite(self.lan, folder), StandaloneSite.name, dialplan)
         self.addCleanup(self.rig.end)
         self.placed = 0
 
@@ -88,22 +89,22 @@ class Cluster(RestartTest):
                 tallyctl etcd >/etc/default/etcd
                 systemctl restart --no-block etcd""", limit=120)
             restart(machine)
-        self.wait_well()
+        self.wait_healthy()
 
-    def wait_well(self):
-        """As the loop of CLUSTER.md does."""
-        def well(status):
+    def wait_healthy(self):
+        """Wait until every node is healthy and issues FINAL numbers, like the wait loop in CLUSTER.md."""
+        def is_healthy(status):
             return status and status["verdict"] == "ok" and status["numbers"] == "FINAL"
         for machine in self.machines:
-            eventually(lambda: well(status_of(machine)) or time.sleep(0.2), 300, f"{machine.name} is well")
+            eventually(lambda: is_healthy(node_status(machine)) or time.sleep(0.2), 300, f"{machine.name} is well")
 
     def dial(self, extension):
         subprocess.run(self.rig.command("cli", f"channel originate Local/{extension}@default application Wait 3600"),
                        env=self.rig.env, check=True, stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
         self.placed += 1
 
-    def dial_until(self, over):
-        while not over.wait(0.3):
+    def dial_until(self, stop):
+        while not stop.wait(0.3):
             self.dial(21 + self.placed % len(NAMES))
 
     def heard(self):
@@ -113,47 +114,48 @@ class Cluster(RestartTest):
         eventually(lambda: len(self.heard()) == self.placed or time.sleep(0.5), 60, "the Asterisk's calls have ended")
         counts = []
         for uniqueid, extension, what in self.heard():
-            whole = re.fullmatch(r"SUCCESS (\d+) FINAL (\d+) FINAL", what)
-            self.assertTrue(whole, f"call {uniqueid} to {extension}: {what}")
-            counts += [(uniqueid, int(number)) for number in whole.groups()]
+            match = re.fullmatch(r"SUCCESS (\d+) FINAL (\d+) FINAL", what)
+            self.assertTrue(match, f"call {uniqueid} to {extension}: {what}")
+            counts += [(uniqueid, int(number)) for number in match.groups()]
         self.assertEqual(sorted(number for _, number in counts), list(range(1, 2 * self.placed + 1)))
         self.assertEqual(sorted(self.rig.said()), sorted(number for _, number in counts[1::2]))
         self.assertLogged(self.machines[0], "pbx", counts)
 
-    def test_no_call_notices_upgrades_restarts_and_killed_masters_of_one_node_after_another(self):
-        self.fill(self.machines[0])
+    def test_calls_survive_rolling_upgrades_restarts_and_killed_masters(self):
+        self.create_counters(self.machines[0])
         for machine in self.machines:
-            eventually(lambda: (status := status_of(machine))["counters"] == COUNTERS and status["etcd"]["waiting"] == 0
-                       or time.sleep(0.2), 300, f"{machine.name} has all counters, and etcd has numbered them")
-        self.wait_well()
-        for number in range(HELD * len(NAMES)):
+            eventually(lambda: (status := node_status(machine))["counters"] == COUNTERS
+                       and status["etcd"]["waiting"] == 0 or time.sleep(0.2), 300,
+                       f"{machine.name} has all counters, and etcd has numbered them")
+        self.wait_healthy()
+        for number in range(PBX_CALLS * len(NAMES)):
             self.dial(11 + number % len(NAMES))
         eventually(lambda: self.machines[0].sh("tallyctl get pbx", check=False).strip() == str(self.placed), 60,
                    "the Asterisk has calls on each node")
-        waiting = [self.talkers(machine, "hold", WAITING, ENDING) for machine in self.machines]
+        held = [self.start_calls(machine, "hold", HELD_CALLS, HANGUP_SPREAD) for machine in self.machines]
         for machine in self.machines:
-            self.assertEqual(status_of(machine)["calls"]["open"], WAITING + HELD)
-        newcomers = [self.talkers(machine, "come", RATE // 5, 2) for machine in self.machines]
-        over = threading.Event()
-        dialer = threading.Thread(target=self.dial_until, args=(over,))
+            self.assertEqual(node_status(machine)["calls"]["open"], HELD_CALLS + PBX_CALLS)
+        new_calls = [self.start_calls(machine, "come", RATE // 5, 2) for machine in self.machines]
+        stop = threading.Event()
+        dialer = threading.Thread(target=self.dial_until, args=(stop,))
         dialer.start()
         try:
             for event in EVENTS:
                 for machine in self.machines:
-                    self.go_through(machine, event, WAITING + HELD)
-                    self.wait_well()
+                    self.run_event(machine, event, HELD_CALLS + PBX_CALLS)
+                    self.wait_healthy()
         finally:
-            over.set()
+            stop.set()
             dialer.join()
         time.sleep(DRAIN + 1)
-        came = [call for crowd in newcomers for call in crowd.calls()]
+        new_results = [call for generator in new_calls for call in generator.calls()]
         self.rig.run("cli", "dialplan set global RELEASED 1")
-        for crowd in waiting:
-            crowd.release()
-        waited = [call for crowd in waiting for call in crowd.calls()]
-        print(f"{len(waited)} waiting calls, {status_of(self.machines[2])['counters']} counters; the Asterisk had "
-              f"{HELD * len(NAMES)} waiting calls and {self.placed} in all")
+        for generator in held:
+            generator.release()
+        held_results = [call for generator in held for call in generator.calls()]
+        print(f"{len(held_results)} waiting calls, {node_status(self.machines[2])['counters']} counters; "
+              f"the Asterisk had {PBX_CALLS * len(NAMES)} waiting calls and {self.placed} in all")
         self.assertAsteriskHeardAll()
-        self.wait_well()
-        self.assertWhole(self.machines[0], waited + came)
-        self.assertNobodyWaitedLong(came)
+        self.wait_healthy()
+        self.assertCallsIntact(self.machines[0], held_results + new_results)
+        self.assertLatencyBounded(new_results)

@@ -1,5 +1,5 @@
-"""From a machine that has nothing to the four pages of deploy/RECIPES.md: Tally is installed there, their lines are
-written into its tally.conf, calls are made, and a real browser there shows what tests/golden/pages has."""
+"""End-to-end test of the four web pages in deploy/RECIPES.md: installs Tally on a fresh machine, adds the pages to
+tally.conf, places calls, and compares a real browser's screenshots with those in tests/golden/pages."""
 
 import ctypes
 import os
@@ -13,14 +13,14 @@ CLONE_NEWNET = 0x40000000
 
 
 def enter_network(pid: int) -> None:
-    """What this process opens from now on is in the network of that one."""
+    """Move this process into the network namespace of process `pid`."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open(f"/proc/{pid}/ns/net", "rb") as network:
         if libc.setns(network.fileno(), CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), "setns")
 
 
-class OnANewMachine(test_screenshots.Pictures):
+class OnFreshMachine(test_screenshots.Pictures):
     machine: Machine
 
     @classmethod
@@ -34,7 +34,7 @@ class OnANewMachine(test_screenshots.Pictures):
         super().setUpClass()
 
     def show(self, lines: str) -> str:
-        """As the page says: [web] is there once."""
+        """Add a page to tally.conf, reload, and return the base URL. As RECIPES.md says, [web] is added only once."""
         web, page = re.fullmatch(r"(?s)(\[web\]\n.*?)(\[page .*)", lines).groups()
         conf = self.machine.read("/etc/tally/tally.conf")
         self.machine.write("/etc/tally/tally.conf", conf + (page if web in conf else lines))

@@ -1,4 +1,4 @@
-"""Counters are spread over several instances on one machine by what deploy/CAPACITY.md says."""
+"""Tests sharding counters across several instances on one machine, as described in deploy/CAPACITY.md."""
 
 import json
 import os
@@ -9,7 +9,7 @@ from harness import TMP
 from machine import Machine
 from page import blocks_of
 
-PLACE = ("Several instances on one machine", "")
+SECTION = ("Several instances on one machine", "")
 
 
 class Spread(unittest.TestCase):
@@ -21,12 +21,12 @@ class Spread(unittest.TestCase):
         self.machine.run("apt-get", "install", "-y", self.machine.put(os.environ["TALLY_DEB"]))
 
     def counters(self, *options: str) -> dict[str, int]:
-        """The totals of an instance."""
-        said = self.machine.run("tallyctl", *options, "--json", "counters").stdout
-        return {counter["name"]: counter["total"] for counter in map(json.loads, said.splitlines())}
+        """Return {counter: total} for the instance that these tallyctl options select."""
+        output = self.machine.run("tallyctl", *options, "--json", "counters").stdout
+        return {counter["name"]: counter["total"] for counter in map(json.loads, output.splitlines())}
 
-    def test_each_counter_is_counted_once_at_the_instance_that_the_dialplan_names(self) -> None:
-        start, dialplan = (block.text for block in blocks_of("deploy/CAPACITY.md") if block.place == PLACE)
+    def test_each_counter_is_counted_only_on_the_instance_named_in_the_dialplan(self) -> None:
+        start, dialplan = (block.text for block in blocks_of("deploy/CAPACITY.md") if block.place == SECTION)
         self.machine.sh(start)
         instances = dict(re.findall(r"(?m)^(\w+)=(.*)$", dialplan))
         urls = re.findall(r"AGI\((.*)\)", dialplan)

@@ -1,4 +1,4 @@
-"""A program that counts: nng's REQ over a UNIX socket, byte by byte."""
+"""A client for Tally's JSON API. Implements nng's REQ wire protocol directly on a Unix socket."""
 
 import itertools
 import json
@@ -7,7 +7,7 @@ import struct
 
 from harness import seconds
 
-GREETING = b"\0SP\0\0\x30\0\0"  # REQ
+REQ_HEADER = b"\0SP\0\0\x30\0\0"  # nng's connection header; 0x30 is REQ, 0x31 is REP
 
 
 class Program:
@@ -15,9 +15,9 @@ class Program:
         self.sock = socket.socket(socket.AF_UNIX)
         self.sock.settimeout(seconds(limit))
         self.sock.connect(path)
-        self.sock.sendall(GREETING)
+        self.sock.sendall(REQ_HEADER)
         self.ids = itertools.count(0x80000000)
-        self.greeted = False
+        self.handshake_done = False
 
     def __enter__(self):
         return self
@@ -28,7 +28,7 @@ class Program:
     def close(self):
         self.sock.close()
 
-    def exactly(self, count):
+    def recv_exactly(self, count):
         data = b""
         while len(data) < count:
             more = self.sock.recv(count - len(data))
@@ -38,26 +38,26 @@ class Program:
         return data
 
     def begin(self, request):
-        """Send a request, a dictionary or bytes. Returns its id."""
-        if not self.greeted:
-            assert self.exactly(8) == b"\0SP\0\0\x31\0\0"
-            self.greeted = True
-        number = next(self.ids)
-        body = struct.pack(">I", number) + (request if isinstance(request, bytes) else json.dumps(request).encode())
+        """Send a request (a dict, or raw bytes) without waiting for the response. Return the request id."""
+        if not self.handshake_done:
+            assert self.recv_exactly(8) == b"\0SP\0\0\x31\0\0"
+            self.handshake_done = True
+        request_id = next(self.ids)
+        body = struct.pack(">I", request_id) + (request if isinstance(request, bytes) else json.dumps(request).encode())
         self.sock.sendall(b"\1" + struct.pack(">Q", len(body)) + body)
-        return number
+        return request_id
 
     def answer(self):
-        """The next answer that comes, and the id of its request."""
-        size, = struct.unpack(">xQ", self.exactly(9))
-        body = self.exactly(size)
+        """Receive the next response, and return (request id, decoded JSON body)."""
+        size, = struct.unpack(">xQ", self.recv_exactly(9))
+        body = self.recv_exactly(size)
         return struct.unpack(">I", body[:4])[0], json.loads(body[4:])
 
     def ask(self, request):
-        number = self.begin(request)
-        got, answer = self.answer()
-        assert got == number
-        return answer
+        request_id = self.begin(request)
+        response_id, response = self.answer()
+        assert response_id == request_id
+        return response
 
     def count(self, counter, name, **more):
         return self.ask({"do": "count", "counter": counter, "id": name, **more})
@@ -69,7 +69,7 @@ def ask(path, request, limit=10):
 
 
 def count(path, counter, name, limit=60, **more):
-    """As nng's clients do: the same request again after each connection that is lost."""
+    """Send a count request, and resend it whenever the connection fails, as an nng client would."""
     while True:
         try:
             with Program(path, limit) as program:

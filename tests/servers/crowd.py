@@ -1,8 +1,7 @@
-"""A crowd of callers in one loop: some answer late or never, some hang up in the middle, some say their environment in
-pieces. Each asks for several counters and writes down which numbers it heard for which.
+"""Simulates many unreliable callers in one event loop: some respond late or never, some hang up mid-call, and some send
+the AGI environment in pieces. Each call uses several counters and records the number it got for each.
 
-What the callers do comes from one seed; what the processes make of it does not.
-"""
+The seed determines the callers' random choices, but not the timing of Tally's processes."""
 
 import asyncio
 import collections
@@ -11,7 +10,7 @@ import re
 
 from harness import answer_of, environment
 
-# Each call counts for two counters and reads a third one. What it sets names the counter beside the number.
+# Each call increments two counters and reads a third. It reports each number together with its counter's name.
 SCRIPT = """
 [script crowd]
 step = verbose hello
@@ -25,28 +24,28 @@ step = set-variable READ "${arg3} ${number}"
 
 
 class Crowd:
-    """`most` callers at a time, until the time is over. counters: the names that they ask for."""
+    """Runs `most` concurrent callers, which pick their counters from the names in `counters`."""
 
     def __init__(self, node, counters, seed, most=100):
         self.node, self.counters, self.most = node, counters, most
         self.random = random.Random(seed)
-        self.calls = collections.Counter()  # how they ended
-        self.asked = collections.Counter()  # counter -> calls that may have counted for it
-        self.counted = collections.defaultdict(list)  # counter -> numbers heard of its counts
-        self.read = collections.defaultdict(list)  # counter -> numbers heard of reading it
+        self.calls = collections.Counter()  # outcome -> number of calls
+        self.asked = collections.Counter()  # counter -> number of calls that may have incremented it
+        self.counted = collections.defaultdict(list)  # counter -> numbers returned by `count`
+        self.read = collections.defaultdict(list)  # counter -> numbers returned by `get`
 
     def call(self, duration):
-        """Returns when the last caller is gone."""
-        asyncio.run(self._all(duration))
+        """Place calls for `duration` seconds, and return once the last call has ended."""
+        asyncio.run(self._run_callers(duration))
 
-    async def _all(self, duration):
+    async def _run_callers(self, duration):
         end = asyncio.get_running_loop().time() + duration
-        await asyncio.gather(*(self._caller(end) for _ in range(self.most)))
+        await asyncio.gather(*(self._call_loop(end) for _ in range(self.most)))
 
-    async def _caller(self, end):
+    async def _call_loop(self, end):
         clock = asyncio.get_running_loop().time
         while clock() < end:
-            await asyncio.sleep(self.random.uniform(0, 0.5))  # until somebody calls again
+            await asyncio.sleep(self.random.uniform(0, 0.5))  # pause between calls
             try:
                 self.calls[await asyncio.wait_for(self._call(), 60)] += 1
             except ConnectionError:
@@ -54,42 +53,42 @@ class Crowd:
 
     async def _call(self):
         reader, writer = await asyncio.open_connection("127.0.0.1", self.node.port)
-        wanted = self.random.sample(self.counters, 3)
+        counters = self.random.sample(self.counters, 3)
         try:
-            await self._greet(writer, environment(self.node, "crowd", wanted).encode())
-            self.asked.update(wanted[:2])
-            return await self._talk(reader, writer)
+            await self._send_environment(writer, environment(self.node, "crowd", counters).encode())
+            self.asked.update(counters[:2])
+            return await self._serve_commands(reader, writer)
         finally:
             if self.random.random() < 0.3:
-                writer.transport.abort()  # A reset, not an end.
+                writer.transport.abort()  # Close abruptly, as if the connection were reset.
             writer.close()
 
-    async def _greet(self, writer, text):
+    async def _send_environment(self, writer, text):
         if self.random.random() < 0.1:
             middle = self.random.randrange(len(text))
             writer.write(text[:middle])
-            await asyncio.sleep(self.random.uniform(0, 1.2))  # greeting-time is a second
+            await asyncio.sleep(self.random.uniform(0, 1.2))  # may exceed greeting-time, which is 1 s
             text = text[middle:]
         writer.write(text)
 
-    async def _talk(self, reader, writer):
+    async def _serve_commands(self, reader, writer):
         while line := (await reader.readline()).decode():
-            self._heard(line)
-            mood = self.random.random()
-            if mood < 0.03:
+            self._record_number(line)
+            roll = self.random.random()
+            if roll < 0.03:
                 return "hung up at once"
-            if mood < 0.06:
+            if roll < 0.06:
                 writer.write(b"HANGUP\n")
                 await asyncio.sleep(self.random.uniform(0, 0.2))
                 return "hung up as Asterisk says it"
-            if mood < 0.16:
-                await asyncio.sleep(self.random.uniform(0, 2.5))  # command-time is a second, or two
-            if mood < 0.17:
-                continue  # Never answered: the time limit ends it.
+            if roll < 0.16:
+                await asyncio.sleep(self.random.uniform(0, 2.5))  # may exceed command-time, which is 1 or 2 s
+            if roll < 0.17:
+                continue  # Never respond, so that tallyd times the call out.
             writer.write((answer_of(line) + "\n").encode())
         return "closed by tallyd"
 
-    def _heard(self, line):
+    def _record_number(self, line):
         found = re.match(r'SET VARIABLE (COUNTED|READ) "(\S+) (\d+)"$', line)
         if found:
             kind, counter, number = found.groups()

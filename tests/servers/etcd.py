@@ -1,4 +1,5 @@
-"""A real etcd on loopback, and kv_client, which asks it as a node does: tests/lib/kv_lines.h has the lines."""
+"""Runs a real etcd on loopback, and kv_client, which sends etcd the same requests as a node. tests/lib/kv_lines.h
+describes kv_client's line protocol."""
 
 import http.client
 import json
@@ -14,7 +15,7 @@ PROGRAMS = ("etcd", "etcdctl", "openssl")
 
 
 class Etcd:
-    """One member with its data in `folder`. It is a cluster of its own, unless three_members() made it."""
+    """One etcd member with its data in `folder`. It forms a single-member cluster unless created by three_members()."""
 
     def __init__(self, folder, *options, tls=None, name="default"):
         for program in PROGRAMS:
@@ -30,13 +31,13 @@ class Etcd:
             "listen-peer-urls": f"http://127.0.0.1:{port + 1}",
             "initial-advertise-peer-urls": f"http://127.0.0.1:{port + 1}",
             "initial-cluster": f"{name}=http://127.0.0.1:{port + 1}"}
-        # Without fsync, killing a process still loses nothing that it wrote.
+        # Skipping fsync is safe here: killing a process does not lose what it has written.
         self._options = ["--unsafe-no-fsync", *options]
         self._tls = [f"--cacert={tls.ca}", f"--cert={tls.client}.pem", f"--key={tls.client}.key"] if tls else []
         self._process = None
 
     def launch(self, *options):
-        """Start it and do not wait for anything. `options` take the place of all others."""
+        """Start etcd without waiting for it. If `options` are given, they replace the whole command line."""
         options = options or [*(f"--{name}={value}" for name, value in self.settings.items()), *self._options]
         with open(self.log_path, "ab") as log:
             self._process = subprocess.Popen(
@@ -44,82 +45,85 @@ class Etcd:
                 env={"PATH": os.environ["PATH"]}, preexec_fn=die_with_parent)
 
     def wait_serving(self):
-        eventually(self._serves, 20, "etcd serves")
+        eventually(self._is_serving, 20, "etcd serves")
 
     def start(self, *options):
-        """Start it as launch() does, and wait until it answers."""
+        """Start etcd as launch() does, and wait until it responds."""
         self.launch(*options)
         self.wait_serving()
         return self
 
-    def _serves(self):
+    def _is_serving(self):
         if self._process.poll() is not None:
             with open(self.log_path, encoding="utf-8", errors="replace") as file:
                 raise AssertionError(f"etcd ended with {self._process.returncode}:\n{file.read()[-4000:]}")
         return run("etcdctl", *self._tls, f"--endpoints={self.url}", "endpoint", "status", check=False).returncode == 0
 
-    def ctl(self, *words):
-        """What etcdctl prints."""
-        return run("etcdctl", *self._tls, f"--endpoints={self.url}", *words).stdout
+    def ctl(self, *args):
+        """Run etcdctl against this member, and return its output."""
+        return run("etcdctl", *self._tls, f"--endpoints={self.url}", *args).stdout
 
     def connect(self):
-        """To its JSON gateway, if it has no TLS."""
+        """Return an HTTP connection to the member's JSON gateway. Does not support TLS."""
         return http.client.HTTPConnection(self.url.rpartition("/")[2], timeout=10)
 
     def is_leader(self):
-        """True if it answers and leads the cluster."""
+        """Return True if this member responds and is the leader."""
         status = self._status()
         return bool(status) and status["leader"] == status["header"]["member_id"]
 
     def revision(self):
-        """As this member has it."""
+        """Return the current revision of this member's key-value store."""
         return self._status()["header"]["revision"]
 
     def has_lower_revisions(self, other):
-        """Whether it has a lower revision than the other one had at the same place of the log."""
-        there = other.progress()
-        eventually(lambda: self.progress()["raftAppliedIndex"] >= there["raftAppliedIndex"], 20, "it has caught up")
-        return self.revision() < there["header"]["revision"]
+        """Return True if this member has diverged: after applying the Raft log at least as far as `other`, its revision
+        is still lower."""
+        other_status = other.raft_status()
+        eventually(lambda: self.raft_status()["raftAppliedIndex"] >= other_status["raftAppliedIndex"], 20,
+                   "it has caught up")
+        return self.revision() < other_status["header"]["revision"]
 
-    def progress(self):
+    def raft_status(self):
         return self._status() or {"raftAppliedIndex": 0}
 
     def _status(self):
-        """None if it does not answer."""
-        said = run("etcdctl", *self._tls, f"--endpoints={self.url}", "endpoint", "status", "-w", "json", check=False)
-        return json.loads(said.stdout)[0]["Status"] if said.returncode == 0 else None
+        """Return the output of `etcdctl endpoint status` as a dict, or None if the member does not respond."""
+        result = run("etcdctl", *self._tls, f"--endpoints={self.url}", "endpoint", "status", "-w", "json", check=False)
+        return json.loads(result.stdout)[0]["Status"] if result.returncode == 0 else None
 
-    def empty(self):
-        """Remove its data. It then begins a new cluster, together with the others that its settings name."""
+    def wipe(self):
+        """Delete the member's data. On its next start it bootstraps a new cluster with its initial-cluster peers."""
         shutil.rmtree(self.settings["data-dir"], ignore_errors=True)
         self.settings["initial-cluster-state"] = "new"
 
     def replace(self, other):
-        """End it and put a new member in its place, as etcd's pages say. The other member has to be well."""
+        """Kill this member and replace it with an empty one, following etcd's documented procedure. The membership
+        changes go through the member `other`, which must be healthy."""
         self.kill()
         listed = json.loads(other.ctl("member", "list", "-w", "json"))["members"]
-        number = next(member["ID"] for member in listed if member.get("name") == self.settings["name"])
-        other.ctl_until_done("member", "remove", f"{number:x}")
-        self.empty()
+        member_id = next(member["ID"] for member in listed if member.get("name") == self.settings["name"])
+        other.ctl_with_retry("member", "remove", f"{member_id:x}")
+        self.wipe()
         peer = self.settings["initial-advertise-peer-urls"]
-        other.ctl_until_done("member", "add", self.settings["name"], f"--peer-urls={peer}")
+        other.ctl_with_retry("member", "add", self.settings["name"], f"--peer-urls={peer}")
         self.settings["initial-cluster-state"] = "existing"
         self.launch()
 
-    def ctl_until_done(self, *words):
-        """etcd refuses to change its members until they have been connected for 5 s."""
-        eventually(lambda: run("etcdctl", *self._tls, f"--endpoints={self.url}", *words, check=False).returncode == 0,
-                   30, f"etcdctl {' '.join(words)}")
+    def ctl_with_retry(self, *args):
+        """Retry etcdctl until it succeeds. etcd rejects membership changes until members have been connected 5 s."""
+        eventually(lambda: run("etcdctl", *self._tls, f"--endpoints={self.url}", *args, check=False).returncode == 0,
+                   30, f"etcdctl {' '.join(args)}")
 
     def restore(self, snapshot):
-        """Replace its data by a snapshot's, for all members that its settings name."""
-        self.empty()
-        words = [f"--{name}={self.settings[name]}"
-                 for name in ("data-dir", "name", "initial-cluster", "initial-advertise-peer-urls")]
-        run("etcdctl", "snapshot", "restore", snapshot, *words)
+        """Replace the member's data with a snapshot, keeping the membership given by its initial-cluster setting."""
+        self.wipe()
+        args = [f"--{name}={self.settings[name]}"
+                for name in ("data-dir", "name", "initial-cluster", "initial-advertise-peer-urls")]
+        run("etcdctl", "snapshot", "restore", snapshot, *args)
 
     def stand_still(self):
-        """Stop it until go_on(), or until it is killed."""
+        """Suspend the process with SIGSTOP until go_on() or kill()."""
         self._process.send_signal(signal.SIGSTOP)
 
     def go_on(self):
@@ -133,7 +137,8 @@ class Etcd:
 
 
 def three_members(folder):
-    """Three members of one cluster, not started. Each one starts only once it has met another one: launch() all."""
+    """Return three unstarted members of one cluster. launch() all of them before waiting for any: a member does not
+    serve until it has a quorum."""
     members = [Etcd(os.path.join(folder, name), name=name) for name in ("e1", "e2", "e3")]
     cluster = ",".join(member.settings["initial-cluster"] for member in members)
     for member in members:
@@ -142,12 +147,13 @@ def three_members(folder):
 
 
 class Asker:
-    """kv_client with these words; one line at a time. With a `folder`, what it logs is in kv_client.log there."""
+    """Runs kv_client with these arguments, one request at a time. If `folder` is given, kv_client logs to kv_client.log
+    in that directory."""
 
-    def __init__(self, *words, folder=None):
+    def __init__(self, *args, folder=None):
         self.log_path = os.path.join(folder, "kv_client.log") if folder else os.devnull
         with open(self.log_path, "ab") as log:
-            self._process = subprocess.Popen([os.path.join(BIN, "kv_client"), *words], stdin=subprocess.PIPE,
+            self._process = subprocess.Popen([os.path.join(BIN, "kv_client"), *args], stdin=subprocess.PIPE,
                                              stdout=subprocess.PIPE, stderr=log, text=True, preexec_fn=die_with_parent)
 
     def __enter__(self):
@@ -157,7 +163,7 @@ class Asker:
         self.close()
 
     def ask(self, line):
-        """The answer to one request."""
+        """Send one request line, and return the response line."""
         self._process.stdin.write(line + "\n")
         self._process.stdin.flush()
         answer = self._process.stdout.readline()
@@ -166,7 +172,7 @@ class Asker:
         return answer[:-1]
 
     def health(self):
-        """(is etcd reached, its endpoint, microseconds, version, what is wrong); the last two are "-" if empty."""
+        """Return (etcd is reachable, endpoint, latency in µs, version, error). An empty version or error is "-"."""
         reached, endpoint, took_us, version, text = self.ask("health").split(" ", 4)
         return reached == "yes", endpoint, int(took_us), version, text
 
@@ -182,7 +188,7 @@ class Asker:
 
 
 class Certificates:
-    """A CA, and what it signed: NAME.pem and NAME.key."""
+    """A test CA, and the certificates signed by it. Each is stored in `folder` as NAME.pem and NAME.key."""
 
     def __init__(self, folder):
         self._folder = folder
@@ -192,7 +198,7 @@ class Certificates:
         self.client = self.make("client", "/O=client", "extendedKeyUsage=clientAuth")
 
     def make(self, name, subject, extension):
-        """The path of the new certificate, without its ending."""
+        """Issue a certificate, and return its path without the .pem or .key suffix."""
         path = os.path.join(self._folder, name)
         with open(f"{path}.ext", "w", encoding="ascii") as file:
             file.write(extension)
@@ -206,5 +212,5 @@ class Certificates:
                 "-keyout", os.path.join(self._folder, f"{name}.key"))
 
     @staticmethod
-    def _openssl(*words):
-        run("openssl", *words)
+    def _openssl(*args):
+        run("openssl", *args)

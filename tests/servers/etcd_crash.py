@@ -1,4 +1,4 @@
-"""A member of etcd is killed while it tidies up."""
+"""Kills an etcd member in the middle of a compaction or defragmentation."""
 
 import base64
 import glob
@@ -10,32 +10,32 @@ import time
 
 from harness import die_with_parent
 
-BATCH = 1000  # entries that a compaction removes at a time, by default
+BATCH = 1000  # etcd's default number of entries that a compaction deletes per batch
 
 
 class Program:
-    """Another program that uses etcd, over a member's JSON gateway."""
+    """An unrelated application that shares etcd with Tally, using one member's JSON gateway."""
 
     def __init__(self, member):
-        self._line = member.connect()
+        self._connection = member.connect()
 
-    def ask(self, path, **words):
-        self._line.request("POST", f"/v3/kv/{path}", json.dumps(words))
-        answer = json.loads(self._line.getresponse().read())
-        if "error" in answer:
-            raise AssertionError(f"etcd refuses {path}: {answer['error']}")
-        return answer
+    def ask(self, path, **fields):
+        self._connection.request("POST", f"/v3/kv/{path}", json.dumps(fields))
+        response = json.loads(self._connection.getresponse().read())
+        if "error" in response:
+            raise AssertionError(f"etcd refuses {path}: {response['error']}")
+        return response
 
     def put(self, *names):
-        """Returns the revision of etcd after that."""
+        """Write these keys in one transaction, and return the new revision."""
         puts = [{"requestPut": {"key": key(name), "value": key("x")}} for name in names]
         return int(self.ask("txn", success=puts)["header"]["revision"])
 
     def delete(self, name):
         return int(self.ask("deleterange", key=key(name))["header"]["revision"])
 
-    def keys(self):
-        """How many keys there are."""
+    def key_count(self):
+        """Return the total number of keys in etcd."""
         return int(self.ask("range", key="AA==", range_end="AA==", count_only=True)["count"])
 
 
@@ -44,17 +44,19 @@ def key(name):
 
 
 def crash_in_compaction(member, other, deleted=10):
-    """Kill the member when it has removed old entries, and has not yet written that it is done. If the newest entries
-    were among them, it lacks their revisions from then on: it gives each change a lower one than the others do
-    (etcd-io/etcd#17780, in etcd 3.4.23). That takes a compaction up to the last change, and whole batches of entries.
-    If others write in between, it is tried again."""
+    """Kill `member` after a compaction has deleted old entries, but before it has recorded its completion.
+
+    If the newest entries were among those deleted, the member loses their revisions, and from then on gives every
+    change a lower revision than its peers do (etcd-io/etcd#17780, present in etcd 3.4.23). To trigger this, the
+    compaction must extend to the latest revision and cover a whole number of batches. The keys are written through the
+    member `other`; the setup is retried if another client writes in between."""
     program = Program(other)
     for _ in range(5):
         for i in range(deleted):
             program.put(i)
         first = program.put("fill")
         program.ask("compaction", revision=first, physical=True)
-        fill = -(program.keys() + deleted) % BATCH
+        fill = -(program.key_count() + deleted) % BATCH
         for start in range(0, fill, 100):
             program.put(*[f"fill-{i}" for i in range(start, min(start + 100, fill))])
         for i in range(deleted):
@@ -69,8 +71,9 @@ def crash_in_compaction(member, other, deleted=10):
 
 
 def lower_revisions(member, other):
-    """Let the member crash so, and start it again. Returns False if this etcd does not have the fault."""
-    for _ in range(3):  # On a busy machine it may be killed too late.
+    """Crash `member` during a compaction and restart it, so that its revisions fall below those of its peers. Return
+    False if this version of etcd does not have that bug."""
+    for _ in range(3):  # On a busy machine the kill may come too late.
         crash_in_compaction(member, other)
         member.start()
         if member.has_lower_revisions(other):
@@ -79,7 +82,7 @@ def lower_revisions(member, other):
 
 
 def crash_in_defragmentation(member):
-    """Kill the member while it writes its data into a new file."""
+    """Kill the member while defragmentation is copying its database into a new file."""
     command = ["etcdctl", f"--endpoints={member.url}", "defrag"]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                           preexec_fn=die_with_parent) as defragmentation:
@@ -89,7 +92,7 @@ def crash_in_defragmentation(member):
 
 
 def poll(condition):
-    """Wait for what lasts a moment only, and no longer than 3 s."""
+    """Poll rapidly for a short-lived condition. Give up silently after 3 s."""
     end = time.monotonic() + 3
     while not condition() and time.monotonic() < end:
         time.sleep(0.0002)

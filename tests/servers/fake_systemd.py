@@ -1,5 +1,5 @@
-"""A node under a stand-in for systemd that keeps sockets between two masters, as the unit asks of it. What the real
-one does is tests/package/test_restarts.py's to show."""
+"""Runs a node under a fake systemd whose file descriptor store keeps the node's sockets open from one master process to
+the next, as Tally's unit file requests. tests/package/test_restarts.py covers the real systemd."""
 
 import fcntl
 import json
@@ -11,7 +11,7 @@ import threading
 
 from harness import Call, Caller, Node, answer_of, eventually, seconds
 
-# A caller talks to somebody, and is counted after that.
+# A script that stays in Dial() until the test responds, and then counts the call.
 TALK = """
 [script talk]
 step = exec Dial "PJSIP/7"
@@ -24,57 +24,57 @@ on-error = set-variable FAILED ${status}
 class KeptNode(Node):
     def __init__(self, folder, **settings):
         super().__init__(folder, **{"scripts": TALK, **settings})
-        self.stored = []
+        self.fd_store = []
         self.notify = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.notify.bind(os.path.join(folder, "notify"))
         self.env = {**os.environ, "NOTIFY_SOCKET": self.notify.getsockname(), "TALLY_KEEP": "1"}
-        self.heard_all = threading.Event()
+        self.notify_drained = threading.Event()
         self.ready = threading.Event()
         threading.Thread(target=self._listen, daemon=True).start()
 
     def _listen(self):
         while True:
             text, fds, _, _ = socket.recv_fds(self.notify, 4096, 16)
-            said = text.decode().split("\n")
-            if said == ["FDSTOREREMOVE=1", "FDNAME=calls"]:
-                while self.stored:
-                    os.close(self.stored.pop())
+            lines = text.decode().split("\n")
+            if lines == ["FDSTOREREMOVE=1", "FDNAME=calls"]:
+                while self.fd_store:
+                    os.close(self.fd_store.pop())
             for fd in fds:
-                if said == ["FDSTORE=1", "FDNAME=calls"]:
-                    self.stored.append(fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, 100))
+                if lines == ["FDSTORE=1", "FDNAME=calls"]:
+                    self.fd_store.append(fcntl.fcntl(fd, fcntl.F_DUPFD_CLOEXEC, 100))
                 os.close(fd)
-            if "READY=1" in said:
+            if "READY=1" in lines:
                 self.ready.set()
-            if said == ["ALL"]:
-                self.heard_all.set()
+            if lines == ["ALL"]:
+                self.notify_drained.set()
 
     def sockets(self):
-        """Those that are kept, after all that was said so far."""
-        self.heard_all.clear()
+        """Return the stored file descriptors, after processing all notifications sent so far."""
+        self.notify_drained.clear()
         self.notify.sendto(b"ALL", self.notify.getsockname())
-        assert self.heard_all.wait(seconds(20))
-        return list(self.stored)
+        assert self.notify_drained.wait(seconds(20))
+        return list(self.fd_store)
 
     def launch(self):
         fds = self.sockets()
         self.ready.clear()
-        moves = " ".join(f"{3 + place}<&{fd} {fd}<&-" for place, fd in enumerate(fds))
-        given = {"LISTEN_FDS": str(len(fds)), "LISTEN_FDNAMES": ":".join(["calls"] * len(fds))} if fds else {}
+        redirections = " ".join(f"{3 + index}<&{fd} {fd}<&-" for index, fd in enumerate(fds))
+        listen_env = {"LISTEN_FDS": str(len(fds)), "LISTEN_FDNAMES": ":".join(["calls"] * len(fds))} if fds else {}
         with open(self.log_path, "ab") as log:
             self.master = subprocess.Popen(
-                ["bash", "-c", f'{"LISTEN_PID=$$" if fds else ""} exec "$0" -c "$1" {moves}',
+                ["bash", "-c", f'{"LISTEN_PID=$$" if fds else ""} exec "$0" -c "$1" {redirections}',
                  os.path.join(self.programs, "tallyd"), self.conf], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                start_new_session=True, preexec_fn=self.enter, env=self.env | given, pass_fds=fds)
+                start_new_session=True, preexec_fn=self.enter, env=self.env | listen_env, pass_fds=fds)
         self.groups.append(self.master.pid)
         return self
 
     def wait_serving(self, limit=20):
-        """As systemctl start does, this waits for READY=1. A worker may answer before the sockets are kept."""
+        """Also wait for READY=1, as `systemctl start` does: a worker may respond before the sockets are stored."""
         super().wait_serving(limit)
         assert self.ready.wait(seconds(limit)), self.log()[-4000:]
 
     def leave(self):
-        """The first half of a restart."""
+        """Perform the first half of a restart: send the master SIGINT and wait for it to exit."""
         self.master.send_signal(signal.SIGINT)
         assert self.master.wait(seconds(40)) == 0, self.log()[-4000:]
 
@@ -83,29 +83,30 @@ class KeptNode(Node):
         return self.start()
 
     def calls(self):
-        """As tallyctl status has them; None before the state process answers."""
+        """Return the "calls" object from `tallyctl status`, or None if the state process is not responding yet."""
         return json.loads(self.ctl("--json", "status", check=False).stdout or "{}").get("calls")
 
     def old_workers(self, calls):
-        """Waits until they have so many calls."""
-        def named():
-            said = self.calls()
-            return said and sum(worker["calls"] for worker in said["old_workers"]) == calls and [said["old_workers"]]
-        return eventually(named, 20, f"old workers have {calls} calls")[0]
+        """Wait until the old workers have exactly `calls` calls in total, and return their status entries."""
+        def reported():
+            status = self.calls()
+            return (status and sum(worker["calls"] for worker in status["old_workers"]) == calls
+                    and [status["old_workers"]])
+        return eventually(reported, 20, f"old workers have {calls} calls")[0]
 
 
 class Talker(Caller):
-    """A caller who talks until ask() or finish()."""
+    """A call that stays in Dial() until ask() or finish() lets its script continue."""
 
     def __init__(self, node, path="talk"):
         super().__init__(node, path, limit=30)
         self.expect("EXEC .*")
-        self.asked = False
+        self.resumed = False
 
     def ask(self):
-        if not self.asked:
+        if not self.resumed:
             self.reply()
-        self.asked = True
+        self.resumed = True
 
     def finish(self):
         heard = Call()

@@ -1,6 +1,6 @@
-"""What happens to three nodes and to the members of their etcd while callers go on. Two things happen at a time: one to
-etcd and one to the nodes. After each of them somebody does what the pages of etcd and Tally say, and what `tallyctl
-status` advises."""
+"""Injects faults into three nodes and their etcd members while calls continue. Two faults run concurrently, one on etcd
+and one on the nodes. After each fault, the injector recovers as an operator would, by following the etcd and Tally
+documentation and the advice from `tallyctl status`."""
 
 import concurrent.futures
 import contextlib
@@ -20,120 +20,124 @@ from invariants import counts_of
 class Trouble:
     def __init__(self, nodes, members, crowd, seed):
         self.nodes, self.members, self.crowd, self.seed = nodes, members, crowd, seed
-        self.events = []  # (when it began, what happened)
-        self.wiped = []  # what the log had that was wiped
-        self.lone = []  # what callers heard of a node that was alone, and what others heard after it came back
-        # What these threads start ends with them, so they live until close().
+        self.events = []  # (seconds since the start of the run, description)
+        self.wiped = []  # counts that were in a node's log when its disk was wiped
+        self.lone = []  # results of the calls that node_left() places during and after a node's absence
+        # Processes die with the thread that started them, so these threads must live until close().
         self._threads = concurrent.futures.ThreadPoolExecutor(2)
-        self._one = threading.Lock()  # held by what needs all nodes, or takes some of them away
+        self._cluster_lock = threading.Lock()  # held by steps that need all nodes, or take some out of service
 
-    def kinds(self):
-        """What happens to all of etcd, to its members, and to nodes."""
+    def faults(self):
+        """Return three lists of faults: those of the whole etcd cluster, of one etcd member, and of one node."""
         return ([self.etcd_emptied, self.etcd_restored, self.etcd_restored_as_it_was],
                 [self.leader_killed, self.member_paused, self.member_replaced, self.killed_in_compaction,
                  self.killed_in_defragmentation],
                 [self.state_killed, self.node_killed, self.disk_lost, self.node_left])
 
     def rage(self, duration):
-        """Everything happens once, then again, until the time is over."""
-        anew, members, nodes = self.kinds()
-        self.crowd.wait_numbers()  # An etcd that has given none loses none.
+        """Inject faults for `duration` seconds, in shuffled rounds that include every fault once. Then wait for all
+        nodes to recover."""
+        data_losses, members, nodes = self.faults()
+        self.crowd.wait_numbers()  # etcd must have assigned some numbers, or there is no data for it to lose.
         end = time.monotonic() + duration
-        # A short storm begins with what nothing else shows.
-        first = random.Random(self.seed).sample(anew, min(1, len(anew)))
-        etcd = self._threads.submit(self._strike, [*anew, *members], random.Random(f"{self.seed}-etcd"), end, first)
-        self._threads.submit(self._strike, nodes, random.Random(f"{self.seed}-nodes"), end, []).result()
+        # Start with a loss of etcd's data, so that even a short run covers what no other test does.
+        first = random.Random(self.seed).sample(data_losses, min(1, len(data_losses)))
+        etcd = self._threads.submit(self._inject, [*data_losses, *members], random.Random(f"{self.seed}-etcd"),
+                                    end, first)
+        self._threads.submit(self._inject, nodes, random.Random(f"{self.seed}-nodes"), end, []).result()
         etcd.result()
-        eventually(self.all_is_well, 120, "all nodes give FINAL numbers, once what status advises is done")
+        eventually(self.check_and_recover, 120, "all nodes give FINAL numbers, once what status advises is done")
 
     def close(self):
         self._threads.shutdown()
 
-    def _strike(self, kinds, chance, end, events):
+    def _inject(self, faults, rng, end, events):
         while time.monotonic() < end:
-            events = events or chance.sample(kinds, len(kinds))
+            events = events or rng.sample(faults, len(faults))
             event = events.pop()
-            self.note(event.__name__.replace("_", " "))
-            event(chance)
-            pause(chance, 0.3, 1.5)
-            self.all_is_well()
+            self.record(event.__name__.replace("_", " "))
+            event(rng)
+            pause(rng, 0.3, 1.5)
+            self.check_and_recover()
 
-    def note(self, event):
-        self.events.append((time.monotonic() - self.crowd.begun, event))
+    def record(self, event):
+        self.events.append((time.monotonic() - self.crowd.started, event))
 
-    # Members of etcd
+    # Faults of one etcd member
 
-    def leader_killed(self, chance):
+    def leader_killed(self, rng):
         leader = eventually(lambda: next((m for m in self.members if m.is_leader()), None), 20, "etcd has a leader")
         leader.kill()
-        pause(chance, 0, 2)
+        pause(rng, 0, 2)
         leader.launch()
 
-    def member_paused(self, chance):
-        member = chance.choice(self.members)
+    def member_paused(self, rng):
+        member = rng.choice(self.members)
         member.stand_still()
-        pause(chance, 1, 4)
+        pause(rng, 1, 4)
         member.go_on()
 
-    def killed_in_defragmentation(self, chance):
-        member = chance.choice(self.members)
+    def killed_in_defragmentation(self, rng):
+        member = rng.choice(self.members)
         member.wait_serving()
         crash_in_defragmentation(member)
         member.launch()
 
-    def killed_in_compaction(self, chance):
-        """If the member has lower revisions than the others from then on, status names it, and it is replaced."""
+    def killed_in_compaction(self, rng):
+        """Crash a member during a compaction. If its revisions diverge, wait until `tallyctl status` reports the
+        member, and then replace it."""
         for member in self.members:
             member.wait_serving()
-        member, other = chance.sample(self.members, 2)
-        with self._one, self.crowd.elsewhere(*self.nodes):
-            differs = lower_revisions(member, other)
-        if differs:
-            self.note("it has lower revisions")
-            eventually(lambda: self.advising(f"{member.url} has lower revisions"), 60, f"status names {member.url}")
+        member, other = rng.sample(self.members, 2)
+        with self._cluster_lock, self.crowd.drained(*self.nodes):
+            diverged = lower_revisions(member, other)
+        if diverged:
+            self.record("it has lower revisions")
+            eventually(lambda: self.node_reporting(f"{member.url} has lower revisions"), 60,
+                       f"status names {member.url}")
             member.replace(other)
 
-    def member_replaced(self, chance):
+    def member_replaced(self, rng):
         for member in self.members:
             member.wait_serving()
-        member, other = chance.sample(self.members, 2)
+        member, other = rng.sample(self.members, 2)
         member.replace(other)
 
-    # All of etcd
+    # Faults of the whole etcd cluster
 
-    def etcd_emptied(self, chance):
-        """The section "etcd lost its data" of deploy/RECOVERY.md."""
-        with self.new_numbers(chance):
+    def etcd_emptied(self, rng):
+        """Wipe all members, and recover as in "etcd lost its data" in deploy/BY_HAND.md."""
+        with self.epoch_recovery(rng):
             for member in self.members:
                 member.kill()
             for member in self.members:
-                member.empty()
+                member.wipe()
                 member.launch()
 
-    def etcd_restored(self, chance):
-        """The section "etcd is restored from a backup"."""
+    def etcd_restored(self, rng):
+        """Restore etcd from a snapshot without Tally's keys, as documented in "etcd is restored from a backup"."""
         backup = self.back_up()
-        with self.new_numbers(chance):
-            self.restore(self.without_keys(backup))
+        with self.epoch_recovery(rng):
+            self.restore(self.without_tally_keys(backup))
 
-    def etcd_restored_as_it_was(self, chance):
-        """Somebody restores it with Tally's old keys."""
+    def etcd_restored_as_it_was(self, rng):
+        """Restore etcd from a snapshot that still contains Tally's stale keys, as a careless operator might."""
         backup = self.back_up()
-        with self.new_numbers(chance):
+        with self.epoch_recovery(rng):
             self.restore(backup)
 
     @contextlib.contextmanager
-    def new_numbers(self, chance):
-        """After what happens in the block, a node notices it, and its status says what to do. That is done. If nobody
-        calls meanwhile, the next number comes right after the last one that was said."""
-        with self._one:
-            with self.crowd.elsewhere(*self.nodes) if chance.random() < 0.5 else contextlib.nullcontext():
+    def epoch_recovery(self, rng):
+        """Wrap a fault that loses etcd's data: afterwards, wait until a node advises `tallyctl epoch`, and run it. Half
+        of the time calls are paused meanwhile, so that the next number directly follows the last one issued."""
+        with self._cluster_lock:
+            with self.crowd.drained(*self.nodes) if rng.random() < 0.5 else contextlib.nullcontext():
                 yield
-                eventually(self.do_as_advised, 30, "a node's status advises tallyctl epoch")
+                eventually(self.start_epoch_if_advised, 30, "a node's status advises tallyctl epoch")
             self.crowd.wait_numbers()
 
     def back_up(self):
-        """Numbers are given after it."""
+        """Save an etcd snapshot, wait until newer numbers have made it stale, and return its path."""
         path = os.path.join(os.path.dirname(self.nodes[0].folder), "etcd.db")
         self.members[0].wait_serving()
         self.members[0].ctl("snapshot", "save", path)
@@ -148,7 +152,7 @@ class Trouble:
             member.launch()
 
     @staticmethod
-    def without_keys(backup):
+    def without_tally_keys(backup):
         old = Etcd(f"{backup}.old")
         try:
             old.restore(backup)
@@ -159,61 +163,63 @@ class Trouble:
             old.kill()
         return f"{backup}.new"
 
-    def do_as_advised(self):
-        """Returns false if no node's status advises a new epoch."""
-        node = self.advising("run tallyctl epoch")
+    def start_epoch_if_advised(self):
+        """Run `tallyctl epoch` if any node's status advises it. Return False if none does."""
+        node = self.node_reporting("run tallyctl epoch")
         if node:
-            self.note("tallyctl epoch")
+            self.record("tallyctl epoch")
             node.ctl("epoch")
         return bool(node)
 
-    def advising(self, words):
-        """A node whose status has these words. They may stand on two lines."""
-        return next((n for n in self.nodes if words in " ".join(n.ctl("status", check=False).stdout.split())), None)
+    def node_reporting(self, text):
+        """Return a node whose `tallyctl status` output contains `text`, ignoring line breaks, or None."""
+        return next((n for n in self.nodes if text in " ".join(n.ctl("status", check=False).stdout.split())), None)
 
-    def all_is_well(self):
-        """Returns false if a node gives no FINAL numbers. If its status says what to do, that is done."""
-        with self._one:
-            return not self.do_as_advised() and all(node.status()["numbers"] == "FINAL" for node in self.nodes)
+    def check_and_recover(self):
+        """Return True if all nodes issue FINAL numbers. If one advises a new epoch, start it and return False."""
+        with self._cluster_lock:
+            return not self.start_epoch_if_advised() and all(node.status()["numbers"] == "FINAL" for node in self.nodes)
 
-    # Nodes
+    # Faults of one node
 
-    def state_killed(self, chance):
-        node = chance.choice(self.nodes)
+    def state_killed(self, rng):
+        node = rng.choice(self.nodes)
         with self.crowd.excused(node):
             os.kill(node.state_pid(), signal.SIGKILL)
 
-    def node_killed(self, chance):
-        node = chance.choice(self.nodes)
+    def node_killed(self, rng):
+        node = rng.choice(self.nodes)
         with self.crowd.excused(node):
             node.kill()
-            pause(chance, 0, 2)
+            pause(rng, 0, 2)
             node.launch()
 
-    def disk_lost(self, chance):
-        """No other node holds what this one counted last. The first node's disk stays: its log is read at the end."""
-        node = chance.choice(self.nodes[1:])
-        with self._one:
+    def disk_lost(self, rng):
+        """Wipe a node's disk before its latest counts are replicated. Never picks the first node, because the final
+        checks read its log."""
+        node = rng.choice(self.nodes[1:])
+        with self._cluster_lock:
             with self.crowd.excused(*self.nodes):
                 others = [other.state_pid() for other in self.nodes if other is not node]
                 for pid in others:
                     os.kill(pid, signal.SIGSTOP)
-                pause(chance, 0.3, 1)
+                pause(rng, 0.3, 1)
                 node.kill()
                 for pid in others:
-                    os.kill(pid, signal.SIGKILL)  # Otherwise they would read what has already reached them.
+                    os.kill(pid, signal.SIGKILL)  # If resumed, the peers would read the blocks in their socket buffers.
                 self.wiped += counts_of(node)
                 node.wipe()
                 node.launch()
-            # If etcd were lost before anybody has read there what this node counted, that would be lost, too.
+            # Let the nodes read the wiped node's counts from etcd first: the next fault may wipe etcd as well.
             self.crowd.wait_numbers()
 
-    def node_left(self, chance):
-        """By a reload a node is alone, and by another one it comes back. Only then it gets calls again."""
-        node = chance.choice(self.nodes[1:])
+    def node_left(self, rng):
+        """Reload a node without peers, count on it alone, and reload it back into the cluster. The node gets no
+        background calls until it has rejoined."""
+        node = rng.choice(self.nodes[1:])
         others, counter = node.peers, f"lone-{len(self.events)}"
-        with self._one:
-            with self.crowd.elsewhere(node):
+        with self._cluster_lock:
+            with self.crowd.drained(node):
                 self.reload(node, [])
                 self.lone += [ask(node, counter, "wait=1s") for _ in range(3)]
                 self.reload(node, others)
@@ -229,6 +235,6 @@ class Trouble:
         eventually(lambda: node.status()["peers"]["count"] == count, 20, f"{node.name} has read its tally.conf")
 
 
-def pause(chance, least, most):
-    """How long something lasts, or the time between two events. No condition is waited for."""
-    time.sleep(chance.uniform(least, most) * SLOW)
+def pause(rng, min_s, max_s):
+    """Sleep for a random time: the duration of a fault, or the gap between two. Not a wait for any condition."""
+    time.sleep(rng.uniform(min_s, max_s) * SLOW)

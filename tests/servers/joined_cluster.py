@@ -1,4 +1,5 @@
-"""Nodes that become a cluster by tallyctl cluster. Each has an address of its own on loopback, or a host (netns.py)."""
+"""Test fixture: nodes that form a cluster with `tallyctl cluster`. Each node has its own loopback address or its own
+network namespace (netns.py)."""
 
 import contextlib
 import http.client
@@ -19,7 +20,7 @@ from cluster_callers import ask
 
 
 class Joiner(Node):
-    """What a fresh machine has: no peers in its tally.conf."""
+    """A freshly installed node, with no peers in its tally.conf."""
 
     def __init__(self, folder, name, address, port, more="", host=None):
         self.name, self.address, self.peer_port, self.more, self.host = name, address, port, more, host
@@ -31,29 +32,29 @@ class Joiner(Node):
             file.write(f"[node]\nname = {self.name}\nstate = {self.state}\n{listen}\n"
                        f"[fastagi]\nlisten = 127.0.0.1:{self.port}\nworkers = 1\n{self.more}\n")
 
-    def begin(self, *words):
-        """tallyctl cluster, on the node's machine."""
-        return subprocess.Popen([TALLYCTL, "-c", self.conf, "cluster", *words], stdin=subprocess.DEVNULL, text=True,
+    def begin(self, *args):
+        """Start `tallyctl cluster` with these arguments on the node's host, and return the process."""
+        return subprocess.Popen([TALLYCTL, "-c", self.conf, "cluster", *args], stdin=subprocess.DEVNULL, text=True,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, preexec_fn=self.enter)
 
-    def cluster(self, *words, code=0):
-        """The same to its end. Returns what it says, with single blanks."""
-        return finish(self.begin(*words), code)
+    def cluster(self, *args, code=0):
+        """Run `tallyctl cluster`, check its exit code, and return its output with whitespace collapsed."""
+        return finish(self.begin(*args), code)
 
     def invite(self, count=1):
         return re.findall(r"cluster join '?([^\s']+)", self.cluster("invite", str(count), "--no-install"))
 
-    def join(self, word, *words, code=0):
-        return self.cluster("join", word, "--no-install", *words, code=code)
+    def join(self, token, *args, code=0):
+        return self.cluster("join", token, "--no-install", *args, code=code)
 
     def status(self):
-        def said():
+        def query():
             out = json.loads(self.ctl("--json", "status", check=False).stdout or "{}")
             return out if "peers" in out else None
-        return eventually(said, 20, f"{self.name} says how it is")
+        return eventually(query, 20, f"{self.name} says how it is")
 
     def problems(self):
-        time.sleep(0.1)  # It is called in loops, and starts a process.
+        time.sleep(0.1)  # Throttle polling loops: each call spawns a process.
         return " ".join(self.ctl("status", check=False).stdout.partition("\n\n")[0].split())
 
     def wait_problem(self, pattern, limit=30):
@@ -70,8 +71,8 @@ class Joiner(Node):
     def listed(self):
         return {node["name"]: node for node in (self.status()["nodes"] or {"list": []})["list"]}
 
-    def hear(self, counter="hits", *words):
-        answer = ask(self, counter, *words)
+    def hear(self, counter="hits", *args):
+        answer = ask(self, counter, *args)
         return answer.number, answer.status
 
     def etcd_pid(self, other_than=None):
@@ -83,7 +84,7 @@ class Joiner(Node):
 
 
 class MemberOf:
-    """A node's member of etcd, as etcd_crash.py wants one."""
+    """Adapts the etcd member that a node manages to the interface that etcd_crash.py expects."""
 
     def __init__(self, node):
         self.node, self.pid, self.log_path = node, node.etcd_pid(), node.file("etcd", "log")
@@ -93,10 +94,10 @@ class MemberOf:
         context.load_cert_chain(self.node.file("etcd", "own.pem"), self.node.file("etcd", "own.key"))
         return http.client.HTTPSConnection(self.node.address, self.node.peer_port + 2, timeout=60, context=context)
 
-    def ask(self, path, **words):
-        with contextlib.closing(self.connect()) as line:
-            line.request("POST", f"/v3/{path}", json.dumps(words))
-            return json.load(line.getresponse())
+    def ask(self, path, **fields):
+        with contextlib.closing(self.connect()) as connection:
+            connection.request("POST", f"/v3/{path}", json.dumps(fields))
+            return json.load(connection.getresponse())
 
     def kill(self):
         os.kill(self.pid, signal.SIGKILL)
@@ -104,22 +105,22 @@ class MemberOf:
 
 def finish(process, code=0):
     try:
-        said = process.communicate(timeout=seconds(90))[0]
+        output = process.communicate(timeout=seconds(90))[0]
     finally:
         process.kill()
-    assert code is None or process.returncode == code, f"{process.args}: exit code {process.returncode}\n{said}"
-    return " ".join(said.split())
+    assert code is None or process.returncode == code, f"{process.args}: exit code {process.returncode}\n{output}"
+    return " ".join(output.split())
 
 
 class Load:
-    """One caller after another at each of the nodes, each with an id, until the block ends."""
+    """Places sequential calls on each node, each with a unique id=, for the duration of a `with` block."""
 
     def __init__(self, nodes, pause_s=0.02):
-        self.answers, self._over, self._ids = [], threading.Event(), itertools.count()
+        self.answers, self._stop, self._ids = [], threading.Event(), itertools.count()
         self._threads = [threading.Thread(target=self._call, args=(node, pause_s)) for node in nodes]
 
     def _call(self, node, pause_s):
-        while not self._over.wait(pause_s):
+        while not self._stop.wait(pause_s):
             self.answers.append(ask(node, "load", f"id={id(self)}-{time.monotonic()}-{next(self._ids)}"))
 
     def __enter__(self):
@@ -129,18 +130,18 @@ class Load:
         return self
 
     def __exit__(self, *_):
-        self._over.set()
+        self._stop.set()
         for thread in self._threads:
             thread.join()
 
     def wait_more(self):
-        """Until each caller has heard a number in a call that began after now."""
+        """Wait until, on every node, a call started from now on has received a number."""
         now = time.monotonic()
-        eventually(lambda: len({a.node for a in self.answers[-500:] if a.begun > now and a.number})
+        eventually(lambda: len({a.node for a in self.answers[-500:] if a.started > now and a.number})
                    == len(self._threads), 30, "calls go on")
 
     def longest_s(self):
-        return max(answer.ended - answer.begun for answer in self.answers)
+        return max(answer.ended - answer.started for answer in self.answers)
 
 
 class Joined(ServerTest):
@@ -151,7 +152,7 @@ class Joined(ServerTest):
         self.peer_port, self.finals = free_port(4), []
 
     def machine(self, number, name=None, start=True, **settings):
-        """A fresh one. The same number is the same address."""
+        """Create a fresh node. `number` determines its address, so reusing a number simulates a reinstalled machine."""
         folder = os.path.join(self.folder, str(len(self.nodes) + 1))
         address = settings["host"].address if "host" in settings else f"127.0.0.{number}"
         node = Joiner(folder, name or f"n{number}", address, self.peer_port, **settings)
@@ -159,7 +160,7 @@ class Joined(ServerTest):
         return node.start() if start else node
 
     def stand_in(self, script):
-        """What nodes of with_own_path() find as etcd."""
+        """Install a shell script as the `etcd` executable for nodes created by with_own_path()."""
         folder = os.path.join(self.folder, "bin")
         os.makedirs(folder, exist_ok=True)
         with open(os.path.join(folder, "new"), "w", encoding="ascii") as file:
@@ -176,28 +177,28 @@ class Joined(ServerTest):
         return self.join_all([self.machine(number, **settings) for number in range(1, count + 1)])
 
     def join_all(self, nodes):
-        """All others join the first one at the same moment."""
-        words = nodes[0].invite(len(nodes) - 1)
-        for process in [node.begin("join", word, "--no-install") for node, word in zip(nodes[1:], words)]:
+        """Join all other nodes to the first one concurrently, and wait until the cluster is healthy."""
+        tokens = nodes[0].invite(len(nodes) - 1)
+        for process in [node.begin("join", token, "--no-install") for node, token in zip(nodes[1:], tokens)]:
             self.assertIn("Numbers are FINAL.", finish(process))
         self.wait_well(nodes)
         return nodes
 
     def wait_well(self, nodes, limit=60):
-        def well(node):
-            time.sleep(0.1)  # Each look starts a process.
+        def is_healthy(node):
+            time.sleep(0.1)  # Throttle the polling: each status check spawns a process.
             status = node.status()
             return (status["verdict"], status["numbers"], len(status["nodes"]["list"])) == ("ok", "FINAL", len(nodes))
         for node in nodes:
             with node.explained():
-                eventually(lambda n=node: well(n), limit, "all is well")
+                eventually(lambda n=node: is_healthy(n), limit, "all is well")
 
     def assertCountOn(self, nodes, first):
-        """A caller at each node hears the next number, and it is FINAL."""
+        """Call each node in turn, and assert that the numbers are FINAL and consecutive, starting at `first`."""
         self.assertEqual([node.hear() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
 
     def assertNoneTwice(self, load):
-        """With those of all loads before."""
+        """Assert that no FINAL number occurs twice in this load and all loads checked earlier in the test."""
         self.finals += [answer.number for answer in load.answers if answer.is_final]
         self.assertEqual(len(set(self.finals)), len(self.finals), "no FINAL number is said twice")
 
@@ -208,6 +209,6 @@ class Joined(ServerTest):
 
 
 def run_on(node, *command):
-    """A program on the node's machine."""
+    """Run a command on the node's host, or locally if `node` is None."""
     return subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False,
                           timeout=seconds(30), preexec_fn=node.enter if node else die_with_parent)

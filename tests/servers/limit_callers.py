@@ -1,4 +1,4 @@
-"""Asterisk's side of calls that take places of limits, and a ledger of those whose connection is open."""
+"""Simulates the Asterisk side of calls that acquire limit slots, and tracks how many hold a slot at once."""
 
 import json
 import random
@@ -12,12 +12,12 @@ from harness import Call, Caller, answer_of
 
 
 class Holder:
-    """One AGI(limit,...). If it gets a place, it stays in GOSUB until end()."""
+    """One AGI(limit,...) call. If it acquires a slot, it stays in GOSUB, holding the slot, until end()."""
 
     def __init__(self, node, *args, path="limit", inside=None, limit=15):
-        """inside: a Holder of the same call, whose variables this one sees."""
+        """`inside` is an enclosing Holder on the same channel, whose channel variables this one inherits."""
         self.heard = Call()
-        self.mark = inside.mark if inside else ""
+        self.slots_variable = inside.slots_variable if inside else ""
         self.caller = Caller(node, path, args, limit)
         try:
             self.holds = self.talk()
@@ -25,12 +25,12 @@ class Holder:
             self.caller.close()
             raise
         self.status, self.number = self.heard.variables.get("TALLY_STATUS"), self.heard.number
-        marks = (value for name, value in self.heard.variables.items() if name.startswith("TALLY_PLACES_"))
-        self.mark = next(marks, self.mark)
+        values = (value for name, value in self.heard.variables.items() if name.startswith("TALLY_PLACES_"))
+        self.slots_variable = next(values, self.slots_variable)
 
     def answer(self, command):
         if "${TALLY_PLACES_" in command:
-            return f"200 result=1 ({self.mark}|||||||)"
+            return f"200 result=1 ({self.slots_variable}|||||||)"
         return "200 result=1 (1||default|700)" if "${PRIORITY}" in command else answer_of(command)
 
     def talk(self):
@@ -44,7 +44,7 @@ class Holder:
         return False
 
     def end(self):
-        """The caller hangs up."""
+        """Simulate the caller hanging up."""
         try:
             self.caller.reply("200 result=0 Gosub complete (abnormal exit)\nHANGUP")
         except OSError:
@@ -52,37 +52,39 @@ class Holder:
         self.caller.close()
 
     def reset(self):
-        """Its Asterisk is killed."""
+        """Reset the connection, as if Asterisk had been killed."""
         self.caller.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.caller.close()
 
     def is_cut(self):
-        """True if the node has closed the connection."""
-        waiting = select.poll()
-        waiting.register(self.caller.sock, select.POLLIN)
-        return bool(waiting.poll(0))
+        """Return True if the node has closed the connection."""
+        poller = select.poll()
+        poller.register(self.caller.sock, select.POLLIN)
+        return bool(poller.poll(0))
 
 
 def in_use(node, name=None):
-    """{limit: places}, or {(limit, key): places}; or those of one name."""
+    """Return the number of slots in use for the limit `name`. Without a name, return a dict for all limits, indexed by
+    name, or by (name, key) for per-key limits."""
     found = {(limit["name"], limit["of"]) if "of" in limit else limit["name"]: limit["used"]
              for limit in map(json.loads, node.ctl("--json", "limits").stdout.splitlines())}
     return found if name is None else found.get(name, 0)
 
 
 class Ledger:
-    """Callers who come at all nodes, and stay for some seconds if they get a place. It counts the open
-    connections that were told FINAL."""
+    """Places calls on random nodes; a call that acquires a slot holds it for 1 to 4 s. Records the peak number of
+    concurrent holders: `most` overall, and `most_final` for those whose status was FINAL."""
 
     def __init__(self, nodes, argument, calls, rate, seed):
         self.nodes, self.argument, self.left, self.lock = nodes, argument, calls, threading.Lock()
         self.open, self.statuses, self.most_final, self.most = {}, {}, 0, 0
-        self.threads = [threading.Thread(target=self._come, args=(random.Random(seed + i), 8 / rate)) for i in range(8)]
-        self.threads.append(threading.Thread(target=self._leave))
+        self.threads = [threading.Thread(target=self._place_calls, args=(random.Random(seed + i), 8 / rate))
+                        for i in range(8)]
+        self.threads.append(threading.Thread(target=self._hang_up_expired))
         for thread in self.threads:
             thread.start()
 
-    def _come(self, rng, pause):
+    def _place_calls(self, rng, pause):
         while True:
             with self.lock:
                 if self.left <= 0:
@@ -98,28 +100,28 @@ class Ledger:
                 status = holder.status if holder and holder.status else "no answer"
                 self.statuses[status] = self.statuses.get(status, 0) + 1
                 if holder and holder.holds:
-                    self._enter(holder, node, rng.uniform(1, 4))
+                    self._add_holder(holder, node, rng.uniform(1, 4))
 
-    def _enter(self, holder, node, lasts):
-        self.open[holder] = (node, time.monotonic() + lasts)
-        self._end(Holder.is_cut, Holder.reset)
+    def _add_holder(self, holder, node, duration_s):
+        self.open[holder] = (node, time.monotonic() + duration_s)
+        self._end_matching(Holder.is_cut, Holder.reset)
         self.most = max(self.most, len(self.open))
         self.most_final = max(self.most_final, sum(other.status == "FINAL" for other in self.open))
 
-    def _end(self, wanted, how):
-        for holder in [holder for holder in self.open if wanted(holder)]:
+    def _end_matching(self, matches, end_call):
+        for holder in [holder for holder in self.open if matches(holder)]:
             del self.open[holder]
-            how(holder)
+            end_call(holder)
 
-    def _leave(self):
+    def _hang_up_expired(self):
         while self.open or any(thread.is_alive() for thread in self.threads[:-1]):
             time.sleep(0.02)
             with self.lock:
-                self._end(lambda holder: self.open[holder][1] < time.monotonic(), Holder.end)
+                self._end_matching(lambda holder: self.open[holder][1] < time.monotonic(), Holder.end)
 
     def kill_asterisk(self, node):
         with self.lock:
-            self._end(lambda holder: self.open[holder][0] is node, Holder.reset)
+            self._end_matching(lambda holder: self.open[holder][0] is node, Holder.reset)
 
     def finish(self):
         self.left = 0

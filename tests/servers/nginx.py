@@ -1,4 +1,4 @@
-"""A real nginx on loopback, with its defaults and the lines of one site, and perhaps some above it."""
+"""Runs a real nginx on loopback, with default settings and a single server block."""
 
 import os
 import shutil
@@ -13,7 +13,8 @@ PROGRAM = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin") or UNPAC
 
 
 class Nginx:
-    """Keeps its files in `folder`. Close it."""
+    """An nginx process with its files in `folder`. `site` is the body of its server block, and `above` holds extra
+    directives for the http block. The caller must close() it."""
 
     def __init__(self, folder, site, above=""):
         if not os.path.exists(PROGRAM):
@@ -29,10 +30,10 @@ class Nginx:
                        f"{above}\nserver {{ listen 127.0.0.1:{self.port};\n{site}\n}} }}\n")
         self.process = subprocess.Popen([PROGRAM, "-e", f"{folder}/log", "-c", f"{folder}/conf"],
                                         stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
-        eventually(self.serves, 10, "nginx serves")
+        eventually(self.is_serving, 10, "nginx serves")
 
-    def serves(self):
-        """True if it takes connections."""
+    def is_serving(self):
+        """Return True if nginx accepts connections."""
         try:
             socket.create_connection(("127.0.0.1", self.port), 1).close()
         except OSError:
@@ -40,6 +41,5 @@ class Nginx:
         return True
 
     def close(self):
-        """End it."""
         self.process.kill()
         self.process.wait()
