@@ -12,12 +12,12 @@ const struct component *component_by_number(uint8_t number)
 
 uint8_t component_reads(void)
 {
-    uint8_t reads = 0;
+    uint8_t level = 0;
 
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->reads > reads)
-            reads = components[i]->reads;
-    return reads;
+        if (components[i]->reads > level)
+            level = components[i]->reads;
+    return level;
 }
 
 static const struct verb_row *find_verb(const struct component *component, uint8_t verb)

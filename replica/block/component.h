@@ -1,9 +1,12 @@
-/* replica/block/component.h: a part of the replicated state, and its rules. Each is one file, and a line in COMPONENTS;
- * replica/COMPONENTS.md tells how to add one.
+/* replica/block/component.h: The interface between the core and a component. A component
+ * is one part of the replicated state (counters, voting, limits, notes) together with the
+ * requests and ops that act on it. Each has a struct component and a line in COMPONENTS;
+ * replica/COMPONENTS.md explains how to add one.
  *
- * apply() runs at every node, and the blocks of different streams arrive in different orders. It must always come to the same
- * state, so it sees nothing but the op and what is held: no clock, no random, no I/O. It cannot refuse. What may be refused is
- * refused before it is written. */
+ * Every node applies every op, but blocks from different streams arrive in different
+ * orders. For all nodes to converge, apply() must give the same result in any such order,
+ * and may depend only on the op and the state: no clock, no randomness, no I/O. It cannot
+ * reject an op. Requests are rejected in submit(), before anything is written. */
 #ifndef REPLICA_BLOCK_COMPONENT_H
 #define REPLICA_BLOCK_COMPONENT_H
 #include <stdbool.h>
@@ -20,112 +23,139 @@ struct core;
 struct stream;
 
 enum core_verdict {
-    CORE_RESPONDED,  /* *rep is the answer: refused, or known and durable */
-    CORE_WAITS,      /* core_written() or core_respond() will answer, under this ticket */
-    CORE_SEAL_FIRST, /* the block is full: seal, write, then ask again */
+    /* *response is complete: a refusal, or a result that is already durable */
+    CORE_RESPONDED,
+    /* core_written() or core_respond() will respond, with this completion id */
+    CORE_WAITS,
+    /* the pending block must be sealed and written first; then resubmit */
+    CORE_SEAL_FIRST,
 };
 
-/* What a component holds, and its bytes. */
+/* The container for a component's state: allocation, digest and serialisation. */
 struct store {
-    unsigned version; /* the newest that decode() reads, beside every older one */
-    /* The version of what encode() would write now, and a snapshot that began now: the oldest one that has room for it, so
-     * that older nodes can read it. 0: there is nothing to write. */
+    /* newest encoding that can be decoded; all older ones can be too */
+    unsigned version;
+    /* Returns the version that encode(), or a snapshot started now, would write. This is
+     * the oldest version that can represent the state, so that older nodes can read it.
+     * Returns 0 if there is nothing to write. */
     unsigned (*encodes)(const void *state);
 
-    /* items_max: how many counters there may be. hash: the core's. NULL without memory. */
+    /* Creates an empty state, or returns NULL if out of memory. items_max is the limit on
+     * counters, and hash is the core's hash function. */
     void *(*create)(size_t items_max, void (*hash)(struct hash *, const void *, size_t));
     void (*destroy)(void *state);
-    /* Free at most so many items of a state that is only good for destroy() from now on. True: none is left. */
+    /* Frees up to `items` items, and returns true when none are left. Afterwards only
+     * clear() and destroy() may be called. */
     bool (*clear)(void *state, size_t items);
 
-    /* A digest of what is applied: the same wherever the state is the same, whatever way it came about, and kept
-     * up at little cost, so that peers can compare theirs with every message. hash: the core's. */
+    /* Computes a digest of the applied state. Equal states must have equal digests,
+     * however they were reached. It must be cheap, because peers compare digests with
+     * every message. hash is the core's hash function. */
     void (*digest)(void *state, void (*hash)(struct hash *, const void *, size_t),
                    struct hash *digest);
 
-    /* The canonical encoding: equal states have equal bytes. encoded_max(): what it takes at most. */
+    /* encode() writes the canonical encoding: equal states produce identical bytes.
+     * encoded_max() returns an upper bound on its size. */
     size_t (*encoded_max)(void *state);
     void (*encode)(void *state, struct writer *w);
-    /* The same in pieces, as of the moment when it began, whatever is applied meanwhile. step() takes at
-     * most so many items further, and returns true once it is through; it ends the snapshot, and there is one at a time. */
+    /* Incremental version of encode(). It writes the state as of snapshot_begin(), even
+     * if ops are applied between steps. snapshot_step() writes up to `items` items and
+     * returns true when the snapshot is complete. Only one snapshot can be in progress at
+     * a time. */
     void (*snapshot_begin)(void *state);
     bool (*snapshot_step)(void *state, struct writer *w, size_t items);
-    /* Into a fresh state, in pieces: step() reads at most so many items further. Errors of both:
-     * ERR_MALFORMED, ERR_VERSION, ERR_MEMORY; of step() also ERR_AGAIN: there is more. */
+    /* Decode incrementally into an empty state. decode_step() reads up to `items` items.
+     * Errors: ERR_AGAIN  from decode_step(): more items remain, call it again
+     *         ERR_MALFORMED, ERR_VERSION, ERR_MEMORY */
     enum err (*decode_begin)(void *state, struct reader *r, unsigned version);
     enum err (*decode_step)(void *state, struct reader *r, size_t items);
 };
 
-/* The block that an op stands in. */
+/* Describes the block that contains the op being applied. */
 struct origin {
     struct position at;
     const struct public_key *node;
-    uint64_t stamp_ms; /* the node's wall clock */
-    bool here;         /* this run has gathered it */
-    /* ---- for counters ---- */
+    uint64_t stamp_ms; /* wall clock of the node that wrote the block */
+    bool here;         /* the block was sealed by this run of the state process */
+    /* ---- used by counters only ---- */
     const struct stream *stream;
-    bool claimed; /* its counts are to get numbers here, or numbers are noted in it */
+    /* This node claims the FINAL numbers for the block's counts, and tracks the
+     * assignments that the block records. */
+    bool claimed;
 };
 
-/* One key of a component's list. It is good until the state changes. */
+/* One key in a component's listing. The pointers are valid until the state changes. */
 struct listed {
-    /* "NAME"; or "NAME", a zero byte and the text of its `of`. Behind one more zero byte stands what is not for people. */
+    /* NAME, or NAME "\0" OF for a request with of=OF. Anything after a second NUL byte is
+     * internal and is not shown to users. */
     const char *key;
     uint8_t key_len;
-    bool hidden; /* nothing is stored under the key any longer */
+    bool hidden; /* the key has no live value and is left out of listings */
     struct msg_text value;
-    uint64_t ends_ms; /* wall clock; 0: never */
-    /* Each of these is 0 or empty if the component has no such thing. */
+    uint64_t ends_ms; /* wall-clock expiry time; 0 if it never expires */
+    /* The remaining members are 0 or empty if they do not apply to the component. */
     uint64_t since_ms;
     int64_t amount, max;
-    struct msg_text node; /* that wrote it */
+    struct msg_text node; /* name of the node that wrote the key */
 };
 
 enum { COMPONENT_VERBS_MAX = 8 };
-/* The first number of a component's own verbs. The numbers of common/request/msg.h are below all of these. */
+/* First verb number of the range reserved for a component. The verbs in
+ * common/request/msg.h are below all these ranges. */
 #define VERBS_OF(component) (16 * (component))
 
 struct component {
-    const char *name; /* the request that lists its keys has this name: "notes" */
+    /* also the name of the request that lists its keys, e.g. "notes" */
+    const char *name;
     const struct store *store;
-    /* Its questions; NULL behind the last. */
+    /* The verbs that the component handles, terminated by NULL. */
     const struct verb_row *verbs[COMPONENT_VERBS_MAX + 1];
-    /* The core does not let it write before all members say that they read this much. A new component takes 1 more than
-     * component_reads() returns without it. 0: every version can read it. */
+    /* The read level (READS_* in op.h) that every member must advertise before the core
+     * lets this component write. A new component uses the current component_read_level()
+     * plus 1. 0 if every version can read the component. */
     uint8_t reads;
 
-    /* True if it answers this question, although the verb is another component's. NULL: it never does. */
+    /* Optional. Returns true to handle a request whose verb belongs to another
+     * component. */
     bool (*takes)(const struct core *core, const struct msg_request *request);
-    /* Answer a verb that does not write. */
+    /* Handles a read-only request. */
     void (*read)(const struct core *core, const struct msg_request *request,
                  struct msg_response *response);
-    /* Answer a verb that writes, at the node that is asked. It may look at clocks and at who is there. CORE_WAITS: it has gathered
-     * ops, and has given the question to core_await(). room: as core_submit(). */
+    /* Handles a request that writes. It runs only on the node that received the request,
+     * so it may use clocks and cluster membership. To write, it adds ops to the pending
+     * block and returns the result of core_await(). `space` is the number of bytes that
+     * the log can still take. */
     enum core_verdict (*submit)(struct core *core, const struct msg_request *request,
-                                uint64_t completion_id, size_t room,
+                                uint64_t completion_id, size_t space,
                                 struct msg_response *response);
-    /* Answer a question that has waited: its ops are durable, and all nodes agree or one of them is away. *answer has the id
-     * already, and the status: FINAL if they agree, else PROVISIONAL. */
+    /* Completes the response to a request passed to core_await(). It is called once the
+     * request's ops are durable and the wait for agreement (core/peers.h) has ended. The
+     * id and status of *response are already set: FINAL if all nodes agree, otherwise
+     * PROVISIONAL. */
     void (*settle)(const struct core *core, const struct msg_request *request,
                    struct msg_response *response);
-    /* Find the first key above this one, in the order of bytes; key_len 0: the very first. Returns false if there is none.
-     * NULL: the component has no such list. */
+    /* Finds the first key after `key` in byte order, or the very first key if key_len is
+     * 0. Returns false if there is none. NULL if the component has no listing. */
     bool (*next)(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *next);
 
-    /* Check that an op of a block can be applied. ERR_VERSION: its kind is unknown here; ERR_MALFORMED: this version would not have
-     * written it. */
+    /* Validates an op while its block is decoded, so that apply() need not.
+     * Errors: ERR_VERSION    this version does not know the op's kind
+     *         ERR_MALFORMED  this version would never have written the op */
     enum err (*check)(const struct op *op);
-    /* Change the state. Returns false without memory: the process has to stop. */
+    /* Applies an op to the state. Returns false if out of memory, which is fatal. */
     bool (*apply)(struct core *core, const struct op *op, const struct origin *from);
-    /* Gather what this node writes unasked. It runs before each block, which has room for so many bytes. NULL: nothing. */
-    void (*gather)(struct core *core, size_t room);
-    /* When gather() has to run, by core_now(), though nobody asks anything; UINT64_MAX: never. NULL: the same. */
+    /* Optional. Runs before each block is sealed and adds housekeeping ops to it, keeping
+     * the block within `space` bytes. */
+    void (*gather)(struct core *core, size_t space);
+    /* Optional. Returns the time, by core_now(), at which gather() must run even if no
+     * request arrives, or UINT64_MAX for never. */
     uint64_t (*due)(const struct core *core);
 };
 
-/* All components. Their numbers stand in blocks and checkpoints, and are never given out twice. A line X(NOTES, 4, notes) needs
- * notes_component in the core, and ctl_notes_commands in tallyctl. */
+/* The list of components. Their numbers are stored in blocks and checkpoints and must
+ * never be reused. A line X(NOTES, 4, notes) requires notes_component in the core and
+ * ctl_notes_commands in tallyctl. */
 #define COMPONENTS(X)       \
     X(COUNTER, 1, counters) \
     X(VOTING, 2, voting)    \
@@ -139,15 +169,17 @@ enum { COMPONENTS(COMPONENT_NUMBER) COMPONENT_END };
 COMPONENTS(COMPONENT_DECLARE)
 static_assert(VERBS_OF(COMPONENT_END) <= UINT8_MAX + 1, "a verb's number is one byte");
 
-/* By number, from 1 to below COMPONENT_END. */
+/* Indexed by component number, from 1 to COMPONENT_END - 1. */
 extern const struct component *const components[COMPONENT_END];
-/* What this version tells its peers that it reads: the highest `reads` of all components. */
+/* Returns the read level that this version advertises to peers: the highest read_level of
+ * any component. */
 uint8_t component_reads(void);
 
-/* Each of these returns NULL if there is none. */
+/* The lookups below return NULL if nothing matches. */
 const struct component *component_by_number(uint8_t number);
 const struct component *component_by_verb(uint8_t verb);
-/* The one that takes the question, else the one that has its verb. */
+/* Returns the component that intercepts the request, or else the one that owns its
+ * verb. */
 const struct component *component_for_request(const struct core *core,
                                               const struct msg_request *request);
 const struct verb_row *component_verb(uint8_t verb);

@@ -1,4 +1,5 @@
-/* replica/block/op.h: the operations that blocks consist of. */
+/* replica/block/op.h: The operations (ops) that make up a block. replica/FORMAT.md has
+ * their encoding. */
 #ifndef REPLICA_BLOCK_OP_H
 #define REPLICA_BLOCK_OP_H
 #include <stdbool.h>
@@ -6,81 +7,99 @@
 
 #include "common/base/id.h"
 
-/* What an operation does. Numbers in the log: never given out twice. */
+/* Kinds of op. The numbers are stored in the log and must never be reused. Each comment
+ * starts with the op's component. "Epoch only" ops occur only in blocks written while
+ * etcd assigns FINAL numbers. */
 enum op_kind {
-    OP_ADD = 1, /* counter: add `value`, of at most +-2^31; text: a tag or a reason */
-    /* counter: leave it out of lists as long as its total is what it was before this op; or show it again. value: of
-     * such ops on this counter the how manieth this one's node saw, from 1; text: a reason. The total stays. */
+    OP_ADD = 1, /* Counter: add `value`, at most +-2^31. text: a tag or a reason. */
+    /* Counter: hide it from listings for as long as its total stays at op.before
+     * (RETIRE), or list it again (SHOW). The total is unchanged. value: the generation, 1
+     * more than the highest that the writing node had seen on this counter. text: a
+     * reason. */
     OP_RETIRE = 2,
     OP_SHOW = 3,
-    /* counter, in an epoch only: a note (numbering.h). id: the stream of its place; value: the last number; text: the rest */
+    /* Counter, epoch only: an assignment (op_text.h), which records that earlier counts
+     * got FINAL numbers (NUMBERED) or never will (UNNUMBERED). id: the stream of
+     * assignment.until. value: the last number. text: the other fields. */
     OP_NUMBERED = 4,
     OP_UNNUMBERED = 5,
-    /* counter, in an epoch only: as OP_ADD, by a request that may have reached another node, too */
+    /* Counter, epoch only: like OP_ADD, for a request that may also have reached another
+     * node. */
     OP_ADD_SHARED = 6,
-    /* counter, in an epoch only: the request `id` was counted elsewhere first. value: what it added to the total here, which is
-     * taken back; 0 if it is the same count, of which a copy of this machine has told etcd. text: its number (first_read()) */
+    /* Counter, epoch only: request `id` was counted on another node first. value: the
+     * amount that it added here, which is subtracted again; 0 if both are the same count,
+     * which a clone of this machine reported to etcd. text: see first_number_read(). */
     OP_REPEATED = 7,
-    /* counter: as OP_ADD, for a voter who is counted once (voters.h). id: his */
+    /* Counter: like OP_ADD, but counts once per voter (voters.h). id: the voter. */
     OP_VOTE = 8,
-    /* counter, in an epoch only: the vote of this node's own by the voter `id` does not hold, since another one was counted
-     * first. value: what it had counted, or 0 as with OP_REPEATED. The total changes as voters.h says. text: vote_text_read() */
+    /* Counter, epoch only: this node's vote by voter `id` is void, because another vote
+     * by that voter was counted first. value: the amount that it had added, or 0 as for
+     * OP_REPEATED. voters.h explains the effect on the total. text: see
+     * vote_text_read(). */
     OP_OUTVOTED = 9,
-    /* counter, in an epoch only: the voter `id` got a number from etcd. value: that number; text: vote_text_read() */
+    /* Counter, epoch only: voter `id` got a number from etcd. value: that number. text:
+     * see vote_text_read(). */
     OP_VOTED = 10,
-    /* voting: a secret (secrets.h) for the node whose public key stands for a name. id: the secret's; text: its box */
+    /* Voting: a secret (secrets.h) encrypted for one node. key: that node's public key.
+     * id: the secret's id. text: the ciphertext. */
     OP_SECRET = 11,
-    /* voting: close the vote that stands for a name (votes/closed_votes.h), value 0; or forget its voters, 1. Behind the second stands in the same
-     * block, with the same id, what double votes had added to each counter: */
+    /* Voting: close the vote that `key` identifies (value 0), or forget its voters (value
+     * 1); see votes/closed_votes.h. Forgetting is followed, in the same block and with
+     * the same id, by an OP_VOID for each counter that had duplicate votes. */
     OP_CLOSE = 12,
-    /* counter: value: that amount; text: poll_text_read() */
+    /* Counter: records what a forgotten vote's duplicate votes had added to this counter.
+     * value: that amount. text: see void_text_read(). */
     OP_VOID = 13,
-    /* limits and notes: put an entry, drop one, or put one that takes the place of certain others only (entries.h). id: its request's, or its
-     * call's. Of the first and the last, value: when it ends, or 0; before: its rank; text: the entry's. Of a drop, value and
-     * text: the block that put the entry, as its number and its stream. */
+    /* Limits and notes (entries.h): PUT adds an entry, DROP removes one, and CLAIM adds
+     * one that supersedes only the entries that its node had seen. id: the request or
+     * call.
+     * PUT, CLAIM  value: expiry time, or 0. before: the rank. text: the entry's text.
+     * DROP        value and text: number and stream of the block that added the entry. */
     OP_PUT = 14,
     OP_DROP = 15,
     OP_CLAIM = 16,
 };
 
-/* One operation. Strings point into the block. */
+/* A decoded op. The strings point into the block. */
 struct op {
     uint8_t component;
     uint8_t kind;
     uint8_t key_len, text_len;
-    const char *key; /* what it works on: a counter's name */
+    const char *key; /* what the op acts on, e.g. a counter's name */
     const char *text;
-    struct id id; /* of the request that asked for it */
+    struct id id; /* id of the request that caused the op */
     int64_t value;
-    int64_t before; /* the total before this op, as the block's node saw it */
-    uint64_t epoch; /* of the block; 0: none */
-    uint8_t format; /* of the block */
+    int64_t before; /* the total before this op, as seen by the node that wrote it */
+    uint64_t epoch; /* the block's epoch; 0 if it was written outside any epoch */
+    uint8_t format; /* the block's format */
 };
-/* Whether it is a count. */
+/* Returns true if the op is a count: an addition to a counter, or a vote. */
 static inline bool op_counts(const struct op *op)
 {
     return op->kind == OP_ADD || op->kind == OP_ADD_SHARED || op->kind == OP_VOTE;
 }
-/* Whether it is about a voter, whom its id names. */
+/* Returns true if the op's id identifies a voter rather than a request. */
 static inline bool op_votes(const struct op *op)
 {
     return op->kind == OP_VOTE || op->kind == OP_OUTVOTED || op->kind == OP_VOTED;
 }
 enum { FORMAT_VOTES = 4, FORMAT_ENTRIES = 5 };
-/* A node tells its peers how much it can read. Each of these includes those before it. */
+/* Read levels. A node advertises its level to tell peers which features it can decode.
+ * Each level includes all lower ones. */
 enum {
     READS_VOTES = FORMAT_VOTES,
-    /* Voters by other spellings (common/request/voter.h), known requests in checkpoints (tables/shared_requests.h), amounts in etcd (final/registers.h). */
+    /* Adds alternative spellings of voters (common/request/voter.h), shared requests in
+     * checkpoints (tables/shared_requests.h) and amounts in etcd (final/registers.h). */
     READS_SPELLINGS = 5,
-    READS_ENTRIES = 6, /* entries/entries.h */
-    READS_LIMITS = 7,  /* entries/limit_index.h */
+    READS_ENTRIES = 6, /* adds notes (entries/entries.h) */
+    READS_LIMITS = 7,  /* adds limits (entries/limit_index.h) */
 };
-/* The format that a block needs for it; 0: any will do. */
+/* Returns the oldest block format that can contain the op, or 0 if every format can. */
 static inline uint8_t op_format(const struct op *op)
 {
     return op->kind >= OP_PUT ? FORMAT_ENTRIES : op->kind >= OP_VOTE ? FORMAT_VOTES : 0;
 }
-/* What it adds to the total. */
+/* Returns the amount that the op adds to its counter's total. */
 static inline int64_t op_amount(const struct op *op)
 {
     return op_counts(op) ? op->value : op->kind == OP_REPEATED ? -op->value : 0;

@@ -1,26 +1,26 @@
 #include "replica/block/op_text.h"
 
-uint8_t note_write(const struct note *note, char text[NOTE_TEXT_MAX])
+uint8_t note_write(const struct note *assignment, char text[NOTE_TEXT_MAX])
 {
     struct writer w = writer_of((uint8_t *)text, NOTE_TEXT_MAX);
 
-    write_varint(&w, note->until.number);
-    write_varint(&w, note->revision);
-    write_svarint(&w, note->amount);
+    write_varint(&w, assignment->until.number);
+    write_varint(&w, assignment->revision);
+    write_svarint(&w, assignment->amount);
     return (uint8_t)w.len;
 }
 
 enum err note_read(const struct id *stream, int64_t value, const char *text,
-                   uint8_t text_len, struct note *note)
+                   uint8_t text_len, struct note *assignment)
 {
     struct reader r = reader_of((const uint8_t *)text, text_len);
 
-    note->until.stream = *stream;
-    note->last = value;
-    note->until.number = read_varint(&r);
-    note->revision = read_varint(&r);
-    note->amount = read_svarint(&r);
-    return reader_done(&r) && note->until.number > 0 && note->revision > 0
+    assignment->until.stream = *stream;
+    assignment->last = value;
+    assignment->until.number = read_varint(&r);
+    assignment->revision = read_varint(&r);
+    assignment->amount = read_svarint(&r);
+    return reader_done(&r) && assignment->until.number > 0 && assignment->revision > 0
                ? ERR_OK
                : ERR_MALFORMED;
 }

@@ -1,59 +1,70 @@
-/* replica/block/op_text.h: what the texts of some ops say. No I/O. */
+/* replica/block/op_text.h: Encoding and decoding of the structured data that some ops
+ * carry in their `text` field. No I/O. */
 #ifndef REPLICA_BLOCK_OP_TEXT_H
 #define REPLICA_BLOCK_OP_TEXT_H
 #include "common/base/byte.h"
 #include "common/base/err.h"
 #include "replica/block/op.h"
 
-/* What OP_NUMBERED and OP_UNNUMBERED say of a counter: all counts of it that their node had logged up to a block, and that
- * no earlier note is about, have their numbers, or will never get any. */
+/* The payload of OP_NUMBERED and OP_UNNUMBERED. It covers the writing node's counts on
+ * one counter, from the previous assignment up to block `until`. These counts have
+ * received their FINAL numbers (OP_NUMBERED) or never will (OP_UNNUMBERED). */
 struct note {
-    struct position until; /* that block */
-    int64_t last;          /* the last count's number; 0 with OP_UNNUMBERED */
-    int64_t
-        amount; /* of all these counts together: the first number is last - amount + the first count's amount */
-    uint64_t revision; /* of etcd, when it gave the numbers */
+    struct position until; /* last block covered */
+    int64_t last;          /* number of the last count; 0 for OP_UNNUMBERED */
+    /* Sum of the counts covered. The first count's number is last - amount + its own
+     * amount. */
+    int64_t amount;
+    uint64_t revision; /* etcd revision at which the numbers were assigned */
 };
 enum { NOTE_TEXT_MAX = 3 * 10 };
 
-/* As the value and the text of an op, whose id is the stream of note->until. Returns the text's length. */
-uint8_t note_write(const struct note *note, char text[NOTE_TEXT_MAX]);
-/* ERR_MALFORMED: the text is not the one encoding of a note. */
+/* Encodes an assignment as an op's text and returns the length. The caller must store
+ * until.stream in the op's id, and `last` in its value. */
+uint8_t note_write(const struct note *assignment, char text[NOTE_TEXT_MAX]);
+/* Decodes an assignment from an op's id, value and text. Returns ERR_MALFORMED unless the
+ * text is a canonical encoding. */
 enum err note_read(const struct id *stream, int64_t value, const char *text,
-                   uint8_t text_len, struct note *note);
+                   uint8_t text_len, struct note *assignment);
 
-/* What OP_REPEATED says of a request: the number that it got where it was counted first. */
+/* The payload of OP_REPEATED: the number that a request got on the node that counted it
+ * first. */
 struct first {
-    bool known; /* false: etcd no longer tells */
+    bool known; /* false if etcd no longer has the number */
     int64_t number;
 };
 enum { FIRST_TEXT_MAX = 10 };
-/* As the text of an op. Returns its length. */
+/* Encodes *first as an op's text and returns the length, which is 0 for an unknown
+ * number. */
 uint8_t first_write(const struct first *first, char text[FIRST_TEXT_MAX]);
-/* ERR_MALFORMED */
+/* Decodes the text of an OP_REPEATED. Errors: ERR_MALFORMED */
 enum err first_read(const char *text, uint8_t text_len, struct first *first);
 
-/* How an op names the stream of a vote, or of a request. */
+/* Returns a stream's origin: the first 8 bytes of its id. Ops use this short form to
+ * identify the stream in which a vote or request was counted. */
 uint64_t vote_origin(const struct id *stream);
 
-/* What the text of an op says that is about a vote. */
+/* The payload of OP_VOTED and OP_OUTVOTED. */
 struct vote_text {
-    uint64_t origin;    /* of that vote */
-    struct first first; /* with OP_OUTVOTED: the number of the vote that holds */
+    uint64_t origin;    /* vote_origin() of the stream that contains the vote */
+    struct first first; /* OP_OUTVOTED only: number of the winning vote */
 };
 enum { VOTE_TEXT_MAX = 8 + FIRST_TEXT_MAX };
-/* Returns its length. */
+/* Encodes *vote as an op's text and returns the length. */
 uint8_t vote_text_write(const struct vote_text *vote, char text[VOTE_TEXT_MAX]);
-/* ERR_MALFORMED */
+/* Decodes the text of an OP_VOTED or OP_OUTVOTED. Errors: ERR_MALFORMED */
 enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vote);
-/* The number that the request got where it was counted first, as OP_REPEATED or OP_OUTVOTED says it. ERR_MALFORMED */
+/* Extracts from an OP_REPEATED or OP_OUTVOTED the number that the request got on the node
+ * that counted it first. Errors: ERR_MALFORMED */
 enum err op_first(const struct op *op, struct first *first);
 
-/* As the text of an OP_VOID: of which vote, and the epoch. Returns its length. */
+/* The text of an OP_VOID identifies a vote and an epoch. void_text_write() encodes it and
+ * returns the length. */
 enum { POLL_TEXT_MAX = ID_VOTE_BYTES + 10 };
 uint8_t poll_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
                         char text[POLL_TEXT_MAX]);
-/* *voter is one that only tells the vote. ERR_MALFORMED */
+/* Decodes the text of an OP_VOID. In *voter only the bytes that identify the vote are
+ * set; the rest are zero. Errors: ERR_MALFORMED */
 enum err poll_text_read(const char *text, uint8_t len, struct id *voter, uint64_t *epoch);
 
 #endif

@@ -1,3 +1,5 @@
+/* replica/core/agreement.c: Holds back the responses of limits, notes and similar
+ * components until all nodes agree on the write (see peers.h). */
 #include "replica/core/core.h"
 
 #include <stdlib.h>
@@ -6,8 +8,9 @@
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
-/* All nodes may write under the same key at the same moment. So a caller is answered once every node has this write, and this node has
- * all that they wrote before. Then all nodes see the same writes, and so does every later caller. */
+/* Timeout for agreement. Several nodes may write the same key concurrently, so a response
+ * waits until every node has this write and this node has all their earlier writes. From
+ * then on, all nodes and all later requests see the same writes. */
 
 enum { AGREE_MS = 500 };
 
@@ -16,19 +19,21 @@ bool core_awaits_agreement(const struct core *core)
     return core->settling.count > 0;
 }
 
-/* Of a stream that forks, nobody can say who holds it. */
-static bool is_frozen(const struct core *core, struct own_position place)
+/* Returns true if the position is in a forked stream, for which it is unknown which peers
+ * hold which blocks. */
+static bool is_frozen(const struct core *core, struct own_position position)
 {
-    return place.stream > 0 && place.stream <= core->streams.own_count &&
-           core->streams.own[place.stream - 1]->frozen;
+    return position.stream > 0 && position.stream <= core->streams.own_count &&
+           core->streams.own[position.stream - 1]->frozen;
 }
 
-/* Without peers there is nobody else to write. */
-static bool is_agreed(const struct core *core, struct own_position place,
+/* Returns true if agreement has reached `position`. A node without peers always
+ * agrees. */
+static bool is_agreed(const struct core *core, struct own_position position,
                       struct own_position agreed)
 {
     return core->trusted_count == 0 || MUTANT(agree_alone) ||
-           (!own_position_before(agreed, place) && !is_frozen(core, place));
+           (!own_position_before(agreed, position) && !is_frozen(core, position));
 }
 
 bool core_has_left(const struct core *core, const struct public_key *key)
@@ -41,10 +46,10 @@ bool core_has_left(const struct core *core, const struct public_key *key)
     return core->trusted_count == 0 || core->told;
 }
 
-void core_set_presence(struct core *core, uint32_t silent, bool met_all)
+void core_set_presence(struct core *core, uint32_t silent, bool caught_up)
 {
     core->silent = silent;
-    core->met_all = met_all;
+    core->met_all = caught_up;
 }
 
 bool core_has_met_all(const struct core *core)
@@ -68,16 +73,16 @@ bool core_all_alike(const struct core *core)
     return core->trusted_count == 0 || core->alike;
 }
 
-bool core_agreed(struct core *core, struct own_position here, struct own_position all,
-                 bool alike)
+bool core_agreed(struct core *core, struct own_position reachable,
+                 struct own_position all, bool in_sync)
 {
     const struct wait *first = waits_first(&core->settling);
 
-    core->agreed_here = here;
+    core->agreed_here = reachable;
     core->agreed = all;
-    core->alike = alike;
+    core->alike = in_sync;
     core->told = true;
-    return first != NULL && is_agreed(core, first->place, here);
+    return first != NULL && is_agreed(core, first->place, reachable);
 }
 
 bool core_add_settling(struct core *core, struct wait *wait)
@@ -110,7 +115,7 @@ void core_settle(const struct core *core, const struct wait *wait, bool known,
     free(wait->request);
 }
 
-/* The oldest question comes first. That is also the order of the log, except for questions that were asked again. */
+/* Responds in arrival order, which is also log order except for retries. */
 void core_answer_settling(struct core *core, core_respond_fn *reply, void *arg)
 {
     for (; core->settling.count > 0; waits_drop_first(&core->settling)) {

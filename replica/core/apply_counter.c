@@ -1,3 +1,5 @@
+/* replica/core/apply_counter.c: Applies a counter op, and updates the deduplication
+ * tables and the claims for FINAL numbers. */
 #include "replica/core/core.h"
 
 #include "replica/block/mutant.h"
@@ -18,9 +20,10 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
     core_remember_claim(core, requests_add(core->requests, &request), op->epoch);
 }
 
-/* What a peer gave back of a stream that this disk has lost is before everything that this node knows of itself: its
- * ids are known, but tell nothing of how far back the memory reaches. */
-static struct own_position place_of(const struct origin *from)
+/* Returns the block's position in this node's own history. A stream that this disk lost
+ * and a peer sent back gets {0, 0}: its request ids are remembered, but they say nothing
+ * about how far back the deduplication table is complete. */
+static struct own_position own_position_of(const struct origin *from)
 {
     const uint64_t own = from->stream->own;
 
@@ -28,25 +31,29 @@ static struct own_position place_of(const struct origin *from)
                    : (struct own_position){0};
 }
 
-/* True if this node took a count back in a life of which its disk knows nothing, and holds the count. */
-static bool is_known_repeat(const struct core *core, const struct stream *stream,
-                            const struct op *op)
+/* Returns true if this node's key signed the op, and the op reverts a count that is in
+ * the deduplication table. This catches ops from a run that this disk has no record
+ * of. */
+static bool reverts_remembered_count(const struct core *core, const struct stream *stream,
+                                     const struct op *op)
 {
     return (op->kind == OP_REPEATED || op->kind == OP_OUTVOTED) &&
            core_own_key(core, &stream->key) &&
            requests_find(core->requests, &op->id) != NULL;
 }
 
-/* So that a request that is asked again gets its answer also after a restart. */
+/* Rebuilds a deduplication entry from the log, so that a retry returns the original
+ * result even after a restart. */
 static void remember_own(struct core *core, const struct op *op, struct item *item,
                          const struct origin *from)
 {
     struct op own = *op;
 
     if (!from->claimed)
-        own.epoch = 0; /* No number is to come for it. */
-    core_remember(core, &own, item, place_of(from));
-    /* What this node said while it was alone stays FINAL, though its place no longer tells. */
+        own.epoch = 0; /* This count will not get a number from etcd. */
+    core_remember(core, &own, item, own_position_of(from));
+    /* A number given out while this node had no peers stays FINAL. Record that
+     * explicitly, because position {0, 0} no longer identifies the stream. */
     if (from->stream->own == 0 && !from->stream->provisional)
         requests_find(core->requests, &op->id)->state = NUMBER_FINAL;
 }
@@ -61,8 +68,8 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
     core_hear_note(core, op);
     if (!core->adopting)
         shared_requests_apply(core->known, op, item, vote_origin(&from->at.stream));
-    if ((from->claimed || is_known_repeat(core, from->stream, op)) &&
-        !core_claim_op(core, op, item, place_of(from)))
+    if ((from->claimed || reverts_remembered_count(core, from->stream, op)) &&
+        !core_claim_op(core, op, item, own_position_of(from)))
         return false;
     if (!op_counts(op))
         return true;

@@ -1,3 +1,5 @@
+/* replica/core/core.c: Creation and destruction of a core, its cluster id, counter reads
+ * and statistics. */
 #include "replica/core/core.h"
 
 #include <stdlib.h>
@@ -8,7 +10,7 @@
 struct core *core_new(const struct core_config *config)
 {
     struct core *core = calloc(1, sizeof *core);
-    bool whole;
+    bool allocated;
 
     if (core == NULL)
         return NULL;
@@ -19,14 +21,14 @@ struct core *core_new(const struct core_config *config)
     core->final = final_new();
     core->requests = requests_new(config->requests);
     core->known = requests_new(config->requests);
-    whole = core->final != NULL && core->requests != NULL && core->known != NULL;
+    allocated = core->final != NULL && core->requests != NULL && core->known != NULL;
     for (size_t i = 1; i < COMPONENT_END; i++) {
         core->state[i] =
             components[i]->store->create(config->items_max, config->crypto->hash);
-        whole = whole && core->state[i] != NULL;
+        allocated = allocated && core->state[i] != NULL;
     }
     core->sealed_end.position.stream = config->stream;
-    if (!whole) {
+    if (!allocated) {
         core_free(core);
         return NULL;
     }
@@ -158,33 +160,33 @@ bool core_unwritten_reserve(struct core *core, size_t bytes)
     return true;
 }
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
-void core_figures(const struct core *core, struct core_figures *figures)
+void core_figures(const struct core *core, struct core_figures *stats)
 {
     const struct stream *own = streams_last_own(&core->streams);
 
-    *figures = (struct core_figures){.cluster = core_cluster(core),
-                                     .stream = core->config.stream,
-                                     .streams = core->streams.count,
-                                     .blocks = core->blocks,
-                                     .ops = core->ops,
-                                     .requests = requests_count(core->requests),
-                                     .copies = core->copies,
-                                     .nodes = core->nodes,
-                                     .waiting = core->fresh.count + core->again.count,
-                                     .late = core->late,
-                                     .giver = core_giver(core),
-                                     .epoch = core_epoch(core),
-                                     .unnumbered = final_unnumbered(core->final),
-                                     .etcd_fails = final_fails(core->final)};
+    *stats = (struct core_figures){.cluster = core_cluster(core),
+                                   .stream = core->config.stream,
+                                   .streams = core->streams.count,
+                                   .blocks = core->blocks,
+                                   .ops = core->ops,
+                                   .requests = requests_count(core->requests),
+                                   .copies = core->copies,
+                                   .nodes = core->nodes,
+                                   .waiting = core->fresh.count + core->again.count,
+                                   .late = core->late,
+                                   .giver = core_giver(core),
+                                   .epoch = core_epoch(core),
+                                   .unnumbered = final_unnumbered(core->final),
+                                   .etcd_fails = final_fails(core->final)};
     if (own != NULL)
-        figures->end = own->end;
+        stats->end = own->end;
     for (const struct stream *s = core->streams.open; s != NULL; s = s->open_after) {
-        figures->forks += s->frozen;
-        figures->doubted += s->doubted;
+        stats->forks += s->frozen;
+        stats->doubted += s->doubted;
     }
-    figures->items = counters_count(core_counters(core));
+    stats->items = counters_count(core_counters(core));
 }
 
 struct item *core_counter_from(struct core *core, const char *name, size_t len, bool past)

@@ -1,21 +1,27 @@
-/* replica/core/core.h: the core decides everything for the state process: what is counted, what is answered, and what stands in a
- * block. It makes no system call. Time and random numbers come in as arguments, so the simulator runs the same code.
+/* replica/core/core.h: The deterministic state machine of the state process. The core
+ * decides what is counted, what each response says and what goes into each block. It
+ * makes no system calls: time and random numbers are passed in, so the simulator runs the
+ * same code as production.
  *
- * Four words:
- *   op      one change of the state, such as "add 1 to tickets" (op.h)
- *   block   the ops of one commit, signed by the node that made them (block.h)
- *   stream  the chain of blocks that one start of a node writes (streams.h)
- *   holds   a node holds a block if that block is durable on its disk and applied to its state
+ * Terms:
+ *   op       one change to the state, such as "add 1 to tickets" (block/op.h)
+ *   block    the ops of one group commit, signed by the node that made them
+ *            (block/block.h)
+ *   pending  the pending block collects new ops until core_seal() is called
+ *   run      one start of the state process
+ *   stream   the hash chain of blocks that one run writes (block/streams.h)
+ *   hold     a node holds a block once the block is durable on its disk and applied
  *
- * The way of a count:
- *   1. core_submit() admits it, and gathers its op for the next block.
- *   2. core_seal() makes that block. The caller appends it to the log, and syncs.
- *   3. core_written() applies the block to the state, and answers.
- *   4. core_respond() answers later if the count has to wait for other nodes or for etcd.
- * So nothing is answered, and nothing can be read, before it is durable.
+ * The path of a count:
+ *   1. core_submit() admits the request and adds its op to the pending block.
+ *   2. core_seal() signs the block. The caller appends it to the log and syncs.
+ *   3. core_written() applies the block to the state and responds.
+ *   4. core_respond() responds later if the count must wait for peers or for etcd.
+ * A change is therefore neither acknowledged nor readable before it is durable.
  *
- * This header has what a lone node needs for that. Three more have the rest: peers.h for other nodes, final.h for
- * numbers from etcd, and checkpoint.h. block/component.h tells what the state consists of. */
+ * This header has what a single node needs. See also peers.h (replication), final.h
+ * (cluster-wide numbers from etcd), checkpoint.h, and block/component.h (the parts of the
+ * state). */
 #ifndef REPLICA_CORE_CORE_H
 #define REPLICA_CORE_CORE_H
 #include <stdbool.h>
@@ -30,195 +36,230 @@
 #include "replica/tables/counters.h"
 
 enum {
-    /* The core remembers the answers of so many requests, for those that are repeated. */
+    /* Capacity of the deduplication table, which keeps the results of recent requests so
+     * that a retry returns the original result. */
     CORE_REQUESTS = 1 << 18,
-    /* A count of a quota is known by its id for so long. Then it becomes a part of a sum, so that a key takes little memory for ever. */
+    /* How long a quota count stays recognisable by its request id. After that it is
+     * merged into a sum, so that a quota's memory use stays bounded. */
     CORE_QUOTA_IDS_MS = 10 * 60 * 1000,
-    /* At most so many counts wait for the disk or for other nodes; and as many repeats. */
+    /* Maximum number of counts that wait for the disk or for peers. The same limit
+     * applies separately to waiting retries. */
     CORE_UNWRITTEN_MAX = 1 << 15,
 };
 
-/* ---- beginning and end ---- */
+/* ---- lifecycle ---- */
 
 struct core_config {
     const struct crypto *crypto;
     struct key_pair key;
     char node_name[NODE_NAME_MAX + 1];
-    /* Random. It becomes the cluster's id if the log names none. */
+    /* A random id, which becomes the cluster id unless the log already has one. */
     struct id cluster;
-    /* Random, and never used before: the id of the stream that this run writes. */
+    /* The id of the stream that this run writes. Must be random and never used before. */
     struct id stream;
-    /* This node may create so many counters, and twice as many notes. */
+    /* Maximum number of counters that this node may create. It may create twice as many
+     * notes. */
     size_t items_max;
-    /* CORE_REQUESTS, or less in tests: a power of two, and more than the caller ever leaves unwritten. */
+    /* Capacity of the deduplication table: CORE_REQUESTS, or less in tests. Must be a
+     * power of two, and larger than the number of requests ever left unwritten. */
     size_t requests;
-    /* In place of CORE_QUOTA_IDS_MS, for tests; 0: that one. */
+    /* Overrides CORE_QUOTA_IDS_MS in tests; 0 for the default. */
     uint64_t quota_ids_ms;
-    /* FORMAT_VOTES: write only what the version with that block format can read, to go back to it. Anything else: write the newest. */
+    /* FORMAT_VOTES prepares a downgrade: the node writes only what the release with that
+     * block format can read. Any other value selects the newest format. */
     uint8_t format;
 };
 
 struct core;
 struct streams;
 
-/* Copies the config. Returns NULL without memory. */
+/* Creates an empty core with a copy of *config. Returns NULL if out of memory. */
 struct core *core_new(const struct core_config *config);
 void core_free(struct core *core);
-/* Free at most so many items, since a million at once would keep callers waiting. Afterwards the core is only good for core_clear()
- * and core_free(). Returns true when core_free() will be quick. */
+/* Frees up to `items` items of the state, so that a large core can be torn down without
+ * stalling calls. Afterwards only core_clear() and core_free() may be called. Returns
+ * true when the work left for core_free() is cheap. */
 bool core_clear(struct core *core, size_t items);
-/* Change these two of the config. */
+/* Change config.items_max and config.format of a running core. */
 void core_set_items_max(struct core *core, size_t items_max);
 void core_set_format(struct core *core, uint8_t format);
 
-/* ---- recovery: a checkpoint (checkpoint.h), then each record of the log ---- */
+/* ---- recovery: load a checkpoint (checkpoint.h), then replay the log ---- */
 
-/* Apply a record of the log. Most records are blocks. The others keep the proof of a fork, or say that a stream is in doubt, that a
- * peer's checkpoint was adopted, or that the node joins a cluster.
- * Errors: ERR_CORRUPT   the block does not continue its stream
- *         ERR_REFUSED   it is of another cluster
- *         ERR_MALFORMED, ERR_VERSION, ERR_TOO_LONG as block_decode(); ERR_MEMORY */
+/* Applies one log record. Most records are blocks. The others store the proof of a fork,
+ * mark a stream as in doubt, or record that the node installed a peer's snapshot or is
+ * joining a cluster.
+ * Errors: ERR_CORRUPT  the block does not continue its stream
+ *         ERR_REFUSED  the block belongs to another cluster
+ *         ERR_MALFORMED, ERR_VERSION, ERR_TOO_LONG as for block_decode(); ERR_MEMORY */
 enum err core_replay(struct core *core, const uint8_t *bytes, size_t len);
-/* A long log is replayed faster if new counters are sorted once, at its end. Call the first before the replay, and the second
- * before the core serves callers. */
+/* A long log replays faster if new counters are sorted once, at the end. Call
+ * core_defer_sorting() before the replay, and core_finish_sorting() before serving
+ * requests. */
 void core_put_off_order(struct core *core);
 void core_put_in_order(struct core *core);
 
-/* ---- time ---- */
+/* ---- clocks ---- */
 
-/* Set the clock that only grows, for waits. Call it before questions, core_written() and core_respond(). */
+/* Sets the monotonic clock, which is used for timeouts. Call it before submitting
+ * requests, and before core_written() and core_respond(). */
 void core_time(struct core *core, uint64_t now_ms);
-/* Set the wall clock, for what expires. Call it before each question and each block. */
+/* Sets the wall clock, which is used for expiry. Call it before each request and each
+ * block. */
 void core_set_wall(struct core *core, uint64_t wall_ms);
 
-/* ---- 1. questions ---- */
+/* ---- step 1: requests ---- */
 
-/* True if the verb changes nothing. core_read() answers such a question at once. */
+/* Returns true if the verb does not write. Pass such requests to core_read(), which
+ * responds immediately. */
 bool core_is_read_only(uint8_t verb);
 void core_read(const struct core *core, const struct msg_request *request,
                struct msg_response *response);
-/* Ask a verb that writes. block/component.h explains the verdicts.
- * ticket: any number of the caller's; it comes back with a later answer.
- * room:   the bytes that the log can take now. With 0, a repeat gets its answer, and a new question STATUS_UNAVAILABLE. */
+/* Submits a request whose verb writes. block/component.h explains the verdicts.
+ * completion_id  chosen by the caller, and passed back with a deferred response
+ * space          bytes that the log can still take. With 0, a retry still gets its
+ *                original result, but a new request gets STATUS_UNAVAILABLE. */
 enum core_verdict core_submit(struct core *core, const struct msg_request *request,
-                              uint64_t completion_id, size_t room,
+                              uint64_t completion_id, size_t space,
                               struct msg_response *response);
-/* The same two for counters alone. */
+/* The counters component's implementations of core_read() and core_submit(). */
 void core_get(const struct core *core, const struct msg_request *request,
               struct msg_response *response);
 enum core_verdict core_count(struct core *core, const struct msg_request *request,
-                             uint64_t completion_id, size_t room,
+                             uint64_t completion_id, size_t space,
                              struct msg_response *response);
-/* Load the counters of these ops into the processor's cache, since they will be asked for. At most COUNTERS_FETCH ops. */
+/* Prefetches the counters that these ops will access into the CPU cache. `count` must not
+ * exceed COUNTERS_PREFETCH_MAX. */
 void core_fetch(const struct core *core, const struct op *ops, size_t count);
-/* STATUS_FINAL as long as this node has never had a peer, since its order of counts is then the only one. Else STATUS_PROVISIONAL. */
+/* Returns STATUS_FINAL if this node has never had a peer, because its order of counts is
+ * then the only one. Otherwise returns STATUS_PROVISIONAL. */
 enum status core_status(const struct core *core);
 
-/* Hide a counter from lists until it is counted again, or show it. */
+/* A request to retire a counter (hide it from listings until it is next counted), or to
+ * show it again. */
 struct core_retirement {
-    struct id id; /* random */
+    struct id id; /* random request id */
     bool show;
     uint8_t name_len, reason_len;
-    /* The caller's. They have passed name_valid() and tag_valid(). */
+    /* Owned by the caller, and already checked with name_valid() and tag_valid(). */
     const char *name, *reason;
 };
-/* Call it while nothing is gathered. CORE_WAITS: it is done after the next core_written(). CORE_RESPONDED: *status is core_status() if
- * there was nothing to do. It is STATUS_ERROR if there is no such counter or it was retired 2^31 times, or STATUS_UNAVAILABLE. */
+/* Retires a counter or shows it again. The pending block must be empty. Returns
+ * CORE_WAITS if the change takes effect at the next core_written(). Otherwise returns
+ * CORE_RESPONDED, and *status is one of:
+ *   core_status()       the counter is already in the requested state
+ *   STATUS_ERROR        no such counter, or it has been retired 2^31 times
+ *   STATUS_UNAVAILABLE  the node is still joining, or the log is full */
 enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
-                              size_t room, enum status *status);
+                              size_t space, enum status *status);
 
-/* Close a vote (votes/closed_votes.h). */
+/* A request to close a vote (votes/closed_votes.h). */
 struct core_closing {
-    struct id id; /* random */
-    bool forget;  /* also delete the list of its voters */
+    struct id id; /* random request id */
+    bool forget;  /* also delete the vote's list of voters */
     uint8_t name_len;
-    /* It has passed name_valid(). The caller keeps it until the block is sealed. */
+    /* Already checked with name_valid(). Must stay valid until the block is sealed. */
     const char *name;
 };
-/* The verdicts are those of core_retire(). */
+/* Closes a vote. Reports its outcome in the same way as core_retire(). */
 enum core_verdict core_close(struct core *core, const struct core_closing *wanted,
-                             size_t room, enum status *status);
-/* This node replaces the one with this key, and shall recognise its voters. The next block keeps that for later runs. */
+                             size_t space, enum status *status);
+/* Lets this node recognise the voters of the node that it replaces, whose key pair is
+ * `former`. The next block makes this persistent. */
 void core_inherit_voters(struct core *core, const struct key_pair *former);
 
-/* ---- 2. blocks ---- */
+/* ---- step 2: blocks ---- */
 
-/* Let components add what they write unasked, such as the end of an expired note. Call it before each core_seal(). */
-void core_gather_unasked(struct core *core, size_t room);
-/* When that has to be called though nobody asks anything, by the clock of core_time(); UINT64_MAX: never. */
+/* Lets components add housekeeping ops to the pending block, such as the removal of an
+ * expired note. Call it before each core_seal(). */
+void core_gather_unasked(struct core *core, size_t space);
+/* Returns the monotonic time at which core_gather_unasked() must run even if no request
+ * arrives, or UINT64_MAX for never. */
 uint64_t core_gather_due(const struct core *core);
-/* True if ops wait for core_seal(). */
+/* Returns true if the pending block contains any ops. */
 bool core_gathered(const struct core *core);
-/* The most bytes that their block will take; 0 if there are none. */
+/* Returns an upper bound on the pending block's encoded size, or 0 if it is empty. */
 size_t core_gathered_bytes(const struct core *core);
-/* Make a block of the gathered ops. *bytes is the core's, and good until the next core_seal() or core_written().
- * Errors: ERR_MEMORY  the process has to stop */
+/* Encodes and signs the pending block. *bytes is owned by the core and stays valid until
+ * the next core_seal() or core_written().
+ * Errors: ERR_MEMORY  fatal: the process must exit */
 enum err core_seal(struct core *core, uint64_t wall_ms, const uint8_t **bytes,
                    size_t *len);
-/* True if blocks wait for core_written(): sealed ones, or those of peers. */
+/* Returns true if any block, sealed here or received from a peer, is waiting for
+ * core_written(). */
 bool core_unwritten(const struct core *core);
 
-/* ---- 3. and 4. answers ---- */
+/* ---- steps 3 and 4: responses ---- */
 
 typedef void core_respond_fn(void *arg, uint64_t completion_id,
                              const struct msg_response *response);
-/* All unwritten blocks are durable now. Apply them, and call reply() for each question that waited only for that.
- * Errors: ERR_MEMORY  the process has to stop, and recover */
+/* Reports that all sealed and received blocks are durable. Applies them, and calls
+ * respond() for each request that was waiting only for the disk.
+ * Errors: ERR_MEMORY  fatal: the process must exit and recover from the log */
 enum err core_written(struct core *core, core_respond_fn *respond, void *arg);
-/* Call reply() for each question whose wait for other nodes or for etcd is over. */
+/* Calls respond() for each request that has finished waiting for peers or for etcd, or
+ * has timed out. */
 void core_respond(struct core *core, core_respond_fn *respond, void *arg);
-/* The time at which the next such wait runs out; UINT64_MAX if nothing waits. */
+/* Returns the monotonic time at which the next wait for peers or for etcd times out, or
+ * UINT64_MAX if no request is waiting. */
 uint64_t core_due(const struct core *core);
 
-/* ---- looking at the state ---- */
+/* ---- queries ---- */
 
-/* The last block that this node wrote. Workers send it with a repeated question, as `heard`. */
+/* Returns the position of the last block that this node wrote. Workers send it back as a
+ * request's `heard`, which lets the core tell whether it could have forgotten that
+ * request. */
 struct position core_position(const struct core *core);
-/* The number of the last block that this node holds of the stream; 0 if it holds none. */
+/* Returns the number of the last block of `stream` that this node holds, or 0 if it holds
+ * none. */
 uint64_t core_held(const struct core *core, const struct id *stream);
-/* Good until the next block. */
+/* Returns the table of streams, valid until the next block is applied. */
 const struct streams *core_streams(const struct core *core);
-/* The first counter whose name is not below `name`; with `past`, the first above it. counters_next() goes on from there.
- * Returns NULL if there is none. */
+/* Returns the first counter whose name is >= `name` (> if `past` is set), or NULL if
+ * there is none. Continue with counters_next(). */
 struct item *core_counter_from(struct core *core, const char *name, size_t len,
                                bool past);
-/* True if the node knows at least one voter. */
+/* Returns true if this node has a record of at least one voter. */
 bool core_has_voters(const struct core *core);
-/* Find a name that has used up its share of notes or of quota counts, and tell how many it has. component: COMPONENT_NOTES or
- * COMPONENT_LIMITS. Returns NULL if there is none. */
+/* Returns a name that cannot get any more keys (see entries_may_add_key()), or NULL if
+ * there is none, and sets *count to its number of keys. `component` is COMPONENT_NOTES or
+ * COMPONENT_LIMITS. */
 const char *core_crowded(const struct core *core, uint8_t component, size_t *count);
 
-/* All limits or quotas with one name, whatever their `of`. */
+/* Statistics for all limits or quotas with one name, across all values of `of`. */
 struct core_limit {
-    const char *name; /* good until the state changes */
+    const char *name; /* valid until the state changes */
     bool is_quota;
-    bool keyed;         /* it was last asked with an `of`, so max is that of one key */
-    int64_t slots_used; /* in use at all nodes; 0 for a quota */
-    int64_t max;        /* as it was last asked; 0: none */
-    /* How many callers this node has refused since its start, and when the last one, by the wall clock. */
+    bool keyed;         /* the latest request had an `of`, so max applies per key */
+    int64_t slots_used; /* across all nodes; 0 for a quota */
+    int64_t max;        /* from the latest request; 0 if it gave none */
+    /* Number of requests that this node has refused since it started, and the wall-clock
+     * time of the last refusal. */
     uint64_t refused, refused_ms;
 };
-/* Write those that are in use or were lately, `size` at most. Returns how many. */
+/* Fills `limits` with up to `size` limits and quotas that are in use or were used
+ * recently. Returns the number filled in. */
 size_t core_limits(const struct core *core, struct core_limit *limits, size_t size);
-/* The places in use of the limit with this name; 0 if there is none. */
+/* Returns the number of slots in use in the named limit, or 0 if there is no such
+ * limit. */
 int64_t core_slots_used(const struct core *core, const char *name, size_t len);
 
 struct core_figures {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
-    uint64_t forks;        /* streams that are frozen (peers.h) */
-    uint64_t doubted;      /* streams in doubt (core_heard_lost()) */
+    uint64_t forks;        /* streams frozen because of a fork (peers.h) */
+    uint64_t doubted;      /* streams in doubt (see core_report_lost()) */
     uint64_t streams, items;
-    uint64_t blocks, ops;   /* applied since the start, recovery included */
-    size_t requests;        /* whose answers are remembered */
-    unsigned copies, nodes; /* as core_set_copies() and core_set_nodes() said */
-    size_t waiting;         /* answers that wait for copies */
-    uint64_t late;          /* answers since the start whose copies came too late */
+    uint64_t blocks, ops;   /* applied since startup, including recovery */
+    size_t requests;        /* entries in the deduplication table */
+    unsigned copies, nodes; /* from core_set_copies() and core_set_nodes() */
+    size_t waiting;         /* responses waiting for replication */
+    uint64_t late;          /* replication timeouts since startup */
     enum giver giver;
-    uint64_t epoch;    /* 0: none was ever begun */
-    size_t unnumbered; /* counters with durable counts that wait for numbers from etcd */
-    bool etcd_fails;   /* its majority has not answered since a request failed */
+    uint64_t epoch;    /* current epoch of FINAL numbers; 0 if none has begun */
+    size_t unnumbered; /* counters with durable counts that await numbers from etcd */
+    bool etcd_fails;   /* an etcd request failed, and no quorum has responded since */
 };
-void core_figures(const struct core *core, struct core_figures *figures);
+void core_figures(const struct core *core, struct core_figures *stats);
 
 #endif

@@ -1,3 +1,5 @@
+/* replica/core/count.c: The counters component. Deduplicates and admits counts and
+ * retirements, and builds the pending block. */
 #include "replica/core/core.h"
 
 #include <assert.h>
@@ -6,49 +8,54 @@
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
-/* The place in this node's own history that a worker had heard of. False if this log does not hold it. */
-static bool find_heard(const struct core *core, const struct position *heard,
-                       struct own_position *place)
+/* Converts `heard`, the last block that a worker knew of, to a position in this node's
+ * own history. Returns false if this log does not contain that block. */
+static bool find_heard_position(const struct core *core, const struct position *heard,
+                                struct own_position *position)
 {
     const struct stream *stream;
 
-    *place = (struct own_position){0};
+    *position = (struct own_position){0};
     if (id_is_zero(&heard->stream))
         return true;
     stream = streams_find(&core->streams, &heard->stream);
     if (stream == NULL || stream->own == 0 || heard->number > stream->end.position.number)
         return false;
-    *place = (struct own_position){stream->own, heard->number};
+    *position = (struct own_position){stream->own, heard->number};
     return true;
 }
 
-/* Can it be told that a request which was first asked after `heard`, and whose id is not remembered, was never
- * counted? Not where the memory does not reach back so far, nor where this log does not hold
- * that position: then it was wiped or restored, and may have forgotten the count. Voters are never forgotten. */
-static bool memory_reaches(const struct core *core, const struct msg_request *request)
+/* Returns true if the request's absence from the deduplication table proves that it was
+ * never counted. It does not if entries newer than request->heard have been evicted, or
+ * if this log does not contain that position, because the disk was wiped or restored.
+ * Voters are never evicted. */
+static bool is_provably_new(const struct core *core, const struct msg_request *request)
 {
-    struct own_position place;
+    struct own_position position;
 
     if (MUTANT(ignore_heard))
         return true;
-    return find_heard(core, &request->heard, &place) &&
+    return find_heard_position(core, &request->heard, &position) &&
            (request->votes ||
-            !own_position_before(place, requests_reach(core->requests)));
+            !own_position_before(position, requests_reach(core->requests)));
 }
 
-/* True if another request was counted under this id. A request that is sent again may meet its own count, which then stands
- * behind what the worker had heard of when it first asked. */
-static bool is_repeat(const struct core *core, const struct request *known,
-                      const struct msg_request *request)
+/* Returns true if `known` was counted for an earlier request with the same id. A resent
+ * request may instead find its own count, which then lies after the last block that the
+ * worker knew of when it first sent the request. */
+static bool was_counted_earlier(const struct core *core, const struct request *known,
+                                const struct msg_request *request)
 {
     struct own_position heard;
 
-    return !request->resent || (find_heard(core, &request->heard, &heard) &&
+    return !request->resent || (find_heard_position(core, &request->heard, &heard) &&
                                 !own_position_before(heard, known->place));
 }
 
-/* A voter may ask for another candidate, and is counted for the first one. */
-static bool is_same(const struct request *known, const struct msg_request *request)
+/* Returns true if the request has the same counter and amount as `known`. A vote always
+ * matches: a voter may choose another candidate, but stays counted for the first. */
+static bool matches_request(const struct request *known,
+                            const struct msg_request *request)
 {
     return request->votes ||
            (known->value == request->amount &&
@@ -64,7 +71,8 @@ struct own_position core_gathering_place(const struct core *core)
                                  core->sealed_end.position.number + 1};
 }
 
-/* How it waits for a FINAL number: as the request says, or this node. */
+/* Sets the timeout for a FINAL number, and what happens when it expires, from the request
+ * or else from this node's settings. */
 static void set_number_wait(const struct core *core, const struct msg_request *request,
                             struct wait *wait)
 {
@@ -74,24 +82,25 @@ static void set_number_wait(const struct core *core, const struct msg_request *r
         request->late_fails || (core_late_fails(core) && !request->late_provisional);
 }
 
-static enum core_verdict refuse(struct msg_response *response, enum status status)
+static enum core_verdict respond_with(struct msg_response *response, enum status status)
 {
     response->status = status;
     return CORE_RESPONDED;
 }
 
-static enum core_verdict repeat_known(const struct core *core,
-                                      const struct request *first,
-                                      const struct wait *wait,
-                                      struct msg_response *response)
+static enum core_verdict respond_with_first(const struct core *core,
+                                            const struct request *first,
+                                            const struct wait *wait,
+                                            struct msg_response *response)
 {
     *response = core_known_answer(core, first, wait);
     return CORE_RESPONDED;
 }
 
-/* What the request was counted as first, if this node knows it; else as its own count. */
-static const struct request *first_of(const struct core *core,
-                                      const struct request *known)
+/* Returns the request's first count in the cluster if this node knows it, and otherwise
+ * `known`, this node's own count. */
+static const struct request *first_count_of(const struct core *core,
+                                            const struct request *known)
 {
     const struct request *first =
         known->shared ? shared_requests_first(core->known, &known->id) : NULL;
@@ -99,11 +108,12 @@ static const struct request *first_of(const struct core *core,
     return first != NULL && !first->elsewhere ? first : known;
 }
 
-static enum core_verdict repeat(struct core *core, const struct request *known,
-                                const struct msg_request *request, uint64_t completion_id,
-                                struct msg_response *response)
+static enum core_verdict handle_retry(struct core *core, const struct request *known,
+                                      const struct msg_request *request,
+                                      uint64_t completion_id,
+                                      struct msg_response *response)
 {
-    const struct request *first = first_of(core, known);
+    const struct request *first = first_count_of(core, known);
     struct wait wait = {.completion_id = completion_id,
                         .item = known->item,
                         .asked = request->id,
@@ -112,45 +122,50 @@ static enum core_verdict repeat(struct core *core, const struct request *known,
                         .max = request->max,
                         .place = known->place,
                         .again = true,
-                        .repeat = is_repeat(core, known, request),
+                        .repeat = was_counted_earlier(core, known, request),
                         .final = known->state == NUMBER_FINAL};
 
     set_number_wait(core, request, &wait);
     response->repeat = wait.repeat || known->elsewhere;
-    /* Of a count whose block is not here yet, etcd may have told that it was another one. */
-    if (first == known && known->other ? is_same(known, request)
-                                       : !is_same(first, request))
-        return refuse(response, STATUS_ERROR);
+    /* The id was reused for another counter or amount. Until the first count's block
+     * arrives, only known->other (from etcd) shows that it differs from ours. */
+    if (first == known && known->other ? matches_request(known, request)
+                                       : !matches_request(first, request))
+        return respond_with(response, STATUS_ERROR);
     if (known->state == NUMBER_GONE && first != known)
-        return repeat_known(core, first, &wait, response);
+        return respond_with_first(core, first, &wait, response);
+    /* Respond immediately: the entry could be evicted during a wait. */
     if (known->state == NUMBER_GONE)
-        return refuse(response, STATUS_UNKNOWN); /* Also if it is forgotten meanwhile. */
+        return respond_with(response, STATUS_UNKNOWN);
+    /* It may still be counted. */
     if (own_position_before(core_last_position(core), known->place) &&
         !MUTANT(answer_unsynced))
         return waits_add(&core->unwritten_waits, &wait)
                    ? CORE_WAITS
-                   : refuse(response, STATUS_UNKNOWN); /* It may yet be counted. */
+                   : respond_with(response, STATUS_UNKNOWN);
     if (!core_is_copied(core, known->place))
-        return core_add_wait(core, &wait) ? CORE_WAITS : refuse(response, STATUS_UNKNOWN);
+        return core_add_wait(core, &wait) ? CORE_WAITS
+                                          : respond_with(response, STATUS_UNKNOWN);
     if (core_add_numbered(core, &wait))
         return CORE_WAITS;
     if (known->state != NUMBER_FINAL && core_takes_final_only(core, &wait) &&
         core_place_status(core, known->place) == STATUS_PROVISIONAL)
-        return refuse(response, STATUS_UNKNOWN);
+        return respond_with(response, STATUS_UNKNOWN);
     response->number = known->number;
     response->total = known->state == NUMBER_FINAL ? core_numbered_total(core, known)
                                                    : known->item->total;
-    return refuse(response, known->state == NUMBER_FINAL
-                                ? STATUS_FINAL
-                                : core_place_status(core, known->place));
+    return respond_with(response, known->state == NUMBER_FINAL
+                                      ? STATUS_FINAL
+                                      : core_place_status(core, known->place));
 }
 
-/* Of a voter who was counted at another node, or long ago. The number that he got may still be on its way here. */
-static enum core_verdict repeat_vote(struct core *core, struct wait *wait,
-                                     struct msg_response *response)
+/* Responds to a voter who was counted on another node, or too long ago to be in the
+ * deduplication table. The vote's FINAL number may still be on its way to this node. */
+static enum core_verdict handle_duplicate_vote(struct core *core, struct wait *wait,
+                                               struct msg_response *response)
 {
     wait->again = wait->repeat = wait->elsewhere = true;
-    wait->number = response->number; /* The vote may be forgotten meanwhile. */
+    wait->number = response->number; /* The vote may be forgotten during the wait. */
     if (response->status == STATUS_PROVISIONAL && core_add_numbered(core, wait))
         return CORE_WAITS;
     if (response->status == STATUS_PROVISIONAL && core_takes_final_only(core, wait))
@@ -159,8 +174,9 @@ static enum core_verdict repeat_vote(struct core *core, struct wait *wait,
     return CORE_RESPONDED;
 }
 
-/* True if etcd is to say which node has counted the request first, and so its number. */
-static bool is_open(const struct core *core, const struct request *first)
+/* Returns true if etcd has yet to decide which node counted the request first, and thus
+ * its number. */
+static bool awaits_etcd(const struct core *core, const struct request *first)
 {
     return first->state == NUMBER_OPEN && first->place.number == core_epoch(core) &&
            giver_row(core_giver(core))->waits;
@@ -180,7 +196,7 @@ static struct group *add_group(struct core *core, const struct op *op, const cha
     return group;
 }
 
-/* Until the block is sealed. */
+/* Copies a string into storage that lasts until the pending block is sealed. */
 static const char *keep_string(struct core *core, const char *bytes, size_t len)
 {
     char *kept = core->strings + core->strings_len;
@@ -227,16 +243,17 @@ void core_write(struct core *core, const struct op *op)
     add_op(core, add_group(core, op, keep_string(core, op->key, op->key_len)), op);
 }
 
-bool core_fits(const struct core *core, size_t ops, size_t room)
+bool core_fits(const struct core *core, size_t ops, size_t space)
 {
     return BLOCK_FIXED_MAX + core->gathered_bytes +
                ops * (BLOCK_GROUP_MAX + BLOCK_OP_MAX) <=
-           (room < BLOCK_MAX ? room : BLOCK_MAX);
+           (space < BLOCK_MAX ? space : BLOCK_MAX);
 }
 
-/* Would the total pass what the request says? *rep has it. */
-static bool passes(const struct core *core, const struct msg_request *request,
-                   struct msg_response *response)
+/* Returns true if the count would take the total above request->max. If there is a max,
+ * also stores the current total in *response. */
+static bool exceeds_max(const struct core *core, const struct msg_request *request,
+                        struct msg_response *response)
 {
     if (request->max <= 0)
         return false;
@@ -246,9 +263,9 @@ static bool passes(const struct core *core, const struct msg_request *request,
     return response->total > request->max - request->amount && !MUTANT(pass_max);
 }
 
-/* The request is new. */
+/* Admits a request that has not been counted before, and adds it to the pending block. */
 static enum core_verdict count_new(struct core *core, const struct msg_request *request,
-                                   struct wait *wait, size_t room,
+                                   struct wait *wait, size_t space,
                                    struct msg_response *response)
 {
     const size_t ids =
@@ -269,20 +286,21 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
     struct item *item;
     enum status status;
 
-    if (passes(core, request, response))
-        return refuse(response, STATUS_DENIED);
-    /* A block also needs room for this node's copy of the secret that hides its voters. */
-    if (!core_fits(core, request->votes ? 2 : 1, room) ||
+    if (exceeds_max(core, request, response))
+        return respond_with(response, STATUS_DENIED);
+    /* A vote reserves a second op, for this node's copy of the secret that pseudonymises
+     * voters. */
+    if (!core_fits(core, request->votes ? 2 : 1, space) ||
         (shared && core->gathered_shared + ids > FINAL_IDS) ||
         core->unwritten + core->fresh.count >= CORE_UNWRITTEN_MAX)
         return core->unwritten > 0 ? CORE_SEAL_FIRST
-                                   : refuse(response, STATUS_UNAVAILABLE);
+                                   : respond_with(response, STATUS_UNAVAILABLE);
     if (!waits_add(&core->unwritten_waits, wait))
-        return refuse(response, STATUS_UNAVAILABLE);
+        return respond_with(response, STATUS_UNAVAILABLE);
     status = counters_admit(core_counters(core), &op, &item);
     if (status != STATUS_FINAL) {
         waits_drop_last(&core->unwritten_waits);
-        return refuse(response, status);
+        return respond_with(response, status);
     }
     op.before = item->total + (MUTANT(number_of_durable) ? 0 : item->reserved - op.value);
     core_remember(core, &op, item, wait->place);
@@ -295,7 +313,7 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
 }
 
 static enum core_verdict count(struct core *core, const struct msg_request *request,
-                               uint64_t completion_id, size_t room,
+                               uint64_t completion_id, size_t space,
                                struct msg_response *response)
 {
     struct wait wait = {.completion_id = completion_id,
@@ -309,41 +327,42 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
     set_number_wait(core, request, &wait);
     if ((request->votes && !core_may_vote(core)) ||
         !core_find_asked(core, request, &wait.id))
-        return refuse(response, STATUS_UNAVAILABLE);
+        return respond_with(response, STATUS_UNAVAILABLE);
     known = requests_find(core->requests, &wait.id);
     if (known != NULL && MUTANT(count_again) &&
         own_position_before(core_last_position(core), known->place))
         known = NULL;
     if (known != NULL)
-        return repeat(core, known, request, completion_id, response);
+        return handle_retry(core, known, request, completion_id, response);
     if (!core_is_open(core))
-        return refuse(response, STATUS_UNAVAILABLE);
+        return respond_with(response, STATUS_UNAVAILABLE);
     if (request->votes)
         wait.item = core_find_vote(core, &wait.id, response);
     if (wait.item != NULL)
-        return repeat_vote(core, &wait, response);
+        return handle_duplicate_vote(core, &wait, response);
     first = request->shared && !request->votes && !MUTANT(forget_known)
                 ? shared_requests_first(core->known, &wait.id)
                 : NULL;
-    if (first != NULL && !first->elsewhere && !is_same(first, request))
-        return refuse(response, STATUS_ERROR);
-    if (first != NULL && !is_open(core, first))
-        return repeat_known(core, first, &wait, response);
+    if (first != NULL && !first->elsewhere && !matches_request(first, request))
+        return respond_with(response, STATUS_ERROR);
+    if (first != NULL && !awaits_etcd(core, first))
+        return respond_with_first(core, first, &wait, response);
     response->closed = request->votes && core_vote_is_over(core, &wait.id);
     if (response->closed)
-        return refuse(response, STATUS_DENIED);
-    if (!memory_reaches(core, request))
-        return refuse(response, STATUS_UNKNOWN);
+        return respond_with(response, STATUS_DENIED);
+    if (!is_provably_new(core, request))
+        return respond_with(response, STATUS_UNKNOWN);
     if (!core_copies_to_be_had(core))
-        return refuse(response, STATUS_UNAVAILABLE);
-    return count_new(core, request, &wait, room, response);
+        return respond_with(response, STATUS_UNAVAILABLE);
+    return count_new(core, request, &wait, space, response);
 }
 
 enum core_verdict core_count(struct core *core, const struct msg_request *request,
-                             uint64_t completion_id, size_t room,
+                             uint64_t completion_id, size_t space,
                              struct msg_response *response)
 {
-    const enum core_verdict verdict = count(core, request, completion_id, room, response);
+    const enum core_verdict verdict =
+        count(core, request, completion_id, space, response);
 
     if (verdict == CORE_RESPONDED)
         core_keep_below(request->max, response);
@@ -351,7 +370,7 @@ enum core_verdict core_count(struct core *core, const struct msg_request *reques
 }
 
 enum core_verdict core_retire(struct core *core, const struct core_retirement *wanted,
-                              size_t room, enum status *status)
+                              size_t space, enum status *status)
 {
     const struct item *item =
         counters_find(core_counters(core), wanted->name, wanted->name_len);
@@ -369,10 +388,11 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
     if (!core_is_open(core) || item == NULL)
         return CORE_RESPONDED;
     *status = core_status(core);
+    /* Already in the requested state. */
     if (item_hidden(item) != wanted->show)
-        return CORE_RESPONDED; /* It is so already. */
+        return CORE_RESPONDED;
     *status = STATUS_UNAVAILABLE;
-    if (room < BLOCK_FIXED_MAX + BLOCK_GROUP_MAX + BLOCK_OP_MAX)
+    if (space < BLOCK_FIXED_MAX + BLOCK_GROUP_MAX + BLOCK_OP_MAX)
         return CORE_RESPONDED;
     op.value = (int64_t)item->retirement.generation + 1;
     *status = counters_admit(core_counters(core), &op, &admitted);

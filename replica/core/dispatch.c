@@ -1,3 +1,5 @@
+/* replica/core/dispatch.c: Routes each request to its component, and defers responses
+ * until their ops are durable. */
 #include "replica/core/core.h"
 
 #include <stdlib.h>
@@ -18,13 +20,13 @@ void core_read(const struct core *core, const struct msg_request *request,
 }
 
 enum core_verdict core_submit(struct core *core, const struct msg_request *request,
-                              uint64_t completion_id, size_t room,
+                              uint64_t completion_id, size_t space,
                               struct msg_response *response)
 {
     const struct component *component = core_asked(core, request);
 
     if (component != NULL && (component->reads == 0 || core_may_write(core, component)))
-        return component->submit(core, request, completion_id, room, response);
+        return component->submit(core, request, completion_id, space, response);
     *response = (struct msg_response){.id = request->id,
                                       .status = component != NULL ? STATUS_UNAVAILABLE
                                                                   : STATUS_ERROR};
@@ -44,7 +46,7 @@ enum core_verdict core_await(struct core *core, const struct msg_request *reques
         return CORE_WAITS;
     }
     free(wait.request);
-    /* It will be written all the same. */
+    /* Out of memory. The ops stay in the pending block, so the outcome is unknown. */
     *response = (struct msg_response){.id = request->id, .status = STATUS_UNKNOWN};
     return CORE_RESPONDED;
 }
@@ -54,18 +56,19 @@ enum core_verdict core_await_again(struct core *core, const struct msg_request *
                                    struct msg_response *response)
 {
     const struct stream *stream = streams_find(&core->streams, &at->stream);
-    /* Of what was asked at another node, nobody says here who holds it. */
-    const struct own_position place = {
+    /* UINT64_MAX marks a block that another node wrote. Replication and agreement are not
+     * tracked here for such blocks, so the retry does not wait. */
+    const struct own_position position = {
         stream != NULL && stream->own > 0 ? stream->own : UINT64_MAX, at->number};
     struct wait wait = {
-        .completion_id = completion_id, .asked = request->id, .place = place};
+        .completion_id = completion_id, .asked = request->id, .place = position};
 
-    const bool here = place.stream != UINT64_MAX,
-               copied = !here || core_is_copied(core, place);
+    const bool is_own = position.stream != UINT64_MAX,
+               copied = !is_own || core_is_copied(core, position);
 
     wait.request = msg_copy_request(request);
     wait.again = !copied;
-    if (wait.request != NULL && here &&
+    if (wait.request != NULL && is_own &&
         (copied ? core_add_settling(core, &wait) : core_add_wait(core, &wait)))
         return CORE_WAITS;
     *response = wait.request != NULL && copied

@@ -1,4 +1,5 @@
-/* replica/core/formats.c: which components this node writes, so that its peers, or a version that it goes back to, can read them. */
+/* replica/core/formats.c: Decides which components this node may write, so that its
+ * peers, or the release it is being downgraded to, can read them. */
 #include "replica/core/parts.h"
 
 void core_set_format(struct core *core, uint8_t format)
@@ -40,7 +41,9 @@ bool core_digests_compare(const struct core *core, uint8_t peer_reads)
     return true;
 }
 
-/* A member that is away has not said what it reads since this node's start. But it did before, if the component holds anything. */
+/* An unreachable member has not reported its read level since this node started. But if
+ * the component already holds data, every member must have reported a sufficient level
+ * earlier. */
 bool core_may_write(const struct core *core, const struct component *component)
 {
     size_t number = 1;

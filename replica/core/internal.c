@@ -4,8 +4,9 @@
 
 #include "replica/core/parts.h"
 
-/* As long as this node has never had a peer, its order is the only one there is. Streams say so, so that it is known
- * when the peers are taken out of the configuration again. */
+/* A node that has never had a peer defines the only order of counts. Streams record
+ * whether their node had peers, so the status stays PROVISIONAL even after the peers are
+ * removed from the configuration. */
 enum status core_status(const struct core *core)
 {
     return core->trusted_count == 0 && !core->streams.provisional ? STATUS_FINAL
@@ -105,14 +106,14 @@ struct own_position core_last_position(const struct core *core)
                        : (struct own_position){own->own, own->end.position.number};
 }
 
-bool core_has_position(const struct core *core, struct own_position place)
+bool core_has_position(const struct core *core, struct own_position position)
 {
     const struct streams *s = &core->streams;
 
-    if (place.stream == 0)
-        return place.number == 0;
-    return place.stream <= s->own_count &&
-           place.number <= s->own[place.stream - 1]->end.position.number;
+    if (position.stream == 0)
+        return position.number == 0;
+    return position.stream <= s->own_count &&
+           position.number <= s->own[position.stream - 1]->end.position.number;
 }
 
 struct item *core_item_here(const struct core *core, const struct item *item)
@@ -123,15 +124,15 @@ struct item *core_item_here(const struct core *core, const struct item *item)
 
 struct own_position core_translate_position(const struct core *core,
                                             const struct core *old,
-                                            struct own_position place)
+                                            struct own_position position)
 {
     const struct id *id;
 
-    if (place.stream == 0)
-        return place;
-    id = &old->streams.own[place.stream - 1]->end.position.stream;
-    place.stream = streams_find(&core->streams, id)->own;
-    return place;
+    if (position.stream == 0)
+        return position;
+    id = &old->streams.own[position.stream - 1]->end.position.stream;
+    position.stream = streams_find(&core->streams, id)->own;
+    return position;
 }
 
 const struct streams *core_streams(const struct core *core)

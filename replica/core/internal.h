@@ -1,5 +1,6 @@
-/* replica/core/internal.h: what the core lets its rooms see and do. These are FINAL numbers, in final/, votes, in votes/, and components of entries, in entries/. Nobody
- * else includes this. What the functions return belongs to the core. */
+/* replica/core/internal.h: The core's services for its subsystems: FINAL numbers
+ * (final/), votes (votes/) and entry-based components (entries/). Code outside
+ * replica/core/ must not include it. All returned pointers are owned by the core. */
 #ifndef REPLICA_CORE_INTERNAL_H
 #define REPLICA_CORE_INTERNAL_H
 #include "replica/block/streams.h"
@@ -18,80 +19,95 @@ static inline uint64_t most(uint64_t one, uint64_t other)
     return one > other ? one : other;
 }
 
-/* ---- who this node is, and when ---- */
+/* ---- identity, clocks and membership ---- */
 
 const struct crypto *core_crypto(const struct core *core);
 const struct key_pair *core_keys(const struct core *core);
 bool core_own_key(const struct core *core, const struct public_key *key);
-/* The stream that this run writes. */
+/* Returns the id of the stream that this run writes. */
 const struct id *core_run(const struct core *core);
 uint64_t core_now(const struct core *core);
 uint64_t core_wall(const struct core *core);
-/* True if this is no member's key, and the members are known. */
+/* Returns true if the membership is known and `key` does not belong to a current peer. */
 bool core_has_left(const struct core *core, const struct public_key *key);
-/* True if this run has caught up with each member at some time. */
+/* Returns true if this run has caught up with every member at least once; false if there
+ * are no peers. */
 bool core_has_met_all(const struct core *core);
-/* As in the config. */
+/* Returns config.quota_ids_ms, or its default. */
 uint64_t core_quota_ids_ms(const struct core *core);
-/* True if a member writes this stream that core_set_presence() has named. */
+/* Returns true if `stream` belongs to a member that core_set_presence() reported as
+ * silent. */
 bool core_is_silent(const struct core *core, const struct id *stream);
-/* How many names this node may bring into being. */
+/* Returns config.items_max, the number of counters that this node may create. */
 size_t core_names_max(const struct core *core);
-/* The keys of peers that core_trust() was given. */
+/* Returns the peer keys that were passed to core_trust(). */
 const struct public_key *core_trusted(const struct core *core);
 size_t core_trusted_count(const struct core *core);
 
-/* ---- what it holds ---- */
+/* ---- state ---- */
 
 struct counters *core_counters(const struct core *core);
-/* The state of a component. */
+/* Returns the object that the component's store created. */
 void *core_held_by(const struct core *core, uint8_t component);
-/* This node's own requests; and those that all nodes' blocks tell of (tables/shared_requests.h). */
+/* Return the deduplication tables: one for this node's own requests, and one for shared
+ * requests, built from the blocks of all nodes (tables/shared_requests.h). */
 struct requests *core_requests(const struct core *core);
 struct requests *core_shared_requests(const struct core *core);
-/* All members read checkpoints with the second: from now on they have it. */
+/* Includes the table of shared requests in all future checkpoints. Call it once every
+ * member can read such checkpoints. */
 void core_save_shared_requests(struct core *core);
 struct final *core_final(const struct core *core);
-/* Where this node's own history ends. */
+/* Returns the position of this node's last durable block. */
 struct own_position core_last_position(const struct core *core);
-/* True if a copied machine went on from the same place as this node's stream: one of the two streams is its, and the log does not
- * tell which. */
+/* Returns true if a clone of this machine continued from the same point as `stream`. One
+ * of the two streams is then the clone's, and the log does not show which. */
 bool core_may_be_a_copys(const struct core *core, const struct stream *stream);
-/* Whether a block stands there, or it is before everything. */
-bool core_has_position(const struct core *core, struct own_position place);
+/* Returns true if `position` lies within this node's own history, or is {0, 0}. */
+bool core_has_position(const struct core *core, struct own_position position);
 
-/* ---- going over to another core ---- */
+/* ---- moving data to a new core during a snapshot install ---- */
 
-/* The same counter in this core. const is for those who only look. NULL: it has none. */
+/* Returns this core's counter with the same name as `item`, a counter of another core, or
+ * NULL if there is none. */
 struct item *core_item_here(const struct core *core, const struct item *item);
-/* A place in the old one's order of this node's streams, in the new one's. */
+/* Converts a position from the old core's numbering of this node's streams to the new
+ * core's. */
 struct own_position core_translate_position(const struct core *core,
                                             const struct core *old,
-                                            struct own_position place);
+                                            struct own_position position);
 
-/* ---- the block that gathers ---- */
+/* ---- the pending block ---- */
 
-/* Into the block that gathers: an op of this counter, which was admitted; or one of another component. */
+/* Add an op to the pending block: core_gather() for a counter op that counters_admit()
+ * has accepted, core_write() for an op of any other component. */
 void core_gather(struct core *core, const struct op *op, struct item *item);
 void core_write(struct core *core, const struct op *op);
-/* The kind and the id of the i-th op. NULL: there are fewer. */
+/* Returns the id of the pending block's i-th op and sets *kind, or returns NULL if i is
+ * out of range. */
 const struct id *core_gathered_op(const struct core *core, size_t i, uint8_t *kind);
-/* True if one has this id: what is put in a block is told by that. */
+/* Returns true if the pending block has an op with this id, which is how entries within
+ * one block are told apart. */
 bool core_gathers(const struct core *core, const struct id *id);
-/* How many ids of requests it has that may reach several nodes. */
+/* Returns the number of shared request ids (those that may reach several nodes) in the
+ * pending block. */
 size_t core_gathered_ids(const struct core *core);
-/* True if there is room for so many ops more in a block that may have `room` bytes. */
-bool core_fits(const struct core *core, size_t ops, size_t room);
-/* For a component's ask(), which has gathered what is to be durable before settle() answers. */
+/* Returns true if the pending block can take `ops` more counter ops and stay within
+ * `space` bytes. */
+bool core_fits(const struct core *core, size_t ops, size_t space);
+/* Defers the response until the pending block is durable and the nodes agree; the
+ * component's settle() then completes it. A component's submit() calls this after adding
+ * its ops, and returns the verdict. */
 enum core_verdict core_await(struct core *core, const struct msg_request *request,
                              uint64_t completion_id, struct msg_response *response);
-/* Is every member there, and lacks nothing that this node holds? Then nobody gets anything older than that later. */
+/* Returns true if every member is reachable and holds everything that this node holds, so
+ * that none can receive an older write later. */
 bool core_all_alike(const struct core *core);
-/* For a question that comes again: what it wrote stands in this block. */
+/* Like core_await(), for a retry whose ops are already in the durable block `at`. */
 enum core_verdict core_await_again(struct core *core, const struct msg_request *request,
                                    uint64_t completion_id, const struct position *at,
                                    struct msg_response *response);
-/* True if all blocks of this node's own are durable, and applied, and nothing is gathered. Those of others need not be durable. */
+/* Returns true if the pending block is empty and all of this node's own blocks are
+ * durable and applied. Blocks from peers may still be unwritten. */
 bool core_own_are_written(const struct core *core);
 
 #endif

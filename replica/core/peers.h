@@ -1,65 +1,87 @@
-/* replica/core/peers.h: what the core (core.h) decides about other nodes: which of their blocks it takes, what it tells them,
- * and which answers wait for them. replica/peers/ does the talking.
+/* replica/core/peers.h: The replication decisions of the core (core.h): which blocks it
+ * accepts from peers, what it advertises to them, and which responses wait for them. The
+ * networking is in replica/peers/.
  *
- * Each node tells its peers what it holds, in a message called HAVE, and they send what it lacks. A stream *forks* if two signed
- * blocks have the same number in it: a machine was copied, or a key stolen. Such a stream is *frozen*: nothing more is taken of it. */
+ * Each node advertises the blocks that it holds in a HAVE message, and its peers send
+ * what is missing. A stream *forks* if it has two different signed blocks with the same
+ * number, which means that a machine was cloned or a key stolen. A forked stream is
+ * *frozen*: no more of its blocks are accepted. */
 #ifndef REPLICA_CORE_PEERS_H
 #define REPLICA_CORE_PEERS_H
 #include "replica/core/core.h"
 #include "replica/tables/own_position.h"
 
 enum {
-    CORE_MEMBERS_MAX = 16, /* other nodes of the cluster */
-    /* A stream is open until a later one of its node says where it ended. A restart does that, so open ones come from old copies of
-     * a disk or from a stolen key. Each HAVE lists all open streams. This is the limit for one node. */
+    CORE_MEMBERS_MAX = 16, /* maximum number of peers, not counting this node */
+    /* Maximum number of open streams per node; every HAVE lists them all. A stream is
+     * open until a later stream of the same node records where it ended. Every restart
+     * does that, so open streams accumulate only through old disk images or a stolen
+     * key. */
     CORE_OPEN_STREAMS = 4096,
-    /* The core keeps so many bytes of proofs of forks. Further proofs are in the log alone. */
+    /* Memory limit for proofs of forks. Proofs beyond it are kept only in the log. */
     CORE_PROOF_BYTES = 4 * 1024 * 1024,
 };
 
-/* ---- the cluster ---- */
+/* ---- membership ---- */
 
-/* Take new streams of these nodes, beside this node's own. The keys are copied. Streams that are held already go on. From the first
- * peer on, core_status() is STATUS_PROVISIONAL for good: ask core_stream_outdated() afterwards.
+/* Sets the peers whose new streams are accepted, in addition to this node's own. Copies
+ * the keys. Streams that are already held can still be extended. With the first peer,
+ * core_status() permanently becomes STATUS_PROVISIONAL, so check core_stream_outdated()
+ * afterwards.
  * Errors: ERR_MEMORY */
 enum err core_trust(struct core *core, const struct public_key *keys, size_t count);
-/* True for this node's key, and for those of core_trust(). */
+/* Returns true if `key` is this node's key or was passed to core_trust(). */
 bool core_trusts(const struct core *core, const struct public_key *key);
-/* The first `members` keys of core_trust() are the present peers. reads: the least that any of them says it can read (READS_... of
- * op.h); 0 while that is not known. The core begins to write a newer format only when all can read it. */
+/* Declares the first `members` keys of core_trust() to be the current peers. `reads` is
+ * the lowest read level (READS_* in op.h) among them, or 0 until all have reported one.
+ * The core starts to write a newer format only when every member can read it. */
 void core_set_members(struct core *core, size_t members, uint8_t reads);
-/* The least that those members read who have said it; UINT8_MAX if none has. */
+/* Sets the lowest read level among the members that have reported one; UINT8_MAX if none
+ * has. */
 void core_set_least_read(struct core *core, uint8_t reads);
-/* What this node tells its peers that it reads. */
+/* Returns the read level that this node advertises to its peers. */
 uint8_t core_reads(const struct core *core);
-/* silent: the members that have not been heard for LEASE_TTL_MS, as 1 << their place in core_trust(). Their calls' places are free
- * meanwhile. met_all: this run has caught up with each member at some time. */
-void core_set_presence(struct core *core, uint32_t silent, bool met_all);
-/* False until each member has spoken since the start. Until then this node cannot tell by which spelling of a number the others
- * know a voter. */
+/* Updates the liveness of members. Bit i of `silent` is set if nothing has been received
+ * from member i of core_trust() for LEASE_TTL_MS; the slots of its calls then count as
+ * free. `caught_up` is true once this run has caught up with every member at least
+ * once. */
+void core_set_presence(struct core *core, uint32_t silent, bool caught_up);
+/* Returns true once every member has reported its read level since startup. Until then
+ * this node cannot tell which spelling of a phone number its peers use to identify a
+ * voter. */
 bool core_knows_members(const struct core *core);
-/* any: a member has said that it reads less than READS_SPELLINGS. That matters while others have not spoken yet. */
+/* Sets whether any member has reported a read level below READS_SPELLINGS. This matters
+ * while other members have not reported yet. */
 void core_set_older(struct core *core, bool any);
 
-/* A node that joins must say no number before it holds what the others hold. So a node with peers answers STATUS_UNAVAILABLE
- * until core_open() is called. */
+/* Marks the node as ready to serve. A joining node must not give out numbers before it
+ * has caught up, so a node with peers responds with STATUS_UNAVAILABLE until this is
+ * called. */
 void core_open(struct core *core);
-/* True after core_open(), and while there are no peers. */
+/* Returns true if the node serves requests: after core_open(), or while it has no
+ * peers. */
 bool core_is_open(const struct core *core);
-/* True after core_open(), and once the node has counted. A node that only lacks peers may still get some, and joins then. */
+/* Returns true after core_open(), or once the node has written a block. Unlike for
+ * core_is_open(), having no peers is not enough: the node may still get peers, and must
+ * then join. */
 bool core_has_joined(const struct core *core);
-/* True if the disk says that the node was in the middle of joining. It then holds blocks of others, but perhaps not all. A node
- * that has ever counted does not join again, whichever peers it gets. */
+/* Returns true if the checkpoint or log shows that the node was in the middle of joining,
+ * so it may hold only some of its peers' blocks. A node that has ever counted does not
+ * join again, even if its peers change. */
 bool core_joins(const struct core *core);
 
-/* The cluster's id as the held blocks name it; all zero if none does. */
+/* Returns the cluster id recorded in the held blocks, or all zeros if there is none. */
 struct id core_cluster(const struct core *core);
-/* True if this id, of a stream or a checkpoint, belongs to another cluster. */
+/* Returns true if `cluster`, the cluster id in a stream or checkpoint, differs from this
+ * node's. An unknown id on either side matches anything. */
 bool core_is_foreign(const struct core *core, const struct id *cluster);
-/* Use this id in place of the config's, if a cluster begins here. Does nothing once an id is known. */
+/* Sets the id to use instead of config.cluster if this node bootstraps the cluster. Has
+ * no effect once the cluster id is known. */
 void core_name(struct core *core, const struct id *cluster);
-/* A cluster begins here, since no peer holds a block. A node without peers needs no such call. A node that counts before it has
- * met a peer cannot know their cluster. Its stream names none, and belongs to whichever cluster takes it. */
+/* Declares that this node starts a new cluster, because no peer holds any block. A node
+ * without peers need not call it. A node that counts before reaching a peer cannot know
+ * the cluster id; its stream then carries none, and belongs to whichever cluster accepts
+ * it. */
 void core_found(struct core *core);
 
 /* ---- blocks from peers ---- */
@@ -67,121 +89,155 @@ void core_found(struct core *core);
 enum core_taken {
     /* The block continues its stream. Append it to the log; core_written() applies it. */
     CORE_TAKEN,
-    /* It contradicts a block that is held, and its stream is frozen now. Append it as proof. */
+    /* The block contradicts one that is held, so its stream has been frozen. Append it to
+     * the log as proof. */
     CORE_FORKED,
-    CORE_HELD,   /* it is held or taken already */
-    CORE_GAP,    /* the block before it is missing; the next HAVE asks for that */
-    CORE_FROZEN, /* its stream is frozen */
-    /* Its format or one of its ops is unknown here. Its stream waits for an upgrade. */
+    CORE_HELD,   /* duplicate: the block is already held or accepted */
+    CORE_GAP,    /* its predecessor is missing; the next HAVE requests it */
+    CORE_FROZEN, /* the block's stream is frozen */
+    /* The block has an unknown format or op. Its stream stalls until this node is
+     * upgraded. */
     CORE_NEWER,
-    /* It is no block, is of another cluster, or is wrongly signed; or its key is not trusted, or has CORE_OPEN_STREAMS. */
+    /* The block is malformed, wrongly signed or from another cluster; or its key is
+     * untrusted or already has CORE_OPEN_STREAMS open streams. */
     CORE_REFUSED,
-    CORE_FAILED, /* there is no memory: the process has to stop */
+    CORE_FAILED, /* out of memory: the process must exit */
 };
 
 struct core_record {
     const uint8_t *bytes;
     size_t len;
 };
-/* Judge a block that a peer sent. Only its signature is believed. covered: core_covered() has checked that already. With CORE_TAKEN
- * and CORE_FORKED, *record is what to append: the core's copy, good until core_written(). */
+/* Validates a block from a peer. Only the block's signature is trusted, not the sender.
+ * `covered` means that core_verify_chain() has already verified the signature. For
+ * CORE_ACCEPTED and CORE_FORKED, *record is the record to append to the log; it is owned
+ * by the core and valid until core_written(). */
 enum core_taken core_receive(struct core *core, const uint8_t *bytes, size_t len,
                              bool covered, struct core_record *record);
-/* Check one signature for several blocks that came together. Each block has the hash of the one before it, so the last signature of
- * a chain covers all. Returns how many blocks from the first on are covered; 0: check each by itself. If a node signed over an
- * invalid signature of its own, only `tallyctl verify` finds that. */
+/* Verifies a batch of blocks with one signature check. Each block contains the hash of
+ * its predecessor, so the last signature of a chain covers the whole chain. Returns the
+ * number of leading blocks verified; 0 if each must be checked separately. An invalid
+ * signature in the middle of a validly signed chain is detected only by `tallyctl
+ * verify`. */
 unsigned core_covered(const struct core *core, const struct core_record *blocks,
                       unsigned count);
 
-/* Judge a peer's proof of a fork: two blocks, each with a u32 length before it (forks.h). Returns
- *   CORE_FORKED   append both records, in their order; the stream is frozen
- *   CORE_GAP      blocks of the stream are on their way, or none is held: judge it when the peer sends it again
- *   CORE_FROZEN   the fork is known
- *   CORE_REFUSED  it proves nothing */
+/* Validates a peer's proof of a fork: two blocks, each preceded by a u32 length
+ * (forks.h). Returns:
+ *   CORE_FORKED   the stream has been frozen; append both records in order
+ *   CORE_GAP      the stream is not held, or its blocks are still arriving; the proof is
+ *                 reconsidered when the peer resends it
+ *   CORE_FROZEN   the fork is already known
+ *   CORE_REFUSED  the proof is invalid */
 enum core_taken core_take_proof(struct core *core, const uint8_t *bytes, size_t len,
                                 struct core_record record[2]);
-/* True if the core has only one of the two blocks of some proof. */
+/* Returns true if, for some fork, the core has only one of the two conflicting blocks. */
 bool core_lacks_proof(const struct core *core);
-/* Offer a record of the log, which may be the missing block.
+/* Adds this log record to a partial proof of a fork if it is the missing block.
  * Errors: ERR_MEMORY */
 enum err core_find_proof(struct core *core, const uint8_t *bytes, size_t len);
 
-/* ---- when this run needs a new stream ---- */
+/* ---- switching to a new stream ---- */
 
-/* True if this run's stream forks, or somebody else has written to it: a resumed snapshot, a second copy. */
+/* Returns true if this run's stream has forked, or another process has written to it,
+ * such as a resumed VM snapshot or a clone. */
 bool core_stream_lost(const struct core *core);
-/* True if this run's stream says that its numbers are FINAL, and they no longer are. */
+/* Returns true if this run's stream declares its numbers FINAL, but the node has since
+ * gained a peer. */
 bool core_stream_outdated(const struct core *core);
-/* In both cases, call this at once with a random id. Nothing may be gathered. */
+/* Continues the run in a new stream with the given random id. Call it as soon as
+ * core_stream_lost() or core_stream_outdated() is true. There must be no pending ops or
+ * unwritten blocks. */
 void core_new_stream(struct core *core, const struct id *stream);
 
-/* ---- HAVE ---- */
+/* ---- HAVE messages ---- */
 
-/* An item of a HAVE: a stream's id [16], the u64 number of the last block held, and that block's hash [32]. */
+/* Size of a HAVE item: stream id [16], u64 number of the last block held, and that
+ * block's hash [32]. */
 enum { CORE_HAVE_ITEM = ID_BYTES + 8 + HASH_BYTES };
 void core_put_have(struct writer *w, const struct stream_end *end);
-/* Write the items that each HAVE has: the open streams, and with number 0 those that another one names and that are not held.
- * Ended streams are left out, so that a HAVE does not grow with each restart. Sets w->full if they do not fit. */
+/* Writes the items that every HAVE contains: the open streams and, with block number 0,
+ * their predecessors that are not held. Ended streams are omitted, so that a HAVE does
+ * not grow with every restart. Sets w->full if the items do not fit. */
 void core_have(const struct core *core, struct writer *w);
-/* Write the ended streams, as many as fit. A peer needs them if it does not know the streams that came after. */
+/* Writes HAVE items for as many ended streams as fit. A peer needs them if it does not
+ * know their successors. */
 void core_have_ended(const struct core *core, struct writer *w);
-/* Where the same node's stream before this one ended, as this one's first block says. Returns NULL if there is none, or it is not
- * known here. Good until the next block. */
+/* Returns the end of the same node's previous stream, as recorded in the first block of
+ * `stream`, or NULL if there is none or it is unknown. Valid until the next block is
+ * applied. */
 const struct stream_end *core_before(const struct core *core, const struct id *stream);
-/* The same, but also NULL if core_have() names that stream. */
+/* Like core_predecessor(), but also returns NULL if core_have() already lists the
+ * predecessor. */
 const struct stream_end *core_ended_before(const struct core *core,
                                            const struct id *stream);
-/* A digest of the replicated state. It is equal at nodes that hold the same blocks. */
+/* Computes a digest of the replicated state. Nodes that hold the same blocks have the
+ * same digest. */
 void core_digest(struct core *core, struct hash *digest);
-/* False if only one of this node and a peer that reads so much leaves components out of its digest, to go back to an older version. */
+/* Returns true if this node's digest can be compared with that of a peer at read level
+ * `peer_reads`. It cannot if only one of the two omits components from its digest in
+ * preparation for a downgrade. */
 bool core_digests_compare(const struct core *core, uint8_t peer_reads);
-/* Write the ids [16] of the frozen streams. Returns the bytes written; *more: not all did fit. */
+/* Writes the 16-byte ids of the frozen streams and returns the number of bytes written.
+ * Sets *more if some did not fit. */
 size_t core_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
 bool core_is_frozen(const struct core *core, const struct id *stream);
 
-/* Take an item of a peer's HAVE. Returns true if it contradicts what is held: the stream forks, and the peer needs our block as
- * proof. */
+/* Processes one item of a peer's HAVE. Returns true if it contradicts a held block: the
+ * stream has forked, and the peer needs our block as proof. */
 bool core_heard(struct core *core, const struct stream_end *theirs);
-/* A peer has frozen this stream, or holds more of it than this node; with `other`, it holds another block under the same number.
- * If it is this run's stream, core_stream_lost() becomes true. The blocks held of it are *in doubt* then: the peer's may continue
- * them, or may have been written beside them. There is no doubt if a peer has said earlier that it holds exactly these blocks. */
+/* Reports that a peer has frozen `stream`, holds more of it than this node, or (if
+ * `other` is set) holds a different block with the same number. If it is this run's
+ * stream, core_stream_lost() becomes true, and the stream is marked *in doubt*: the
+ * peer's blocks may extend ours or diverge from them. It is not in doubt if a peer has
+ * already confirmed holding exactly our blocks. */
 void core_heard_lost(struct core *core, const struct id *stream, bool other);
-/* True if this run's stream is in doubt. The log has to say so, for the next run. */
+/* Returns true if this run's stream is in doubt. The caller must record that in the log,
+ * for the next run. */
 bool core_stream_doubted(const struct core *core);
-/* How many open streams the node with this key has. */
+/* Returns the number of open streams signed by `key`. */
 size_t core_open_streams(const struct core *core, const struct public_key *key);
-/* True if this node's key signs the stream. That never changes, whereas a lost disk forgets which streams were its own. */
+/* Returns true if the stream is signed by this node's key. Unlike the node's list of its
+ * own streams, this survives the loss of its disk. */
 bool core_bears_own_key(const struct core *core, const struct id *stream);
 
-/* ---- answers that wait for copies ----
+/* ---- synchronous replication ----
  *
- * With `copies` above 1, a count is answered once so many nodes hold its block, this one included. If they do not within wait_ms, the
- * answer is STATUS_UNKNOWN: it is counted, but is lost if this disk is. A repeat waits in the same way, with a time of its own.
+ * With `copies` above 1, a count is acknowledged once that many nodes, including this
+ * one, hold its block. If that takes longer than wait_ms, the response is STATUS_UNKNOWN:
+ * the request is counted, but would be lost with this disk. A retry waits in the same
+ * way, with its own timeout.
  *
- * New counts are STATUS_UNAVAILABLE, and not counted, while too few nodes are connected. They are also after an UNKNOWN, until
- * enough nodes hold all of this run's blocks. Else every caller would be counted, and told that nobody knows. */
+ * New counts are refused with STATUS_UNAVAILABLE while too few nodes are connected, and
+ * also after a timeout, until enough nodes hold all of this run's blocks. Otherwise every
+ * caller would be counted and yet get STATUS_UNKNOWN. */
 
-/* It also applies to answers that wait already. 1: this node's disk is enough. */
+/* Sets the number of nodes that must hold a block; with 1, the local disk is enough. Also
+ * applies to responses that are already waiting. */
 void core_set_copies(struct core *core, unsigned copies, uint64_t wait_ms);
 unsigned core_copies(const struct core *core);
-/* How many nodes are connected, this one included. It is 1 at the start. */
+/* Sets the number of connected nodes, including this one. Initially 1. */
 void core_set_nodes(struct core *core, unsigned nodes);
-/* Enough nodes hold this stream of this node's up to block `number`. The last call counts, even with a lower number: a peer may have
- * lost its disk. */
+/* Reports that enough nodes hold this node's `stream` up to block `number`. The latest
+ * report wins even if its number is lower, because a peer may have lost its disk. */
 void core_copied(struct core *core, const struct id *stream, uint64_t number);
-/* True if a new count would find enough copies. */
+/* Returns true if a new count can be expected to reach the required number of nodes. */
 bool core_copies_to_be_had(const struct core *core);
 
-/* ---- answers that wait until all nodes agree ----
+/* ---- agreement ----
  *
- * Nodes *agree* on a block of this node's when all hold it, and this node holds all that they had written by then. Components with
- * settle() answer then. Their answer is PROVISIONAL if a member is away, or does not agree within half a second. */
+ * The nodes *agree* on one of this node's blocks when all of them hold it, and this node
+ * holds everything that they had written by then. Components that have settle() respond
+ * at that point. The response is PROVISIONAL if a member is unreachable or does not agree
+ * within half a second. */
 
-/* Say how far they agree on this node's blocks. here: the members that are heard; all: also those that are away. alike: all members
- * are heard, and lack nothing that this node holds. Returns true if core_respond() has something to give. */
-bool core_agreed(struct core *core, struct own_position here, struct own_position all,
-                 bool alike);
-/* True if an answer waits for that. */
+/* Reports how far the members agree on this node's blocks: `reachable` counts only
+ * reachable members, and `all` every member. `in_sync` is true if every member is
+ * reachable and holds everything that this node holds. Returns true if core_respond() has
+ * a response ready. */
+bool core_agreed(struct core *core, struct own_position reachable,
+                 struct own_position all, bool in_sync);
+/* Returns true if any response is waiting for agreement. */
 bool core_awaits_agreement(const struct core *core);
 
 #endif

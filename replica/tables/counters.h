@@ -1,76 +1,87 @@
-/* replica/tables/counters.h: names and 64-bit totals, to which ops only add; and whether each is retired. No I/O. */
+/* replica/tables/counters.h: The table of counters. Each has a name, a 64-bit total that
+ * ops add to, and a retirement state. No I/O. */
 #ifndef REPLICA_TABLES_COUNTERS_H
 #define REPLICA_TABLES_COUNTERS_H
 #include "common/request/msg.h"
 #include "replica/block/component.h"
 #include "replica/tables/numbering.h"
 
-/* Whether a counter is left out of lists: what the ops that retire it or show it again have come to. Which op counts
- * does not depend on the order in which they arrive: it is the one with the greatest (generation, hidden is less, total).
- * An op is of a generation above those that its node had seen; of two that did not see each other it is the one to show. */
+/* Whether a counter is hidden from listings: the merged result of its OP_RETIRE and
+ * OP_SHOW ops. The op with the highest generation wins, regardless of arrival order; ties
+ * go to OP_SHOW, then to the higher total. Each op's generation is above all that its
+ * node had seen, so ties occur only between concurrent ops. */
 struct retirement {
-    uint32_t generation; /* 0: there was none */
+    uint32_t generation; /* 0 if the counter has never been retired */
     bool hidden;
-    int64_t
-        total; /* as of which it is hidden: one count more, from anywhere, and it shows again */
+    /* Total at retirement. Any later count, on any node, makes the counter visible
+     * again. */
+    int64_t total;
 };
 
 struct claim;
 
-/* A counter, as long as its state lives. */
+/* A counter. The pointer stays valid for the lifetime of its table. */
 struct item {
-    int64_t total;    /* all that is applied */
-    int64_t reserved; /* admitted here, not yet applied */
-    uint64_t mark;    /* for the core, which gathers ops by item; see core/count.c */
-    uint32_t group;   /* for the core, too */
-    uint32_t rank;    /* its place among what was encoded last; from 0 */
+    int64_t total;    /* sum of all applied ops */
+    int64_t reserved; /* sum of the ops admitted on this node but not yet applied */
+    uint64_t mark;    /* equals core.group_mark if the pending block has ops for it */
+    uint32_t group;   /* index of its group of ops in the pending block (core/count.c) */
+    uint32_t rank;    /* zero-based index in the most recent snapshot */
     uint8_t key_len;
-    bool applied; /* something was; until then it exists for its reservation only */
+    bool applied; /* false while the counter exists only for a reservation */
     const char *key;
     struct retirement retirement;
     struct numbering numbering;
-    struct claim *
-        claim; /* for the core: what this node has to claim of it (claims.h); NULL: nothing */
+    /* Counts for which this node must claim FINAL numbers (claims.h), or NULL. Managed by
+     * the core. */
+    struct claim *claim;
 };
-/* Is it retired, and was nothing counted since? */
+/* Returns true if the counter is retired and has not been counted since. */
 bool item_hidden(const struct item *item);
 
 struct counters;
 extern const struct store counters_store;
 
-/* How many admit() may bring into being, from now on. What is there stays. */
+/* Sets the number of counters at which counters_admit() stops creating new ones. Existing
+ * counters are kept. */
 void counters_set_max(struct counters *c, size_t max);
 
-/* At the origin: may this be logged? On STATUS_FINAL the op's value is reserved, *item is what it works
- * on, and the total before it is item->total + item->reserved less the op's value. Others:
- * STATUS_ERROR, STATUS_DENIED; nothing is changed then. */
+/* Decides whether this node may log a new op. On success, returns STATUS_FINAL, reserves
+ * the op's value and sets *item to its counter; the total before the op is then
+ * item->total + item->reserved - op->value. Otherwise returns STATUS_ERROR or
+ * STATUS_DENIED and changes nothing. */
 enum status counters_admit(struct counters *c, const struct op *op, struct item **item);
-/* These ops, at most COUNTERS_FETCH, are about to be applied: have their counters brought from memory, all of them at once.
- * With a million counters, waiting for one after the other takes most of the time. */
+/* counters_prefetch() loads the counters of up to this many ops into the CPU cache in
+ * parallel. With a million counters, sequential cache misses would dominate the time to
+ * apply a block. */
 enum { COUNTERS_FETCH = 32 };
 void counters_fetch(const struct counters *c, const struct op *ops, size_t count);
-/* Never fails but for memory: NULL. admitted: the op was admitted by this state, and its reservation is released. */
+/* Applies an op and returns its counter, or NULL if out of memory. Set `admitted` if the
+ * op passed counters_admit() on this table, to release its reservation. */
 struct item *counters_apply(struct counters *c, const struct op *op, bool admitted);
 enum err counters_check(const struct op *op);
 
-/* NULL where there is none with anything applied. */
+/* Returns the named counter, or NULL if no op has been applied to it. */
 const struct item *counters_find(const struct counters *c, const char *key,
                                  size_t key_len);
-/* What its total comes to with all that was admitted here; 0: there is no such counter. */
+/* Returns the counter's total including reservations, or 0 if there is no such
+ * counter. */
 int64_t counters_admitted(const struct counters *c, const char *key, size_t key_len);
-/* Those that only have reservations included. */
+/* Returns the number of counters, including those that exist only for a reservation. */
 size_t counters_count(const struct counters *c);
-/* In the order of their names' bytes, those that only have reservations included: the first that is not
- * below key (past: that is above it), and the one behind another; NULL: none. */
+/* Iterate in byte order of names, including counters that exist only for a reservation.
+ * counters_seek() returns the first counter >= key (> key if `past` is set). Both return
+ * NULL at the end. */
 struct item *counters_first_from(struct counters *c, const char *key, size_t key_len,
                                  bool past);
 struct item *counters_next(const struct item *item);
-/* Many are about to come, in any order, while nobody waits: put them in order together, at the next call that needs
- * it, or with put_in_order(), which ends this. */
+/* For bulk loading: after counters_defer_sorting(), new counters are sorted in one batch
+ * when their order is next needed. counters_finish_sorting() sorts them and ends this
+ * mode. */
 void counters_put_off_order(struct counters *c);
 void counters_put_in_order(struct counters *c);
 
-/* Hash what has changed since the last digest, until at most `left` counters are to be. */
+/* Folds changed counters into the digest until at most `left` remain to be hashed. */
 void counters_prepare_digest(struct counters *c,
                              void (*hash)(struct hash *, const void *, size_t),
                              size_t left);

@@ -2,17 +2,18 @@
 
 #include "common/base/byte.h"
 
-void digest_add(struct digest *digest, const struct hash *member, bool minus)
+void digest_add(struct digest *digest, const struct hash *member, bool subtract)
 {
     struct reader r = reader_of(member->byte, sizeof member->byte);
-    uint64_t carry = minus;
+    uint64_t carry = subtract;
 
     for (size_t i = 0; i < HASH_BYTES / 8; i++) {
-        uint64_t part = read_u64(&r), term = minus ? ~part : part, with = term + carry;
+        uint64_t part = read_u64(&r), term = subtract ? ~part : part,
+                 addend = term + carry;
 
-        carry = with < carry;
-        digest->word[i] += with;
-        carry += digest->word[i] < with;
+        carry = addend < carry;
+        digest->word[i] += addend;
+        carry += digest->word[i] < addend;
     }
 }
 

@@ -1,5 +1,5 @@
-/* replica/tables/digest.h: the digest of a set whose members come, go and change: the sum of their hashes. It does not
- * depend on their order, and a change costs no more than one hash. */
+/* replica/tables/digest.h: An incremental digest of a set: the sum of its members'
+ * hashes. It is independent of order, and adding or removing a member costs one hash. */
 #ifndef REPLICA_TABLES_DIGEST_H
 #define REPLICA_TABLES_DIGEST_H
 #include <stdbool.h>
@@ -7,13 +7,13 @@
 
 #include "replica/block/crypto.h"
 
-/* A number of 256 bits, the lowest word first. Zero-initialised: no member. */
+/* A 256-bit integer, least significant word first. All zeros for the empty set. */
 struct digest {
     uint64_t word[HASH_BYTES / 8];
 };
 
-/* Add a member's hash, or (minus) take it out. */
-void digest_add(struct digest *digest, const struct hash *member, bool minus);
+/* Adds a member's hash to the digest, or removes it if `subtract` is set. */
+void digest_add(struct digest *digest, const struct hash *member, bool subtract);
 struct hash digest_bytes(const struct digest *digest);
 
 #endif

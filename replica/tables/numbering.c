@@ -1,6 +1,6 @@
 #include "replica/tables/numbering.h"
 
-/* Sums are unsigned, so that any block leads to the same on every node. */
+/* The addition is unsigned so that overflow wraps identically on every node. */
 void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount)
 {
     if (epoch == 0 || epoch < n->epoch)
@@ -11,17 +11,18 @@ void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount)
     n->since = (int64_t)((uint64_t)n->since + (uint64_t)amount);
 }
 
-void numbering_note(struct numbering *n, uint64_t epoch, const struct note *note)
+void numbering_note(struct numbering *n, uint64_t epoch, const struct note *assignment)
 {
     if (epoch < n->noted_epoch ||
-        (epoch == n->noted_epoch && note->revision < n->revision))
+        (epoch == n->noted_epoch && assignment->revision < n->revision))
         return;
-    /* An etcd that went back may give a revision twice. */
-    if (epoch == n->noted_epoch && note->revision == n->revision && note->last <= n->last)
+    /* An etcd that was rolled back can reuse a revision; the higher number then wins. */
+    if (epoch == n->noted_epoch && assignment->revision == n->revision &&
+        assignment->last <= n->last)
         return;
     n->noted_epoch = epoch;
-    n->revision = note->revision;
-    n->last = note->last;
+    n->revision = assignment->revision;
+    n->last = assignment->last;
 }
 
 bool numbering_is_empty(const struct numbering *n)

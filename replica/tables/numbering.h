@@ -1,8 +1,9 @@
-/* replica/tables/numbering.h: which FINAL numbers a counter got, as the log says it. The same on all nodes that hold the same
- * blocks. No I/O.
+/* replica/tables/numbering.h: A counter's summary of the FINAL numbers recorded in the
+ * log. It is identical on all nodes that hold the same blocks. No I/O.
  *
- * A cluster with etcd gives FINAL numbers in epochs. A block that is written in an epoch names it. Its counts get their
- * numbers from etcd once the block is durable, and a later block of the same node notes them. */
+ * A cluster with etcd assigns FINAL numbers in epochs, and each block records the epoch
+ * in which it was written. Once a block is durable, its counts get their numbers from
+ * etcd, and a later block from the same node records them as an assignment. */
 #ifndef REPLICA_TABLES_NUMBERING_H
 #define REPLICA_TABLES_NUMBERING_H
 #include <stdbool.h>
@@ -12,18 +13,20 @@
 #include "common/base/err.h"
 #include "replica/block/op_text.h"
 
-/* Zero-initialised: nothing was counted in an epoch. */
+/* All zeros if the counter has never been counted in an epoch. */
 struct numbering {
-    uint64_t epoch; /* the newest epoch in which the counter was counted; 0: none */
-    int64_t since;  /* what was counted in that epoch */
-    /* Of the newest note of numbers: by its epoch, then by its revision. 0: there is none. */
+    uint64_t epoch; /* newest epoch in which the counter was counted; 0 if none */
+    int64_t since;  /* sum of the amounts counted in that epoch */
+    /* Epoch, etcd revision and last number of the newest assignment, ordered by epoch and
+     * then by revision. All 0 if there is none. */
     uint64_t noted_epoch, revision;
     int64_t last;
 };
 
-/* The order in which blocks arrive makes no difference to what these two lead to. */
+/* Record a count or an assignment. Both are commutative, so the order in which blocks
+ * arrive does not affect the result. */
 void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount);
-void numbering_note(struct numbering *n, uint64_t epoch, const struct note *note);
+void numbering_note(struct numbering *n, uint64_t epoch, const struct note *assignment);
 bool numbering_is_empty(const struct numbering *n);
 
 enum { NUMBERING_MAX = 5 * 10 };

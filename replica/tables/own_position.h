@@ -1,13 +1,15 @@
-/* replica/tables/own_position.h: a place in this node's own history. */
+/* replica/tables/own_position.h: The position of a block among all the blocks that this
+ * node has written. */
 #ifndef REPLICA_TABLES_OWN_POSITION_H
 #define REPLICA_TABLES_OWN_POSITION_H
 #include <stdbool.h>
 #include <stdint.h>
 
-/* This node's streams are counted from 1, in the order in which they were written. {0, 0}: before everything. */
+/* This node's streams are numbered from 1 in the order in which they were written. {0, 0}
+ * precedes every block. */
 struct own_position {
     uint64_t stream;
-    uint64_t number; /* of the block */
+    uint64_t number; /* block number within the stream */
 };
 
 static inline bool own_position_before(struct own_position a, struct own_position b)

@@ -3,33 +3,36 @@
 #include "replica/block/op_text.h"
 #include "replica/tables/counters.h"
 
-/* Counts of one request that are looked at: a node makes one at most, unless it has lost its disk. */
+/* Maximum number of counts examined per request. Each node counts a request at most once,
+ * unless it has lost its disk. */
 enum { COUNTS_MAX = 32 };
 
-/* Its place may have been given to another request since. */
-static struct request *older(const struct request *count)
+/* Returns the next older count of the same request, or NULL. The id is compared because
+ * the table may have reused that entry for another request. */
+static struct request *older_count(const struct request *count)
 {
     return count->next != NULL && id_equal(&count->next->id, &count->id) ? count->next
                                                                          : NULL;
 }
 
-void shared_requests_add(struct requests *known, const struct request *count)
+void shared_requests_add(struct requests *table, const struct request *count)
 {
     struct request new = *count;
 
-    new.next = requests_find(known, &count->id);
-    if (new.next == requests_leaving(known))
+    new.next = requests_find(table, &count->id);
+    if (new.next == requests_leaving(table))
         new.next = NULL;
-    requests_add(known, &new);
+    requests_add(table, &new);
 }
 
-/* A request has one number, whichever of its counts holds. */
-static void tell(struct requests *known, const struct op *op, uint64_t origin,
-                 const struct first *first)
+/* Applies an OP_REPEATED: marks the count from `origin` as reverted, and gives every
+ * count of the request the same number. */
+static void apply_repeated(struct requests *table, const struct op *op, uint64_t origin,
+                           const struct first *first)
 {
-    struct request *count = requests_find(known, &op->id);
+    struct request *count = requests_find(table, &op->id);
 
-    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older(count)) {
+    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older_count(count)) {
         if (count->place.stream == origin && op->value != 0)
             count->elsewhere = true;
         if (first->known) {
@@ -41,13 +44,13 @@ static void tell(struct requests *known, const struct op *op, uint64_t origin,
     }
 }
 
-void shared_requests_apply(struct requests *known, const struct op *op, struct item *item,
+void shared_requests_apply(struct requests *table, const struct op *op, struct item *item,
                            uint64_t origin)
 {
     struct first first;
 
     if (op->kind == OP_ADD_SHARED)
-        shared_requests_add(known,
+        shared_requests_add(table,
                             &(struct request){.id = op->id,
                                               .item = item,
                                               .value = op->value,
@@ -57,11 +60,12 @@ void shared_requests_apply(struct requests *known, const struct op *op, struct i
                                               .state = NUMBER_OPEN,
                                               .shared = true});
     else if (op->kind == OP_REPEATED && op_first(op, &first) == ERR_OK)
-        tell(known, op, origin, &first);
+        apply_repeated(table, op, origin, &first);
 }
 
-/* What was taken back comes last, what has a number first, then what is of an older epoch. */
-static bool is_before(const struct request *a, const struct request *b)
+/* Orders the counts of one request: those in effect before reverted ones, then those with
+ * a FINAL number first, then the oldest epoch first. */
+static bool takes_precedence(const struct request *a, const struct request *b)
 {
     if (a->elsewhere != b->elsewhere)
         return b->elsewhere;
@@ -70,19 +74,19 @@ static bool is_before(const struct request *a, const struct request *b)
     return a->place.number <= b->place.number;
 }
 
-const struct request *shared_requests_first(const struct requests *known,
+const struct request *shared_requests_first(const struct requests *table,
                                             const struct id *id)
 {
-    const struct request *count = requests_find(known, id), *best = count;
+    const struct request *count = requests_find(table, id), *best = count;
 
-    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older(count))
-        if (is_before(count, best))
+    for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older_count(count))
+        if (takes_precedence(count, best))
             best = count;
     return best;
 }
 
-/* Of an encoded count: its state, and this if it was taken back. */
-enum { TAKEN_BACK_BIT = 4 };
+/* Set in an encoded count's state byte if the count was reverted. */
+enum { REVERTED_BIT = 4 };
 
 void shared_requests_encode(const struct request *count, struct writer *w)
 {
@@ -92,7 +96,7 @@ void shared_requests_encode(const struct request *count, struct writer *w)
     write_svarint(w, count->number);
     write_u64(w, count->place.stream);
     write_varint(w, count->place.number);
-    write_u8(w, (uint8_t)(count->state | (count->elsewhere ? TAKEN_BACK_BIT : 0)));
+    write_u8(w, (uint8_t)(count->state | (count->elsewhere ? REVERTED_BIT : 0)));
 }
 
 enum err shared_requests_decode(struct request *count, uint64_t *item, struct reader *r)
@@ -107,7 +111,7 @@ enum err shared_requests_decode(struct request *count, uint64_t *item, struct re
     count->place.stream = read_u64(r);
     count->place.number = read_varint(r);
     state = read_u8(r);
-    count->state = (enum request_number)(state & (TAKEN_BACK_BIT - 1));
-    count->elsewhere = state >= TAKEN_BACK_BIT;
-    return r->bad || state >= 2 * TAKEN_BACK_BIT ? ERR_MALFORMED : ERR_OK;
+    count->state = (enum request_number)(state & (REVERTED_BIT - 1));
+    count->elsewhere = state >= REVERTED_BIT;
+    return r->bad || state >= 2 * REVERTED_BIT ? ERR_MALFORMED : ERR_OK;
 }

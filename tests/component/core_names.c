@@ -1,12 +1,13 @@
-/* replica/core/entries/names.c: sets of names, which all nodes share. A member is an entry under the key SET, a zero byte, NAME. To
- * strike a name is to drop its entries, so a name that another node enrols at the same time stays. */
+/* replica/core/entries/names.c: Replicated sets of names. Each member is an entry under
+ * the key SET "\0" NAME. Striking a name drops the entries that this node has seen, so a
+ * concurrent enrolment on another node wins. */
 #include <string.h>
 
 #include "replica/core/entries/entries.h"
 #include "replica/core/internal.h"
 
 enum { VERB_ENROL = VERBS_OF(COMPONENT_NAMES), VERB_STRIKE, VERB_ENROLLED };
-enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* each node may have enrolled the name */
+enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* every node may have enrolled the name */
 
 static const struct ordered_map *names(const struct core *core)
 {
@@ -34,7 +35,7 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
     return true;
 }
 
-/* The keys of a set stand behind one another, right behind its name. */
+/* A set's keys are contiguous in the map, and directly follow the set's name. */
 static int64_t count_members(const struct core *core, const struct msg_request *request)
 {
     struct listed at = {.key = request->name, .key_len = request->name_len};
@@ -53,16 +54,16 @@ static void settle(const struct core *core, const struct msg_request *request,
     response->number = count_members(core, request);
 }
 
-static void look(const struct core *core, const struct msg_request *request,
-                 struct msg_response *response)
+static void read_set(const struct core *core, const struct msg_request *request,
+                     struct msg_response *response)
 {
     *response =
         (struct msg_response){.id = request->id, .status = entries_status(core, request)};
     settle(core, request, response);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_request *request,
-                                uint64_t completion_id, size_t room,
+static enum core_verdict submit(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t space,
                                 struct msg_response *response)
 {
     char key[ENTRIES_KEY_MAX];
@@ -71,14 +72,14 @@ static enum core_verdict change(struct core *core, const struct msg_request *req
     const struct op put = entries_put(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
     enum core_verdict verdict = CORE_RESPONDED;
 
-    look(core, request, response);
+    read_set(core, request, response);
     if (request->of.len == 0)
         response->status = STATUS_DENIED;
     if (!status_has_number(response->status) ||
         entries_is_repeat(core, COMPONENT_NAMES, request, completion_id, response,
                           &verdict) ||
         is_member(core, key, key_len) == (request->verb == VERB_ENROL) ||
-        entries_lack_room(core, DROPS_MAX, room, response, &verdict))
+        entries_lack_room(core, DROPS_MAX, space, response, &verdict))
         return verdict;
     if (request->verb == VERB_ENROL)
         core_write(core, &put);
@@ -102,8 +103,8 @@ const struct component names_component = {.name = "names",
                                           .store = &entries_store,
                                           .verbs = {&enrol, &strike, &enrolled},
                                           .reads = READS_LIMITS + 1,
-                                          .read = look,
-                                          .submit = change,
+                                          .read = read_set,
+                                          .submit = submit,
                                           .settle = settle,
                                           .next = next,
                                           .check = entries_check,

@@ -7,8 +7,8 @@
 #include "replica/ctl/lib/client/component.h"
 #include "replica/ctl/lib/client/listing.h"
 
-/* The command has the name of its verb. */
-static enum ctl_exit ask_run(struct ctl *ctl)
+/* Sends the request whose verb has the same name as the command. */
+static enum ctl_exit request_run(struct ctl *ctl)
 {
     const char *verb = ctl->words->command;
     struct question question;
@@ -54,7 +54,7 @@ static enum ctl_exit names_run(struct ctl *ctl)
     }
 
 const struct ctl_command *const ctl_names_commands[] = {
-    COMMAND("enrol", "add a name to a set", true, ask_run),
-    COMMAND("strike", "take a name out of a set", true, ask_run),
-    COMMAND("enrolled", "how many names a set has", true, ask_run),
+    COMMAND("enrol", "add a name to a set", true, request_run),
+    COMMAND("strike", "take a name out of a set", true, request_run),
+    COMMAND("enrolled", "how many names a set has", true, request_run),
     COMMAND("names", "the names of a set", false, names_run), NULL};

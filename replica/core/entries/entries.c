@@ -8,10 +8,10 @@
 #include "replica/core/entries/key_counts.h"
 #include "replica/core/internal.h"
 
-/* Bytes of an encoded one, at most. */
+/* Maximum encoded size of an entry, in bytes. */
 enum { ENTRY_MAX = 1 + ID_BYTES + 10 + ID_BYTES + 10 + 10 + 10 + 1 + UINT8_MAX };
 
-/* ---- the entries of a key, as bytes ---- */
+/* ---- encoding of a key's entries ---- */
 
 static void encode(struct writer *w, const struct entry *e)
 {
@@ -43,7 +43,7 @@ static bool decode(struct reader *r, struct entry *e)
     return !r->bad;
 }
 
-/* Above 0 if a ranks above b. */
+/* Returns a positive value if a ranks above b, and a negative one if it ranks below. */
 static int rank_order(const struct entry *a, const struct entry *b)
 {
     int order = (a->when_ms > b->when_ms) - (a->when_ms < b->when_ms);
@@ -54,15 +54,16 @@ static int rank_order(const struct entry *a, const struct entry *b)
         order = (a->asked_ms < b->asked_ms) - (a->asked_ms > b->asked_ms);
     if (order == 0)
         order = memcmp(a->id.byte, b->id.byte, ID_BYTES);
-    /* Two with one id are of different blocks. */
+    /* Entries with the same id come from different blocks. */
     if (order == 0)
         order = memcmp(a->at.stream.byte, b->at.stream.byte, ID_BYTES);
     return order != 0 ? order
                       : (a->at.number > b->at.number) - (a->at.number < b->at.number);
 }
 
-/* Only what this version would have written. */
-static bool is_good(const uint8_t *bytes, uint32_t len)
+/* Returns true if the bytes are a list of entries that this version could have written:
+ * well formed and in strictly descending order. */
+static bool is_valid_list(const uint8_t *bytes, uint32_t len)
 {
     struct reader r = reader_of(bytes, len);
     struct entry e, last = {.kind = OP_PUT};
@@ -76,10 +77,10 @@ static bool is_good(const uint8_t *bytes, uint32_t len)
     return reader_done(&r);
 }
 
-/* ---- looking ---- */
+/* ---- lookup ---- */
 
-static struct reader all_of(const struct ordered_map *state, const char *key,
-                            uint8_t key_len)
+static struct reader key_reader(const struct ordered_map *state, const char *key,
+                                uint8_t key_len)
 {
     struct ordered_map_value value = ordered_map_get(state, key, key_len);
 
@@ -89,7 +90,7 @@ static struct reader all_of(const struct ordered_map *state, const char *key,
 struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len)
 {
-    return (struct entries_cursor){all_of(state, key, key_len)};
+    return (struct entries_cursor){key_reader(state, key, key_len)};
 }
 
 bool entries_next(struct entries_cursor *cursor, struct entry *entry)
@@ -111,61 +112,64 @@ bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_
     return false;
 }
 
-/* ---- changes ---- */
+/* ---- updates ---- */
 
-/* What a change of a key does: one entry goes, and one comes. */
+/* An update to one key: removes at most one entry and inserts at most one. */
 struct change {
-    const struct entry *less, *more; /* NULL: none */
-    bool found;                      /* `less` was there */
+    const struct entry *remove, *insert; /* either may be NULL */
+    bool found;                          /* output: the entry to remove was present */
 };
 
-/* They name the same entry: an entry and its drop do. */
-static bool is_same(const struct entry *a, const struct entry *b)
+/* Returns true if a and b have the same id and block, and are either both drops or both
+ * entries. */
+static bool is_same_entry(const struct entry *a, const struct entry *b)
 {
     return (a->kind == OP_DROP) == (b->kind == OP_DROP) && id_equal(&a->id, &b->id) &&
            a->at.number == b->at.number && id_equal(&a->at.stream, &b->at.stream);
 }
 
-/* False without memory: nothing has changed. */
+/* Rewrites the entries under the op's key. Returns false, with nothing changed, if out of
+ * memory. */
 static bool change(struct ordered_map *state, const struct op *op, struct change *change)
 {
-    struct reader r = all_of(state, op->key, op->key_len);
+    struct reader r = key_reader(state, op->key, op->key_len);
     const size_t size = r.left + ENTRY_MAX;
     uint8_t *bytes = malloc(size);
     struct writer w = writer_of(bytes, size);
-    const struct entry *more = change->more;
+    const struct entry *insert = change->insert;
     struct entry e;
     bool done;
 
     if (bytes == NULL)
         return false;
     while (decode(&r, &e)) {
-        if (more != NULL && rank_order(more, &e) > 0) {
-            encode(&w, more);
-            more = NULL;
+        if (insert != NULL && rank_order(insert, &e) > 0) {
+            encode(&w, insert);
+            insert = NULL;
         }
-        if (change->less != NULL && is_same(&e, change->less))
+        if (change->remove != NULL && is_same_entry(&e, change->remove))
             change->found = true;
         else
             encode(&w, &e);
     }
-    if (more != NULL)
-        encode(&w, more);
+    if (insert != NULL)
+        encode(&w, insert);
     assert(!w.full);
     done = ordered_map_set(state, op->key, op->key_len, bytes, (uint32_t)w.len);
     free(bytes);
     return done;
 }
 
-/* True if that block is applied here, or is being applied. */
-static bool is_here(const struct core *core, const struct position *at,
-                    const struct origin *from)
+/* Returns true if block `at` has been applied, or is the one being applied. */
+static bool is_applied(const struct core *core, const struct position *at,
+                       const struct origin *from)
 {
     return core_held(core, &at->stream) >= at->number ||
            (id_equal(&at->stream, &from->at.stream) && at->number <= from->at.number);
 }
 
-/* Another node may have dropped the entry, too; and two drops that wait are as good as one. */
+/* Applies an OP_DROP. Several nodes may drop the same entry, so a missing entry is
+ * ignored, and duplicate stored drops collapse into one. */
 static bool apply_drop(struct core *core, struct ordered_map *state, const struct op *op,
                        const struct origin *from)
 {
@@ -175,9 +179,9 @@ static bool apply_drop(struct core *core, struct ordered_map *state, const struc
     memcpy(drop.at.stream.byte, op->text, ID_BYTES);
     entry = drop;
     entry.kind = OP_PUT;
-    if (is_here(core, &drop.at, from) || MUTANT(drop_early))
-        return change(state, op, &(struct change){.less = &entry});
-    return change(state, op, &(struct change){.less = &drop, .more = &drop});
+    if (is_applied(core, &drop.at, from) || MUTANT(drop_early))
+        return change(state, op, &(struct change){.remove = &entry});
+    return change(state, op, &(struct change){.remove = &drop, .insert = &drop});
 }
 
 bool entries_apply(struct core *core, const struct op *op, const struct origin *from)
@@ -193,23 +197,23 @@ bool entries_apply(struct core *core, const struct op *op, const struct origin *
                               .text_len = op->text_len,
                               .text = op->text},
                        drop = {.kind = OP_DROP, .at = from->at, .id = op->id};
-    struct change waiting = {.less = &drop};
+    struct change early_drop = {.remove = &drop};
 
     if (op->kind == OP_DROP)
         return apply_drop(core, state, op, from);
-    /* If its drop was here first, nothing is left of either. */
-    return change(state, op, &waiting) &&
-           (waiting.found || change(state, op, &(struct change){.more = &new}));
+    /* If the entry's drop arrived first, the two cancel out. */
+    return change(state, op, &early_drop) &&
+           (early_drop.found || change(state, op, &(struct change){.insert = &new}));
 }
 
 enum err entries_check(const struct op *op)
 {
-    const char *zero = memchr(op->key, '\0', op->key_len);
+    const char *nul = memchr(op->key, '\0', op->key_len);
 
     if (op->format < FORMAT_ENTRIES || op->kind < OP_PUT || op->kind > OP_CLAIM)
         return ERR_VERSION;
     if (op->key_len > ENTRIES_KEY_MAX || op->value < 0 || op->before < 0 ||
-        !name_valid(op->key, zero != NULL ? (size_t)(zero - op->key) : op->key_len))
+        !name_valid(op->key, nul != NULL ? (size_t)(nul - op->key) : op->key_len))
         return ERR_MALFORMED;
     return op->kind != OP_DROP || (op->text_len == ID_BYTES && op->value > 0)
                ? ERR_OK
@@ -243,7 +247,7 @@ struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
                        .value = (int64_t)entry->at.number};
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
 uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX])
 {
@@ -280,11 +284,12 @@ bool entries_is_repeat(struct core *core, uint8_t component,
     return true;
 }
 
-/* There may be so many keys, if those of the name count twice. */
+/* Returns true if a name with `name_keys` keys may not get another. Its keys count twice
+ * towards the node's limit. */
 static bool is_full(const struct core *core, const struct ordered_map *state,
-                    size_t with_name)
+                    size_t name_keys)
 {
-    return ordered_map_count(state) + with_name >= 2 * core_names_max(core);
+    return ordered_map_count(state) + name_keys >= 2 * core_names_max(core);
 }
 
 bool entries_have_room(const struct core *core, uint8_t component, const char *key,
@@ -302,8 +307,9 @@ const char *core_crowded(const struct core *core, uint8_t component, size_t *cou
     const char *name;
 
     *count = 0;
+    /* No name can be full, so skip the scan of all names. */
     if (!is_full(core, state, ordered_map_count(state)))
-        return NULL; /* Without a look at all names. */
+        return NULL;
     name = key_counts_most(ordered_map_names(state), count);
     return is_full(core, state, *count) ? name : NULL;
 }
@@ -316,8 +322,9 @@ bool entries_is_ours(const struct core *core, const struct position *at)
            core_has_left(core, &stream->key);
 }
 
-/* core_fits() measures in the ops of counters, whose keys and texts are shorter. */
-bool entries_fit(const struct core *core, size_t ops, size_t room)
+/* core_fits() measures in counter ops, whose keys and texts are shorter than those of
+ * entries. */
+bool entries_fit(const struct core *core, size_t ops, size_t space)
 {
     enum {
         COUNTS = 3,
@@ -326,18 +333,18 @@ bool entries_fit(const struct core *core, size_t ops, size_t room)
     static_assert(LONGER <= (COUNTS - 1) * (BLOCK_GROUP_MAX + BLOCK_OP_MAX),
                   "an entry fits into the room of COUNTS counts");
 
-    return core_fits(core, COUNTS * ops, room);
+    return core_fits(core, COUNTS * ops, space);
 }
 
-bool entries_lack_room(const struct core *core, size_t ops, size_t room,
+bool entries_lack_room(const struct core *core, size_t ops, size_t space,
                        struct msg_response *response, enum core_verdict *verdict)
 {
-    const bool copied = core_copies_to_be_had(core);
+    const bool can_replicate = core_copies_to_be_had(core);
 
-    if (copied && entries_fit(core, ops, room))
+    if (can_replicate && entries_fit(core, ops, space))
         return false;
     response->status = STATUS_UNAVAILABLE;
-    *verdict = copied && core_gathered(core) ? CORE_SEAL_FIRST : CORE_RESPONDED;
+    *verdict = can_replicate && core_gathered(core) ? CORE_SEAL_FIRST : CORE_RESPONDED;
     return true;
 }
 
@@ -354,11 +361,11 @@ void entries_drop_seen(struct core *core, uint8_t component, const char *key,
     }
 }
 
-/* ---- the store ---- */
+/* ---- struct store ---- */
 
 static enum err decode_step(void *state, struct reader *r, size_t items)
 {
-    return ordered_map_decode_step(state, r, items, is_good);
+    return ordered_map_decode_step(state, r, items, is_valid_list);
 }
 
 const struct store entries_store = {

@@ -1,33 +1,43 @@
-/* replica/core/entries/entries.h: entries under keys, which limits and notes are made of: a place of a call is an entry, and so is a value. An
- * op puts an entry, and another one drops it. The state is all entries that were put and not dropped, so it does not depend on
- * the order in which blocks arrive. A drop names the block that put the entry: if that block is not here yet, the drop waits for
- * it; else nothing is left of either. Only where a stream forks, the order matters: a drop of what stands in the one half waits for
- * ever at a node that came to hold the other half later. No I/O, no clock. */
+/* replica/core/entries/entries.h: Replicated sets of entries under keys, on which limits
+ * and notes are built: a lease on a slot is an entry, and so is a note's value. No I/O,
+ * no clock.
+ *
+ * One op puts an entry and another drops it. The state is the set of entries put but not
+ * dropped (an observed-remove set), so it does not depend on the order in which blocks
+ * arrive. A drop identifies the block that put its entry. If that block has not arrived,
+ * the drop is stored until it does; then both disappear.
+ *
+ * Order matters only if a stream forks: a drop of an entry from one branch stays stored
+ * forever on a node that later receives the other branch. */
 #ifndef REPLICA_CORE_ENTRIES_ENTRIES_H
 #define REPLICA_CORE_ENTRIES_ENTRIES_H
 #include "common/request/msg.h"
 #include "replica/block/component.h"
 #include "replica/core/entries/ordered_map.h"
 
-/* NAME, a byte 0, OF: as people write NAME of=OF. Limits have more behind that (limit_index.h). */
+/* A key is NAME, or NAME "\0" OF for a request with of=OF. Limits append a suffix
+ * (limit_index.h). */
 enum { ENTRIES_KEY_MAX = NAME_MAX_BYTES + 1 + OF_MAX_BYTES + 2 + ID_BYTES };
 
 struct entry {
-    struct position at; /* the block that put it */
-    struct id id;       /* of the request, or of the call */
-    /* Its rank: at least 1 more than any entry had that its node saw under this key. Of OP_PUT it is the time by its node's clock, if
-     * that is more; of OP_CLAIM just 1 more, so that it ranks below whatever was put since (notes.c has what it is where it saw nothing). */
+    struct position at; /* the block that put the entry */
+    struct id id;       /* id of the request or call */
+    /* Orders the entries of a key. For notes it exceeds every rank that the writing node
+     * had seen under the key: OP_PUT uses the node's wall clock in ms if that is higher,
+     * while OP_CLAIM adds exactly 1, so that it ranks below anything put since. See
+     * next_rank() in notes.c and in limits.c. */
     uint64_t when_ms;
-    uint64_t asked_ms; /* its node's clock, of OP_CLAIM; of OP_PUT as when_ms */
-    uint64_t ends_ms;  /* 0: it does not end by itself */
-    uint8_t
-        kind; /* enum op_kind. OP_DROP: no entry, but a drop that waits for its entry */
+    uint64_t asked_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
+    uint64_t ends_ms;  /* wall-clock expiry time; 0 if it never expires */
+    /* An enum op_kind. OP_DROP marks a stored drop whose entry has not arrived yet. */
+    uint8_t kind;
     uint8_t text_len;
-    const char *text; /* the state's */
+    const char *text; /* points into the state */
 };
 
-/* The entries of a key, the one with the highest rank first. With the same when_ms, OP_PUT comes before OP_CLAIM, and the OP_CLAIM
- * that was asked for first before the others. They are good until the key's next change:
+/* Iterates over a key's entries, highest rank first. At equal rank, OP_PUT precedes
+ * OP_CLAIM, and earlier claims precede later ones. The entries are valid until the key
+ * changes.
  *     struct entries_cursor c = entries_of(state, key, key_len);
  *     while (entries_next(&c, &entry)) ... */
 struct entries_cursor {
@@ -36,43 +46,51 @@ struct entries_cursor {
 struct entries_cursor entries_of(const struct ordered_map *state, const char *key,
                                  uint8_t key_len);
 bool entries_next(struct entries_cursor *cursor, struct entry *entry);
-/* False: there is none with this id. */
+/* Finds the key's entry with the given id. Returns false if there is none. */
 bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_len,
                   const struct id *id, struct entry *entry);
 
-/* An entry as an op. OP_CLAIM is for one that is to take the place of what its node saw, and of nothing else. The texts are the
- * caller's. */
+/* Build the op that puts or drops an entry. `kind` is OP_PUT, or OP_CLAIM for an entry
+ * that must supersede only what this node has seen. The op points into `key` and
+ * *entry. */
 struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
                       uint8_t key_len, const struct entry *entry);
 struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
                        const struct entry *entry);
 
-/* ---- for a component's look() and ask() ---- */
+/* ---- helpers for a component's read() and submit() ---- */
 
-/* Write the key that the question means. Returns its length. */
+/* Builds the key that the request refers to, and returns its length. */
 uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX]);
-/* The status of what this node reads under the question's name. */
+/* Returns the status for a read of the request's name: STATUS_ERROR if the name is
+ * invalid, STATUS_UNAVAILABLE while the node is joining, and otherwise core_status(). */
 enum status entries_status(const struct core *core, const struct msg_request *request);
-/* True if the question has put an entry already, and comes again because its answer was lost. Then ask() returns *verdict. */
+/* Returns true if the request is a retry that has already put an entry. The retry has
+ * then been handled, and submit() must return *verdict. */
 bool entries_is_repeat(struct core *core, uint8_t component,
                        const struct msg_request *request, uint64_t completion_id,
                        struct msg_response *response, enum core_verdict *verdict);
-/* True if the component may have this key. A wrong `of`, such as one of each call's own, may fill the share of its name, and not the
- * node: a name may have as many keys as there is room for others. */
+/* Returns true if the key exists or may be created. A name may have only as many keys as
+ * remain free for other names. A badly chosen `of`, such as one that is unique per call,
+ * thus exhausts only its own name and not the node. */
 bool entries_have_room(const struct core *core, uint8_t component, const char *key,
                        uint8_t key_len);
-/* True if this node is to drop what that block put: it wrote the block itself, or the block's node has left the cluster. */
+/* Returns true if this node is responsible for dropping the entries that block `at` put:
+ * it wrote the block, or the node that did has left the cluster. */
 bool entries_is_ours(const struct core *core, const struct position *at);
-/* True if so many ops more fit into a block with room for so many bytes. */
-bool entries_fit(const struct core *core, size_t ops, size_t room);
-/* True if so many ops cannot be written now, in a block with room for so many bytes. Then ask() returns *verdict. */
-bool entries_lack_room(const struct core *core, size_t ops, size_t room,
+/* Returns true if the pending block can take `ops` more entry ops and stay within `space`
+ * bytes. */
+bool entries_fit(const struct core *core, size_t ops, size_t space);
+/* Returns true if `ops` entry ops cannot be written now, because they do not fit in
+ * `space` bytes or too few nodes are available for replication. submit() must then return
+ * *verdict. */
+bool entries_lack_room(const struct core *core, size_t ops, size_t space,
                        struct msg_response *response, enum core_verdict *verdict);
-/* Gather drops of the entries that this node sees under the key: of the first `count`, by rank. */
+/* Adds ops to the pending block that drop the key's `count` highest-ranking entries. */
 void entries_drop_seen(struct core *core, uint8_t component, const char *key,
                        uint8_t key_len, unsigned count);
 
-/* For struct component. */
+/* Implementations of the store, check and apply members of struct component. */
 extern const struct store entries_store;
 enum err entries_check(const struct op *op);
 bool entries_apply(struct core *core, const struct op *op, const struct origin *from);

@@ -8,21 +8,22 @@
 struct key_count {
     size_t count;
     UT_hash_handle hh;
-    char name[]; /* with a 0 behind it */
+    char name[]; /* NUL-terminated */
 };
 
-/* NULL: the key has no such part, or it is not counted. */
-static struct key_count *find(const struct key_counts *c, const char *key,
-                              const char *zero)
+/* Returns the count for the name that ends at `nul`, or NULL if there is no such count or
+ * `nul` is NULL. */
+static struct key_count *find_name(const struct key_counts *c, const char *key,
+                                   const char *nul)
 {
     struct key_count *found = NULL;
 
-    if (zero != NULL)
-        HASH_FIND(hh, c->names, key, (size_t)(zero - key), found);
+    if (nul != NULL)
+        HASH_FIND(hh, c->names, key, (size_t)(nul - key), found);
     return found;
 }
 
-static struct key_count *add(struct key_counts *c, const char *key, size_t len)
+static struct key_count *add_name(struct key_counts *c, const char *key, size_t len)
 {
     struct key_count *new = calloc(1, sizeof *new + len + 1);
 
@@ -36,57 +37,57 @@ static struct key_count *add(struct key_counts *c, const char *key, size_t len)
     return NULL;
 }
 
-void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, int by)
+void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, int delta)
 {
-    const char *zero = memchr(key, '\0', key_len);
-    struct key_count *of = find(c, key, zero);
+    const char *nul = memchr(key, '\0', key_len);
+    struct key_count *found = find_name(c, key, nul);
 
-    if (zero == NULL) {
-        c->others += (size_t)by;
+    if (nul == NULL) {
+        c->others += (size_t)delta;
         return;
     }
-    if (of == NULL && by > 0)
-        of = add(c, key, (size_t)(zero - key));
-    if (of == NULL)
+    if (found == NULL && delta > 0)
+        found = add_name(c, key, (size_t)(nul - key));
+    if (found == NULL)
         return;
-    of->count += (size_t)by;
-    if (of->count == 0) {
-        HASH_DEL(c->names, of);
-        free(of);
+    found->count += (size_t)delta;
+    if (found->count == 0) {
+        HASH_DEL(c->names, found);
+        free(found);
     }
 }
 
 size_t key_counts_of(const struct key_counts *c, const char *key, uint8_t key_len)
 {
-    const char *zero = memchr(key, '\0', key_len);
-    const struct key_count *of = find(c, key, zero);
+    const char *nul = memchr(key, '\0', key_len);
+    const struct key_count *found = find_name(c, key, nul);
 
-    if (zero == NULL)
+    if (nul == NULL)
         return c->others;
-    return of != NULL ? of->count : 0;
+    return found != NULL ? found->count : 0;
 }
 
 const char *key_counts_most(const struct key_counts *c, size_t *count)
 {
-    const struct key_count *of, *next, *most = NULL;
+    const struct key_count *entry, *next, *largest = NULL;
 
-    for (of = c->names; of != NULL; of = next) {
-        next = of->hh.next;
-        if (most == NULL || of->count > most->count)
-            most = of;
+    for (entry = c->names; entry != NULL; entry = next) {
+        next = entry->hh.next;
+        if (largest == NULL || entry->count > largest->count)
+            largest = entry;
     }
-    *count = most != NULL ? most->count : 0;
-    return most != NULL ? most->name : "";
+    *count = largest != NULL ? largest->count : 0;
+    return largest != NULL ? largest->name : "";
 }
 
 void key_counts_clear(struct key_counts *c)
 {
-    struct key_count *of, *next;
+    struct key_count *entry, *next;
 
-    HASH_ITER(hh, c->names, of, next)
+    HASH_ITER(hh, c->names, entry, next)
     {
-        HASH_DEL(c->names, of);
-        free(of);
+        HASH_DEL(c->names, entry);
+        free(entry);
     }
     c->others = 0;
 }

@@ -5,11 +5,11 @@
 #include <utlist.h>
 
 enum {
-    TAIL_BYTES = 2 + ID_BYTES, /* of a key, behind its OF */
-    IDLE_MAX = 256, /* names without shares that are remembered, for their figures */
+    TAIL_BYTES = 2 + ID_BYTES, /* length of a lease's key after OF */
+    IDLE_MAX = 256, /* names without leases that are kept for their statistics */
 };
 
-/* ---- keys and texts ---- */
+/* ---- keys and payloads ---- */
 
 struct lease_key lease_key_of(const struct msg_request *request, enum lease_kind kind)
 {
@@ -35,8 +35,9 @@ struct lease_key lease_key(const struct lease *lease)
     return key;
 }
 
-/* False for the keys of limits.c that are no share's. */
-static bool is_share_key(const char *key, uint8_t len)
+/* Returns true if the key has the form of a lease's key. The marker key of limits.c does
+ * not. */
+static bool is_lease_key(const char *key, uint8_t len)
 {
     const char *tail = key + (len > TAIL_BYTES ? len - TAIL_BYTES : 0);
 
@@ -70,39 +71,40 @@ bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text)
     return !r.bad && text->amount > 0 && text->max >= 0;
 }
 
-/* ---- looking ---- */
+/* ---- lookup ---- */
 
 struct limit_index *limit_index_of(const struct ordered_map *state)
 {
     return ordered_map_index(state);
 }
 
-static struct limit *find_limit(const struct limit_index *s, const char *key,
+static struct limit *find_limit(const struct limit_index *index, const char *key,
                                 uint8_t key_len)
 {
     struct limit *limit;
 
-    HASH_FIND(hh, s->limits, key, (unsigned)(key_len - ID_BYTES), limit);
+    HASH_FIND(hh, index->limits, key, (unsigned)(key_len - ID_BYTES), limit);
     return limit;
 }
 
-struct limit *limit_index_limit(const struct limit_index *s, const struct lease_key *key)
+struct limit *limit_index_limit(const struct limit_index *index,
+                                const struct lease_key *key)
 {
-    return find_limit(s, key->bytes, key->len);
+    return find_limit(index, key->bytes, key->len);
 }
 
-static struct lease *first_of(const struct limit_index *s,
-                              const struct lease_owner *owner)
+static struct lease *find_by_owner(const struct limit_index *index,
+                                   const struct lease_owner *owner)
 {
     struct lease *lease;
 
-    HASH_FIND(hh, s->by_id, owner, sizeof *owner, lease);
+    HASH_FIND(hh, index->by_id, owner, sizeof *owner, lease);
     return lease;
 }
 
-struct lease *limit_index_of_call(const struct limit_index *s, const struct id *id)
+struct lease *limit_index_of_call(const struct limit_index *index, const struct id *id)
 {
-    return first_of(s, &(struct lease_owner){.id = *id});
+    return find_by_owner(index, &(struct lease_owner){.id = *id});
 }
 
 static struct lease_owner owner_of(const struct limit *limit, const char *key)
@@ -114,75 +116,77 @@ static struct lease_owner owner_of(const struct limit *limit, const char *key)
     return owner;
 }
 
-static struct lease *find_share(const struct limit_index *s, const char *key,
+static struct lease *find_lease(const struct limit_index *index, const char *key,
                                 uint8_t key_len)
 {
-    const struct limit *limit = find_limit(s, key, key_len);
+    const struct limit *limit = find_limit(index, key, key_len);
     struct lease_owner owner;
     struct lease *lease;
 
     if (limit == NULL)
         return NULL;
     owner = owner_of(limit, key);
-    lease = first_of(s, &owner);
+    lease = find_by_owner(index, &owner);
     while (lease != NULL && lease->limit != limit)
         lease = lease->same_id;
     return lease;
 }
 
-struct lease *limit_index_find(const struct limit_index *s, const struct lease_key *key)
+struct lease *limit_index_find(const struct limit_index *index,
+                               const struct lease_key *key)
 {
-    return find_share(s, key->bytes, key->len);
+    return find_lease(index, key->bytes, key->len);
 }
 
 /* ---- names ---- */
 
-struct limit_name *limit_index_name(const struct limit_index *s, enum lease_kind kind,
+struct limit_name *limit_index_name(const struct limit_index *index, enum lease_kind kind,
                                     const char *name, size_t len)
 {
     char key[1 + NAME_MAX_BYTES] = {(char)kind};
     struct limit_name *found;
 
     memcpy(key + 1, name, len);
-    HASH_FIND(hh, s->names, key, (unsigned)(1 + len), found);
+    HASH_FIND(hh, index->names, key, (unsigned)(1 + len), found);
     return found;
 }
 
-static void leave_idle(struct limit_index *s, struct limit_name *name)
+static void leave_idle(struct limit_index *index, struct limit_name *name)
 {
-    DL_DELETE(s->idle, name);
-    s->idle_count--;
+    DL_DELETE(index->idle, name);
+    index->idle_count--;
 }
 
-/* Names with the day or the minute in them would add up for ever, so the oldest goes. */
-static void enter_idle(struct limit_index *s, struct limit_name *name)
+/* Appends a name to the idle list, evicting the oldest if the list is full. Otherwise
+ * names that contain a date or time would accumulate forever. */
+static void enter_idle(struct limit_index *index, struct limit_name *name)
 {
-    struct limit_name *oldest = s->idle;
+    struct limit_name *oldest = index->idle;
 
-    if (s->idle_count == IDLE_MAX) {
-        leave_idle(s, oldest);
-        HASH_DEL(s->names, oldest);
+    if (index->idle_count == IDLE_MAX) {
+        leave_idle(index, oldest);
+        HASH_DEL(index->names, oldest);
         free(oldest);
     }
-    DL_APPEND(s->idle, name);
-    s->idle_count++;
+    DL_APPEND(index->idle, name);
+    index->idle_count++;
 }
 
-struct limit_name *limit_index_add_name(struct limit_index *s, enum lease_kind kind,
+struct limit_name *limit_index_add_name(struct limit_index *index, enum lease_kind kind,
                                         const char *name, size_t len)
 {
-    struct limit_name *new = limit_index_name(s, kind, name, len);
+    struct limit_name *new = limit_index_name(index, kind, name, len);
 
     if (new != NULL || (new = calloc(1, sizeof *new + 1 + len + 1)) == NULL)
         return new;
     new->key[0] = (char)kind;
     memcpy(new->key + 1, name, len);
-    HASH_ADD(hh, s->names, key, (unsigned)(1 + len), new);
+    HASH_ADD(hh, index->names, key, (unsigned)(1 + len), new);
     if (new->hh.tbl == NULL) {
         free(new);
         return NULL;
     }
-    enter_idle(s, new);
+    enter_idle(index, new);
     return new;
 }
 
@@ -197,7 +201,7 @@ static struct lease_sum **find_sum(struct lease_sum **sum, const struct id *stre
     return sum;
 }
 
-/* Returns false without memory. */
+/* Returns false if out of memory. */
 static bool add_to_sum(struct lease_sum **sums, const struct lease *lease,
                        uint64_t ends_ms)
 {
@@ -212,43 +216,46 @@ static bool add_to_sum(struct lease_sum **sums, const struct lease *lease,
     return true;
 }
 
-static void take_from_sum(struct lease_sum **sums, const struct lease *lease,
-                          uint64_t ends_ms)
+static void subtract_from_sum(struct lease_sum **sums, const struct lease *lease,
+                              uint64_t ends_ms)
 {
-    struct lease_sum **place = find_sum(sums, &lease->at.stream, ends_ms), *sum = *place;
+    struct lease_sum **link = find_sum(sums, &lease->at.stream, ends_ms), *sum = *link;
 
-    if (sum == NULL) /* There was no memory for it. */
+    if (sum == NULL) /* add_to_sum() ran out of memory. */
         return;
     sum->amount -= (uint64_t)lease->amount;
     if (--sum->leases > 0)
         return;
-    *place = sum->next;
+    *link = sum->next;
     free(sum);
 }
 
-/* ---- shares come and go ---- */
+/* ---- adding and removing leases ---- */
 
-void limit_index_queue(struct limit_index *s, struct lease *lease, enum lease_queue queue)
+void limit_index_queue(struct limit_index *index, struct lease *lease,
+                       enum lease_queue queue)
 {
-    DL_DELETE(s->queue[lease->queue], lease);
-    DL_APPEND(s->queue[queue], lease);
+    DL_DELETE(index->queue[lease->queue], lease);
+    DL_APPEND(index->queue[queue], lease);
     lease->queue = queue;
-    lease->queued_ms = s->awake_ms;
+    lease->queued_ms = index->awake_ms;
 }
 
-/* NULL without memory. */
-static struct limit *add_limit(struct limit_index *s, const char *key, uint8_t key_len)
+/* Finds or creates the limit for a lease's key. Returns NULL if out of memory. */
+static struct limit *add_limit(struct limit_index *index, const char *key,
+                               uint8_t key_len)
 {
     const uint8_t len = (uint8_t)(key_len - ID_BYTES);
-    struct limit *new = find_limit(s, key, key_len);
+    struct limit *new = find_limit(index, key, key_len);
 
     if (new != NULL || (new = calloc(1, sizeof *new + len)) == NULL)
         return new;
-    new->name = limit_index_add_name(s, (enum lease_kind)key[len - 1], key, strlen(key));
+    new->name =
+        limit_index_add_name(index, (enum lease_kind)key[len - 1], key, strlen(key));
     new->key_len = len;
     memcpy(new->key, key, len);
     if (new->name != NULL)
-        HASH_ADD(hh, s->limits, key, len, new);
+        HASH_ADD(hh, index->limits, key, len, new);
     if (new->hh.tbl != NULL)
         return new;
     free(new);
@@ -261,14 +268,15 @@ static bool ranks_above(const struct lease *a, const struct lease *b)
                               : memcmp(a->owner.id.byte, b->owner.id.byte, ID_BYTES) > 0;
 }
 
-static int order_of(const struct lease *a, const struct lease *b)
+static int compare_leases(const struct lease *a, const struct lease *b)
 {
     return ranks_above(a, b) - ranks_above(b, a);
 }
 
-/* A new one belongs near the top, and the sum of old counts near the bottom: so both ends are searched at once. Those of a checkpoint
- * come in any order, and are sorted afterwards. */
-static void rank(struct limit *limit, struct lease *lease, bool in_order)
+/* Inserts a lease into its limit's list. New leases belong near the top and merged ones
+ * near the bottom, so the search runs from both ends. Without `in_order`, it just
+ * appends: leases from a checkpoint are sorted afterwards. */
+static void insert_by_rank(struct limit *limit, struct lease *lease, bool in_order)
 {
     struct lease *low = limit->leases, *below = low != NULL ? low->below : NULL;
 
@@ -283,12 +291,12 @@ static void rank(struct limit *limit, struct lease *lease, bool in_order)
     DL_APPEND_ELEM2(limit->leases, below, lease, below, above);
 }
 
-static bool link_call(struct limit_index *s, struct lease *lease)
+static bool link_call(struct limit_index *index, struct lease *lease)
 {
-    struct lease *first = first_of(s, &lease->owner);
+    struct lease *first = find_by_owner(index, &lease->owner);
 
     if (first == NULL) {
-        HASH_ADD(hh, s->by_id, owner, sizeof lease->owner, lease);
+        HASH_ADD(hh, index->by_id, owner, sizeof lease->owner, lease);
         return lease->hh.tbl != NULL;
     }
     lease->same_id = first->same_id;
@@ -296,25 +304,26 @@ static bool link_call(struct limit_index *s, struct lease *lease)
     return true;
 }
 
-static bool unlink_call(struct limit_index *s, struct lease *lease)
+static bool unlink_call(struct limit_index *index, struct lease *lease)
 {
-    struct lease *first = first_of(s, &lease->owner), *next = lease->same_id;
+    struct lease *first = find_by_owner(index, &lease->owner), *next = lease->same_id;
 
     if (first != lease) {
         LL_DELETE2(first, lease, same_id);
         return true;
     }
-    HASH_DEL(s->by_id, lease);
+    HASH_DEL(index->by_id, lease);
     if (next != NULL)
-        HASH_ADD(hh, s->by_id, owner, sizeof next->owner, next);
+        HASH_ADD(hh, index->by_id, owner, sizeof next->owner, next);
     return next == NULL || next->hh.tbl != NULL;
 }
 
-/* Returns false without memory: then the index is only good for free_index(). */
-static bool add_share(struct limit_index *s, const char *key, uint8_t key_len,
+/* Returns false if out of memory, after which the index may only be passed to
+ * free_index(). */
+static bool add_lease(struct limit_index *index, const char *key, uint8_t key_len,
                       const struct entry *entry, bool in_order)
 {
-    struct limit *limit = add_limit(s, key, key_len);
+    struct limit *limit = add_limit(index, key, key_len);
     struct lease *new = limit != NULL ? malloc(sizeof *new) : NULL;
     struct lease_text text;
 
@@ -328,75 +337,77 @@ static bool add_share(struct limit_index *s, const char *key, uint8_t key_len,
                           .rank = entry->when_ms,
                           .ends_ms = entry->ends_ms,
                           .amount = text.amount,
-                          .came_ms = s->awake_ms,
-                          .queued_ms = s->awake_ms,
+                          .came_ms = index->awake_ms,
+                          .queued_ms = index->awake_ms,
                           .queue = limit->name->key[0] == LEASE_SLOT ? QUEUE_SLOTS
                                                                      : QUEUE_COUNTS};
-    DL_APPEND(s->queue[new->queue], new);
-    rank(limit, new, in_order);
-    if (new->rank > s->top_rank)
-        s->top_rank = new->rank;
+    DL_APPEND(index->queue[new->queue], new);
+    insert_by_rank(limit, new, in_order);
+    if (new->rank > index->top_rank)
+        index->top_rank = new->rank;
     if (limit->name->sums == NULL)
-        leave_idle(s, limit->name);
+        leave_idle(index, limit->name);
     limit->name->max = text.max;
     limit->name->keyed = limit->key_len > strlen(key) + 3;
-    /* Each key of a quota ends at a time of its own, so a name's sums leave the time out. */
+    /* Each key of a quota has its own expiry time, so the per-name sums ignore expiry in
+     * order to stay few. */
     return add_to_sum(&limit->name->sums, new, 0) &&
-           add_to_sum(&limit->sums, new, new->ends_ms) && link_call(s, new);
+           add_to_sum(&limit->sums, new, new->ends_ms) && link_call(index, new);
 }
 
-static bool remove_share(struct limit_index *s, struct lease *lease)
+static bool remove_lease(struct limit_index *index, struct lease *lease)
 {
     struct limit *limit = lease->limit;
-    const bool done = unlink_call(s, lease);
+    const bool done = unlink_call(index, lease);
 
-    take_from_sum(&limit->sums, lease, lease->ends_ms);
-    take_from_sum(&limit->name->sums, lease, 0);
-    DL_DELETE(s->queue[lease->queue], lease);
+    subtract_from_sum(&limit->sums, lease, lease->ends_ms);
+    subtract_from_sum(&limit->name->sums, lease, 0);
+    DL_DELETE(index->queue[lease->queue], lease);
     DL_DELETE2(limit->leases, lease, below, above);
     free(lease);
     if (limit->name->sums == NULL)
-        enter_idle(s, limit->name);
+        enter_idle(index, limit->name);
     if (limit->leases == NULL) {
-        HASH_DEL(s->limits, limit);
+        HASH_DEL(index->limits, limit);
         free(limit);
     }
     return done;
 }
 
-/* A key has several entries if the same request reached several nodes. They are one share, with the lowest rank of them. */
+/* Updates the index after a key has changed. A key has several entries if one request
+ * reached several nodes. They form a single lease, with the lowest of their ranks. */
 static bool on_change(struct ordered_map *state, const char *key, uint8_t key_len,
                       bool decoding)
 {
-    struct limit_index *s = limit_index_of(state);
+    struct limit_index *index = limit_index_of(state);
     struct entries_cursor c = entries_of(state, key, key_len);
     struct entry entry, lowest = {.kind = OP_DROP};
     struct lease *lease;
 
-    if (!is_share_key(key, key_len))
+    if (!is_lease_key(key, key_len))
         return true;
     while (entries_next(&c, &entry))
         lowest = entry;
-    lease = find_share(s, key, key_len);
+    lease = find_lease(index, key, key_len);
     if (lease != NULL && lowest.kind != OP_DROP && lease->at.number == lowest.at.number &&
         id_equal(&lease->at.stream, &lowest.at.stream))
         return true;
-    return (lease == NULL || remove_share(s, lease)) &&
-           (lowest.kind == OP_DROP || add_share(s, key, key_len, &lowest, !decoding));
+    return (lease == NULL || remove_lease(index, lease)) &&
+           (lowest.kind == OP_DROP || add_lease(index, key, key_len, &lowest, !decoding));
 }
 
-/* ---- the store ---- */
+/* ---- struct store ---- */
 
 static void *create(size_t items_max, void (*hash)(struct hash *, const void *, size_t))
 {
     struct ordered_map *state = ordered_map_create(items_max, hash);
-    struct limit_index *s = state != NULL ? calloc(1, sizeof *s) : NULL;
+    struct limit_index *index = state != NULL ? calloc(1, sizeof *index) : NULL;
 
-    if (s != NULL)
-        ordered_map_set_index(state, s, on_change);
+    if (index != NULL)
+        ordered_map_set_index(state, index, on_change);
     else if (state != NULL)
         ordered_map_destroy(state);
-    return s != NULL ? state : NULL;
+    return index != NULL ? state : NULL;
 }
 
 static void free_sums(struct lease_sum *sums)
@@ -409,12 +420,12 @@ static void free_sums(struct lease_sum *sums)
     }
 }
 
-/* Free about so many shares. Returns true if none is left. */
-static bool free_index(struct limit_index *s, size_t shares)
+/* Frees up to `items` leases, limits and names. Returns true when the index is empty. */
+static bool free_index(struct limit_index *index, size_t items)
 {
-    HASH_CLEAR(hh, s->by_id);
-    for (; s->limits != NULL && shares > 0; shares--) {
-        struct limit *limit = s->limits;
+    HASH_CLEAR(hh, index->by_id);
+    for (; index->limits != NULL && items > 0; items--) {
+        struct limit *limit = index->limits;
         struct lease *lease = limit->leases;
 
         if (lease != NULL) {
@@ -422,18 +433,18 @@ static bool free_index(struct limit_index *s, size_t shares)
             free(lease);
             continue;
         }
-        HASH_DEL(s->limits, limit);
+        HASH_DEL(index->limits, limit);
         free_sums(limit->sums);
         free(limit);
     }
-    for (; s->names != NULL && shares > 0; shares--) {
-        struct limit_name *name = s->names;
+    for (; index->names != NULL && items > 0; items--) {
+        struct limit_name *name = index->names;
 
-        HASH_DEL(s->names, name);
+        HASH_DEL(index->names, name);
         free_sums(name->sums);
         free(name);
     }
-    return s->names == NULL;
+    return index->names == NULL;
 }
 
 static bool clear(void *state, size_t items)
@@ -454,7 +465,7 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
 
     for (struct limit *limit = limit_index_of(state)->limits;
          err == ERR_OK && limit != NULL; limit = limit->hh.next)
-        DL_SORT2(limit->leases, order_of, below, above);
+        DL_SORT2(limit->leases, compare_leases, below, above);
     return err;
 }
 

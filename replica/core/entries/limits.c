@@ -1,10 +1,14 @@
-/* replica/core/entries/limits.c: at most so many calls at the same time, and at most so many counts in some time.
+/* replica/core/entries/limits.c: The limits component. A limit caps the number of
+ * concurrent calls, and a quota caps the number of counts in a period.
  *
- * Write first, then look. A caller puts his share, and ranks it above all that his node has seen. The node answers once all nodes
- * agree. Then they all see the same shares below his, and he is refused if these leave no room for him.
+ * A node writes first and checks afterwards. It logs a lease for the request, ranked
+ * above every lease it has seen, and waits until all nodes agree (core/peers.h). All
+ * nodes then see the same lower-ranking leases, and the request is refused if those leave
+ * no capacity for it.
  *
- * A place lasts while a worker names its call again and again. So nobody has to tell that a worker, or its Asterisk, has died.
- * A count of a quota lasts until a time, or for ever. */
+ * A lease on a slot lasts as long as a worker keeps renewing it, so the death of a worker
+ * or of its Asterisk needs no notification. A quota lease lasts until a fixed time, or
+ * forever. */
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -12,16 +16,17 @@
 #include "replica/core/internal.h"
 
 enum {
-    FOLD_MAX = 16,   /* counts that become one at a time */
-    FOLD_REACH = 64, /* neighbours on each side that are looked at for that */
-    DROPS_MAX = 3,   /* entries of one share that are dropped at a time */
-    LOOK_MS = 1000,  /* from one look at the queues to the next */
-    LOOKS_MAX = 512, /* shares in one look: callers wait meanwhile */
+    MERGE_MAX = 16,          /* maximum number of quota leases in one merge */
+    MERGE_REACH = 64,        /* neighbours examined on each side for a merge */
+    DROPS_MAX = 3,           /* maximum number of entries dropped per lease at a time */
+    SCAN_INTERVAL_MS = 1000, /* interval between scans of the lease queues */
+    SCAN_LEASES_MAX = 512, /* maximum number of leases per scan, which blocks requests */
 };
 
-/* The first limit leaves an entry under this key for ever. It shows that all members can read limits, also after a restart during
- * which one of them is away. */
-static const char used_key[] = "limits";
+/* The first lease ever written also leaves a permanent entry under this key. The entry
+ * proves that all members can read limits, even after a restart during which one of them
+ * is unreachable. */
+static const char marker_key[] = "limits";
 
 static struct ordered_map *state_of(const struct core *core)
 {
@@ -34,97 +39,102 @@ static enum lease_kind kind_of(const struct msg_request *request)
                                                                     : LEASE_SLOT;
 }
 
-/* ---- what is taken ---- */
+/* ---- usage ---- */
 
-static bool has_ended(const struct core *core, uint64_t ends_ms)
+static bool has_expired(const struct core *core, uint64_t ends_ms)
 {
     return ends_ms != 0 && ends_ms <= core_wall(core) && !MUTANT(count_for_ever);
 }
 
-/* True if the places of this stream do not count: its node has been silent for so long that its calls are taken to be over. */
-static bool is_lost(const struct core *core, const struct limit_name *name,
-                    const struct id *stream)
+/* Returns true if slot leases from `stream` are ignored, because its node has been silent
+ * for so long that its calls are presumed to have ended. */
+static bool is_presumed_dead(const struct core *core, const struct limit_name *name,
+                             const struct id *stream)
 {
     return name->key[0] == LEASE_SLOT && core_is_silent(core, stream) &&
            !MUTANT(wait_for_the_dead);
 }
 
-struct taken {
+struct usage {
     int64_t amount;
-    bool sure; /* no place was left out as lost */
+    bool complete; /* false if leases of a silent node were left out */
 };
 
-static struct taken add_up(const struct core *core, const struct limit_name *name,
-                           const struct lease_sum *sum)
+static struct usage sum_usage(const struct core *core, const struct limit_name *name,
+                              const struct lease_sum *sum)
 {
     uint64_t amount = 0;
-    bool sure = true;
+    bool complete = true;
 
     for (; sum != NULL; sum = sum->next)
-        if (is_lost(core, name, &sum->stream))
-            sure = false;
-        else if (!has_ended(core, sum->ends_ms))
+        if (is_presumed_dead(core, name, &sum->stream))
+            complete = false;
+        else if (!has_expired(core, sum->ends_ms))
             amount += sum->amount;
-    return (struct taken){(int64_t)least(amount, TOTAL_MAX), sure};
+    return (struct usage){(int64_t)least(amount, TOTAL_MAX), complete};
 }
 
-static struct taken taken_of(const struct core *core, const struct limit *limit)
+static struct usage usage_of(const struct core *core, const struct limit *limit)
 {
-    return limit != NULL ? add_up(core, limit->name, limit->sums)
-                         : (struct taken){0, true};
+    return limit != NULL ? sum_usage(core, limit->name, limit->sums)
+                         : (struct usage){0, true};
 }
 
-/* What the shares above this one take. Few came after a new one. */
-static int64_t taken_above(const struct core *core, const struct lease *lease)
+/* Returns the amount used by the live leases that rank above `lease`. This is cheap for a
+ * new lease, which has few above it. */
+static int64_t usage_above(const struct core *core, const struct lease *lease)
 {
     uint64_t amount = 0;
 
     while ((lease = lease->above) != NULL)
-        if (!is_lost(core, lease->limit->name, &lease->at.stream) &&
-            !has_ended(core, lease->ends_ms))
+        if (!is_presumed_dead(core, lease->limit->name, &lease->at.stream) &&
+            !has_expired(core, lease->ends_ms))
             amount += (uint64_t)lease->amount;
     return (int64_t)least(amount, TOTAL_MAX);
 }
 
-/* A quota begins again at 0 when the time since its first count has passed. */
-static uint64_t end_of(const struct core *core, const struct limit *limit,
-                       const struct msg_request *request)
+/* Returns the expiry time for a new quota lease, or 0 for never. A quota uses a fixed
+ * window that starts at its first count, so later leases expire together with that
+ * one. */
+static uint64_t quota_expiry(const struct core *core, const struct limit *limit,
+                             const struct msg_request *request)
 {
     uint64_t ends_ms = request->for_ms > 0 ? core_wall(core) + request->for_ms : 0;
 
     for (const struct lease_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
          sum = sum->next)
-        if (sum->ends_ms != 0 && !has_ended(core, sum->ends_ms) && !MUTANT(slide_quota))
+        if (sum->ends_ms != 0 && !has_expired(core, sum->ends_ms) && !MUTANT(slide_quota))
             ends_ms = ends_ms == 0 ? sum->ends_ms : least(ends_ms, sum->ends_ms);
     return ends_ms;
 }
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
-static void look(const struct core *core, const struct msg_request *request,
-                 struct msg_response *response)
+static void read_usage(const struct core *core, const struct msg_request *request,
+                       struct msg_response *response)
 {
     const struct lease_key key = lease_key_of(request, kind_of(request));
 
     *response =
         (struct msg_response){.id = request->id, .status = entries_status(core, request)};
     response->number = response->total =
-        taken_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
+        usage_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
 }
 
-static bool is_leaving(const struct lease *lease)
+static bool is_released(const struct lease *lease)
 {
     return lease->queue >= QUEUE_GIVEN_UP;
 }
 
-/* gather() drops it. Until then it is taken like any other: a crash would bring it back. */
-static void give_up(const struct core *core, struct lease *lease)
+/* Queues the lease for gather() to drop. It counts as used until then, because a crash
+ * would bring it back. */
+static void release(const struct core *core, struct lease *lease)
 {
-    struct limit_index *s = limit_index_of(state_of(core));
+    struct limit_index *index = limit_index_of(state_of(core));
 
-    if (!is_leaving(lease))
-        limit_index_queue(s, lease, QUEUE_GIVEN_UP);
-    s->due_ms = 0;
+    if (!is_released(lease))
+        limit_index_queue(index, lease, QUEUE_GIVEN_UP);
+    index->due_ms = 0;
 }
 
 static void deny(const struct core *core, const struct msg_request *request,
@@ -163,41 +173,44 @@ static void drop(struct core *core, struct lease *lease)
     limit_index_queue(limit_index_of(state_of(core)), lease, QUEUE_DROPPED);
 }
 
-/* Only a faulty peer can bring the ranks to the highest that an op has room for. */
-static uint64_t next_rank(struct limit_index *s)
+/* Returns a rank above all that this node has seen. It saturates at the largest value
+ * that an op can carry, which only a faulty peer can cause. */
+static uint64_t next_rank(struct limit_index *index)
 {
-    s->top_rank = least(s->top_rank + 1, INT64_MAX);
-    return s->top_rank;
+    index->top_rank = least(index->top_rank + 1, INT64_MAX);
+    return index->top_rank;
 }
 
-static void put_share(struct core *core, const struct msg_request *request,
+static void put_lease(struct core *core, const struct msg_request *request,
                       const struct lease_key *key)
 {
-    struct limit_index *s = limit_index_of(state_of(core));
-    const bool counts = kind_of(request) == LEASE_QUOTA;
-    const struct lease_text text = {.amount = counts ? request->amount : 1,
+    struct limit_index *index = limit_index_of(state_of(core));
+    const bool for_quota = kind_of(request) == LEASE_QUOTA;
+    const struct lease_text text = {.amount = for_quota ? request->amount : 1,
                                     .max = request->max > 0 ? request->max : 0,
                                     .since_s = core_wall(core) / 1000,
                                     .call = request->text};
     const struct entry entry = {
         .id = request->id,
-        .when_ms = MUTANT(rank_first) ? 1 : next_rank(s),
-        .ends_ms = counts ? end_of(core, limit_index_limit(s, key), request) : 0};
+        .when_ms = MUTANT(rank_first) ? 1 : next_rank(index),
+        .ends_ms =
+            for_quota ? quota_expiry(core, limit_index_limit(index, key), request) : 0};
 
-    if (!s->marked &&
-        ordered_map_get(state_of(core), used_key, sizeof used_key - 1).bytes == NULL)
-        put(core, used_key, sizeof used_key - 1, (struct entry){.id = request->id},
+    if (!index->marked &&
+        ordered_map_get(state_of(core), marker_key, sizeof marker_key - 1).bytes == NULL)
+        put(core, marker_key, sizeof marker_key - 1, (struct entry){.id = request->id},
             &(struct lease_text){.amount = 1});
-    s->marked = true;
-    if (s->sure_rank == 0 && core_has_met_all(core))
-        s->sure_rank = entry.when_ms;
+    index->marked = true;
+    if (index->sure_rank == 0 && core_has_met_all(core))
+        index->sure_rank = entry.when_ms;
     put(core, key->bytes, key->len, entry, &text);
 }
 
-/* The same call or request has its share already. A question that is sent again is judged again. A new one keeps the share, even above max. */
-static enum core_verdict ask_again(struct core *core, const struct msg_request *request,
-                                   const struct lease *lease, uint64_t completion_id,
-                                   struct msg_response *response)
+/* Handles a request whose call or id already has a lease. A resent request is checked
+ * against the limit again. A new request keeps the lease, even above max. */
+static enum core_verdict reuse_lease(struct core *core, const struct msg_request *request,
+                                     const struct lease *lease, uint64_t completion_id,
+                                     struct msg_response *response)
 {
     struct msg_request again = *request;
 
@@ -205,53 +218,54 @@ static enum core_verdict ask_again(struct core *core, const struct msg_request *
     return core_await_again(core, &again, completion_id, &lease->at, response);
 }
 
-static enum core_verdict take(struct core *core, const struct msg_request *request,
-                              uint64_t completion_id, size_t room,
-                              struct msg_response *response)
+static enum core_verdict acquire(struct core *core, const struct msg_request *request,
+                                 uint64_t completion_id, size_t space,
+                                 struct msg_response *response)
 {
     const struct lease_key key = lease_key_of(request, kind_of(request));
-    struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
+    struct lease *lease = limit_index_find(limit_index_of(state_of(core)), &key);
     const int64_t amount = request->verb == VERB_COUNT ? request->amount : 1;
     const int64_t max = request->max > 0 ? request->max : TOTAL_MAX;
     enum core_verdict verdict = CORE_RESPONDED;
 
-    if (mine != NULL && !is_leaving(mine) && !has_ended(core, mine->ends_ms) &&
+    if (lease != NULL && !is_released(lease) && !has_expired(core, lease->ends_ms) &&
         !MUTANT(take_twice))
-        return ask_again(core, request, mine, completion_id, response);
-    if (mine != NULL && !has_ended(core, mine->ends_ms))
-        response->number = response->total -= mine->amount;
+        return reuse_lease(core, request, lease, completion_id, response);
+    if (lease != NULL && !has_expired(core, lease->ends_ms))
+        response->number = response->total -= lease->amount;
     if (response->total > max - amount)
         deny(core, request, response);
     else if (request->verb == VERB_COUNT &&
              !entries_have_room(core, COMPONENT_LIMITS, key.bytes, key.len))
         response->status = STATUS_DENIED;
-    else if (!entries_lack_room(core, DROPS_MAX + 2, room, response, &verdict)) {
-        if (mine != NULL && mine->queue != QUEUE_DROPPED)
-            drop(core, mine);
-        put_share(core, request, &key);
+    else if (!entries_lack_room(core, DROPS_MAX + 2, space, response, &verdict)) {
+        if (lease != NULL && lease->queue != QUEUE_DROPPED)
+            drop(core, lease);
+        put_lease(core, request, &key);
         verdict = core_await(core, request, completion_id, response);
     }
     return verdict;
 }
 
-/* Of all places of the call, or of the one that the question names. */
-static void free_places(const struct core *core, const struct msg_request *request)
+/* Releases the call's slot in the named limit, or all of its slots if the request has no
+ * name. */
+static void release_slots(const struct core *core, const struct msg_request *request)
 {
-    const struct limit_index *s = limit_index_of(state_of(core));
+    const struct limit_index *index = limit_index_of(state_of(core));
     const struct lease_key key = lease_key_of(request, LEASE_SLOT);
-    const struct limit *limit = limit_index_limit(s, &key);
+    const struct limit *limit = limit_index_limit(index, &key);
 
-    for (struct lease *lease = limit_index_of_call(s, &request->id); lease != NULL;
+    for (struct lease *lease = limit_index_of_call(index, &request->id); lease != NULL;
          lease = lease->same_id)
         if (request->name_len == 0 || lease->limit == limit)
-            give_up(core, lease);
+            release(core, lease);
 }
 
-static enum core_verdict change(struct core *core, const struct msg_request *request,
-                                uint64_t completion_id, size_t room,
+static enum core_verdict submit(struct core *core, const struct msg_request *request,
+                                uint64_t completion_id, size_t space,
                                 struct msg_response *response)
 {
-    look(core, request, response);
+    read_usage(core, request, response);
     if (request->verb == VERB_FREE && request->name_len == 0)
         response->status = core_status(core);
     if (request->verb == VERB_COUNT && (request->amount <= 0 || request->votes))
@@ -259,45 +273,48 @@ static enum core_verdict change(struct core *core, const struct msg_request *req
     if (!status_has_number(response->status) ||
         (request->verb == VERB_LIMIT && request->max <= 0))
         return CORE_RESPONDED;
-    /* What the call asked a moment ago is in the index once it is written. */
+    /* An earlier request with this id is in the pending block, and reaches the index only
+     * once that is written. */
     if (core_gathers(core, &request->id) && !MUTANT(miss_gathered))
         return CORE_SEAL_FIRST;
     if (request->verb != VERB_FREE)
-        return take(core, request, completion_id, room, response);
-    free_places(core, request);
+        return acquire(core, request, completion_id, space, response);
+    release_slots(core, request);
     return CORE_RESPONDED;
 }
 
-/* The call still lasts. */
-static void keep_places(const struct core *core, const struct msg_request *request)
+/* Renews the leases on all slots of the call. */
+static void renew_slots(const struct core *core, const struct msg_request *request)
 {
-    struct limit_index *s = limit_index_of(state_of(core));
+    struct limit_index *index = limit_index_of(state_of(core));
 
-    for (struct lease *lease = limit_index_of_call(s, &request->id); lease != NULL;
+    for (struct lease *lease = limit_index_of_call(index, &request->id); lease != NULL;
          lease = lease->same_id)
         if (lease->queue == QUEUE_SLOTS && !MUTANT(forget_calls))
-            limit_index_queue(s, lease, QUEUE_SLOTS);
+            limit_index_queue(index, lease, QUEUE_SLOTS);
 }
 
-static void look_or_keep(const struct core *core, const struct msg_request *request,
-                         struct msg_response *response)
+static void read_or_renew(const struct core *core, const struct msg_request *request,
+                          struct msg_response *response)
 {
     if (request->verb != VERB_RENEW) {
-        look(core, request, response);
+        read_usage(core, request, response);
         return;
     }
-    keep_places(core, request);
+    renew_slots(core, request);
     *response = (struct msg_response){.id = request->id, .status = core_status(core)};
 }
 
-/* A node that was restored from a backup has forgotten places, and ranks new ones below them until it has met its peers. So such a
- * share is only sure to fit if all of them fit. */
-static bool may_have_jumped(const struct core *core, const struct lease *lease,
-                            int64_t max, int64_t taken)
+/* Returns true if the lease may have jumped the queue of an overfull limit. A node
+ * restored from a backup has forgotten some leases, and ranks new ones below them until
+ * it has caught up with its peers. Such a lease is certain to fit only if all leases
+ * fit. */
+static bool may_have_jumped_queue(const struct core *core, const struct lease *lease,
+                                  int64_t max, int64_t used)
 {
     const uint64_t sure_rank = limit_index_of(state_of(core))->sure_rank;
 
-    return max > 0 && taken > max && core_trusted_count(core) > 0 &&
+    return max > 0 && used > max && core_trusted_count(core) > 0 &&
            (sure_rank == 0 || lease->rank < sure_rank) && !MUTANT(trust_rank);
 }
 
@@ -305,64 +322,67 @@ static void settle(const struct core *core, const struct msg_request *request,
                    struct msg_response *response)
 {
     const struct lease_key key = lease_key_of(request, kind_of(request));
-    struct lease *mine = limit_index_find(limit_index_of(state_of(core)), &key);
-    struct taken taken;
+    struct lease *lease = limit_index_find(limit_index_of(state_of(core)), &key);
+    struct usage usage;
     bool fits;
 
-    /* The call has ended, or this repeats a question that was refused. */
-    if (mine == NULL || is_leaving(mine)) {
+    /* The call has ended, or this is a retry of a request that was refused. */
+    if (lease == NULL || is_released(lease)) {
         response->status =
-            mine != NULL && request->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
+            lease != NULL && request->verb == VERB_COUNT ? STATUS_DENIED : STATUS_UNKNOWN;
         return;
     }
-    taken = taken_of(core, mine->limit);
-    response->total = taken.amount;
-    response->number = taken.amount;
-    /* A call that passes the line again is not told its rank, so thousands of younger places need not be looked at. */
-    if (!request->held || request->verb != VERB_LIMIT || taken.amount > request->max)
-        response->number -= taken_above(core, mine);
+    usage = usage_of(core, lease->limit);
+    response->total = usage.amount;
+    response->number = usage.amount;
+    /* A call that requests a slot it already holds is not told its position, which avoids
+     * a walk over thousands of newer leases. */
+    if (!request->held || request->verb != VERB_LIMIT || usage.amount > request->max)
+        response->number -= usage_above(core, lease);
     response->repeat = request->held;
     fits = request->max <= 0 || response->number <= request->max || MUTANT(look_first);
     if (!fits && !request->held) {
-        response->number = response->total -= mine->amount;
+        response->number = response->total -= lease->amount;
         deny(core, request, response);
         if (!MUTANT(keep_refused))
-            give_up(core, mine);
-    } else if (!fits || !taken.sure ||
-               may_have_jumped(core, mine, request->max, taken.amount)) {
+            release(core, lease);
+    } else if (!fits || !usage.complete ||
+               may_have_jumped_queue(core, lease, request->max, usage.amount)) {
         response->status = STATUS_PROVISIONAL;
     }
     if (request->held && request->verb == VERB_LIMIT)
         response->number = response->total;
 }
 
-/* ---- what is over ---- */
+/* ---- expiry and merging ---- */
 
-static bool may_fold(const struct core *core, const struct lease *lease,
-                     const struct lease *with)
+static bool may_merge(const struct core *core, const struct lease *lease,
+                      const struct lease *with)
 {
     const struct stream *stream = streams_find(core_streams(core), &lease->at.stream);
 
-    /* Only its own node folds a count: two nodes would each add the sum. */
+    /* Only the node that wrote a lease may merge it. If two nodes did, the sum would be
+     * counted twice. */
     return lease->queue == QUEUE_COUNTS && lease->ends_ms == with->ends_ms &&
            lease->came_ms + core_quota_ids_ms(core) <=
                limit_index_of(state_of(core))->awake_ms &&
            stream != NULL && (core_own_key(core, &stream->key) || MUTANT(fold_any));
 }
 
-/* Make one count of this one and its old neighbours. The sum has the lowest rank of them, so it is below all that they were. */
-static void fold(struct core *core, struct lease *lease)
+/* Merges old quota leases around `lease` into one. The sum takes the lowest of their
+ * ranks, so it stays below every lease that any of them was below. */
+static void merge(struct core *core, struct lease *lease)
 {
-    struct lease *parts[FOLD_MAX], *at = lease;
+    struct lease *parts[MERGE_MAX], *at = lease;
     struct lease_text sum = {.max = lease->limit->name->max};
     struct lease_key key;
     size_t count = 0;
 
-    for (size_t i = 0; i < FOLD_REACH && at != lease->limit->leases; i++)
+    for (size_t i = 0; i < MERGE_REACH && at != lease->limit->leases; i++)
         at = at->below;
-    for (size_t i = 0; i <= 2 * (size_t)FOLD_REACH && at != NULL && count < FOLD_MAX;
+    for (size_t i = 0; i <= 2 * (size_t)MERGE_REACH && at != NULL && count < MERGE_MAX;
          i++, at = at->above)
-        if (may_fold(core, at, lease) && at->amount <= TOTAL_MAX - sum.amount) {
+        if (may_merge(core, at, lease) && at->amount <= TOTAL_MAX - sum.amount) {
             parts[count++] = at;
             sum.amount += at->amount;
         }
@@ -378,68 +398,75 @@ static void fold(struct core *core, struct lease *lease)
         &sum);
 }
 
-/* The share has waited in its queue for long enough. It leaves the queue's head. */
-static void look_at(struct core *core, struct lease *lease)
+/* Handles a lease whose time in its queue is up: drops it if it is released, or is ours
+ * and has expired, and otherwise requeues it. Either way it leaves the head of the
+ * queue. */
+static void handle_due(struct core *core, struct lease *lease)
 {
     const enum lease_queue queue = lease->queue;
     const bool ours = entries_is_ours(core, &lease->at) || MUTANT(free_others);
 
     if (queue >= QUEUE_GIVEN_UP ||
         (ours && (queue == QUEUE_SLOTS ? !MUTANT(keep_orphans)
-                                       : has_ended(core, lease->ends_ms)))) {
+                                       : has_expired(core, lease->ends_ms)))) {
         drop(core, lease);
         return;
     }
     limit_index_queue(limit_index_of(state_of(core)), lease, queue);
     if (ours && queue == QUEUE_COUNTS)
-        fold(core, lease);
+        merge(core, lease);
 }
 
-/* NULL: no share has waited for long enough. A dropped one is still here if its key had more entries than were dropped. */
-static struct lease *find_due(const struct core *core, const struct limit_index *s)
+/* Returns a lease whose time in its queue is up, or NULL. A dropped lease becomes due
+ * again if its key had more entries than were dropped. */
+static struct lease *find_due(const struct core *core, const struct limit_index *index)
 {
     const uint64_t wait_ms[QUEUES] = {[QUEUE_SLOTS] = LEASE_TTL_MS,
                                       [QUEUE_COUNTS] = core_quota_ids_ms(core),
-                                      [QUEUE_DROPPED] = LOOK_MS};
+                                      [QUEUE_DROPPED] = SCAN_INTERVAL_MS};
 
     for (size_t i = QUEUES; i-- > 0;)
-        if (s->queue[i] != NULL && s->queue[i]->queued_ms + wait_ms[i] <= s->awake_ms)
-            return s->queue[i];
+        if (index->queue[i] != NULL &&
+            index->queue[i]->queued_ms + wait_ms[i] <= index->awake_ms)
+            return index->queue[i];
     return NULL;
 }
 
-static void gather(struct core *core, size_t room)
+static void gather(struct core *core, size_t space)
 {
-    struct limit_index *s = limit_index_of(state_of(core));
+    struct limit_index *index = limit_index_of(state_of(core));
     const uint64_t now_ms = core_now(core),
-                   passed_ms = now_ms - least(s->looked_ms, now_ms);
+                   elapsed_ms = now_ms - least(index->looked_ms, now_ms);
     struct lease *lease;
-    size_t looks = 0;
+    size_t scanned = 0;
 
-    /* A process that stood still has not heard its workers: their calls may go on. */
-    if (room > 0)
-        s->awake_ms +=
-            MUTANT(expire_asleep) ? passed_ms : least(passed_ms, 2 * (uint64_t)LOOK_MS);
-    s->looked_ms = now_ms;
-    while ((lease = find_due(core, s)) != NULL && looks < LOOKS_MAX &&
+    /* Cap the elapsed time: a process that was suspended could not receive renewals, and
+     * its workers' calls may still be active. */
+    if (space > 0)
+        index->awake_ms += MUTANT(expire_asleep)
+                               ? elapsed_ms
+                               : least(elapsed_ms, 2 * (uint64_t)SCAN_INTERVAL_MS);
+    index->looked_ms = now_ms;
+    while ((lease = find_due(core, index)) != NULL && scanned < SCAN_LEASES_MAX &&
            entries_fit(
-               core, lease->queue == QUEUE_COUNTS ? FOLD_MAX * DROPS_MAX + 1 : DROPS_MAX,
-               room)) {
-        look_at(core, lease);
-        looks++;
+               core, lease->queue == QUEUE_COUNTS ? MERGE_MAX * DROPS_MAX + 1 : DROPS_MAX,
+               space)) {
+        handle_due(core, lease);
+        scanned++;
     }
-    s->due_ms =
-        lease != NULL && (looks > 0 || core_gathered(core)) ? now_ms : now_ms + LOOK_MS;
+    index->due_ms = lease != NULL && (scanned > 0 || core_gathered(core))
+                        ? now_ms
+                        : now_ms + SCAN_INTERVAL_MS;
 }
 
 static uint64_t due(const struct core *core)
 {
-    const struct limit_index *s = limit_index_of(state_of(core));
+    const struct limit_index *index = limit_index_of(state_of(core));
 
-    return s->limits != NULL ? s->due_ms : UINT64_MAX;
+    return index->limits != NULL ? index->due_ms : UINT64_MAX;
 }
 
-/* ---- for people ---- */
+/* ---- listings and statistics ---- */
 
 static bool next(const struct core *core, const char *key, uint8_t key_len,
                  struct listed *item)
@@ -461,8 +488,8 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
     memcpy(found.bytes, at.key, at.key_len);
     lease = limit_index_find(limit_index_of(state_of(core)), &found);
     c = entries_of(state_of(core), at.key, at.key_len);
-    if (lease == NULL || has_ended(core, lease->ends_ms) ||
-        is_lost(core, lease->limit->name, &lease->at.stream) ||
+    if (lease == NULL || has_expired(core, lease->ends_ms) ||
+        is_presumed_dead(core, lease->limit->name, &lease->at.stream) ||
         !entries_next(&c, &entry) || !lease_text_read(entry.text, entry.text_len, &text))
         return true;
     stream = streams_find(core_streams(core), &lease->at.stream);
@@ -477,19 +504,18 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
     return true;
 }
 
-static struct core_limit figures_of(const struct core *core,
-                                    const struct limit_name *name)
+static struct core_limit stats_of(const struct core *core, const struct limit_name *name)
 {
     const bool is_quota = name->key[0] == LEASE_QUOTA;
 
-    return (struct core_limit){.name = name->key + 1,
-                               .is_quota = is_quota,
-                               .keyed = name->keyed,
-                               .slots_used =
-                                   is_quota ? 0 : add_up(core, name, name->sums).amount,
-                               .max = name->max,
-                               .refused = name->refused,
-                               .refused_ms = name->refused_ms};
+    return (struct core_limit){
+        .name = name->key + 1,
+        .is_quota = is_quota,
+        .keyed = name->keyed,
+        .slots_used = is_quota ? 0 : sum_usage(core, name, name->sums).amount,
+        .max = name->max,
+        .refused = name->refused,
+        .refused_ms = name->refused_ms};
 }
 
 size_t core_limits(const struct core *core, struct core_limit *limits, size_t size)
@@ -497,11 +523,11 @@ size_t core_limits(const struct core *core, struct core_limit *limits, size_t si
     const struct limit_name *name = limit_index_of(state_of(core))->names;
     size_t count = 0;
 
-    /* The newest first: old ones may be those of days that are over. */
+    /* Newest names first, because old names may contain dates that have passed. */
     if (name != NULL)
         name = ELMT_FROM_HH(name->hh.tbl, name->hh.tbl->tail);
     for (; name != NULL && count < size; name = name->hh.prev)
-        limits[count++] = figures_of(core, name);
+        limits[count++] = stats_of(core, name);
     return count;
 }
 
@@ -510,10 +536,10 @@ int64_t core_slots_used(const struct core *core, const char *name, size_t len)
     const struct limit_name *found =
         limit_index_name(limit_index_of(state_of(core)), LEASE_SLOT, name, len);
 
-    return found != NULL ? figures_of(core, found).slots_used : 0;
+    return found != NULL ? stats_of(core, found).slots_used : 0;
 }
 
-/* True if this count or get is one of a quota, and not of a counter. */
+/* Returns true if a count or get request refers to a quota rather than a counter. */
 static bool is_quota(const struct core *core, const struct msg_request *request)
 {
     if (request->of.len > 0 || request->for_ms > 0)
@@ -530,8 +556,8 @@ const struct component limits_component = {
     .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_RENEW]},
     .reads = READS_LIMITS,
     .takes = is_quota,
-    .read = look_or_keep,
-    .submit = change,
+    .read = read_or_renew,
+    .submit = submit,
     .settle = settle,
     .next = next,
     .check = entries_check,

@@ -11,18 +11,21 @@
 
 enum {
     ORDERED_MAP_VERSION = 1,
-    KEY_MIN = 1 + 1 + 1 + 1, /* bytes of an encoded key with its value, at least */
+    KEY_MIN = 1 + 1 + 1 + 1, /* minimum encoded size of a key and its value */
 };
 
-/* A key and its value, in one piece: a million of them would take a quarter more in two. */
+/* A key and its value in a single allocation. Two allocations would use a quarter more
+ * memory. */
 struct node {
     RB_ENTRY(node) order;
-    /* As the snapshot under way has it, if it has changed since that began; NULL: as it is. */
+    /* The version that the snapshot in progress must write, if the key has changed since
+     * the snapshot began; otherwise NULL. */
     struct node *before;
-    uint32_t
-        len; /* of the value; 0: the key is gone, and only the snapshot still has it */
+    /* Length of the value. 0 marks a tombstone: a deleted key that the snapshot has yet
+     * to write. */
+    uint32_t len;
     uint8_t key_len;
-    char key[]; /* then the value */
+    char key[]; /* followed by the value */
 };
 
 RB_HEAD(order, node);
@@ -30,15 +33,15 @@ RB_HEAD(order, node);
 struct ordered_map {
     struct order order;
     void (*hash)(struct hash *, const void *, size_t);
-    size_t count, bytes; /* of keys that are there; bytes: theirs and their values' */
+    size_t count, bytes; /* number of live keys; size of their keys and values */
     struct digest digest;
     struct key_counts names;
     void *index;
-    ordered_map_changed_fn *changed; /* NULL: there is no index */
-    struct node *walked;             /* the last one of ordered_map_walk(); NULL: none */
+    ordered_map_changed_fn *changed; /* NULL if there is no index */
+    struct node *walked;             /* last result of ordered_map_walk(), or NULL */
     struct {
-        bool under_way, begun; /* begun: it has said how many keys come */
-        struct node *next;     /* NULL: all keys have come */
+        bool active, count_written; /* count_written: the key count has been encoded */
+        struct node *next;          /* next node to write; NULL when all are written */
         size_t count;
     } snapshot;
     struct {
@@ -47,8 +50,8 @@ struct ordered_map {
     } decoding;
 };
 
-/* What was before a key that came after the snapshot had begun. */
-static struct node nothing;
+/* Sentinel for node.before: the key did not exist when the snapshot began. */
+static struct node absent;
 
 static int key_order(const char *a, size_t a_len, const char *b, size_t b_len)
 {
@@ -62,23 +65,24 @@ static int node_order(const struct node *a, const struct node *b)
     return key_order(a->key, a->key_len, b->key, b->key_len);
 }
 
-/* As RB_GENERATE_STATIC(), which says __unused: libbsd's, and not known to a program of glibc's. */
+/* Equivalent to RB_GENERATE_STATIC(), which cannot be used because glibc does not define
+ * the __unused that libbsd's macro needs. */
 #define ORDER_ATTRIBUTES __attribute__((unused)) static
 RB_PROTOTYPE_INTERNAL(order, node, order, node_order, ORDER_ATTRIBUTES)
 RB_GENERATE_INTERNAL(order, node, order, node_order, ORDER_ATTRIBUTES)
 
-/* ---- looking ---- */
+/* ---- lookup ---- */
 
-/* The first node above the key; at: or that of the key itself. */
-static struct node *node_from(const struct ordered_map *k, const char *key,
-                              uint8_t key_len, bool at)
+/* Returns the first node > key (>= if `inclusive` is set), or NULL. */
+static struct node *seek(const struct ordered_map *map, const char *key, uint8_t key_len,
+                         bool inclusive)
 {
-    struct node *node = RB_ROOT(&k->order), *found = NULL;
+    struct node *node = RB_ROOT(&map->order), *found = NULL;
 
     while (node != NULL) {
         int order = key_order(node->key, node->key_len, key, key_len);
 
-        if (order > 0 || (order == 0 && at)) {
+        if (order > 0 || (order == 0 && inclusive)) {
             found = node;
             node = RB_LEFT(node, order);
         } else
@@ -87,9 +91,9 @@ static struct node *node_from(const struct ordered_map *k, const char *key,
     return found;
 }
 
-static struct node *find(const struct ordered_map *k, const char *key, uint8_t key_len)
+static struct node *find(const struct ordered_map *map, const char *key, uint8_t key_len)
 {
-    struct node *node = node_from(k, key, key_len, true);
+    struct node *node = seek(map, key, key_len, true);
 
     return node != NULL && key_order(node->key, node->key_len, key, key_len) == 0 ? node
                                                                                   : NULL;
@@ -103,26 +107,26 @@ static struct ordered_map_value value_of(const struct node *node)
                : (struct ordered_map_value){.bytes = NULL};
 }
 
-struct ordered_map_value ordered_map_get(const struct ordered_map *k, const char *key,
+struct ordered_map_value ordered_map_get(const struct ordered_map *map, const char *key,
                                          uint8_t key_len)
 {
-    return value_of(find(k, key, key_len));
+    return value_of(find(map, key, key_len));
 }
 
-size_t ordered_map_count(const struct ordered_map *k)
+size_t ordered_map_count(const struct ordered_map *map)
 {
-    return k->count;
+    return map->count;
 }
 
-const struct key_counts *ordered_map_names(const struct ordered_map *k)
+const struct key_counts *ordered_map_names(const struct ordered_map *map)
 {
-    return &k->names;
+    return &map->names;
 }
 
-bool ordered_map_next(const struct ordered_map *k, const char *key, uint8_t key_len,
+bool ordered_map_next(const struct ordered_map *map, const char *key, uint8_t key_len,
                       struct ordered_map_cursor *next)
 {
-    struct node *node = node_from(k, key, key_len, false);
+    struct node *node = seek(map, key, key_len, false);
 
     while (node != NULL && node->len == 0)
         node = RB_NEXT(order, &k->order, node);
@@ -132,25 +136,25 @@ bool ordered_map_next(const struct ordered_map *k, const char *key, uint8_t key_
     return true;
 }
 
-bool ordered_map_walk(struct ordered_map *k, struct ordered_map_cursor *next)
+bool ordered_map_walk(struct ordered_map *map, struct ordered_map_cursor *next)
 {
-    struct node *node = k->walked;
+    struct node *node = map->walked;
 
-    if (k->count == 0)
+    if (map->count == 0)
         return false;
     do {
         node = node != NULL ? RB_NEXT(order, &k->order, node) : NULL;
         if (node == NULL)
-            node = RB_MIN(order, &k->order);
+            node = RB_MIN(order, &map->order);
     } while (node->len == 0);
-    k->walked = node;
+    map->walked = node;
     *next = (struct ordered_map_cursor){node->key, node->key_len, value_of(node)};
     return true;
 }
 
-/* ---- changes ---- */
+/* ---- updates ---- */
 
-/* Not yet in its place. NULL without memory. */
+/* Allocates a node without inserting it. Returns NULL if out of memory. */
 static struct node *node_new(const char *key, uint8_t key_len, const uint8_t *bytes,
                              uint32_t len)
 {
@@ -167,22 +171,23 @@ static struct node *node_new(const char *key, uint8_t key_len, const uint8_t *by
 
 static void node_free(struct node *node)
 {
-    if (node == &nothing)
+    if (node == &absent)
         return;
-    if (node->before != &nothing)
+    if (node->before != &absent)
         free(node->before);
     free(node);
 }
 
-static void take_out(struct ordered_map *k, struct node *node)
+static void unlink_node(struct ordered_map *map, struct node *node)
 {
-    if (node == k->walked)
-        k->walked = RB_PREV(order, &k->order, node);
-    RB_REMOVE(order, &k->order, node);
+    if (node == map->walked)
+        map->walked = RB_PREV(order, &k->order, node);
+    RB_REMOVE(order, &map->order, node);
 }
 
-/* Add what the node has to the digest and the sums, or (minus) take it out. */
-static void account(struct ordered_map *k, const struct node *node, bool minus)
+/* Adds the node to the map's digest, key count and size, or removes it if `subtract` is
+ * set. */
+static void account(struct ordered_map *map, const struct node *node, bool subtract)
 {
     uint8_t key[1 + UINT8_MAX];
     struct writer w = writer_of(key, sizeof key);
@@ -192,53 +197,54 @@ static void account(struct ordered_map *k, const struct node *node, bool minus)
         return;
     write_u8(&w, node->key_len);
     write_bytes(&w, node->key, node->key_len);
-    k->hash(&parts[0], key, w.len);
-    k->hash(&parts[1], value_of(node).bytes, node->len);
-    k->hash(&hash, parts, sizeof parts);
-    digest_add(&k->digest, &hash, minus);
-    k->count += minus ? -(size_t)1 : 1;
-    k->bytes += minus ? -(size_t)(node->key_len + node->len)
-                      : (size_t)(node->key_len + node->len);
+    map->hash(&parts[0], key, w.len);
+    map->hash(&parts[1], value_of(node).bytes, node->len);
+    map->hash(&hash, parts, sizeof parts);
+    digest_add(&map->digest, &hash, subtract);
+    map->count += subtract ? -(size_t)1 : 1;
+    map->bytes += subtract ? -(size_t)(node->key_len + node->len)
+                           : (size_t)(node->key_len + node->len);
 }
 
-/* True if the snapshot under way is still to come to it. */
-static bool is_ahead(const struct ordered_map *k, const struct node *node)
+/* Returns true if a snapshot is in progress and has not yet reached the node's key. */
+static bool awaits_snapshot(const struct ordered_map *map, const struct node *node)
 {
-    return k->snapshot.under_way && k->snapshot.next != NULL &&
-           node_order(node, k->snapshot.next) >= 0 && !MUTANT(encode_later);
+    return map->snapshot.active && map->snapshot.next != NULL &&
+           node_order(node, map->snapshot.next) >= 0 && !MUTANT(encode_later);
 }
 
-/* What the snapshot is to have of a key that is about to be another. */
-static struct node *before(const struct ordered_map *k, const struct node *new,
-                           struct node *old)
+/* Returns the `before` pointer for `new`, which replaces `old` (NULL for a new key): the
+ * version that the snapshot must write, or NULL if it needs none. */
+static struct node *snapshot_version(const struct ordered_map *map,
+                                     const struct node *new, struct node *old)
 {
     if (old != NULL && old->before != NULL)
         return old->before;
-    if (!is_ahead(k, new))
+    if (!awaits_snapshot(map, new))
         return NULL;
-    return old != NULL ? old : &nothing;
+    return old != NULL ? old : &absent;
 }
 
-static bool set(struct ordered_map *k, const char *key, uint8_t key_len,
+static bool set(struct ordered_map *map, const char *key, uint8_t key_len,
                 const uint8_t *bytes, uint32_t len)
 {
-    struct node *old = find(k, key, key_len), *new;
-    const bool was_walked = old != NULL && k->walked == old,
-               was_there = old != NULL && old->len > 0;
+    struct node *old = find(map, key, key_len), *new;
+    const bool was_walked = old != NULL && map->walked == old,
+               existed = old != NULL && old->len > 0;
 
     if (old == NULL && len == 0)
         return true;
     new = node_new(key, key_len, bytes, len);
     if (new == NULL)
         return false;
-    new->before = before(k, new, old);
-    if (was_there != (len > 0))
-        key_counts_change(&k->names, key, key_len, was_there ? -1 : 1);
+    new->before = snapshot_version(map, new, old);
+    if (existed != (len > 0))
+        key_counts_change(&map->names, key, key_len, existed ? -1 : 1);
     if (old != NULL) {
-        account(k, old, true);
-        take_out(k, old);
-        if (k->snapshot.next == old)
-            k->snapshot.next = new;
+        account(map, old, true);
+        unlink_node(map, old);
+        if (map->snapshot.next == old)
+            map->snapshot.next = new;
         old->before = NULL;
         if (new->before != old)
             node_free(old);
@@ -247,74 +253,75 @@ static bool set(struct ordered_map *k, const char *key, uint8_t key_len,
         node_free(new);
         return true;
     }
-    RB_INSERT(order, &k->order, new);
+    RB_INSERT(order, &map->order, new);
     if (was_walked)
-        k->walked = new;
-    account(k, new, false);
+        map->walked = new;
+    account(map, new, false);
     return true;
 }
 
-bool ordered_map_set(struct ordered_map *k, const char *key, uint8_t key_len,
+bool ordered_map_set(struct ordered_map *map, const char *key, uint8_t key_len,
                      const uint8_t *bytes, uint32_t len)
 {
-    return set(k, key, key_len, bytes, len) &&
-           (k->changed == NULL || k->changed(k, key, key_len, k->decoding.left > 0));
+    return set(map, key, key_len, bytes, len) &&
+           (map->changed == NULL ||
+            map->changed(map, key, key_len, map->decoding.left > 0));
 }
 
-void ordered_map_set_index(struct ordered_map *k, void *index,
+void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed)
 {
-    k->index = index;
-    k->changed = changed;
+    map->index = index;
+    map->changed = changed;
 }
 
-void *ordered_map_index(const struct ordered_map *k)
+void *ordered_map_index(const struct ordered_map *map)
 {
-    return k->index;
+    return map->index;
 }
 
-/* ---- the store ---- */
+/* ---- struct store ---- */
 
 void *ordered_map_create(size_t items_max,
                          void (*hash)(struct hash *, const void *, size_t))
 {
-    struct ordered_map *k = calloc(1, sizeof *k);
+    struct ordered_map *map = calloc(1, sizeof *map);
 
-    (void)items_max; /* That is for counters. */
-    if (k != NULL)
-        k->hash = hash;
-    return k;
+    (void)items_max; /* That limit applies only to counters. */
+    if (map != NULL)
+        map->hash = hash;
+    return map;
 }
 
 bool ordered_map_clear(void *state, size_t items)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
 
-    for (; !RB_EMPTY(&k->order) && items > 0; items--) {
-        struct node *node = RB_ROOT(&k->order);
+    for (; !RB_EMPTY(&map->order) && items > 0; items--) {
+        struct node *node = RB_ROOT(&map->order);
 
-        take_out(k, node);
+        unlink_node(map, node);
         node_free(node);
     }
-    return RB_EMPTY(&k->order);
+    return RB_EMPTY(&map->order);
 }
 
 void ordered_map_destroy(void *state)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
 
     ordered_map_clear(state, SIZE_MAX);
-    key_counts_clear(&k->names);
+    key_counts_clear(&map->names);
     free(state);
 }
 
 void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, size_t),
                         struct hash *digest)
 {
-    const struct ordered_map *k = state;
+    const struct ordered_map *map = state;
 
-    (void)hash; /* It is kept up with each change. */
-    *digest = digest_bytes(&k->digest);
+    (void)hash; /* The digest is updated on every change. */
+    *digest = digest_bytes(&map->digest);
 }
 
 unsigned ordered_map_encodes(const void *state)
@@ -324,9 +331,9 @@ unsigned ordered_map_encodes(const void *state)
 
 size_t ordered_map_encoded_max(void *state)
 {
-    const struct ordered_map *k = state;
+    const struct ordered_map *map = state;
 
-    return 10 + k->bytes + k->count * (1 + 5);
+    return 10 + map->bytes + map->count * (1 + 5);
 }
 
 static void encode_one(struct writer *w, const struct node *node)
@@ -339,11 +346,11 @@ static void encode_one(struct writer *w, const struct node *node)
 
 void ordered_map_encode(void *state, struct writer *w)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
     struct node *node;
 
-    write_varint(w, k->count);
-    RB_FOREACH(node, order, &k->order)
+    write_varint(w, map->count);
+    RB_FOREACH(node, order, &map->order)
     {
         if (node->len > 0)
             encode_one(w, node);
@@ -352,89 +359,90 @@ void ordered_map_encode(void *state, struct writer *w)
 
 void ordered_map_snapshot_begin(void *state)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
 
-    assert(!k->snapshot.under_way);
-    k->snapshot.under_way = true;
-    k->snapshot.begun = false;
-    k->snapshot.next = RB_MIN(order, &k->order);
-    k->snapshot.count = k->count;
+    assert(!map->snapshot.active);
+    map->snapshot.active = true;
+    map->snapshot.count_written = false;
+    map->snapshot.next = RB_MIN(order, &map->order);
+    map->snapshot.count = map->count;
 }
 
-/* The next key, as it was when the snapshot began. */
-static void snapshot_one(struct ordered_map *k, struct writer *w)
+/* Writes the next key as it was when the snapshot began, then frees its saved version and
+ * any tombstone. */
+static void snapshot_one(struct ordered_map *map, struct writer *w)
 {
-    struct node *node = k->snapshot.next;
-    struct node *was = node->before;
+    struct node *node = map->snapshot.next;
+    struct node *saved = node->before;
 
-    if (was != &nothing)
-        encode_one(w, was != NULL ? was : node);
-    k->snapshot.next = RB_NEXT(order, &k->order, node);
+    if (saved != &absent)
+        encode_one(w, saved != NULL ? saved : node);
+    map->snapshot.next = RB_NEXT(order, &k->order, node);
     node->before = NULL;
-    if (was != NULL)
-        node_free(was);
+    if (saved != NULL)
+        node_free(saved);
     if (node->len == 0) {
-        take_out(k, node);
+        unlink_node(map, node);
         node_free(node);
     }
 }
 
 bool ordered_map_snapshot_step(void *state, struct writer *w, size_t items)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
 
-    assert(k->snapshot.under_way);
-    if (!k->snapshot.begun)
-        write_varint(w, k->snapshot.count);
-    k->snapshot.begun = true;
-    for (; k->snapshot.next != NULL && items > 0; items--)
-        snapshot_one(k, w);
-    k->snapshot.under_way = k->snapshot.next != NULL;
-    return !k->snapshot.under_way;
+    assert(map->snapshot.active);
+    if (!map->snapshot.count_written)
+        write_varint(w, map->snapshot.count);
+    map->snapshot.count_written = true;
+    for (; map->snapshot.next != NULL && items > 0; items--)
+        snapshot_one(map, w);
+    map->snapshot.active = map->snapshot.next != NULL;
+    return !map->snapshot.active;
 }
 
 enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned version)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
 
     if (version > ORDERED_MAP_VERSION)
         return ERR_VERSION;
-    k->decoding.left = read_varint(r);
-    /* What is empty is not written. */
-    return r->bad || version == 0 || k->decoding.left == 0 ||
-                   k->decoding.left > r->left / KEY_MIN
+    map->decoding.left = read_varint(r);
+    /* An empty map is never encoded, so a count of 0 is malformed. */
+    return r->bad || version == 0 || map->decoding.left == 0 ||
+                   map->decoding.left > r->left / KEY_MIN
                ? ERR_MALFORMED
                : ERR_OK;
 }
 
-static enum err decode_one(struct ordered_map *k, struct reader *r,
-                           ordered_map_good_fn *good)
+static enum err decode_one(struct ordered_map *map, struct reader *r,
+                           ordered_map_good_fn *is_valid)
 {
     const uint8_t key_len = read_u8(r);
     const char *key = (const char *)read_bytes(r, key_len);
     const uint64_t len = read_varint(r);
     const uint8_t *bytes = read_bytes(r, len);
-    struct node *last = k->decoding.last;
+    struct node *last = map->decoding.last;
 
     if (r->bad || key_len == 0 || len == 0 || len > UINT32_MAX ||
-        !good(bytes, (uint32_t)len) ||
+        !is_valid(bytes, (uint32_t)len) ||
         (last != NULL && key_order(last->key, last->key_len, key, key_len) >= 0))
         return ERR_MALFORMED;
-    if (!ordered_map_set(k, key, key_len, bytes, (uint32_t)len))
+    if (!ordered_map_set(map, key, key_len, bytes, (uint32_t)len))
         return ERR_MEMORY;
-    k->decoding.last = find(k, key, key_len);
+    map->decoding.last = find(map, key, key_len);
     return ERR_OK;
 }
 
 enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,
-                                 ordered_map_good_fn *good)
+                                 ordered_map_good_fn *is_valid)
 {
-    struct ordered_map *k = state;
+    struct ordered_map *map = state;
     enum err err = ERR_OK;
 
-    for (; k->decoding.left > 0 && items > 0 && err == ERR_OK; items--) {
-        err = decode_one(k, r, good);
-        k->decoding.left--;
+    for (; map->decoding.left > 0 && items > 0 && err == ERR_OK; items--) {
+        err = decode_one(map, r, is_valid);
+        map->decoding.left--;
     }
-    return err == ERR_OK && k->decoding.left > 0 ? ERR_AGAIN : err;
+    return err == ERR_OK && map->decoding.left > 0 ? ERR_AGAIN : err;
 }
