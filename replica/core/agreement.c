@@ -2,6 +2,7 @@
  * components until all nodes agree on the write (see peers.h). */
 #include "replica/core/core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -87,6 +88,7 @@ bool core_agreed(struct core *core, struct own_position reachable,
 
 bool core_add_settling(struct core *core, struct wait *wait)
 {
+    assert(wait->request != NULL); /* Counts never wait for agreement. */
     if (is_agreed(core, wait->place, core->agreed_here))
         return false;
     wait->due_ms = core->now_ms + AGREE_MS;
@@ -111,6 +113,7 @@ void core_settle(const struct core *core, const struct wait *wait, bool known,
         known ? core_settled(core, wait)
               : (struct msg_response){.id = wait->asked, .status = STATUS_UNKNOWN};
 
+    assert(wait->request != NULL); /* Counts are not settled. */
     reply(arg, wait->completion_id, &response);
     free(wait->request);
 }

@@ -2,6 +2,8 @@
  * tables and the claims for FINAL numbers. */
 #include "replica/core/core.h"
 
+#include <assert.h>
+
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -16,6 +18,7 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
                               .shared = op->kind == OP_ADD_SHARED ||
                                         (op->kind == OP_VOTE && op->epoch > 0)};
 
+    assert(op_counts(op));
     core_forget_claim(core, requests_leaving(core->requests));
     core_remember_claim(core, requests_add(core->requests, &request), op->epoch);
 }
@@ -49,6 +52,7 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 {
     struct op own = *op;
 
+    assert(!from->here); /* count_new() has already remembered those. */
     if (!from->claimed)
         own.epoch = 0; /* This count will not get a number from etcd. */
     core_remember(core, &own, item, own_position_of(from));

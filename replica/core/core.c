@@ -2,6 +2,7 @@
  * and statistics. */
 #include "replica/core/core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replica/block/mutant.h"
@@ -150,6 +151,7 @@ bool core_unwritten_reserve(struct core *core, size_t bytes)
     size_t need = core->unwritten_len + bytes;
     uint8_t *blocks;
 
+    assert(core->unwritten_len <= core->unwritten_size);
     if (need <= core->unwritten_size)
         return true;
     blocks = realloc(core->unwritten_blocks, need);

@@ -186,6 +186,7 @@ static struct group *add_group(struct core *core, const struct op *op, const cha
 {
     struct group *group = &core->groups[core->group_count++];
 
+    assert(core->group_count <= GATHER_MAX);
     *group = (struct group){.component = op->component,
                             .key = key,
                             .key_len = op->key_len,
@@ -212,6 +213,7 @@ static void add_op(struct core *core, struct group *group, const struct op *op)
     const uint32_t index = core->gathered_count++;
     struct gathered *new = &core->gathered[index];
 
+    assert(index < GATHER_MAX);
     if (group->count++ > 0)
         core->gathered[group->last].next = index + 1;
     else
@@ -230,16 +232,19 @@ static void add_op(struct core *core, struct group *group, const struct op *op)
 
 void core_gather(struct core *core, const struct op *op, struct item *item)
 {
+    assert(op->component == COMPONENT_COUNTER);
     if (item->mark != core->group_mark) {
         item->mark = core->group_mark;
         item->group = core->group_count;
         add_group(core, op, item->key);
     }
+    assert(item->group < core->group_count && core->groups[item->group].key == item->key);
     add_op(core, &core->groups[item->group], op);
 }
 
 void core_write(struct core *core, const struct op *op)
 {
+    assert(op->component != COMPONENT_COUNTER); /* Those need core_gather(). */
     add_op(core, add_group(core, op, keep_string(core, op->key, op->key_len)), op);
 }
 
@@ -286,6 +291,7 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
     struct item *item;
     enum status status;
 
+    assert(core_is_open(core));
     if (exceeds_max(core, request, response))
         return respond_with(response, STATUS_DENIED);
     /* A vote reserves a second op, for this node's copy of the secret that pseudonymises

@@ -2,6 +2,7 @@
  * until their ops are durable. */
 #include "replica/core/core.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replica/core/parts.h"
@@ -41,6 +42,7 @@ enum core_verdict core_await(struct core *core, const struct msg_request *reques
                               .place = core_gathering_place(core),
                               .request = msg_copy_request(request)};
 
+    assert(core->gathered_count > 0); /* Only core_written() ends this wait. */
     if (wait.request != NULL && waits_add(&core->unwritten_waits, &wait)) {
         core->unwritten++;
         return CORE_WAITS;

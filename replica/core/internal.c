@@ -1,5 +1,6 @@
 #include "replica/core/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replica/core/parts.h"
@@ -75,6 +76,7 @@ struct counters *core_counters(const struct core *core)
 
 void *core_held_by(const struct core *core, uint8_t component)
 {
+    assert(component > 0 && component < COMPONENT_END);
     return core->state[component];
 }
 
@@ -128,6 +130,7 @@ struct own_position core_translate_position(const struct core *core,
 {
     const struct id *id;
 
+    assert(position.stream <= old->streams.own_count);
     if (position.stream == 0)
         return position;
     id = &old->streams.own[position.stream - 1]->end.position.stream;

@@ -1,5 +1,7 @@
 #include "replica/tables/shared_requests.h"
 
+#include <assert.h>
+
 #include "replica/block/op_text.h"
 #include "replica/tables/counters.h"
 
@@ -19,6 +21,7 @@ void shared_requests_add(struct requests *table, const struct request *count)
 {
     struct request new = *count;
 
+    assert(count->shared && count->item != NULL);
     new.next = requests_find(table, &count->id);
     if (new.next == requests_leaving(table))
         new.next = NULL;
@@ -32,6 +35,7 @@ static void apply_repeated(struct requests *table, const struct op *op, uint64_t
 {
     struct request *count = requests_find(table, &op->id);
 
+    assert(op->kind == OP_REPEATED);
     for (int i = 0; count != NULL && i < COUNTS_MAX; i++, count = older_count(count)) {
         if (count->place.stream == origin && op->value != 0)
             count->elsewhere = true;
@@ -67,6 +71,7 @@ void shared_requests_apply(struct requests *table, const struct op *op, struct i
  * a FINAL number first, then the oldest epoch first. */
 static bool takes_precedence(const struct request *a, const struct request *b)
 {
+    assert(id_equal(&a->id, &b->id));
     if (a->elsewhere != b->elsewhere)
         return b->elsewhere;
     if ((a->state == NUMBER_FINAL) != (b->state == NUMBER_FINAL))
@@ -87,6 +92,7 @@ const struct request *shared_requests_first(const struct requests *table,
 
 /* Set in an encoded count's state byte if the count was reverted. */
 enum { REVERTED_BIT = 4 };
+static_assert((int)NUMBER_GONE < REVERTED_BIT, "every state fits below the flag");
 
 void shared_requests_encode(const struct request *count, struct writer *w)
 {

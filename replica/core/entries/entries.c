@@ -98,6 +98,7 @@ bool entries_next(struct entries_cursor *cursor, struct entry *entry)
     while (decode(&cursor->reader, entry))
         if (entry->kind != OP_DROP)
             return true;
+    assert(!cursor->reader.bad); /* Only valid lists are stored. */
     return false;
 }
 
@@ -176,6 +177,7 @@ static bool apply_drop(struct core *core, struct ordered_map *state, const struc
     struct entry drop = {.kind = OP_DROP, .id = op->id, .at.number = (uint64_t)op->value},
                  entry;
 
+    assert(op->kind == OP_DROP);
     memcpy(drop.at.stream.byte, op->text, ID_BYTES);
     entry = drop;
     entry.kind = OP_PUT;
@@ -223,6 +225,7 @@ enum err entries_check(const struct op *op)
 struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
                       uint8_t key_len, const struct entry *entry)
 {
+    assert(kind == OP_PUT || kind == OP_CLAIM);
     return (struct op){.component = component,
                        .kind = (uint8_t)kind,
                        .key = key,
@@ -237,6 +240,7 @@ struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
 struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
                        const struct entry *entry)
 {
+    assert(entry->kind != OP_DROP);
     return (struct op){.component = component,
                        .kind = OP_DROP,
                        .key = key,

@@ -1,5 +1,6 @@
 #include "replica/core/entries/key_counts.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #define HASH_NONFATAL_OOM 1
@@ -42,7 +43,9 @@ void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, i
     const char *nul = memchr(key, '\0', key_len);
     struct key_count *found = find_name(c, key, nul);
 
+    assert(delta == 1 || delta == -1);
     if (nul == NULL) {
+        assert(delta > 0 || c->others > 0);
         c->others += (size_t)delta;
         return;
     }

@@ -1,5 +1,6 @@
 #include "replica/core/entries/limit_index.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
@@ -56,6 +57,7 @@ uint8_t lease_text_write(const struct lease_text *text, char bytes[LEASE_TEXT_MA
     if (text->call.len > 0)
         write_bytes(&w, text->call.bytes,
                     text_cut(text->call.bytes, text->call.len, LEASE_CALL_MAX));
+    assert(!w.full);
     return (uint8_t)w.len;
 }
 
@@ -83,6 +85,7 @@ static struct limit *find_limit(const struct limit_index *index, const char *key
 {
     struct limit *limit;
 
+    assert(key_len > ID_BYTES);
     HASH_FIND(hh, index->limits, key, (unsigned)(key_len - ID_BYTES), limit);
     return limit;
 }
@@ -153,6 +156,7 @@ struct limit_name *limit_index_name(const struct limit_index *index, enum lease_
 
 static void leave_idle(struct limit_index *index, struct limit_name *name)
 {
+    assert(index->idle_count > 0 && name->sums == NULL);
     DL_DELETE(index->idle, name);
     index->idle_count--;
 }
@@ -163,6 +167,7 @@ static void enter_idle(struct limit_index *index, struct limit_name *name)
 {
     struct limit_name *oldest = index->idle;
 
+    assert(index->idle_count <= IDLE_MAX && name->sums == NULL);
     if (index->idle_count == IDLE_MAX) {
         leave_idle(index, oldest);
         HASH_DEL(index->names, oldest);
@@ -223,6 +228,7 @@ static void subtract_from_sum(struct lease_sum **sums, const struct lease *lease
 
     if (sum == NULL) /* add_to_sum() ran out of memory. */
         return;
+    assert(sum->leases > 0);
     sum->amount -= (uint64_t)lease->amount;
     if (--sum->leases > 0)
         return;
@@ -235,6 +241,8 @@ static void subtract_from_sum(struct lease_sum **sums, const struct lease *lease
 void limit_index_queue(struct limit_index *index, struct lease *lease,
                        enum lease_queue queue)
 {
+    /* A lease never changes its kind, and a released one never comes back. */
+    assert(queue == lease->queue || queue >= QUEUE_GIVEN_UP);
     DL_DELETE(index->queue[lease->queue], lease);
     DL_APPEND(index->queue[queue], lease);
     lease->queue = queue;
@@ -308,6 +316,7 @@ static bool unlink_call(struct limit_index *index, struct lease *lease)
 {
     struct lease *first = find_by_owner(index, &lease->owner), *next = lease->same_id;
 
+    assert(first != NULL); /* link_call() entered the lease. */
     if (first != lease) {
         LL_DELETE2(first, lease, same_id);
         return true;
@@ -368,6 +377,7 @@ static bool remove_lease(struct limit_index *index, struct lease *lease)
     if (limit->name->sums == NULL)
         enter_idle(index, limit->name);
     if (limit->leases == NULL) {
+        assert(limit->sums == NULL);
         HASH_DEL(index->limits, limit);
         free(limit);
     }

@@ -9,6 +9,7 @@
  * A lease on a slot lasts as long as a worker keeps renewing it, so the death of a worker
  * or of its Asterisk needs no notification. A quota lease lasts until a fixed time, or
  * forever. */
+#include <assert.h>
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -214,6 +215,7 @@ static enum core_verdict reuse_lease(struct core *core, const struct msg_request
 {
     struct msg_request again = *request;
 
+    assert(!is_released(lease));
     again.held = !request->resent;
     return core_await_again(core, &again, completion_id, &lease->at, response);
 }
@@ -378,6 +380,7 @@ static void merge(struct core *core, struct lease *lease)
     struct lease_key key;
     size_t count = 0;
 
+    assert(lease->queue == QUEUE_COUNTS);
     for (size_t i = 0; i < MERGE_REACH && at != lease->limit->leases; i++)
         at = at->below;
     for (size_t i = 0; i <= 2 * (size_t)MERGE_REACH && at != NULL && count < MERGE_MAX;
@@ -406,6 +409,7 @@ static void handle_due(struct core *core, struct lease *lease)
     const enum lease_queue queue = lease->queue;
     const bool ours = entries_is_ours(core, &lease->at) || MUTANT(free_others);
 
+    assert(lease == limit_index_of(state_of(core))->queue[queue]);
     if (queue >= QUEUE_GIVEN_UP ||
         (ours && (queue == QUEUE_SLOTS ? !MUTANT(keep_orphans)
                                        : has_expired(core, lease->ends_ms)))) {

@@ -5,6 +5,7 @@
  * Concurrent writes coexist, and the highest rank wins. That is the last write, except
  * that the first wins among compare-and-set writes over the same value. Forgetting a note
  * writes a tombstone: an empty value that lasts for up to a day. */
+#include <assert.h>
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -232,6 +233,7 @@ static void collect_garbage(struct core *core, const struct ordered_map_cursor *
                           e.at.number == winner.at.number &&
                           id_equal(&e.at.stream, &winner.at.stream);
 
+        assert(wins || count > 0); /* The highest rank comes first. */
         count++;
         if (!wins && (e.asked_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
             entries_is_ours(core, &e.at))

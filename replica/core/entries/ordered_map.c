@@ -195,6 +195,8 @@ static void account(struct ordered_map *map, const struct node *node, bool subtr
 
     if (node->len == 0)
         return;
+    assert(!subtract ||
+           (map->count > 0 && map->bytes >= (size_t)node->key_len + node->len));
     write_u8(&w, node->key_len);
     write_bytes(&w, node->key, node->key_len);
     map->hash(&parts[0], key, w.len);
@@ -218,6 +220,7 @@ static bool awaits_snapshot(const struct ordered_map *map, const struct node *no
 static struct node *snapshot_version(const struct ordered_map *map,
                                      const struct node *new, struct node *old)
 {
+    assert(old == NULL || old->before == NULL || map->snapshot.active);
     if (old != NULL && old->before != NULL)
         return old->before;
     if (!awaits_snapshot(map, new))
@@ -271,6 +274,7 @@ bool ordered_map_set(struct ordered_map *map, const char *key, uint8_t key_len,
 void ordered_map_set_index(struct ordered_map *map, void *index,
                            ordered_map_changed_fn *changed)
 {
+    assert(RB_EMPTY(&map->order)); /* The index would miss existing keys. */
     map->index = index;
     map->changed = changed;
 }
@@ -338,6 +342,7 @@ size_t ordered_map_encoded_max(void *state)
 
 static void encode_one(struct writer *w, const struct node *node)
 {
+    assert(node->len > 0); /* Decoders reject tombstones. */
     write_u8(w, node->key_len);
     write_bytes(w, node->key, node->key_len);
     write_varint(w, node->len);
@@ -405,6 +410,7 @@ enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned versio
 {
     struct ordered_map *map = state;
 
+    assert(RB_EMPTY(&map->order));
     if (version > ORDERED_MAP_VERSION)
         return ERR_VERSION;
     map->decoding.left = read_varint(r);
