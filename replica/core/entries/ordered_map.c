@@ -129,7 +129,7 @@ bool ordered_map_next(const struct ordered_map *map, const char *key, uint8_t ke
     struct node *node = seek(map, key, key_len, false);
 
     while (node != NULL && node->len == 0)
-        node = RB_NEXT(order, &k->order, node);
+        node = RB_NEXT(order, &map->order, node);
     if (node == NULL)
         return false;
     *next = (struct ordered_map_cursor){node->key, node->key_len, value_of(node)};
@@ -143,7 +143,7 @@ bool ordered_map_walk(struct ordered_map *map, struct ordered_map_cursor *next)
     if (map->count == 0)
         return false;
     do {
-        node = node != NULL ? RB_NEXT(order, &k->order, node) : NULL;
+        node = node != NULL ? RB_NEXT(order, &map->order, node) : NULL;
         if (node == NULL)
             node = RB_MIN(order, &map->order);
     } while (node->len == 0);
@@ -181,7 +181,7 @@ static void node_free(struct node *node)
 static void unlink_node(struct ordered_map *map, struct node *node)
 {
     if (node == map->walked)
-        map->walked = RB_PREV(order, &k->order, node);
+        map->walked = RB_PREV(order, &map->order, node);
     RB_REMOVE(order, &map->order, node);
 }
 
@@ -382,7 +382,7 @@ static void snapshot_one(struct ordered_map *map, struct writer *w)
 
     if (saved != &absent)
         encode_one(w, saved != NULL ? saved : node);
-    map->snapshot.next = RB_NEXT(order, &k->order, node);
+    map->snapshot.next = RB_NEXT(order, &map->order, node);
     node->before = NULL;
     if (saved != NULL)
         node_free(saved);
