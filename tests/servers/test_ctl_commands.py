@@ -18,7 +18,7 @@ from test_tallyctl import commands, snapshot
 # What stands behind a command where it needs something.
 WORDS = {"get": ["votes"], "config": ["show"], "count": ["votes"], "add": ["votes", "1", "--reason", "test"],
          "backup": ["/nowhere/backup"], "restore": ["/nowhere/backup"],
-         "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals", "tabs")],
+         "set": ["votes", "9"], "import": [os.path.join(ROOT, "tests", "fuzz", "corpus", "totals_file", "tabs")],
          "retire": ["votes", "--undo"], "close": ["election"], "recall": ["agent"], "remember": ["agent=201"],
          "forget": ["other"], "when": ["votes", "1", "--", "true"]}
 # Those that only a running node can do: 3 where it does not run. status ends with 3 as well, and tells.
