@@ -69,7 +69,7 @@ class AsteriskTest(ServerTest):
         self.rig("call", *args, **env)
         return self.sounds(self.log()[offset:])
 
-    def heard_side_by_side(self, *extensions):
+    def heard_concurrently(self, *extensions):
         """Call all the extensions concurrently, and return {extension: sound files played to its callers}."""
         offset = len(self.log())
         running = [self.begin_call(extension) for extension in extensions]

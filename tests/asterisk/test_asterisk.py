@@ -132,13 +132,13 @@ class Asterisk(AsteriskTest):
     def test_callers_of_the_samples_hear_that_they_shall_call_later_where_no_node_is(self):
         self.use_samples()
         self.node_.kill()
-        self.assertEqual(self.heard_side_by_side(31415, 31416, 31417, 31418),
+        self.assertEqual(self.heard_concurrently(31415, 31416, 31417, 31418),
                          dict.fromkeys((31415, 31416, 31417, 31418), [["please-try-call-later"]]))
 
     def test_callers_of_the_samples_hear_that_they_shall_call_later_where_the_node_says_no_number(self):
         self.use_samples()
         self.wait_for_a_peer()
-        self.assertEqual(self.heard_side_by_side(31415, 31416, 31418),
+        self.assertEqual(self.heard_concurrently(31415, 31416, 31418),
                          dict.fromkeys((31415, 31416, 31418), [["please-try-call-later"]]))
         # The ticket is asked for once more with the same id before its caller is told so.
         self.assertEqual(len(re.findall(r'Set\("\S+", "TRY=\d"\)', self.log())), 3)

@@ -11,7 +11,7 @@ import socket
 import unittest
 
 from harness import eventually
-from fake_systemd import KeptNode
+from fake_systemd import SystemdNode
 from one_asterisk import AsteriskTest
 
 # A call to out-NAME@calls acquires a slot and dials NAME@phones. The "mark" log lines trace which steps ran.
@@ -116,7 +116,7 @@ on-error = verbose "mark error"
 
 class LimitCalls(AsteriskTest):
     def node(self, name="n", **settings):
-        self.nodes.append(KeptNode(os.path.join(self.folder, name), **settings))
+        self.nodes.append(SystemdNode(os.path.join(self.folder, name), **settings))
         return self.nodes[-1]
 
     def setUp(self):

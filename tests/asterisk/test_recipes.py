@@ -9,7 +9,7 @@ import subprocess
 import unittest
 
 from harness import BIN, call, eventually, free_port
-from limit_callers import Holder
+from limit_callers import LimitCall
 from one_asterisk import AsteriskTest
 from page import blocks_of
 
@@ -35,7 +35,7 @@ class Recipes(AsteriskTest):
 
     def test_callers_hear_their_caller_number_ticket_number_and_totals(self):
         call(self.node_, "count", [self.today("tickets"), "by=6"])
-        self.assertEqual(self.heard_side_by_side(31401, 31402, 31407),
+        self.assertEqual(self.heard_concurrently(31401, 31402, 31407),
                          {31401: [["queue-thereare", "digits/1", "vm-goodbye"]],
                           31402: [["queue-thereare", "digits/7", "vm-goodbye"]], 31407: [["digits/1"]]})
         self.assertEqual(self.heard(31403), [["digits/7"]])
@@ -69,7 +69,7 @@ class Recipes(AsteriskTest):
     def test_full_trunk_or_customer_limit_blocks_dialling_until_a_call_ends(self):
         phone = {"CALL_ID": '"Anna" <4930123>'}
         for extension, slots, arguments in (("0301", 30, ["trunk1=30"]), ("8301", 2, ["customer=2", "of=+49 30 123"])):
-            holders = [Holder(self.node_, *arguments) for _ in range(slots)]
+            holders = [LimitCall(self.node_, *arguments) for _ in range(slots)]
             self.assertEqual(self.dialled(extension, **phone), [])
             holders.pop().end()
             self.assertEqual(self.dialled(extension, **phone), ["PJSIP/301@trunk1"])
@@ -124,14 +124,14 @@ class Recipes(AsteriskTest):
     def test_calls_update_the_counters_shown_on_web_pages_and_the_hundredth_caller_wins(self):
         call(self.node_, "count", ["winner", "by=98"])
         self.assertEqual(self.heard(31408, CALL_DTMF="wwwwww2wwwwwwww"), [["vm-press", "auth-thankyou", "vm-goodbye"]])
-        self.assertEqual(self.heard_side_by_side(31409, 31410),
+        self.assertEqual(self.heard_concurrently(31409, 31410),
                          {31409: [["queue-thereare", "digits/1", "vm-goodbye"]], 31410: [["auth-thankyou"]]})
         self.assertEqual([self.node_.total(name) for name in ("song-2", self.today("served"), "euros")], [1, 1, 5])
         self.assertEqual(self.heard(31411, 3), [["vm-goodbye"], ["auth-thankyou"], ["vm-goodbye"]])
 
     def test_callers_are_told_to_try_later_if_the_node_is_down(self):
         self.node_.kill()
-        self.assertEqual(self.heard_side_by_side(31404, 31407, 31410), dict.fromkeys((31404, 31407, 31410), [SORRY]))
+        self.assertEqual(self.heard_concurrently(31404, 31407, 31410), dict.fromkeys((31404, 31407, 31410), [SORRY]))
         # Asterisk logs this if a call was never answered. That caller would hear ringing or silence, not the message.
         self.assertNotIn("Call failed to go through", self.log())
 

@@ -31,13 +31,13 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_ctl_status \
     test_etcd \
     test_etcd_metrics \
-    test_etcd_members \
-    test_store \
+    test_etcd_revision_skew \
+    test_simulated_etcd \
     test_agicall \
     test_tally_agi \
     test_calls \
     test_deadlines \
-    test_crowd \
+    test_call_stress \
     test_hostile \
     test_disk \
     test_run \

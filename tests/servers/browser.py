@@ -95,27 +95,27 @@ class Browser:
             raise AssertionError(f"{path}: {response['error']}: {response['message']}")
         return response
 
-    def of_session(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
+    def session_command(self, method: str, path: str, body: dict[str, Any] | None = None) -> Any:
         """Send a WebDriver command whose path is relative to this session."""
         return self.send_command(method, f"/session/{self.session}/{path}", body)
 
     def devtools(self, command: str, **params: Any) -> Any:
         """Run a Chrome DevTools Protocol command."""
-        return self.of_session("POST", "goog/cdp/execute", {"cmd": command, "params": params})
+        return self.session_command("POST", "goog/cdp/execute", {"cmd": command, "params": params})
 
     def open(self, url: str) -> None:
         """Navigate to the URL and wait for the page to load."""
-        self.of_session("POST", "url", {"url": url})
+        self.session_command("POST", "url", {"url": url})
 
     def run(self, script: str) -> Any:
         """Run `script` as the body of a JavaScript function in the page, and return its result."""
-        return self.of_session("POST", "execute/sync", {"script": script, "args": []})
+        return self.session_command("POST", "execute/sync", {"script": script, "args": []})
 
-    def complaints(self) -> list[str]:
+    def console_messages(self) -> list[str]:
         """Return the console messages since the previous call, such as script errors and CSP violations."""
-        return [entry["message"] for entry in self.of_session("POST", "se/log", {"type": "browser"})]
+        return [entry["message"] for entry in self.session_command("POST", "se/log", {"type": "browser"})]
 
-    def put_behind(self, red: int, green: int, blue: int) -> None:
+    def set_background(self, red: int, green: int, blue: int) -> None:
         """Set the background colour that shows through transparent pages. The default is white."""
         self.devtools("Emulation.setDefaultBackgroundColorOverride", color={"r": red, "g": green, "b": blue, "a": 1})
 
@@ -128,7 +128,7 @@ class Browser:
         """Close the window, stop chromedriver, and delete the temporary directory."""
         if self.session:
             with contextlib.suppress(OSError, AssertionError, ValueError):  # The browser may already have exited.
-                self.of_session("DELETE", "")
+                self.session_command("DELETE", "")
         self.driver.kill()
         self.driver.wait()
         self.folder.cleanup()

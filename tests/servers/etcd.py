@@ -146,7 +146,7 @@ def three_members(folder):
     return members
 
 
-class Asker:
+class KvClient:
     """Runs kv_client with these arguments, one request at a time. If `folder` is given, kv_client logs to kv_client.log
     in that directory."""
 

@@ -70,7 +70,7 @@ def crash_in_compaction(member, other, deleted=10):
     member.kill()
 
 
-def lower_revisions(member, other):
+def make_revisions_diverge(member, other):
     """Crash `member` during a compaction and restart it, so that its revisions fall below those of its peers. Return
     False if this version of etcd does not have that bug."""
     for _ in range(3):  # On a busy machine the kill may come too late.

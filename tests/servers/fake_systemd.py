@@ -21,7 +21,7 @@ on-error = set-variable FAILED ${status}
 """
 
 
-class KeptNode(Node):
+class SystemdNode(Node):
     def __init__(self, folder, **settings):
         super().__init__(folder, **{"scripts": TALK, **settings})
         self.fd_store = []
@@ -95,7 +95,7 @@ class KeptNode(Node):
         return eventually(reported, 20, f"old workers have {calls} calls")[0]
 
 
-class Talker(Caller):
+class DialingCall(Caller):
     """A call that stays in Dial() until ask() or finish() lets its script continue."""
 
     def __init__(self, node, path="talk"):

@@ -11,13 +11,13 @@ import threading
 import time
 
 from etcd import Etcd
-from etcd_crash import crash_in_defragmentation, lower_revisions
+from etcd_crash import crash_in_defragmentation, make_revisions_diverge
 from harness import SLOW, eventually
 from cluster_callers import ask
 from invariants import counts_of
 
 
-class Trouble:
+class FaultInjector:
     def __init__(self, nodes, members, crowd, seed):
         self.nodes, self.members, self.crowd, self.seed = nodes, members, crowd, seed
         self.events = []  # (seconds since the start of the run, description)
@@ -90,7 +90,7 @@ class Trouble:
             member.wait_serving()
         member, other = rng.sample(self.members, 2)
         with self._cluster_lock, self.crowd.drained(*self.nodes):
-            diverged = lower_revisions(member, other)
+            diverged = make_revisions_diverge(member, other)
         if diverged:
             self.record("it has lower revisions")
             eventually(lambda: self.node_reporting(f"{member.url} has lower revisions"), 60,

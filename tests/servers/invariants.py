@@ -22,7 +22,7 @@ def lost_counts(node, wiped):
     return [count for count in wiped if (count["stream"], count["id"]) not in held]
 
 
-class Syncs:
+class SyncLatencyProbe:
     """Times a short sleep plus fdatasync() in a loop, to measure the delay that the disk and machine load impose on any
     call."""
 
@@ -50,8 +50,8 @@ class Syncs:
         return max((b - a for a, b in self._samples if a < ended and b > started), default=0)
 
 
-class Sums(Cluster):
-    def assert_no_number_came_twice(self, crowd, nodes, others=(), lost=()):
+class InvariantTest(Cluster):
+    def assert_final_numbers_unique(self, crowd, nodes, others=(), lost=()):
         """Assert that no FINAL number went to two callers, and that no caller got two. `others` holds the results of
         additional callers, one call each. Callers whose counts are in `lost` may have been given a second number."""
         recipients, numbers = collections.defaultdict(dict), collections.defaultdict(dict)
@@ -98,7 +98,7 @@ class Sums(Cluster):
             self.assertGreaterEqual(total, len(least), f"some {what} are missing")
         self.assertLessEqual(total, len(most), "some voters were counted twice")
 
-    def assert_everybody_was_served(self, crowd, syncs, lost=()):
+    def assert_all_calls_answered(self, crowd, syncs, lost=()):
         """Assert that every call got a response within its timeout. Calls to a node during a crowd.excused() block are
         exempt. A caller whose first count is in `lost` may get UNKNOWN on a retry, since no node has its number."""
         silent, slow, longest, lost_tags = {}, {}, 0, {count["tag"] for count in lost}

@@ -19,7 +19,7 @@ from harness import TALLYCTL, Node, ServerTest, die_with_parent, eventually, fre
 from cluster_callers import ask
 
 
-class Joiner(Node):
+class JoiningNode(Node):
     """A freshly installed node, with no peers in its tally.conf."""
 
     def __init__(self, folder, name, address, port, more="", host=None):
@@ -83,7 +83,7 @@ class Joiner(Node):
         return os.path.join(self.state, *path)
 
 
-class MemberOf:
+class ManagedEtcdMember:
     """Adapts the etcd member that a node manages to the interface that etcd_crash.py expects."""
 
     def __init__(self, node):
@@ -144,7 +144,7 @@ class Load:
         return max(answer.ended - answer.started for answer in self.answers)
 
 
-class Joined(ServerTest):
+class JoinTest(ServerTest):
     def setUp(self):
         if not shutil.which("etcd"):
             raise unittest.SkipTest("etcd is not installed: sh deploy/setup.sh --tests")
@@ -155,7 +155,7 @@ class Joined(ServerTest):
         """Create a fresh node. `number` determines its address, so reusing a number simulates a reinstalled machine."""
         folder = os.path.join(self.folder, str(len(self.nodes) + 1))
         address = settings["host"].address if "host" in settings else f"127.0.0.{number}"
-        node = Joiner(folder, name or f"n{number}", address, self.peer_port, **settings)
+        node = JoiningNode(folder, name or f"n{number}", address, self.peer_port, **settings)
         self.nodes.append(node)
         return node.start() if start else node
 
@@ -193,17 +193,17 @@ class Joined(ServerTest):
             with node.explained():
                 eventually(lambda n=node: is_healthy(n), limit, "all is well")
 
-    def assertCountOn(self, nodes, first):
+    def assertConsecutiveFinal(self, nodes, first):
         """Call each node in turn, and assert that the numbers are FINAL and consecutive, starting at `first`."""
         self.assertEqual([node.hear() for node in nodes], [(first + i, "FINAL") for i in range(len(nodes))])
 
-    def assertNoneTwice(self, load):
+    def assertFinalsUnique(self, load):
         """Assert that no FINAL number occurs twice in this load and all loads checked earlier in the test."""
         self.finals += [answer.number for answer in load.answers if answer.is_final]
         self.assertEqual(len(set(self.finals)), len(self.finals), "no FINAL number is said twice")
 
     def assertAllFinal(self, load, what):
-        self.assertNoneTwice(load)
+        self.assertFinalsUnique(load)
         self.assertEqual([answer for answer in load.answers if not answer.is_final], [], what)
         self.assertLess(load.longest_s(), seconds(3), what)
 

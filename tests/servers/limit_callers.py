@@ -11,11 +11,11 @@ import time
 from harness import Call, Caller, answer_of
 
 
-class Holder:
+class LimitCall:
     """One AGI(limit,...) call. If it acquires a slot, it stays in GOSUB, holding the slot, until end()."""
 
     def __init__(self, node, *args, path="limit", inside=None, limit=15):
-        """`inside` is an enclosing Holder on the same channel, whose channel variables this one inherits."""
+        """`inside` is an enclosing LimitCall on the same channel, whose channel variables this one inherits."""
         self.heard = Call()
         self.slots_variable = inside.slots_variable if inside else ""
         self.caller = Caller(node, path, args, limit)
@@ -71,7 +71,7 @@ def in_use(node, name=None):
     return found if name is None else found.get(name, 0)
 
 
-class Ledger:
+class LimitLoad:
     """Places calls on random nodes; a call that acquires a slot holds it for 1 to 4 s. Records the peak number of
     concurrent holders: `most` overall, and `most_final` for those whose status was FINAL."""
 
@@ -93,7 +93,7 @@ class Ledger:
             time.sleep(rng.uniform(0, 2 * pause))
             node = rng.choice(self.nodes)
             try:
-                holder = Holder(node, self.argument)
+                holder = LimitCall(node, self.argument)
             except (OSError, AssertionError):
                 holder = None
             with self.lock:
@@ -104,7 +104,7 @@ class Ledger:
 
     def _add_holder(self, holder, node, duration_s):
         self.open[holder] = (node, time.monotonic() + duration_s)
-        self._end_matching(Holder.is_cut, Holder.reset)
+        self._end_matching(LimitCall.is_cut, LimitCall.reset)
         self.most = max(self.most, len(self.open))
         self.most_final = max(self.most_final, sum(other.status == "FINAL" for other in self.open))
 
@@ -117,11 +117,11 @@ class Ledger:
         while self.open or any(thread.is_alive() for thread in self.threads[:-1]):
             time.sleep(0.02)
             with self.lock:
-                self._end_matching(lambda holder: self.open[holder][1] < time.monotonic(), Holder.end)
+                self._end_matching(lambda holder: self.open[holder][1] < time.monotonic(), LimitCall.end)
 
     def kill_asterisk(self, node):
         with self.lock:
-            self._end_matching(lambda holder: self.open[holder][0] is node, Holder.reset)
+            self._end_matching(lambda holder: self.open[holder][0] is node, LimitCall.reset)
 
     def finish(self):
         self.left = 0

@@ -67,7 +67,7 @@ class Page(ServerTest):
             call(node, "count", [name, f"by={total}", "tag=<b>x</b>"])
         self.window.resize(*size, dark)
         self.window.open("about:blank")
-        self.window.complaints()  # Discard console errors from the previous page, whose node has stopped.
+        self.window.console_messages()  # Discard console errors from the previous page, whose node has stopped.
         self.window.open(f"http://127.0.0.1:{port}/")
         eventually(lambda: len(self.totals()) == len(counters) and "OK" in self.text("#state"), 10,
                    "the page shows all")
@@ -87,7 +87,7 @@ class Page(ServerTest):
         now = {"node": "studio", "verdict": "ok", "problems": [], "peers": {"count": 0, "connected": 0},
                "counters": [], "more": False,
                "calls": {"open": 0, "hour": [1, None], "day": [0.5, None]}}
-        self.window.of_session("POST", "execute/sync", {
+        self.window.session_command("POST", "execute/sync", {
             "script": "window.given ??= show; show = () => {}; given({version, ...arguments[0]})",
             "args": [now | changes]})
 
@@ -100,13 +100,13 @@ class Page(ServerTest):
         self.assertEqual(self.window.run(
             "return performance.getEntriesByType('resource').map(entry => entry.name)"
             ".filter(name => !name.startsWith(location.origin))"), [])
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def test_all_totals_fit_and_are_legible_from_a_phone_to_a_wall_display(self):
         self.open(size=PHONE)
         backgrounds = self.assert_legible()
         self.assertEqual(len(backgrounds), 2, "a dark one and a light one")
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def test_the_page_works_on_a_tv_with_a_2016_browser(self):
         added = self.window.devtools("Page.addScriptToEvaluateOnNewDocument", source=NEWER_FUNCTIONS)
@@ -116,7 +116,7 @@ class Page(ServerTest):
         eventually(lambda: self.totals() == {"song-1": "1,234", "song-2": "1"}, 10, "a new counter comes")
         self.window.run(NEWER_STYLE)
         self.assert_legible()
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
         with open(os.path.join(ROOT, "server", "web", "assets", "page.js"), encoding="utf-8") as file:
             code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
         self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
@@ -131,18 +131,18 @@ class Page(ServerTest):
 
     def test_the_page_loads_in_more_tabs_than_the_browser_has_connections_per_host(self):
         self.open(("song-1", 1))
-        first, address = self.window.of_session("GET", "window"), self.window.run("return location.href")
+        first, address = self.window.session_command("GET", "window"), self.window.run("return location.href")
         for _ in range(6):
-            tab = self.window.of_session("POST", "window/new", {"type": "tab"})["handle"]
-            self.window.of_session("POST", "window", {"handle": tab})
+            tab = self.window.session_command("POST", "window/new", {"type": "tab"})["handle"]
+            self.window.session_command("POST", "window", {"handle": tab})
             self.addCleanup(self.close_tab, tab, first)
             self.window.open(address)
             eventually(lambda: self.totals() == {"song-1": "1"}, 5, "the tab shows the totals")
 
     def close_tab(self, tab, other):
-        self.window.of_session("POST", "window", {"handle": tab})
-        self.window.of_session("DELETE", "window")
-        self.window.of_session("POST", "window", {"handle": other})
+        self.window.session_command("POST", "window", {"handle": tab})
+        self.window.session_command("DELETE", "window")
+        self.window.session_command("POST", "window", {"handle": other})
 
     def assert_legible(self):
         """Asserts that the page fits each screen size and shows large totals. Returns the background colours seen."""

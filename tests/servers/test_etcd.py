@@ -6,7 +6,7 @@ import re
 import subprocess
 import unittest
 
-from etcd import Asker, Certificates, Etcd
+from etcd import KvClient, Certificates, Etcd
 from harness import ServerTest, eventually
 
 PUT_A = "txn then put 61 01 0 else"
@@ -29,7 +29,7 @@ class RealEtcd(ServerTest):
 
     def client(self, *args):
         """Starts a kv_client process with these options. It is closed after the test."""
-        client = Asker(*args, self.etcd.url, folder=self.folder)
+        client = KvClient(*args, self.etcd.url, folder=self.folder)
         self.addCleanup(client.close)
         return client
 

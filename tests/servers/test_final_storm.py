@@ -11,14 +11,14 @@ import unittest
 from etcd import three_members
 from harness import LONG, eventually
 from cluster_callers import Crowd, ask
-from invariants import Sums, Syncs, counts_of, lost_counts
-from fault_injector import Trouble
+from invariants import InvariantTest, SyncLatencyProbe, counts_of, lost_counts
+from fault_injector import FaultInjector
 
 DURATION = 60 * float(os.environ.get("TALLY_MINUTES", "10" if LONG else "0")) or 6  # in seconds
 SEED = int(os.environ.get("TALLY_SEED") or random.randrange(10**6))
 
 
-class Storm(Sums):
+class Storm(InvariantTest):
     def setUp(self):
         super().setUp()
         print(f"seed {SEED}")
@@ -108,11 +108,11 @@ class RestoredDisk(Storm):
 
 class Storms(Storm):
     def test_under_random_faults_each_caller_counts_once_and_gets_a_unique_number_within_the_wait_time(self):
-        syncs = Syncs(self.folder)
+        syncs = SyncLatencyProbe(self.folder)
         self.addCleanup(syncs.finish)
         crowd = Crowd(self.tally_nodes, SEED)
         self.addCleanup(crowd.finish)
-        injector = Trouble(self.tally_nodes, self.members, crowd, SEED)
+        injector = FaultInjector(self.tally_nodes, self.members, crowd, SEED)
         self.addCleanup(injector.close)
         try:
             injector.rage(DURATION)
@@ -122,9 +122,9 @@ class Storms(Storm):
         syncs.finish()
         self.wait_recovered()
         lost = lost_counts(self.tally_nodes[0], injector.wiped)
-        self.assert_no_number_came_twice(crowd, self.tally_nodes, injector.lone, lost)
+        self.assert_final_numbers_unique(crowd, self.tally_nodes, injector.lone, lost)
         self.assert_all_were_counted_once(crowd, self.tally_nodes, lost)
-        self.assert_everybody_was_served(crowd, syncs, lost)
+        self.assert_all_calls_answered(crowd, syncs, lost)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ import urllib.request
 
 from etcd import Etcd
 from harness import AGICALL, LONG, TALLYCTL, Caller, eventually, run
-from joined_cluster import Joined, Load, finish, run_on
+from joined_cluster import JoinTest, Load, finish, run_on
 from netns import Net, tap
 
 
@@ -23,13 +23,13 @@ def read_text(path):
         return file.read()
 
 
-class Joining(Joined):
+class Joining(JoinTest):
     def test_two_machines_of_one_name_join_at_the_same_moment_and_no_tally_conf_changes(self):
         nodes = [self.machine(number, "debian") for number in (1, 2, 3)]
         before = [read_text(node.conf) for node in nodes]
         self.assertIn("in no cluster", nodes[0].cluster())
         self.join_all(nodes)
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual([read_text(node.conf) for node in nodes], before)
         self.assertEqual(sorted(nodes[2].listed()), ["debian", "debian-2", "debian-3"])
         for node in nodes:
@@ -49,7 +49,7 @@ class Joining(Joined):
             waiting.expect("STREAM FILE .*")
             waiting.reply()
             waiting.expect("SAY NUMBER 1 .*")
-        self.assertNoneTwice(load)
+        self.assertFinalsUnique(load)
         self.assertEqual(min(self.finals), counts + 1)
         self.assertEqual([answer for answer in load.answers if answer.number is None], [])
         total = counts + len(load.answers)
@@ -73,7 +73,7 @@ class Joining(Joined):
         adds.wait_problem("is not added yet")
         adds.join(invitations[0], "--add")
         self.assertNotIn("added", drops.join(invitations[1], "--drop"))
-        self.assertCountOn([first, adds, drops], 5)
+        self.assertConsecutiveFinal([first, adds, drops], 5)
         self.assertEqual(drops.total("large"), 5000000000)
         self.assertEqual(run(TALLYCTL, "-d", drops.file("old"), "get", "hits").stdout, "1\n")
 
@@ -95,7 +95,7 @@ class Joining(Joined):
             finish(process, None)
             second.start()
         self.assertIn("n2 has joined n1.", second.join(invitation, "--add"))
-        self.assertCountOn([first, second], 3)
+        self.assertConsecutiveFinal([first, second], 3)
         self.assertEqual(sorted(first.listed()), ["n1", "n2"])
 
     def test_a_join_resumes_after_a_crash_that_left_no_log(self):
@@ -107,7 +107,7 @@ class Joining(Joined):
         os.kill(state, signal.SIGKILL)
         second.state_pid(other_than=state)
         eventually(lambda: second.status()["numbers"] == "FINAL", 30, "it is back")
-        self.assertCountOn([first, second], 1)
+        self.assertConsecutiveFinal([first, second], 1)
 
     def test_a_damaged_roster_is_reported_and_can_be_replaced_by_another_node_s_copy(self):
         first, second = self.made(2)
@@ -146,11 +146,11 @@ class Joining(Joined):
             self.assertRegex(copies[1].join(invitations[1], *option, code=1),
                              "has the key of n1 .* a copy of it.*--drop")
         self.assertIn("This node has a new key.", copies[1].join(invitations[1], "--drop"))
-        self.assertCountOn([first, *copies], 3)
+        self.assertConsecutiveFinal([first, *copies], 3)
         self.assertEqual(len({node["key"] for node in first.listed().values()}), 3)
 
 
-class Refusals(Joined):
+class Refusals(JoinTest):
     def test_each_refusal_says_why_and_changes_nothing(self):
         first, second, third = (self.machine(number) for number in (1, 2, 3))
         used, old, good = first.invite(3)
@@ -218,7 +218,7 @@ class Refusals(Joined):
         self.assertFalse(self.etcd_responds(first, self.peer_port + 2, own))
 
 
-class EtcdProcess(Joined):
+class EtcdProcess(JoinTest):
     def test_status_says_how_to_install_etcd_which_starts_once_installed_and_restarts_on_upgrade(self):
         first, second = self.with_own_path(1), self.machine(2)
         output = second.join(first.invite()[0], code=1)
@@ -232,7 +232,7 @@ class EtcdProcess(Joined):
         self.stand_in(f'/bin/cat node.key >etcd/seen; exec {shutil.which("etcd")} "$@"')
         first.etcd_pid(other_than=before)
         self.wait_well([first, second])
-        self.assertCountOn([first, second], 2)
+        self.assertConsecutiveFinal([first, second], 2)
         if read_text(first.file("etcd", "seen")) and "landlock" not in self.security_modules():
             self.skipTest("all else is well, but this kernel has no Landlock to keep etcd from the node's key")
         self.assertEqual(read_text(first.file("etcd", "seen")), "")
@@ -246,7 +246,7 @@ class EtcdProcess(Joined):
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
         self.addCleanup(etcd.kill)
         nodes = self.made(2, more=f"[etcd]\nendpoint = {etcd.url}")
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual([node.pids("warden") for node in nodes], [[], []])
 
     def test_copies_and_late_need_no_peer_and_no_endpoint_in_tally_conf(self):
@@ -256,12 +256,12 @@ class EtcdProcess(Joined):
             node.write_conf()
             node.master.send_signal(signal.SIGHUP)
             eventually(lambda n=node: n.status()["copies"]["wanted"] == 2, 10, "it is in force")
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         os.kill(nodes[0].etcd_pid(), signal.SIGSTOP)
         self.assertEqual(nodes[1].hear(), (None, "UNKNOWN"))
 
 
-class OnHosts(Joined):
+class OnHosts(JoinTest):
     def hosts(self, count):
         self.net = Net(count)
         self.addCleanup(self.net.close)
@@ -307,12 +307,12 @@ class OnHosts(Joined):
         line = re.search(r"(?m)^ +(nft .*)$", nodes[0].ctl("status", check=False).stdout)[1]
         self.assertEqual(run_on(nodes[0], "sh", "-c", line).stderr, "")
         self.wait_well(nodes)
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
 
     def test_a_clone_of_a_node_starts_no_duplicate_etcd_member_and_can_join_as_a_new_node(self):
         first, second, copy = self.hosts(3)
         self.join_all([first, second])
-        self.assertCountOn([first, second], 1)
+        self.assertConsecutiveFinal([first, second], 1)
         copy.stop()
         first.stop()
         shutil.rmtree(copy.state)
@@ -323,7 +323,7 @@ class OnHosts(Joined):
         invitation, = second.invite()
         self.assertIn("has the key of n1", copy.join(invitation, code=1))
         self.assertIn("n3 has joined", copy.join(invitation, "--drop"))
-        self.assertCountOn([first, second, copy], 3)
+        self.assertConsecutiveFinal([first, second, copy], 3)
 
     def test_one_setting_admits_asterisk_from_another_machine(self):
         node, allowed, denied = self.hosts(3)

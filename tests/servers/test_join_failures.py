@@ -14,7 +14,7 @@ from cluster import Member
 from etcd import Etcd
 from etcd_crash import Program, crash_in_compaction, key
 from harness import BIN, LONG, TALLYCTL, alone, eventually, memory_kib, run
-from joined_cluster import Joined, Joiner, Load, MemberOf
+from joined_cluster import JoinTest, JoiningNode, Load, ManagedEtcdMember
 from test_upgrade import WITH_VOTES, programs_of
 
 
@@ -23,7 +23,7 @@ def era_of(node):
         return re.search(r"(?m)^era (\d+)$", file.read())[1]
 
 
-class OneOfThree(Joined):
+class OneOfThree(JoinTest):
     @alone("it measures how long callers wait, and etcd elects by the clock")
     def test_numbers_stay_final_while_each_etcd_member_and_each_machine_is_killed_in_turn(self):
         nodes = self.made()
@@ -63,9 +63,9 @@ class OneOfThree(Joined):
                 self.assertIn(f"n{index + 1} has joined", nodes[index].join(invitation))
                 self.wait_well(nodes)
                 load.wait_more()
-            self.assertNoneTwice(load)
+            self.assertFinalsUnique(load)
             self.assertNotIn(None, [answer.number for answer in load.answers])
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(nodes[0].hear("load")[0], nodes[1].total("load"))
         self.assertNotIn("begins anew", "".join(node.log() for node in self.nodes))
 
@@ -82,7 +82,7 @@ class OneOfThree(Joined):
         nodes[1].start()
         self.wait_well(nodes)
         self.assertIn("it does not start with its data", nodes[1].log())
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(era_of(nodes[0]), era)
 
     def test_a_node_removed_while_running_hands_over_its_counts_and_a_fourth_replaces_its_etcd_member(self):
@@ -105,14 +105,14 @@ class OneOfThree(Joined):
         fifth, total = self.machine(5), stay[0].total("load")
         fifth.join(stay[1].invite()[0])
         self.assertNotIn("added", member.join(fifth.invite()[0], "--add"))
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         self.assertEqual(member.total("load"), total)
 
 
-class QuorumLoss(Joined):
+class QuorumLoss(JoinTest):
     def test_after_a_total_power_failure_numbers_become_final_unattended_even_if_etcd_lost_its_data(self):
         nodes = self.made()
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         era = era_of(nodes[0])
         for first, lost in ((4, []), (7, nodes[:2])):
             for node in nodes:
@@ -124,12 +124,12 @@ class QuorumLoss(Joined):
             for node in reversed(nodes):
                 node.start()
             self.wait_well(nodes)
-            self.assertCountOn(nodes, first)
+            self.assertConsecutiveFinal(nodes, first)
             self.assertEqual(era_of(nodes[0]) == era, not lost)
 
     def test_after_losing_two_of_three_nodes_the_command_suggested_by_status_restores_final_numbers(self):
         nodes = self.made()
-        self.assertCountOn(nodes, 1)
+        self.assertConsecutiveFinal(nodes, 1)
         last = nodes[2]
         eventually(lambda: last.total("hits") == 3, 10, "it has all counts")
         for node in nodes[:2]:
@@ -138,11 +138,11 @@ class QuorumLoss(Joined):
         self.assertEqual(last.hear("hits", "wait=0s"), (4, "PROVISIONAL"))
         last.cluster(*suggestion[1].split())
         self.wait_well([last])
-        self.assertCountOn([last], 5)
+        self.assertConsecutiveFinal([last], 5)
         # One of the removed nodes was not lost after all, and comes back.
         nodes[0].start().wait_problem("this node was removed from its cluster")
         self.assertEqual(nodes[0].hear(), (None, "UNAVAILABLE"))
-        self.assertCountOn([last], 6)
+        self.assertConsecutiveFinal([last], 6)
 
     def test_status_does_not_promise_final_numbers_while_the_last_etcd_member_has_no_quorum(self):
         nodes = self.made()
@@ -152,11 +152,11 @@ class QuorumLoss(Joined):
         eventually(lambda: last.status()["etcd"]["troubled"], 30, "etcd fails")
         last.cluster("remove", "n1", "n2")
         eventually(lambda: last.status()["etcd"]["numbers"], 60, "status promises FINAL numbers")
-        self.assertCountOn([last], 1)
+        self.assertConsecutiveFinal([last], 1)
 
     def test_a_backup_and_a_new_key_are_enough_for_a_new_cluster(self):
         first, second = self.made(2)
-        self.assertCountOn([first, second], 1)
+        self.assertConsecutiveFinal([first, second], 1)
         eventually(lambda: second.total("hits") == 2, 10, "it has all counts")
         backup = os.path.join(self.folder, "backup")
         second.ctl("backup", backup)
@@ -167,14 +167,14 @@ class QuorumLoss(Joined):
         restored.start().wait_problem("tallyctl cluster remove n1")
         restored.cluster("remove", "n1")
         self.wait_well([restored])
-        self.assertCountOn(self.join_all([restored, self.machine(3)]), 103)
+        self.assertConsecutiveFinal(self.join_all([restored, self.machine(3)]), 103)
 
 
-class Database(Joined):
+class Database(JoinTest):
     def test_a_day_of_100_calls_a_second_with_ids_fits_well_within_the_etcd_quota(self):
         """Measures the worst case, in which every call makes its own etcd request."""
         nodes, calls = self.made(2), 20000 if LONG else 500
-        member = MemberOf(nodes[0])
+        member = ManagedEtcdMember(nodes[0])
 
         def count(first):
             for number in range(first, first + calls):
@@ -189,14 +189,14 @@ class Database(Joined):
 
     def test_etcd_is_bootstrapped_again_when_its_database_is_full_and_numbers_continue(self):
         nodes = self.made(2)
-        self.assertCountOn(nodes, 1)
-        member = MemberOf(nodes[0])
+        self.assertConsecutiveFinal(nodes, 1)
+        member = ManagedEtcdMember(nodes[0])
         member.ask("maintenance/alarm", action="ACTIVATE", alarm="NOSPACE",
                    memberID=member.ask("maintenance/status")["header"]["member_id"])
         nodes[0].wait_log("etcd begins anew on this node: its database is full", 30)
         nodes[0].etcd_pid(other_than=member.pid)
         self.wait_well(nodes)
-        self.assertCountOn(nodes, 3)
+        self.assertConsecutiveFinal(nodes, 3)
         # The node must report PROVISIONAL until the new etcd responds. Otherwise status and join would report success
         # while the next caller hears a PROVISIONAL number.
         since = nodes[0].log().partition("etcd begins anew")[2]
@@ -205,7 +205,7 @@ class Database(Joined):
     if LONG:
         def test_a_large_database_is_compacted_to_its_latest_revisions(self):
             nodes = self.made(2)
-            member = MemberOf(nodes[0])
+            member = ManagedEtcdMember(nodes[0])
 
             def fill(program):
                 while program.put("small") < 361000:
@@ -218,32 +218,32 @@ class Database(Joined):
                 program.ask("put", key=key("large"), value="AAAA" * 350000)
             eventually(lambda: "compacted" in str(member.ask("kv/range", key="AA==", revision=2)), 60, "it is cut")
             self.assertIn("header", member.ask("kv/range", key="AA==", revision=10000))
-            self.assertCountOn(nodes, 1)
+            self.assertConsecutiveFinal(nodes, 1)
 
         def test_a_member_with_lower_revisions_gets_its_data_from_the_others(self):
             # Raise etcd's log level, so that the test can see when a compaction ends.
             self.stand_in(f'ETCD_LOG_LEVEL=info exec {shutil.which("etcd")} "$@"')
             nodes = self.join_all([self.machine(1), self.machine(2), self.with_own_path(3)])
             for first in range(1, 16, 3):
-                crash_in_compaction(MemberOf(nodes[2]), MemberOf(nodes[0]))
+                crash_in_compaction(ManagedEtcdMember(nodes[2]), ManagedEtcdMember(nodes[0]))
                 with contextlib.suppress(AssertionError):
                     nodes[2].wait_log("gives up its data: it has lower revisions", 25)
                 self.wait_well(nodes)
-                self.assertCountOn(nodes, first)
+                self.assertConsecutiveFinal(nodes, first)
                 if "lower revisions than the others" in nodes[2].log():
                     return
             self.skipTest("this version of etcd does not have the fault")
 
 
 class StaticMember(Member):
-    """A node whose peers are listed in tally.conf, with the tallyctl cluster helpers of Joiner."""
+    """A node whose peers are listed in tally.conf, with the tallyctl cluster helpers of JoiningNode."""
 
-    begin, cluster, invite, problems, wait_problem = (Joiner.begin, Joiner.cluster, Joiner.invite, Joiner.problems,
-                                                      Joiner.wait_problem)
-    explained, listed, hear = Joiner.explained, Joiner.listed, Joiner.hear
+    begin, cluster, invite = JoiningNode.begin, JoiningNode.cluster, JoiningNode.invite
+    problems, wait_problem = JoiningNode.problems, JoiningNode.wait_problem
+    explained, listed, hear = JoiningNode.explained, JoiningNode.listed, JoiningNode.hear
 
 
-class Adoption(Joined):
+class Adoption(JoinTest):
     def start_static_cluster(self, etcd):
         nodes = [StaticMember(os.path.join(self.folder, name), name, more=f"[etcd]\nendpoint = {etcd.url}")
                  for name in "abc"]
@@ -265,7 +265,7 @@ class Adoption(Joined):
         self.addCleanup(etcd.kill)
         nodes = self.start_static_cluster(etcd)
         for step, node in enumerate(nodes):
-            self.assertCountOn(nodes, 3 * step + 1)
+            self.assertConsecutiveFinal(nodes, 3 * step + 1)
             node.stop()
             node.programs = BIN
             self.wait_final([node.start()])
@@ -286,12 +286,12 @@ class Adoption(Joined):
             self.wait_well(nodes)
             etcd.kill()
             load.wait_more()
-        self.assertNoneTwice(load)
+        self.assertFinalsUnique(load)
         self.assertNotIn(None, [answer.number for answer in load.answers])
         self.assertEqual([node.master.pid for node in nodes if node.master.poll() is None], masters)
         fourth = self.machine(4)
         fourth.join(nodes[1].invite()[0])
-        self.assertCountOn([*nodes, fourth], 10)
+        self.assertConsecutiveFinal([*nodes, fourth], 10)
         self.assertEqual(fourth.total("load"), len(load.answers))
 
 

@@ -10,8 +10,8 @@ import unittest
 import urllib.request
 
 from harness import AGICALL, ServerTest, call, eventually, free_port, run
-from limit_callers import Holder, in_use
-from fake_systemd import KeptNode
+from limit_callers import LimitCall, in_use
+from fake_systemd import SystemdNode
 
 SCRIPT = """[script menu]
 step = limit lines=1
@@ -25,7 +25,7 @@ on-error = set-variable FAILED "${status}: ${error}"
 
 class LimitTest(ServerTest):
     def hold(self, node, *args, **options):
-        holder = Holder(node, *args, **options)
+        holder = LimitCall(node, *args, **options)
         self.addCleanup(holder.caller.close)
         return holder
 
@@ -41,7 +41,7 @@ class Places(LimitTest):
                          [("FINAL", 1, True), ("FINAL", 2, True), ("DENIED", 2, False)])
         self.assertEqual(third.heard.variables["TALLY_ERROR"], "all places are taken")
         self.assertEqual((self.hold(node, "trunk=0").number, in_use(node)), (2, {"trunk": 2}), "with 0 it only looks")
-        for holder, leave in ((first, Holder.end), (second, Holder.reset)):
+        for holder, leave in ((first, LimitCall.end), (second, LimitCall.reset)):
             leave(holder)
             self.expect(node, {"trunk": 1})
             self.assertEqual(self.hold(node, "trunk=2").status, "FINAL")
@@ -92,7 +92,7 @@ class Places(LimitTest):
         self.expect(node, {})
 
     def test_slots_survive_a_restart_and_a_state_process_kill_and_a_killed_worker_s_expire_after_30_s(self):
-        node = KeptNode(os.path.join(self.folder, "n"), workers=1, fastagi="call-time = 2s")
+        node = SystemdNode(os.path.join(self.folder, "n"), workers=1, fastagi="call-time = 2s")
         self.nodes.append(node)
         node.start()
         self.hold(node, "dead=1")

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster
 from harness import BIN, LONG, Node, eventually
-from limit_callers import Holder, Ledger, in_use
+from limit_callers import LimitCall, LimitLoad, in_use
 from test_limits import LimitTest
 from test_network import Networked
 from test_upgrade import WITH_VOTES, programs_of
@@ -19,7 +19,7 @@ from test_upgrade import WITH_VOTES, programs_of
 def wait_limits(members):
     """Waits until every node has learned that its peers support limits."""
     for member in members:
-        eventually(lambda m=member: Holder(m, "any=0").status == "PROVISIONAL" or time.sleep(0.1), 30,
+        eventually(lambda m=member: LimitCall(m, "any=0").status == "PROVISIONAL" or time.sleep(0.1), 30,
                    f"{member.name} takes limits")
 
 
@@ -114,7 +114,7 @@ class SeenFrom:
         self.url, self.connect = node.url, lambda limit: host.connect(node.host.address, 4573, limit)
 
 
-class StalledHolder(Holder):
+class StalledHolder(LimitCall):
     """A caller that stops before answering SET VARIABLE TALLY_STATUS, so that the test can cut the network while the
     node's next command is in flight."""
 
@@ -168,7 +168,7 @@ class Faults(Networked, LimitTest):
     def test_final_grants_never_exceed_30_under_random_faults_and_all_30_slots_are_freed_afterwards(self):
         members, rng, faults = self.hosts(), random.Random(self.SEED), []
         wait_limits(members)
-        ledger = Ledger(members, "trunk=30", self.CALLS, self.RATE, self.SEED)
+        ledger = LimitLoad(members, "trunk=30", self.CALLS, self.RATE, self.SEED)
         self.addCleanup(ledger.finish)
         eventually(lambda: ledger.most_final == 30, 30, "the limit is reached")
         while ledger.left > 0:

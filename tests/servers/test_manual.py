@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from cluster import Cluster
 from harness import AGICALL, BIN, ROOT, TALLYCTL, TALLYD, ServerTest, call, eventually, free_port, run, setting_tables
-from limit_callers import Holder
-from joined_cluster import Joiner
-from fake_systemd import KeptNode, Talker
+from limit_callers import LimitCall
+from joined_cluster import JoiningNode
+from fake_systemd import SystemdNode, DialingCall
 from test_ctl_fsck import flip
 from test_tallyctl import doubled
 
@@ -284,9 +284,9 @@ class Json(Cluster):
         self.ask("notes --import", node, "notes", "agent", "--import", file.name)
         self.first_lines("watch --notes", node, "watch", "--notes", "agent", until="of")
         self.ask("forget", node, "forget", "agent", "--of", "anna")
-        self.addCleanup(Holder(node, "trunk=30", "of=anna").end)
-        self.addCleanup(Holder(node, "line=1").end)
-        Holder(node, "line=1")
+        self.addCleanup(LimitCall(node, "trunk=30", "of=anna").end)
+        self.addCleanup(LimitCall(node, "line=1").end)
+        LimitCall(node, "line=1")
         self.ask("count", node, "count", "tries", "--of", "anna", "--for", "1h", "--max", "3")
         self.ask("limits", node, "limits")
         self.ask("get", node, "get", "hits")
@@ -311,16 +311,16 @@ class Json(Cluster):
         self.ask("doctor", node, "doctor")
 
     def ask_for_old_workers(self, title):
-        node = KeptNode(os.path.join(self.folder, "kept"))
+        node = SystemdNode(os.path.join(self.folder, "kept"))
         self.nodes.append(node)
-        with Talker(node.start()):
+        with DialingCall(node.start()):
             node.restart().old_workers(1)
             self.ask(title, node, "status")
 
     def ask_for_cluster(self, title):
         """Of nodes that tallyctl cluster has joined."""
         port = free_port(4)
-        first, second = (Joiner(os.path.join(self.folder, f"joins-{i}"), f"j{i}", f"127.0.0.{i}", port,
+        first, second = (JoiningNode(os.path.join(self.folder, f"joins-{i}"), f"j{i}", f"127.0.0.{i}", port,
                                 more="[etcd]\nendpoint = none") for i in (1, 2))
         self.nodes += [first.start(), second.start()]
         said = first.ctl("--json", "cluster", "invite", "--no-install").stdout

@@ -169,7 +169,7 @@ class InBrowser(PageTest):
         eventually(lambda: self.page_data(path.partition("?")[0]), 10, "the node counts")
         self.window.resize(*DESKTOP)
         self.window.open("about:blank")
-        self.window.complaints()  # Discard console errors from the previous page, whose node has stopped.
+        self.window.console_messages()  # Discard console errors from the previous page, whose node has stopped.
         self.window.open(f"http://127.0.0.1:{self.port}/{path}")
         eventually(lambda: self.window.run("return page !== null"), 10, "the page shows something")
         return node
@@ -178,7 +178,7 @@ class InBrowser(PageTest):
         """Opens the page from its source file, without a node. Use show() to give it data."""
         self.window.resize(*DESKTOP)
         self.window.open("file://" + os.path.join(ROOT, "server", "web", "assets", "screen.html") + look)
-        self.window.complaints()  # Discard the console errors caused by having no node to fetch from.
+        self.window.console_messages()  # Discard the console errors caused by having no node to fetch from.
 
     def text(self, element):
         """Returns the text of each element that matches the selector, in document order; "" for a hidden one."""
@@ -187,7 +187,7 @@ class InBrowser(PageTest):
 
     def show(self, **changes):
         """Makes the page render fake data with these fields, and ignore real updates from then on."""
-        self.window.of_session("POST", "execute/sync", {
+        self.window.session_command("POST", "execute/sync", {
             "script": "window.given = window.given || take; take = () => {}; ordered = null; given(arguments[0]);",
             "args": [PAGE_DATA | changes]})
 
@@ -199,7 +199,7 @@ class InBrowser(PageTest):
         self.assertEqual(self.window.run(
             "return performance.getEntriesByType('resource').map(entry => entry.name)"
             ".filter(name => !name.startsWith(location.origin))"), [])
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def assert_legible(self, *screens):
         """Asserts that the page fits each screen and is legible. A screen is (size, minimum font size of names or
@@ -237,7 +237,7 @@ class InBrowser(PageTest):
         self.assert_legible(
             (DESKTOP, 40, {"counters": counters(*range(0, 80000, 10000))}),
             (DESKTOP, 100, {"kind": "number", "counters": counters(41, 117, 8, 23, name="Room {}")}))
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
         with open(os.path.join(ROOT, "server", "web", "assets", "screen.js"), encoding="utf-8") as file:
             code = re.sub(r"^\s*//.*|/\*.*?\*/|; //.*", "", file.read(), flags=re.MULTILINE)
         self.assertEqual(re.findall(f".*(?:{NEWER_SYNTAX}).*", code, re.MULTILINE), [])
@@ -253,7 +253,7 @@ class InBrowser(PageTest):
         for element in ("#title", "#note", "#list li:first-child .name"):
             self.assertEqual(self.text(element), [HOSTILE])
         self.assertEqual(self.window.run("return document.querySelectorAll('b, img').length"), 0)
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def test_the_most_votes_come_first_and_only_one_song_can_lead(self):
         self.open_offline()

@@ -97,38 +97,38 @@ class InBrowser(ProxyTest):
         eventually(lambda: "OK" in self.text(), 10, "the page is shown")
         call(node, "count", ["song-1", "by=4711"])
         eventually(lambda: "4,711" in self.text(), 3, "the call is seen")
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def test_a_custom_page_and_its_redirects_work_under_a_path_prefix(self):
         node = self.start_node("overview = no\n[page final]\ncounter = song-1\n")
         port = self.proxy(f"location /votes/ {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
-        self.window.complaints()  # Discard console errors from the previous page, whose node has stopped.
+        self.window.console_messages()  # Discard console errors from the previous page, whose node has stopped.
         for path in ("final/?look=dark", ""):
             self.window.open(f"http://127.0.0.1:{port}/votes/{path}")
             self.assertEqual(self.window.run("return location.pathname"), "/votes/final")
         call(node, "count", ["song-1", "by=4711"])
         eventually(lambda: "4,711" in self.text(), 4, "the call is seen")
-        self.assertEqual(self.window.complaints(), [])
+        self.assertEqual(self.window.console_messages(), [])
 
     def test_a_url_without_its_trailing_slash_shows_a_hint(self):
         self.start_node()
         port = self.proxy(f"location = /votes {{ proxy_pass http://127.0.0.1:{self.web_port}/; }}")
         self.window.open(f"http://127.0.0.1:{port}/votes")
         self.assertIn("a / has to be at its end", self.text())
-        self.window.complaints()
+        self.window.console_messages()
 
     def test_only_a_configured_site_can_embed_the_page_in_a_frame(self):
         node = self.start_node()
         call(node, "count", ["song-1", "by=4711"])
         site = f"http://127.0.0.1:{self.proxy(self.frame())}"
         self.window.open(site)
-        eventually(lambda: any("frame-ancestors" in message for message in self.window.complaints()), 5,
+        eventually(lambda: any("frame-ancestors" in message for message in self.window.console_messages()), 5,
                    "it is forbidden")
         node.write_conf(log=self.settings(f"embed = https://www.example.org {site}/"))
         node.master.send_signal(signal.SIGHUP)
         eventually(lambda: site in self.policy(), 10, "it is allowed")
         self.window.open(site)
-        self.window.of_session("POST", "frame", {"id": 0})
+        self.window.session_command("POST", "frame", {"id": 0})
         eventually(lambda: "4,711" in self.text(), 10, "the frame shows the totals")
 
     def policy(self):

@@ -9,7 +9,7 @@ import time
 import unittest
 
 from harness import LONG, Caller, ServerTest, alive, environment, eventually, free_port, run, seconds
-from fake_systemd import TALK, KeptNode, Talker
+from fake_systemd import TALK, SystemdNode, DialingCall
 
 ANSWER_S = 2
 SHORT = f"answer-time = {ANSWER_S}s\n"
@@ -19,12 +19,12 @@ WELCOME_5 = b"\0SP\0\0\x10\0\0" + b"\1" + (30).to_bytes(8, "big") + bytes([2, 0,
 
 class Restart(ServerTest):
     def kept_node(self, **settings):
-        node = KeptNode(os.path.join(self.folder, "n"), **settings)
+        node = SystemdNode(os.path.join(self.folder, "n"), **settings)
         self.nodes.append(node)
         return node
 
     def talker(self, node, path="talk"):
-        talker = Talker(node, path)
+        talker = DialingCall(node, path)
         self.addCleanup(talker.close)
         return talker
 

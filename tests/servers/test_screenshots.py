@@ -78,7 +78,7 @@ class ScreenshotTest(ServerTest):
             raise unittest.SkipTest(why)
         cls.window = browser.Browser()
         cls.addClassCleanup(cls.window.close)
-        cls.window.put_behind(200, 90, 40)  # a solid colour that stands in for the video
+        cls.window.set_background(200, 90, 40)  # a solid colour that stands in for the video
 
     def serve(self, recipe: str, *before: tuple[str, int], keys: str = "1") -> None:
         """Sets up the recipe, adds the (counter, total) pairs in `before`, then makes one call per DTMF key."""
@@ -117,7 +117,7 @@ class ScreenshotTest(ServerTest):
 
     def differences(self, golden: bytes, actual: bytes) -> list[str]:
         """Returns the names of the page elements that differ between two screenshots."""
-        return self.window.of_session("POST", "execute/sync", {
+        return self.window.session_command("POST", "execute/sync", {
             "script": COMPARE, "args": [base64.b64encode(picture).decode() for picture in (golden, actual)]})
 
     def assert_matches_golden(self, total: int) -> None:

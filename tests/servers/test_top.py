@@ -10,7 +10,7 @@ import unittest
 
 from cluster import Cluster
 from harness import AGICALL, TALLYCTL, call
-from limit_callers import Holder
+from limit_callers import LimitCall
 from terminal import Terminal
 
 BLOCKS = "▁▂▃▄▅▆▇█"
@@ -47,7 +47,7 @@ class Top(Cluster):
     def test_the_places_of_limits_are_shown_with_the_fullest_first(self):
         node = self.node().start()
         for arguments in (["each=1", "of=x"], ["trunk=30"], ["trunk=30"]):
-            self.addCleanup(Holder(node, *arguments).end)
+            self.addCleanup(LimitCall(node, *arguments).end)
         self.top(node).shows(lambda text: re.search(r"(?m)^limit trunk +2 of 30 +each +1\b", text))
 
     def test_a_cluster_under_load_is_shown_at_every_size(self):

@@ -9,9 +9,9 @@ import unittest
 from cluster import Member
 from etcd import Etcd
 from harness import BIN, LONG, ROOT, ServerTest, eventually
-from fake_systemd import KeptNode, Talker
+from fake_systemd import SystemdNode, DialingCall
 from cluster_callers import VOTE, Crowd, ask
-from invariants import Sums, Syncs
+from invariants import InvariantTest, SyncLatencyProbe
 
 FIRST_RELEASE = "fd4d4b39a271b0b4e4e238a0eef43c1b60d09a17"
 WITH_VOTES = "10ba86c2f5f6f91a1a9aca90795c0deb14e794f5"  # the first release with votes and etcd
@@ -53,10 +53,10 @@ class OldWorkers(ServerTest):
     if LONG:
         def test_workers_of_each_released_version_count_through_this_state_process_and_exit_on_stop(self):
             for release in KEEP_CALLS:
-                node = KeptNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
+                node = SystemdNode(os.path.join(self.folder, release[:7]), fastagi="drain-time = 0s")
                 self.nodes.append(node)
                 node.programs = programs_of(release)
-                with Talker(node.start()) as counted, Talker(node) as cut:
+                with DialingCall(node.start()) as counted, DialingCall(node) as cut:
                     node.programs = BIN
                     node.restart().old_workers(2)
                     self.assertEqual(counted.finish().number, 1, release)
@@ -114,7 +114,7 @@ class Upgrade(ServerTest):
             self.assertIn("good", node.ctl("verify").stdout)
 
 
-class MidVote(Sums):
+class MidVote(InvariantTest):
     def test_earlier_voters_are_recognised_on_every_node_and_calls_are_served_during_the_upgrade(self):
         old = programs_of(WITH_VOTES)
         etcd = Etcd(os.path.join(self.folder, "etcd")).start()
@@ -124,7 +124,7 @@ class MidVote(Sums):
             node.programs = old
             node.launch()
         self.wait_final(nodes)
-        syncs, crowd = Syncs(self.folder), Crowd(nodes, "upgrade", lines=2)
+        syncs, crowd = SyncLatencyProbe(self.folder), Crowd(nodes, "upgrade", lines=2)
         self.addCleanup(syncs.finish)
         self.addCleanup(crowd.finish)
         crowd.wait_numbers()
@@ -143,9 +143,9 @@ class MidVote(Sums):
         syncs.finish()
         self.wait_same(nodes, 60)
         self.assert_repeat_votes(voters, nodes)
-        self.assert_no_number_came_twice(crowd, nodes)
+        self.assert_final_numbers_unique(crowd, nodes)
         self.assert_all_were_counted_once(crowd, nodes)
-        self.assert_everybody_was_served(crowd, syncs)
+        self.assert_all_calls_answered(crowd, syncs)
 
     def wait_final(self, nodes):
         for node in nodes:

@@ -1,6 +1,6 @@
 /* tests/simulation/etcd/store.h: a simulated etcd, which answers each request as etcd 3.4 does, at once. Nothing is random, and
  * its clock is the caller's. store_net.h is the slow and faulty way to it.
- * tests/servers/test_store.py compares its answers with those of a real etcd. One difference is known: etcd does not notice
+ * tests/servers/test_simulated_etcd.py compares its answers with those of a real etcd. One difference is known: etcd does not notice
  * that a list puts a key and deletes it if it deletes all keys, or all that begin with 0xff bytes. This store refuses it. */
 #ifndef SIMULATION_ETCD_STORE_H
 #define SIMULATION_ETCD_STORE_H

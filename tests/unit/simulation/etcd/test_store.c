@@ -1,4 +1,4 @@
-/* The simulated store answers as etcd does. tests/servers/test_store.py compares both. */
+/* The simulated store answers as etcd does. tests/servers/test_simulated_etcd.py compares both. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>

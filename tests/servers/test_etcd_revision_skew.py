@@ -7,7 +7,7 @@ import unittest
 
 from cluster import Cluster
 from etcd import three_members
-from etcd_crash import lower_revisions
+from etcd_crash import make_revisions_diverge
 from harness import LONG, eventually
 
 
@@ -20,7 +20,7 @@ class LowerRevisions(Cluster):
             self.addCleanup(member.kill)
         for member in self.etcd:
             member.wait_serving()
-        if not lower_revisions(self.etcd[2], self.etcd[0]):
+        if not make_revisions_diverge(self.etcd[2], self.etcd[0]):
             self.skipTest("this version of etcd does not have the fault")
 
     def settings(self, *members):

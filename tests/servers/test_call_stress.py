@@ -1,7 +1,7 @@
 """Stress test: all kinds of callers call a node whose processes are paused, killed and reloaded at random. No caller
 may hear a number from another counter, or a number that another caller heard.
 
-For long runs, mainly with sanitizer builds: run.py --minutes 60 [--seed N] test_crowd"""
+For long runs, mainly with sanitizer builds: run.py --minutes 60 [--seed N] test_call_stress"""
 
 import collections
 import os
