@@ -1,11 +1,13 @@
 #include "replica/core/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replica/core/parts.h"
 
-/* As long as this node has never had a peer, its order is the only one there is. Streams say so, so that it is known
- * when the peers are taken out of the configuration again. */
+/* A node that has never had a peer defines the only order of counts. Streams record
+ * whether their node had peers, so the status stays PROVISIONAL even after the peers are
+ * removed from the configuration. */
 enum status core_status(const struct core *core)
 {
     return core->trusted_count == 0 && !core->streams.provisional ? STATUS_FINAL
@@ -74,6 +76,7 @@ struct counters *core_counters(const struct core *core)
 
 void *core_held_by(const struct core *core, uint8_t component)
 {
+    assert(component > 0 && component < COMPONENT_END);
     return core->state[component];
 }
 
@@ -105,14 +108,14 @@ struct own_position core_last_position(const struct core *core)
                        : (struct own_position){own->own, own->end.position.number};
 }
 
-bool core_has_position(const struct core *core, struct own_position place)
+bool core_has_position(const struct core *core, struct own_position position)
 {
     const struct streams *s = &core->streams;
 
-    if (place.stream == 0)
-        return place.number == 0;
-    return place.stream <= s->own_count &&
-           place.number <= s->own[place.stream - 1]->end.position.number;
+    if (position.stream == 0)
+        return position.number == 0;
+    return position.stream <= s->own_count &&
+           position.number <= s->own[position.stream - 1]->end.position.number;
 }
 
 struct item *core_item_here(const struct core *core, const struct item *item)
@@ -123,15 +126,16 @@ struct item *core_item_here(const struct core *core, const struct item *item)
 
 struct own_position core_translate_position(const struct core *core,
                                             const struct core *old,
-                                            struct own_position place)
+                                            struct own_position position)
 {
     const struct id *id;
 
-    if (place.stream == 0)
-        return place;
-    id = &old->streams.own[place.stream - 1]->end.position.stream;
-    place.stream = streams_find(&core->streams, id)->own;
-    return place;
+    assert(position.stream <= old->streams.own_count);
+    if (position.stream == 0)
+        return position;
+    id = &old->streams.own[position.stream - 1]->end.position.stream;
+    position.stream = streams_find(&core->streams, id)->own;
+    return position;
 }
 
 const struct streams *core_streams(const struct core *core)
