@@ -6,6 +6,7 @@ build release tallyd tallyctl agicall nng_client kv_client store_client duplicat
 # What takes longest comes first.
 TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(jobs_that_wait) python_tests servers \
     test_limits \
+    test_getting_started \
     test_master \
     test_ctl_fsck \
     test_backup \
