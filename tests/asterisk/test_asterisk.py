@@ -106,7 +106,7 @@ class Asterisk(AsteriskTest):
 
     def test_the_dialplan_of_the_readme_says_numbers(self):
         with open(os.path.join(ROOT, "README.md"), encoding="utf-8") as file:
-            lines = re.findall(r"(?m)^    ((?:exten| same) => .*\n)", file.read())
+            lines = re.findall(r"(?m)^((?:exten| same) => .*\n)", file.read())
         self.assertEqual(sum(line.startswith("exten") for line in lines), 1)
         self.use("[tally]\n" + "".join(lines))
         self.rig("call", 31415, 2)

@@ -14,18 +14,75 @@ def text_of(*path):
         return file.read()
 
 
+def without_code_blocks(text):
+    return re.sub(r"(?ms)^ *```.*?^ *```$", "", text)
+
+
+def anchors(text):
+    """Returns the anchors that GitHub generates for the headings of a Markdown text."""
+    found = set()
+    for heading in re.findall(r"(?m)^#{1,6} +(.*?) *$", without_code_blocks(text)):
+        slug = re.sub(r"[^\w -]", "", re.sub(r"\[(.*?)\]\(.*?\)", r"\1", heading).lower()).replace(" ", "-")
+        anchor, repeats = slug, 0
+        while anchor in found:
+            repeats += 1
+            anchor = f"{slug}-{repeats}"
+        found.add(anchor)
+    return found
+
+
+def links(page):
+    """Returns (file, anchor) for each local link and image of a page. Paths are relative to the repository."""
+    text = re.sub(r"`[^`\n]*`", "", without_code_blocks(text_of(page)))
+    targets = [target.partition("#") for target in re.findall(r"\]\(([^)\s:]+)(?: [^)]*)?\)", text)]
+    return [(os.path.normpath(os.path.join(os.path.dirname(page), path)) if path else page, anchor)
+            for path, _, anchor in targets]
+
+
+def files(pattern):
+    return sorted(glob.glob(pattern, root_dir=ROOT, recursive=True))
+
+
 class Pages(unittest.TestCase):
-    def test_what_they_link_to_or_name_exists(self):
-        pages = run("git", "-C", ROOT, "ls-files", "*.md").stdout.split()
-        self.assertGreater(len(pages), 8)
-        for page in pages:
-            text, folder = text_of(page), os.path.join(ROOT, os.path.dirname(page))
-            for path in re.findall(r"\]\(([^)#:]+)[)#]", text):
-                with self.subTest(page=page, path=path):
-                    self.assertTrue(os.path.exists(os.path.join(folder, path)))
-            for path in re.findall(r"(?<![\w/])(?:tests|deploy|server|replica|common)/[\w./-]*\w", text):
+    WORDS_MAX = 22000
+
+    def setUp(self):
+        self.manual = files("deploy/docs/**/*.md")
+        self.pages = sorted({*run("git", "-C", ROOT, "ls-files", "*.md").stdout.split(), *self.manual})
+        self.assertGreater(len(self.manual), 8)
+
+    def test_every_link_leads_to_an_existing_file_and_heading(self):
+        self.assertGreater(len(links("README.md")), 8)
+        dead = [f"{page}: {path}#{anchor}".rstrip("#") for page in self.pages for path, anchor in links(page)
+                if not os.path.exists(os.path.join(ROOT, path)) or (anchor and anchor not in anchors(text_of(path)))]
+        self.assertFalse(dead, "dead links:\n" + "\n".join(dead))
+
+    def test_every_source_path_that_a_page_names_exists(self):
+        for page in self.pages:
+            for path in re.findall(r"(?<![\w/])(?:tests|deploy|server|replica|common)/[\w./-]*\w", text_of(page)):
                 with self.subTest(page=page, path=path):
                     self.assertTrue(os.path.exists(os.path.join(ROOT, path)))
+
+    def test_the_index_lists_every_page_and_manual_page(self):
+        index = "deploy/docs/index.md"
+        self.assertIn((index, ""), links("README.md"))
+        listed = {index, *(path for path, _ in links(index))}
+        self.assertEqual([page for page in self.manual + files("deploy/man/*") if page not in listed], [])
+
+    def test_the_readme_and_the_manual_stay_within_their_word_limit(self):
+        words = {page: len(text_of(page).split()) for page in ["README.md", *self.manual]}
+        self.assertLessEqual(sum(words.values()), self.WORDS_MAX, words)
+
+    def test_the_source_map_covers_every_source_directory(self):
+        mapped = re.findall(r"`([\w/]+/)`", text_of("deploy", "docs", "architecture.md").partition("| directory |")[2])
+        sources = files("common/**/*.c") + files("replica/**/*.c") + files("server/**/*.c")
+        self.assertTrue(sources)
+        self.assertEqual([path for path in sources if not path.startswith(tuple(mapped))], [])
+
+    def test_the_guarantees_name_tests_that_exist(self):
+        tests = set(re.findall(r"\btest_\w+\.py", text_of("deploy", "docs", "guarantees.md")))
+        self.assertGreater(len(tests), 8)
+        self.assertLessEqual(tests, set(os.listdir(os.path.join(ROOT, "tests", "servers"))))
 
     def test_the_promises_name_tests_and_parts_that_exist(self):
         text = text_of("tests", "README.md").partition("promises")[2].partition("## Speed")[0]

@@ -47,12 +47,12 @@ class Manual(ServerTest):
             done = run("groff", "-t", "-man", "-Tutf8", "-ww", "-z", os.path.join(ROOT, "deploy", "man", name))
             self.assertEqual((done.stdout, done.stderr), ("", ""), name)
 
-    def test_each_page_is_named_in_the_readme_and_by_another_page(self):
+    def test_each_page_is_named_in_the_index_and_by_another_page(self):
         named = {other: set(re.findall(r"(?m)^\.BR ([\w.-]+) \((\d)\)", section(page(other), "SEE ALSO")))
                  for other in PAGES}
         for name in PAGES:
             title, _, number = name.rpartition(".")
-            self.assertIn(f"`man {title}`", read("README.md"))
+            self.assertIn(f"[{title}({number})](../man/{name})", read("deploy", "docs", "index.md"))
             self.assertTrue(any((title, number) in names for other, names in named.items() if other != name), name)
         self.assertLessEqual({f"{title}.{number}" for names in named.values() for title, number in names}, set(PAGES))
 
