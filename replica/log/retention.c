@@ -1,5 +1,6 @@
 #include "replica/log/retention.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -77,6 +78,7 @@ static bool add_segment(struct retention *r, const struct retained *segment)
         r->list = list;
         r->capacity = capacity;
     }
+    assert(r->count < r->capacity);
     r->list[r->count++] = *segment;
     r->bytes += segment->size;
     return true;
@@ -86,13 +88,16 @@ static bool add_segment(struct retention *r, const struct retained *segment)
  * the list anyway and ignored until the next start. */
 static enum err remove_oldest(struct retention *r)
 {
-    struct retained oldest = r->list[0];
+    struct retained oldest;
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
+    assert(r->count > 0);
+    oldest = r->list[0];
     format_name(&oldest, name);
     r->count--;
     r->bytes -= oldest.size;
+    assert(r->count > 0 || r->bytes == 0); /* `bytes` is the sum of the listed sizes. */
     memmove(r->list, r->list + 1, r->count * sizeof *r->list);
     err = r->inner->ops->remove(r->inner, name, false);
     return err == ERR_NOT_FOUND || err == ERR_EXISTS ? ERR_OK : err;
@@ -161,6 +166,7 @@ static enum err retention_make(struct disk *disk, const struct disk_make *make)
     struct retention *r = retention_of(disk);
     enum err err = reclaim_space(r, make->size + make->spare);
 
+    assert(!r->closing); /* Nothing would wait for this file. */
     r->make = *make;
     r->make.complete = NULL; /* complete() must run only once, so a retry omits it. */
     return err == ERR_OK ? r->inner->ops->make(r->inner, make) : err;
@@ -177,6 +183,7 @@ static enum err retention_made(struct disk *disk)
 
     if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
         return err;
+    assert(r->make.size > 0 && r->make.complete == NULL); /* Saved by retention_make(). */
     err = ERR_OK;
     while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
         err = remove_oldest(r);
@@ -227,6 +234,7 @@ static enum err read_list(struct retention *r)
         err = ERR_MEMORY;
     if (err != ERR_OK || r->count == 0)
         return err;
+    assert(r->bytes == 0); /* Sizes are added only below, after listing. */
     qsort(r->list, r->count, sizeof *r->list, compare_numbers);
     for (size_t i = 0; i < r->count; i++) {
         format_name(&r->list[i], name);
@@ -286,6 +294,7 @@ static bool has_elapsed(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
  * result starts the next EXPIRY_INTERVAL_MS. */
 static bool expiry_due(struct retention *r)
 {
+    assert(r->count > 0);
     if (r->now_ms / 1000 < r->list[0].seconds ||
         r->now_ms - r->list[0].seconds * 1000 < r->limits.ms ||
         !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms))

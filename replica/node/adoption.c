@@ -105,6 +105,7 @@ static enum err replay_slice(struct adoption *a, size_t items,
     struct wal_frame frame;
     enum err err = ERR_OK;
 
+    assert(a->state == NULL && a->log != NULL); /* Decoding has finished. */
     from = wal_reader_lsn(a->log);
     while (err == ERR_OK && wal_reader_lsn(a->log) - from < bytes) {
         err = read_frame(a, &frame);
@@ -120,8 +121,10 @@ static enum err replay_slice(struct adoption *a, size_t items,
 
 static enum err decode_slice(struct adoption *a, struct core *old, size_t items)
 {
-    enum err err = core_adopt(a->core, old, &a->undecoded, items);
+    enum err err;
 
+    assert(a->log == NULL); /* The snapshot is decoded before any log is replayed. */
+    err = core_adopt(a->core, old, &a->undecoded, items);
     if (err != ERR_OK)
         return err == ERR_AGAIN ? ERR_OK : err;
     free(a->state);
@@ -152,6 +155,7 @@ static void free_slice(struct adoption *a, size_t items)
 
 enum err adoption_step(struct adoption *a, struct core *old, size_t items)
 {
+    assert(a->core != old); /* The serving core is never rebuilt or freed here. */
     if (is_idle(a))
         return ERR_OK;
     switch (a->phase) {
@@ -183,6 +187,7 @@ bool adoption_has_arrived(const struct adoption *a)
 
 enum err adoption_settle(struct adoption *a, const struct core *old)
 {
+    assert(adoption_has_arrived(a) && !core_unwritten(old));
     a->phase = ADOPTION_MOVES;
     return core_adopt_own(a->core, old);
 }
@@ -193,6 +198,7 @@ enum err adoption_tell(struct adoption *a, struct wal *wal)
     struct writer w = writer_of(bytes, sizeof bytes);
     enum err err;
 
+    assert(a->phase == ADOPTION_FOLLOWS && wal == a->wal);
     if (wal_room(wal) < sizeof bytes)
         return ERR_OK;
     write_u8(&w, BLOCK_ADOPTED);
@@ -209,6 +215,7 @@ enum err adoption_tell(struct adoption *a, struct wal *wal)
 void adoption_stand(struct adoption *a)
 {
     assert(a->phase == ADOPTION_FOLLOWS);
+    assert(a->told_lsn != 0); /* The install is logged before its checkpoint is made. */
     a->phase = ADOPTION_STANDS;
 }
 
@@ -217,6 +224,7 @@ struct core *adoption_take_over(struct adoption *a, struct core *old)
     struct core *core = a->core;
 
     assert(a->phase == ADOPTION_STANDS);
+    assert(at_end(a) && !core_unwritten(old)); /* The new core has every block. */
     core_take_over(core, old);
     start_freeing(a, old);
     return core;

@@ -1,5 +1,6 @@
 #include "replica/node/compaction.h"
 
+#include <assert.h>
 #include <stdio.h>
 
 #include "replica/block/mutant.h"
@@ -35,6 +36,9 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below)
     size_t count;
     enum err err = checkpoint_list(compaction->disk, numbers, COMPACTION_REMOVED, &count);
 
+    /* The checkpoints to keep are in order, and the next number to use is above both. */
+    assert(compaction->before.number <= compaction->last.number);
+    assert(compaction->last.number <= compaction->newest);
     compaction->stays[0] = '\0';
     for (size_t i = 0; i < count && i < COMPACTION_REMOVED && err == ERR_OK; i++) {
         if (numbers[i] >= below || numbers[i] == compaction->last.number ||
@@ -59,6 +63,7 @@ enum err compaction_add(struct compaction *compaction, const struct wal_mark *ma
 
 void compaction_lose_last(struct compaction *compaction)
 {
+    assert(compaction->last.number != 0);
     compaction->last = compaction->before;
     compaction->before = (struct checkpoint){0};
     compaction->alone = true;
@@ -109,6 +114,8 @@ static bool fits_without_older(const struct compaction *compaction, const struct
         checkpoint_size(compaction, compaction->before.number) +
         (compaction->log == COMPACTION_RELEASES ? log_bytes_below(wal, lsn) : 0);
 
+    /* The older checkpoint may only be given up while recovery has both. */
+    assert(compaction->last.number != 0 && !compaction->alone);
     return gain >= bytes || compaction->disk->ops->room(compaction->disk) >= bytes - gain;
 }
 
@@ -168,6 +175,7 @@ bool compaction_has_needless(const struct compaction *compaction, const struct w
 bool compaction_wants_relief(struct compaction *compaction, const struct wal *wal,
                              uint64_t reader_lsn)
 {
+    assert(!compaction_has_needless(compaction, wal, reader_lsn));
     if (compaction->log == COMPACTION_WHOLE)
         return wal_has_old(wal);
     if (!wal_releases(wal, min_lsn(compaction->before.mark.lsn, reader_lsn)))

@@ -29,6 +29,7 @@ enum err preallocation_draft(struct preallocation *p, enum preallocation_state k
                              uint64_t number, const struct core_config *config)
 {
     assert(p->draft == NULL);
+    assert(kind == PREALLOCATION_CHECKPOINT || kind == PREALLOCATION_ADOPTED);
     p->draft_as = kind;
     p->mark = *end;
     p->wanted = false;
@@ -68,6 +69,7 @@ uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal 
     bool urgent =
         (p->lacks_segment || p->missed > 0) && !p->takes_last && wal_nears_end(wal);
 
+    assert(p->state == PREALLOCATION_FAILED || p->state == PREALLOCATION_LACKS_ROOM);
     return p->retry_ms - (urgent ? RETRY_MS - URGENT_RETRY_MS : 0);
 }
 
@@ -86,6 +88,7 @@ void preallocation_hurry(struct preallocation *p, uint64_t now_ms)
 
 bool preallocation_lacks_room(struct preallocation *p, uint64_t now_ms)
 {
+    assert(p->draft == NULL && !preallocation_is_under_way(p));
     if (p->missed == 0 || p->disk->ops->room(p->disk) >= p->missed)
         return false;
     p->retry_ms = now_ms + RETRY_MS;
@@ -110,6 +113,7 @@ enum err preallocation_start(struct preallocation *p, struct wal *wal)
 {
     bool emergency = p->state == PREALLOCATION_LACKS_ROOM && p->draft != NULL;
 
+    assert(!preallocation_is_under_way(p)); /* The disk creates one file at a time. */
     if (!emergency && wal_wants_segment(wal, &p->make)) {
         p->make.spare = p->takes_last ? 0 : p->make.size / SPARE_DIVISOR;
         p->state = PREALLOCATION_SEGMENT;
@@ -155,6 +159,9 @@ enum preallocation_state preallocation_end(struct preallocation *p, const struct
 
     if (err == ERR_AGAIN)
         return PREALLOCATION_NOTHING;
+    /* A checkpoint is only written from a fully encoded draft. */
+    assert(finished == PREALLOCATION_SEGMENT ||
+           (p->draft != NULL && !preallocation_encodes(p)));
     if (finished != PREALLOCATION_SEGMENT)
         drop_draft(p);
     if (err != ERR_OK) {

@@ -1,5 +1,6 @@
 #include "replica/node/recovery.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -26,6 +27,7 @@ static enum err replay(void *arg, const struct wal_frame *frame)
  * checkpoint is due at once. The bad file is kept until then. */
 static void skip_checkpoint(struct recovery *r, uint64_t number, enum err err)
 {
+    assert(checkpoint_is_bad(err)); /* Any other error must fail the recovery. */
     r->kept.alone = true;
     if (err != ERR_CORRUPT && r->unread == 0)
         r->unread = number;
@@ -46,6 +48,7 @@ static enum err load_checkpoint(struct recovery *r, struct older *older)
     size_t count;
     enum err err = compaction_list(&r->kept, numbers, &count);
 
+    assert(count <= COMPACTION_SEEN);
     older->count = 0;
     r->kept.newest = count > 0 ? numbers[0] : 0;
     for (size_t i = 0; i < count && err == ERR_OK; i++) {
@@ -143,6 +146,8 @@ static enum err recover(struct recovery *r)
     if (err != ERR_OK)
         return err;
     load_previous(r, &older);
+    /* The fallback is never newer than the checkpoint that the log is replayed onto. */
+    assert(r->kept.before.number <= r->kept.last.number);
     if (MUTANT(remove_early))
         err = compaction_remove(&r->kept, r->kept.before.number);
     core_put_off_order(r->core);

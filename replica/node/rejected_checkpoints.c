@@ -1,10 +1,14 @@
 #include "replica/node/rejected_checkpoints.h"
 
+#include <assert.h>
+
 #include "common/base/log.h"
 
 void refusals_add(struct refusals *r, enum err err, const struct id *stream,
                   uint64_t now_ms)
 {
+    /* A local failure says nothing about the peer's checkpoint. */
+    assert(err != ERR_OK && err != ERR_MEMORY && err != ERR_IO);
     r->count += err != ERR_EXISTS;
     r->stream = *stream;
     r->last_ms = now_ms;
