@@ -2,6 +2,8 @@
  * the log, and recovers claims whose response was lost. */
 #include "replica/core/final/internal.h"
 
+#include <assert.h>
+
 #include "replica/block/mutant.h"
 
 /* Adds the assignment for the claim recorded in `reg` to the pending block. If `final` is
@@ -66,6 +68,7 @@ static enum {
 static void recover_unlogged_claim(struct core *core, struct claim *claim,
                                    const struct registers_sum *sum)
 {
+    assert(sum->known && sum->own.epoch == core_final(core)->epoch);
     switch (compare_block(core, &sum->own)) {
     case BLOCK_DIFFERENT:
         return; /* A clone of this machine made the claim and owns its numbers. */
@@ -112,6 +115,7 @@ void core_take_keys(struct core *core, struct asked *entry,
     bool in_epoch = sum->known && sum->own.epoch == core_final(core)->epoch;
     struct own_position until;
 
+    assert(core_final(core)->asked_epoch == core_final(core)->epoch);
     /* A read at an old revision may be out of date, so it does not validate the cache. */
     claim->known = claim->look_back == 0;
     claim->look_back = 0;
@@ -135,6 +139,7 @@ void core_take_numbers(struct core *core, struct asked *entry,
 {
     struct claim *claim = entry->claim;
 
+    assert(core_final(core)->asked_epoch == core_final(core)->epoch);
     claim->changed = sum->own_changed;
     claim->version = sum->own_version;
     claim->sum = sum->own.sum;

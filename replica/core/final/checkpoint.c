@@ -2,6 +2,7 @@
  * checkpoints, and carries it over to the new core in a snapshot install. */
 #include "replica/core/final/internal.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "replica/block/mutant.h"
@@ -30,6 +31,7 @@ enum err final_save(const struct core *core, struct final_saved *saved)
         return ERR_MEMORY;
     for (const struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
         to[saved->count++] = (struct saved_claim){c->item, c->amount, c->settled};
+    assert(saved->count == claims_count(&core_final(core)->claims));
     return ERR_OK;
 }
 
@@ -123,6 +125,7 @@ enum err final_move_claims(struct core *core, const struct core *old)
     core_enter_epoch(core, core_final(old)->epoch);
     if (core_final(core)->epoch > core_final(old)->epoch)
         return ERR_OK;
+    assert(core_epoch(core) == core_epoch(old));
     if (core_final(old)->giver != GIVER_BEGINS)
         core_hear(core, HEARD_NUMBER);
     core_final(core)->seen = core_final(old)->seen;

@@ -11,6 +11,7 @@
 static void close_request(struct claims *c, struct claim *claim,
                           const struct request *request)
 {
+    assert(claim->requests > 0 && c->requests >= claim->requests);
     claim->remembered = (int64_t)((uint64_t)claim->remembered - (uint64_t)request->value);
     claim->requests--;
     c->requests--;
@@ -18,6 +19,7 @@ static void close_request(struct claims *c, struct claim *claim,
 
 static void free_claim(struct claims *c, struct claim **list, struct claim *claim)
 {
+    assert(claim->item->claim == claim && list == (claim->open ? &c->open : &c->idle));
     for (struct request *r = claim->first; r != NULL; r = r->next)
         if (r->state == NUMBER_OPEN)
             r->state = NUMBER_OF_STREAM;
@@ -33,6 +35,7 @@ void claims_clear(struct claims *c)
         free_claim(c, &c->open, c->open);
     while (c->idle != NULL)
         free_claim(c, &c->idle, c->idle);
+    assert(c->requests == 0);
     c->open_count = c->idle_count = 0;
 }
 
@@ -71,6 +74,7 @@ bool claims_remember(struct claims *c, struct request *request)
 
     if (claim == NULL)
         return false;
+    assert((claim->first == NULL) == (claim->last == NULL));
     request->state = NUMBER_OPEN;
     request->next = NULL;
     if (claim->first == NULL)
@@ -118,6 +122,7 @@ void claims_forget(struct claims *c, struct request *request)
 
 static void set_open(struct claims *c, struct claim *claim, bool open)
 {
+    assert((claim->open ? c->open_count : c->idle_count) > 0);
     if (claim->open == open)
         return;
     if (open) {
@@ -140,6 +145,7 @@ static struct span *add_span(struct claim *claim, uint64_t from)
 {
     struct span *spans = claim->spans, *last;
 
+    assert(claim->span_count <= CLAIM_SPANS);
     if (claim->span_count == CLAIM_SPANS) {
         spans[1].from = spans[0].from;
         spans[1].amount =

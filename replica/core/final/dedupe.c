@@ -122,6 +122,8 @@ static void select_id(struct core *core, const struct request *request,
     const struct id *alias = core_other_id(core, &request->id);
     bool is_voter = is_voter_id(core, &request->id);
 
+    assert(d->told_count <= FINAL_IDS);
+    assert(request->shared && request->state == NUMBER_OPEN);
     *selected = (struct shared_id){
         .id = request->id,
         .known_by = request->id,
@@ -167,6 +169,7 @@ bool core_cover(struct core *core, struct asked *entry, size_t max_ids)
         claim_extent(core, claim, max_ids, f->count == 0 && f->shared.told_count == 0);
     uint64_t covered = (uint64_t)claim->remembered;
 
+    assert(claim->open && f->shared.told_count + max_ids <= FINAL_IDS);
     if (!extent.any)
         return false;
     entry->amount = claim->amount;
@@ -216,6 +219,7 @@ void core_tell_ids(struct core *core, struct kv_txn *txn)
     struct shared *d = &f->shared;
     bool any_unleased = false;
 
+    assert(d->told_count == 0 || (d->lease != 0 && d->lease_left >= d->told_count));
     for (size_t i = 0; i < d->told_count; i++) {
         struct kv_bytes key = core_id_key(core, &d->told[i].known_by);
         struct writer w = final_room(f);
@@ -293,6 +297,7 @@ static bool same_name(const struct reg_id *a, const struct reg_id *b)
  * duplicate with the same counter and revision, or else `reads`, the next free index. */
 static size_t read_index_for(const struct shared *d, size_t duplicate, size_t reads)
 {
+    assert(duplicate < d->repeat_count && reads <= duplicate);
     for (size_t i = 0; i < duplicate; i++)
         if (d->repeats[i].revision == d->repeats[duplicate].revision &&
             same_name(&d->repeats[i].where, &d->repeats[duplicate].where))
@@ -383,6 +388,7 @@ static void log_duplicate(struct core *core, const struct shared_id *duplicate,
 
 static void drop_queried(struct shared *d)
 {
+    assert(d->asked <= d->repeat_count);
     d->repeat_count -= d->asked;
     memmove(d->repeats, d->repeats + d->asked, d->repeat_count * sizeof *d->repeats);
     d->asked = 0;
@@ -450,6 +456,7 @@ static void log_number(struct core *core, const struct request *request, int64_t
                     .value = is_voter ? number : 0,
                     .before = item->total + item->reserved};
 
+    assert(request->shared && request->state == NUMBER_OPEN);
     /* The voter's vote has been forgotten, so there is no voter to number. */
     if (!is_voter && core_vote_is_over(core, &request->id))
         return;

@@ -2,6 +2,7 @@
  * an earlier epoch. etcd may have lost their ids, so the log has to be consulted. */
 #include "replica/core/final/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -51,6 +52,7 @@ bool core_find_known(struct core *core)
 {
     struct shared *d = &core_final(core)->shared;
 
+    assert(d->repeat_count == 0); /* Earlier duplicates are taken back first. */
     d->repeat_count = 0;
     for (size_t i = 0; i < d->told_count; i++) {
         const struct request *first = find_earlier_count(core, &d->told[i]);

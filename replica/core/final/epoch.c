@@ -2,6 +2,7 @@
  * assignments to this node's claims. */
 #include "replica/core/final/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -14,6 +15,7 @@ static void claim_pending_requests(struct core *core)
     const struct id *id;
     struct op op;
 
+    assert(core_final(core)->epoch > 0 && core_final(core)->claims.open == NULL);
     for (size_t i = 0; (id = core_gathered_op(core, i, &op.kind)) != NULL; i++) {
         struct request *request =
             op_counts(&op) ? requests_find(core_requests(core), id) : NULL;
@@ -31,6 +33,7 @@ void core_hear(struct core *core, enum giver_event event)
 {
     enum giver *giver = &core_final(core)->giver, next = giver_row(*giver)->next[event];
 
+    assert(*giver >= GIVER_BEGINS && next >= GIVER_BEGINS); /* Only states with etcd. */
     core_final(core)->changed = core_final(core)->changed || next != *giver;
     *giver = next;
 }
@@ -102,6 +105,7 @@ bool core_holds_all_of(const struct core *core, size_t member)
     const struct stream *stream = find_epoch_stream(core, &core_trusted(core)[member]);
     const enum core_member state = core_final(core)->member[member];
 
+    assert(member < core_final(core)->members);
     return MUTANT(trust_members) ||
            (stream != NULL &&
             (state == MEMBER_TOLD ||
@@ -167,6 +171,7 @@ static void apply_duplicate(struct core *core, const struct op *op)
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
                    struct own_position position)
 {
+    assert(!op_counts(op) || position.stream > 0);
     if (op_counts(op))
         return claims_add(&core_final(core)->claims, item, op->value, position);
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
@@ -198,12 +203,14 @@ void core_draw_epoch_after(struct core *core, uint64_t epoch)
              tiebreak = (uint64_t)random[0] << 8 | random[1],
              name = core_final(core)->epoch & UINT32_MAX;
 
+    assert(epoch >= core_final(core)->epoch);
     if (generation > UINT16_MAX)
         return;
     for (size_t i = 0; i < sizeof(uint32_t) && core_final(core)->epoch == 0; i++)
         name = name << 8 | random[2 + i];
     core_enter_epoch(core, generation << EPOCH_GENERATION_SHIFT |
                                tiebreak << EPOCH_TIEBREAK_SHIFT | name);
+    assert(core_final(core)->epoch > epoch);
     core_final(core)->drawn = core_final(core)->epoch;
 }
 

@@ -7,12 +7,14 @@
 struct kv_bytes final_written(struct final *f, const struct writer *w)
 {
     assert(!w->full);
+    assert(w->start == f->bytes + f->used); /* One writer at a time. */
     f->used += w->len;
     return (struct kv_bytes){w->start, w->len};
 }
 
 struct writer final_room(struct final *f)
 {
+    assert(f->used <= sizeof f->bytes);
     return writer_of(f->bytes + f->used, sizeof f->bytes - f->used);
 }
 

@@ -1,5 +1,6 @@
 #include "replica/core/final/etcd_members.h"
 
+#include <assert.h>
 #include <string.h>
 
 enum { VALUE_VERSION = 1 };
@@ -13,6 +14,7 @@ void kv_members_take(struct kv_members *m, const struct kv_answer *response)
 
 void kv_members_put(const struct kv_members *m, struct writer *w)
 {
+    assert(m->count <= KV_MEMBERS_MAX);
     write_u8(w, VALUE_VERSION);
     write_varint(w, m->epoch);
     write_u8(w, (uint8_t)m->count);

@@ -125,6 +125,7 @@ static_assert(sizeof rows / sizeof *rows == GIVER_COUNT, "each state has a row")
 
 const struct giver_row *giver_row(enum giver giver)
 {
+    assert(giver < GIVER_COUNT);
     return &rows[giver];
 }
 

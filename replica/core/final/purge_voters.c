@@ -2,6 +2,8 @@
  * in batches. See struct voter_purge. */
 #include "replica/core/final/internal.h"
 
+#include <assert.h>
+
 #include "replica/block/mutant.h"
 
 uint64_t core_forget_due(const struct core *core)
@@ -17,6 +19,8 @@ static size_t add_delete_ops(struct core *core, struct kv_op *ops)
 {
     const struct forget *purge = &core_final(core)->forget;
 
+    assert(purge->found_count <= FINAL_IDS);
+    assert(purge->step != FORGET_LOOK || purge->found_count == 0);
     for (size_t i = 0; i < purge->found_count; i++)
         ops[i] = (struct kv_op){.kind = KV_DELETE_ALL,
                                 .key = core_id_key(core, &purge->found[i])};
@@ -28,6 +32,7 @@ static struct kv_op put_marker_op(struct core *core, const struct id *forgotten)
     struct kv_bytes key = core_forgot_key(core);
     struct writer w = final_room(core_final(core));
 
+    assert(!id_is_zero(forgotten));
     write_bytes(&w, forgotten->byte, ID_BYTES);
     return (struct kv_op){
         .kind = KV_PUT, .key = key, .value = final_written(core_final(core), &w)};
@@ -104,6 +109,7 @@ enum err core_take_forgotten(struct core *core, const struct kv_answer *response
     struct forget *purge = &core_final(core)->forget;
     const struct kv_result *last;
 
+    assert(purge->step != FORGET_DONE);
     if (response->result_count == 0)
         return ERR_MALFORMED;
     last = &response->results[response->result_count - 1];

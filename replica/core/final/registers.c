@@ -1,5 +1,6 @@
 #include "replica/core/final/registers.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -116,6 +117,8 @@ enum err registers_id_of(const struct kv_bytes *key, struct id *request)
 
 void registers_put_id(const struct reg_id *record, struct writer *w)
 {
+    /* The amount follows the name. */
+    assert(record->amount == 0 || record->name_len > 0);
     write_u8(w, record->amount != 0    ? ID_VERSION_AMOUNT
                 : record->name_len > 0 ? ID_VERSION_NAMED
                                        : VALUE_VERSION);

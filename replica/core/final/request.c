@@ -26,6 +26,8 @@ static size_t add_read_ops(struct core *core, struct kv_op *ops)
 
 static void build_read(struct core *core, struct kv_txn *txn)
 {
+    /* handle_reads() expects no id results. */
+    assert(core_final(core)->shared.told_count == 0);
     core_final(core)->asked = ASKED_READ;
     txn->then = core_final(core)->then;
     txn->then_count = add_read_ops(core, core_final(core)->then);
@@ -38,6 +40,7 @@ static struct kv_op put_members_op(struct core *core)
     struct kv_bytes key = core_members_key(core);
     struct writer w = final_room(f);
 
+    assert(f->store_term > 0);
     f->store.epoch = f->epoch;
     kv_members_put(&f->store, &w);
     return (struct kv_op){.kind = KV_PUT, .key = key, .value = final_written(f, &w)};
@@ -49,6 +52,7 @@ static void build_put_members(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
 
+    assert(final_is_open(f) && f->here_known);
     f->asked = ASKED_NOTE;
     f->then[0] = put_members_op(core);
     f->compares[0] = (struct kv_compare){
@@ -66,6 +70,7 @@ static int64_t start_value_for(const struct core *core, const struct claim *clai
     const struct numbering *n = &claim->item->numbering;
     int64_t start = claim->item->total;
 
+    assert(!claim->started);
     if (n->epoch == core_final(core)->epoch)
         start = (int64_t)((uint64_t)start - (uint64_t)n->since);
     if (n->noted_epoch > 0 && n->last > start && !MUTANT(start_unnoted))
@@ -86,6 +91,7 @@ static void add_claim_ops(struct core *core, struct asked *entry, struct kv_txn 
                             .hash = entry->until.hash};
     struct writer w;
 
+    assert(claim->open && claim->known && claim->look_back == 0);
     f->compares[txn->compare_count++] = (struct kv_compare){
         .key = register_key, .test = KV_VERSION_IS, .version = claim->version};
     if (!claim->started) {
@@ -110,6 +116,8 @@ static void build_claim(struct core *core, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes heartbeat_key;
 
+    assert(final_is_open(f) && f->here_known && f->shared.repeat_count == 0);
+    assert(core_own_are_written(core)); /* A claim covers only durable counts. */
     f->asked = ASKED_CLAIM;
     txn->compares = f->compares;
     txn->then = f->then;
@@ -132,6 +140,8 @@ static void build_claim(struct core *core, struct kv_txn *txn)
     }
     txn->otherwise_count = add_read_ops(core, f->otherwise);
     core_tell_ids(core, txn);
+    assert(txn->compare_count <= KV_OPS_MAX && txn->then_count <= KV_OPS_MAX &&
+           txn->otherwise_count <= KV_OPS_MAX);
 }
 
 static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
@@ -139,6 +149,7 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes key = core_epoch_key(core);
 
+    assert(f->drawn != 0 && f->drawn == f->epoch); /* Only the proposer opens. */
     f->asked = ASKED_OPEN;
     f->compares[0] =
         (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = version};
@@ -161,6 +172,7 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
     struct asked *entry = &f->list[f->count];
     size_t ops = 3 * (f->count + 1) + f->shared.told_count;
 
+    assert(f->count <= FINAL_COUNTERS && f->shared.told_count <= FINAL_IDS);
     if (f->count == FINAL_COUNTERS || (claiming && ops > FINAL_OPS))
         return false;
     *entry = (struct asked){.claim = claim,

@@ -24,6 +24,7 @@ static enum err check_epoch_key(struct core *core, const struct kv_result *found
     struct final *f = core_final(core);
     struct reader r;
 
+    assert(f->asked_epoch == f->epoch);
     f->looked = true;
     f->epoch_version = found->count > 0 ? found->pairs[0].version : 0;
     r = reader_of(found->count > 0 ? found->pairs[0].value.bytes : NULL,
@@ -45,6 +46,7 @@ static void handle_later_epoch(struct core *core, uint64_t etcd_epoch)
 {
     struct final *f = core_final(core);
 
+    assert(etcd_epoch > f->epoch);
     f->drawn = 0;
     core_hear(core, HEARD_LATER);
     if (f->later_ms == 0)
@@ -59,6 +61,7 @@ static void handle_epoch_not_open(struct core *core, uint64_t etcd_epoch)
 {
     struct final *f = core_final(core);
 
+    assert(etcd_epoch != f->epoch || f->epoch == 0);
     f->not_before_ms = core_now(core) + FINAL_LOOK_MS;
     if (etcd_epoch > f->epoch) {
         handle_later_epoch(core, etcd_epoch);
@@ -174,6 +177,7 @@ static void handle_claimed(struct core *core, const struct kv_answer *response)
     struct registers_sum sums[FINAL_COUNTERS];
     size_t at = 1; /* Skip the result of the heartbeat put. */
 
+    assert(f->shared.lease_left >= f->shared.told_count);
     for (size_t i = 0; i < f->count; i++) {
         at += f->list[i].starts ? 2 : 1;
         if (at >= response->result_count ||
@@ -313,6 +317,7 @@ static void handle_success(struct core *core, enum asking kind,
 {
     struct final *f = core_final(core);
 
+    assert(kind != ASKED_NOTHING && kind != ASKED_MEMBERS);
     f->failures = 0;
     /* Rule out a replaced or rolled-back etcd before using anything in the response. */
     if (!check_term(core, response))

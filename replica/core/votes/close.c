@@ -20,6 +20,7 @@ static void add_close_ops(struct core *core, const struct core_closing *wanted,
                              .id = wanted->id,
                              .value = wanted->forget};
 
+    assert(!core_gathered(core) && (wanted->forget || sums->void_count == 0));
     core_write(core, &close);
     for (size_t i = 0; i < sums->void_count; i++) {
         const struct poll_void *amount = &sums->voids[i];

@@ -1,5 +1,6 @@
 #include "replica/core/votes/closed_votes.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +12,7 @@ static bool grow_array(void **list, size_t count, size_t *size, size_t element_s
 {
     void *larger;
 
+    assert(count <= *size);
     if (count < *size)
         return true;
     larger = realloc(*list, (count + GROW + count / 2) * element_size);

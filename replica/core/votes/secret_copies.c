@@ -2,6 +2,7 @@
  * every member that lacks one, and defines the voting component. */
 #include "replica/core/votes/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* Maximum number of secret copies in one block. */
@@ -27,6 +28,7 @@ static bool add_copy_op(struct core *core, const struct public_key *to,
                           .text_len = sizeof box,
                           .id = secret->id};
 
+    assert(*copies <= COPIES_MAX);
     if (*copies == COPIES_MAX || !core_fits(core, 1, space))
         return false;
     if (!secret_seal(core_crypto(core), secret, core_keys(core), to, box))

@@ -1,5 +1,6 @@
 #include "replica/core/votes/secrets.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -97,6 +98,7 @@ bool secrets_add(struct secrets *s, const struct secret_copy *copy)
     size_t i = lower_bound(s, &copy->to, &copy->id), size = s->size > 0 ? 2 * s->size : 8;
     struct secret_copy *list;
 
+    assert(s->count <= s->size);
     if (i < s->count && compare_copy(&s->list[i], &copy->to, &copy->id) == 0) {
         if (memcmp(copy->from.byte, s->list[i].from.byte, sizeof copy->from.byte) < 0)
             s->list[i] = *copy;

@@ -1,5 +1,6 @@
 #include "replica/core/votes/store.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -143,6 +144,7 @@ static void voting_snapshot_begin(void *state)
 
     secrets_encode(&v->secrets, &w);
     polls_encode(&v->polls, &w);
+    assert(!w.full);
     v->encoded_len = w.len;
     voters_snapshot_begin(v->voters);
 }

@@ -2,6 +2,7 @@
  * and finds the id under which a request or voter is known. */
 #include "replica/core/votes/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "replica/block/mutant.h"
@@ -20,6 +21,7 @@ static void add_own_secret(struct core *core, const struct secret *secret)
 {
     size_t at = core_voting(core)->own_count;
 
+    assert(at <= SECRETS_MAX);
     if (at == SECRETS_MAX || has_secret(core, &secret->id))
         return;
     for (; at > 0 &&
@@ -69,6 +71,7 @@ void core_make_secret(struct core *core)
     struct secret secret;
     struct hash hash;
 
+    assert(core_voting(core)->own_count == 0);
     memcpy(bytes, core_keys(core)->secret, SECRET_KEY_BYTES);
     memcpy(bytes + SECRET_KEY_BYTES, core_run(core)->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);

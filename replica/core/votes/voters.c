@@ -116,11 +116,13 @@ static size_t slots_of_page(const struct voters *v, size_t slot)
 {
     const struct page *page = v->table[slot];
 
+    assert(page == NULL || page->bits <= v->bits);
     return page != NULL ? (size_t)1 << (v->bits - page->bits) : 1;
 }
 
 static void end_snapshot(struct voters *v)
 {
+    assert(v->snapshot.next <= v->snapshot.count);
     for (size_t i = v->snapshot.next; i < v->snapshot.count; i++)
         page_release(v->snapshot.pages[i]);
     if (v->spare == NULL)
@@ -233,6 +235,7 @@ static struct page *page_new(unsigned bits, const struct packed_vote *votes,
 /* Points the aligned run of `slots` table slots that contains `slot` at `page`. */
 static void set_slots(struct voters *v, size_t slot, size_t slots, struct page *page)
 {
+    assert(slots > 0 && (slots & (slots - 1)) == 0 && slots <= (size_t)1 << v->bits);
     slot -= slot % slots;
     for (size_t i = 0; i < slots; i++)
         v->table[slot + i] = page;
@@ -244,6 +247,7 @@ static bool double_table(struct voters *v)
     struct page **table = malloc(2 * slots * sizeof(struct page *));
     struct page **spare = malloc(2 * slots * sizeof(struct page *));
 
+    assert(v->bits < PAGE_BITS_MAX);
     if (table == NULL || spare == NULL) {
         free(table);
         free(spare);
@@ -265,6 +269,7 @@ static bool split_page(struct voters *v, const struct id *voter)
     uint32_t from = 0;
     size_t slot, slots;
 
+    assert(page->bits <= v->bits && page->bits < PAGE_BITS_MAX);
     if (page->bits == v->bits && !double_table(v))
         return false;
     while (from < page->count && !has_bit(&page->vote[from].voter, page->bits))
@@ -297,6 +302,7 @@ static struct page *writable_page(struct voters *v, const struct id *voter)
     struct page *page, *new;
     size_t slot, slots;
 
+    assert(v->cleared == 0); /* No changes after voters_clear(). */
     while (is_full(v->table[slot_of_voter(v, voter)]))
         if (!split_page(v, voter))
             return NULL;
@@ -348,6 +354,7 @@ static int64_t entry_value(const struct packed_vote *entry)
 
 static struct vote unpack_vote(const struct voters *v, const struct packed_vote *entry)
 {
+    assert(entry->epoch < v->epoch_count);
     return (struct vote){.voter = entry->voter,
                          .origin = entry->origin,
                          .key = entry->choice != NULL ? entry->choice->name : NULL,
@@ -475,6 +482,7 @@ static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *v
 
     if (page == NULL || epoch == EPOCHS_MAX)
         return NULL;
+    assert(page->refs == 1 && page->count < page->size);
     entry = &page->vote[lower_bound(page, voter, origin)];
     if (entry < page->vote + page->count && compare_vote(entry, voter, origin) == 0)
         return entry;
@@ -523,6 +531,7 @@ static bool set_count(struct voters *v, struct packed_vote *entry,
     const struct choice *choice = intern_choice(v, vote);
     size_t epoch = epoch_index(v, vote->epoch);
 
+    assert(entry->choice == NULL); /* An entry gets its count only once. */
     if (choice == NULL || epoch == EPOCHS_MAX)
         return false;
     entry->choice = choice;
@@ -681,7 +690,7 @@ void voters_snapshot_begin(struct voters *v)
 {
     const size_t slots = (size_t)1 << v->bits;
 
-    assert(v->snapshot.pages == NULL);
+    assert(v->snapshot.pages == NULL && v->spare != NULL);
     v->snapshot.pages = v->spare;
     v->spare = NULL;
     for (size_t i = 0; i < slots; i += slots_of_page(v, i)) {
@@ -702,6 +711,7 @@ static size_t encode_page(struct voters *v, struct writer *w, size_t votes)
     struct page *page = v->snapshot.pages[v->snapshot.next];
     size_t encoded = 0;
 
+    assert(v->snapshot.vote <= page->count);
     for (; v->snapshot.vote < page->count && encoded < votes; encoded++) {
         const struct vote vote = unpack_vote(v, &page->vote[v->snapshot.vote++]);
 
@@ -745,6 +755,7 @@ bool voters_snapshot_step(struct voters *v, struct writer *w, size_t votes)
 
 enum err voters_decode_begin(struct voters *v, struct reader *r)
 {
+    assert(v->count == 0);
     v->decoding.left = read_varint(r);
     return r->bad || v->decoding.left > r->left / VOTE_MIN ? ERR_MALFORMED : ERR_OK;
 }
