@@ -139,7 +139,7 @@ void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t 
     *next_ms = UINT64_MAX;
     if (f->etcd == NULL)
         return;
-    if (node_submit(f->config.node, now, &request)) {
+    if (node_etcd_request(f->config.node, now, &request)) {
         f->sent_us = clock_mono_us();
         if (etcd_ask(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
             core_etcd_response(core, &unknown);

@@ -348,7 +348,8 @@ enum err node_retire(struct node *node, const struct core_retirement *wanted,
 
 /* ---- FINAL numbers ---- */
 
-bool node_submit(struct node *node, struct node_time now, struct kv_request *request)
+bool node_etcd_request(struct node *node, struct node_time now,
+                       struct kv_request *request)
 {
     core_time(node->core, now.mono_ms);
     return core_etcd_request(node->core, request);

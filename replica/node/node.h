@@ -81,7 +81,8 @@ void node_get(const struct node *node, const struct msg_request *request,
               struct msg_response *response);
 
 /* As core_etcd_request(): true if there is something to ask etcd. To be called after each commit, and at core_etcd_request_due(). */
-bool node_submit(struct node *node, struct node_time now, struct kv_request *request);
+bool node_etcd_request(struct node *node, struct node_time now,
+                       struct kv_request *request);
 /* As core_etcd_response(); what follows from the answer is durable when this returns. Commits what was gathered before.
  * Errors: as node_commit(). */
 enum err node_etcd_response(struct node *node, const struct kv_answer *answer,

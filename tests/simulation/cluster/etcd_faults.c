@@ -164,7 +164,7 @@ uint64_t sim_etcd_ask(struct member *m)
 
     if (e == NULL)
         return UINT64_MAX;
-    if (node_submit(m->process, now, &request)) {
+    if (node_etcd_request(m->process, now, &request)) {
         core_figures(node_core(m->process), &figures);
         trace(TRACE_ASKS, request.txn.compare_count, figures.epoch);
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
