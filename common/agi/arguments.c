@@ -40,7 +40,7 @@ struct agi_text argument_trim(struct agi_text text)
     return text;
 }
 
-bool argument_is_word(const struct agi_text *text, const char *word)
+bool argument_equals(const struct agi_text *text, const char *word)
 {
     return text->len == strlen(word) && strncasecmp(text->at, word, text->len) == 0;
 }
@@ -49,9 +49,10 @@ bool argument_is_word(const struct agi_text *text, const char *word)
  * script defines. */
 static bool is_count_option(const struct agi_text *name)
 {
-    const enum verb_option option = verb_option_named(name->at, name->len);
+    const enum verb_option option = verb_find_option(name->at, name->len);
 
-    return option != VERB_OPTIONS && verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option);
+    return option != VERB_OPTIONS &&
+           verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, option);
 }
 
 static bool split_at(const struct agi_text *argument, char separator,
@@ -88,9 +89,9 @@ static size_t count_matches(const struct agi_env *env, const char *wanted,
 
     for (size_t i = 0; i < env->args; i++) {
         if (!argument_split(&env->arg[i], &name, &found) ||
-            !argument_is_word(&name, wanted) ||
+            !argument_equals(&name, wanted) ||
             (match_case && memcmp(name.at, wanted, name.len) != 0) ||
-            argument_is_callers(env, &env->arg[i]))
+            argument_is_from_caller(env, &env->arg[i]))
             continue;
         if (count++ == 0)
             *value = found;
@@ -100,17 +101,17 @@ static size_t count_matches(const struct agi_env *env, const char *wanted,
 
 /* Caller data is never expanded: a caller who set their number to "agi_uniqueid" would
  * otherwise get a new identity on every call. */
-enum err argument_read_sent(const struct agi_env *env, const char *name,
-                            struct agi_text *value)
+enum err argument_expand_variable(const struct agi_env *env, const char *name,
+                                  struct agi_text *value)
 {
-    const struct sent var = sent_find(name, value);
+    const struct agi_var var = agi_var_resolve(name, value);
     struct agi_text found = {0};
 
-    if (var.kind == SENT_TEXT || argument_is_callers(env, value))
+    if (var.kind == AGI_VAR_LITERAL || argument_is_from_caller(env, value))
         return ERR_OK;
-    if (var.kind == SENT_MISTAKE || var.kind == SENT_SAME)
+    if (var.kind == AGI_VAR_UNKNOWN || var.kind == AGI_VAR_CONSTANT)
         return ERR_NOT_FOUND;
-    if (var.kind == SENT_LINE)
+    if (var.kind == AGI_VAR_ENV)
         found = env->value[var.index];
     else if (var.index < env->args)
         found = argument_trim(env->arg[var.index]);
@@ -134,7 +135,7 @@ enum err argument_value(const struct agi_env *env, const char *name,
         count = count_matches(env, name, false, value);
     if (count > 1)
         return ERR_EXISTS;
-    return count == 1 ? argument_read_sent(env, name, value) : ERR_OK;
+    return count == 1 ? argument_expand_variable(env, name, value) : ERR_OK;
 }
 
 /* ---- Detection of caller-supplied arguments ---- */
@@ -176,7 +177,7 @@ static const enum agi_name caller_variables[] = {
     AGI_EXTENSION, AGI_UNIQUEID,     AGI_CHANNEL, AGI_ACCOUNTCODE};
 enum { CALLER_VARIABLES = sizeof caller_variables / sizeof *caller_variables };
 
-bool argument_is_callers(const struct agi_env *env, const struct agi_text *argument)
+bool argument_is_from_caller(const struct agi_env *env, const struct agi_text *argument)
 {
     for (size_t i = 0; i < CALLER_VARIABLES; i++)
         if (contains_argument(&env->value[caller_variables[i]], argument))
@@ -184,7 +185,7 @@ bool argument_is_callers(const struct agi_env *env, const struct agi_text *argum
     return false;
 }
 
-bool argument_is_part(const struct agi_env *env, const struct agi_text *argument)
+bool argument_is_injected(const struct agi_env *env, const struct agi_text *argument)
 {
     for (size_t i = 0; i < CALLER_VARIABLES; i++) {
         const struct agi_text *value = &env->value[caller_variables[i]];

@@ -14,7 +14,7 @@
 struct agi_text argument_trim(struct agi_text text);
 
 /* Returns true if `text` equals `word`, ignoring case. */
-bool argument_is_word(const struct agi_text *text, const char *word);
+bool argument_equals(const struct agi_text *text, const char *word);
 
 /* Splits NAME=VALUE into its trimmed name and value. Returns false if the argument has no
  * separator. */
@@ -33,17 +33,17 @@ enum err argument_value(const struct agi_env *env, const char *name,
 /* If *value names an AGI variable, such as "agi_callerid", replaces it with that
  * variable's value. `name` is the argument that the value belongs to.
  * Errors: ERR_NOT_FOUND  the variable is unknown, or cannot tell callers apart */
-enum err argument_read_sent(const struct agi_env *env, const char *name,
-                            struct agi_text *value);
+enum err argument_expand_variable(const struct agi_env *env, const char *name,
+                                  struct agi_text *value);
 
 /* Returns true if the text may have been supplied by the caller: it matches the caller ID
  * number or name, or another per-call variable, either in full or between commas. A
  * dialplan that puts ${CALLERID(num)} into AGI() lets a caller inject arguments with a
  * number such as "4930123,by=99", so argument_value() ignores such arguments. */
-bool argument_is_callers(const struct agi_env *env, const struct agi_text *argument);
+bool argument_is_from_caller(const struct agi_env *env, const struct agi_text *argument);
 
 /* Returns true if the argument results from a comma in caller data, that is, it matches
  * part of a per-call variable (such as the caller ID) that contains a comma. */
-bool argument_is_part(const struct agi_env *env, const struct agi_text *argument);
+bool argument_is_injected(const struct agi_env *env, const struct agi_text *argument);
 
 #endif

@@ -85,40 +85,42 @@ static const char *match_without_prefix(const char *option, const struct agi_tex
     return NULL;
 }
 
-struct sent sent_find(const char *option, const struct agi_text *value)
+struct agi_var agi_var_resolve(const char *option, const struct agi_text *value)
 {
     char name[NEAREST_WORD_MAX + 1];
-    struct sent var = {.meant = match_without_prefix(option, value),
-                       .index = AGI_NAME_COUNT};
+    struct agi_var var = {.suggestion = match_without_prefix(option, value),
+                          .index = AGI_NAME_COUNT};
     enum agi_name variable;
 
-    if (var.meant != NULL)
-        var.kind = strcasecmp(option, "once") == 0 ? SENT_MISTAKE : SENT_SAME;
+    if (var.suggestion != NULL)
+        var.kind = strcasecmp(option, "once") == 0 ? AGI_VAR_UNKNOWN : AGI_VAR_CONSTANT;
     if (!parse_name(value, name))
         return var;
     variable = agi_name_find(name, strlen(name));
     if (variable != AGI_NAME_COUNT)
-        return (struct sent){
-            .kind = is_identity_option(option) && !agi_name_differs(variable) ? SENT_SAME
-                                                                              : SENT_LINE,
-            .index = (uint16_t)variable};
+        return (struct agi_var){.kind = is_identity_option(option) &&
+                                                !agi_name_differs(variable)
+                                            ? AGI_VAR_CONSTANT
+                                            : AGI_VAR_ENV,
+                                .index = (uint16_t)variable};
     if (parse_argument_index(name, &var.index)) {
-        var.kind = SENT_ARGUMENT;
+        var.kind = AGI_VAR_ARGUMENT;
         return var;
     }
-    var.meant = suggest_variable(name);
-    if (var.meant != NULL || !may_be_literal(option, name))
-        var.kind = SENT_MISTAKE;
+    var.suggestion = suggest_variable(name);
+    if (var.suggestion != NULL || !may_be_literal(option, name))
+        var.kind = AGI_VAR_UNKNOWN;
     return var;
 }
 
-void sent_explain(const struct sent *var, const char *option,
-                  const struct agi_text *value, char error[SENT_WHY_SIZE])
+void agi_var_format_error(const struct agi_var *var, const char *option,
+                          const struct agi_text *value, char error[AGI_VAR_ERROR_SIZE])
 {
-    snprintf(error, SENT_WHY_SIZE, "%s=%.*s: %s%s%s%s", option, (int)value->len,
+    snprintf(error, AGI_VAR_ERROR_SIZE, "%s=%.*s: %s%s%s%s", option, (int)value->len,
              value->at,
-             var->kind == SENT_SAME ? "this is the same for all callers"
-                                    : "Asterisk sends no such variable",
-             var->meant != NULL ? "; did you mean agi_" : "",
-             var->meant != NULL ? var->meant : "", var->meant != NULL ? "?" : "");
+             var->kind == AGI_VAR_CONSTANT ? "this is the same for all callers"
+                                           : "Asterisk sends no such variable",
+             var->suggestion != NULL ? "; did you mean agi_" : "",
+             var->suggestion != NULL ? var->suggestion : "",
+             var->suggestion != NULL ? "?" : "");
 }

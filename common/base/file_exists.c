@@ -19,20 +19,21 @@ static void *check_exists(void *path)
     return found ? &yes : NULL;
 }
 
-bool exists_soon(const char *path)
+bool file_exists_timed(const char *path)
 {
     char *copy = strdup(path);
     void *found = NULL;
     bool started = false;
 
-    if (copy != NULL && timed_call(EXISTS_WAIT_S, check_exists, copy, &found, &started))
+    if (copy != NULL &&
+        timed_call(FILE_EXISTS_TIMEOUT_S, check_exists, copy, &found, &started))
         return found != NULL;
     if (!started)
         free(copy);
     return false;
 }
 
-bool exists_in_path(const char *program, char path[PATH_MAX])
+bool file_exists_in_path(const char *program, char path[PATH_MAX])
 {
     const char *dirs = getenv("PATH");
     struct stat file;

@@ -5,15 +5,15 @@
 #include <limits.h>
 #include <stdbool.h>
 
-enum { EXISTS_WAIT_S = 2 };
+enum { FILE_EXISTS_TIMEOUT_S = 2 };
 
 /* Returns true if `path` exists. Returns false if it does not, or if the file system does
  * not respond within FILE_EXISTS_TIMEOUT_S seconds. After a timeout, a detached thread
  * stays blocked on the check, possibly until the process exits. */
-bool exists_soon(const char *path);
+bool file_exists_timed(const char *path);
 
 /* Searches the absolute directories in $PATH for an executable named `program`. Returns
  * true, with its full name in `path`, if there is one. */
-bool exists_in_path(const char *program, char path[PATH_MAX]);
+bool file_exists_in_path(const char *program, char path[PATH_MAX]);
 
 #endif

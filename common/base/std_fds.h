@@ -5,6 +5,6 @@
 /* Opens /dev/null on each of stdin, stdout and stderr that is closed. Otherwise the next
  * file or socket would get that descriptor, and messages would be written into it. Call
  * this first in main(). */
-void standard_fill(void);
+void std_fds_ensure_open(void);
 
 #endif

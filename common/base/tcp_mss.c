@@ -6,9 +6,9 @@
 
 #include "common/base/err.h"
 
-void packets_limit(int fd)
+void tcp_mss_clamp(int fd)
 {
-    const int bytes = PACKETS_SEGMENT_MAX;
+    const int bytes = TCP_MSS_LIMIT;
 
     if (setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof bytes) != 0)
         err_errno("limit the packets of", "a connection");

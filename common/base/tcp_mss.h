@@ -6,10 +6,10 @@
 
 /* Maximum payload per segment, in bytes. With the IPv6 and TCP headers this makes 1280,
  * the minimum MTU of IPv6. */
-enum { PACKETS_SEGMENT_MAX = 1220 };
+enum { TCP_MSS_LIMIT = 1220 };
 
 /* Limits segments in both directions to TCP_MSS_LIMIT. Call it before connect(), or on a
  * listening socket, where it applies to connections accepted later. Logs any failure. */
-void packets_limit(int fd);
+void tcp_mss_clamp(int fd);
 
 #endif

@@ -28,20 +28,20 @@ static enum err check_all(struct conf_parse *p)
     const struct conf *conf = p->conf;
 
     if (p->nodeless)
-        return p->placeless && !names_place(conf)
+        return p->bad_node_address && !names_place(conf)
                    ? conf_refuse(p, 0, ERR_MALFORMED,
                                  "expected node = ADDRESS in [tally-agi]")
                    : ERR_OK;
-    if (conf->state_dir[0] == '\0' || p->stateless)
+    if (conf->state_dir[0] == '\0' || p->bad_state_dir)
         return conf_refuse(
             p, 0, ERR_MALFORMED,
             "expected state = FOLDER in [node]: where the counters are kept%s",
             conf_is_for_tally_agi(conf)
                 ? ". Without it, this file is good for tally-agi alone"
                 : "");
-    for (size_t i = 0; i < sizeof checks / sizeof checks[0] && conf_may_go_on(p); i++)
+    for (size_t i = 0; i < sizeof checks / sizeof checks[0] && conf_can_continue(p); i++)
         checks[i](p);
-    return conf_may_go_on(p) ? ERR_OK : p->err;
+    return conf_can_continue(p) ? ERR_OK : p->err;
 }
 
 static enum err set_path(struct conf_parse *p)

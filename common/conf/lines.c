@@ -13,7 +13,7 @@ static enum err begin_section(struct conf_parse *p, const char *line)
 
     if (close == NULL)
         return conf_refuse(p, p->line, ERR_MALFORMED, "a section without its ']'");
-    rest = lenient_skip_blanks(close + 1);
+    rest = lenient_skip_spaces(close + 1);
     if (*rest != '\0' && *rest != ';' && *rest != '#')
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "something stands behind the section's ']'");
@@ -25,9 +25,10 @@ static enum err begin_section(struct conf_parse *p, const char *line)
  * or a node. Falling back to a default for those could select another node's counters. */
 static void record_skipped_setting(struct conf_parse *p, const char *name)
 {
-    p->stateless |= strcmp(name, "state") == 0;
-    p->placeless |= strcmp(p->section, "tally-agi") == 0 || strcmp(name, "node") == 0 ||
-                    (strcmp(p->section, "fastagi") == 0 && strcmp(name, "listen") == 0);
+    p->bad_state_dir |= strcmp(name, "state") == 0;
+    p->bad_node_address |=
+        strcmp(p->section, "tally-agi") == 0 || strcmp(name, "node") == 0 ||
+        (strcmp(p->section, "fastagi") == 0 && strcmp(name, "listen") == 0);
 }
 
 /* Parses "name = value", "name: value" or, as in Asterisk's files, "name => value". */
@@ -46,10 +47,10 @@ static enum err read_setting(struct conf_parse *p, const char *line)
         return conf_refuse(p, p->line, ERR_MALFORMED,
                            "%s stands before the first [section]", name);
     if (*p->section == '\0') {
-        p->placeless |= strcmp(name, "node") == 0;
+        p->bad_node_address |= strcmp(name, "node") == 0;
         return ERR_OK;
     }
-    if (conf_take_line(p, name, value) != ERR_OK && p->named == NULL)
+    if (conf_parse_setting(p, name, value) != ERR_OK && p->named == NULL)
         record_skipped_setting(p, name);
     return p->err;
 }
@@ -99,7 +100,7 @@ static enum err read_line(struct conf_parse *p, const char *from, size_t len)
     }
     memcpy(text, from, len);
     text[len] = '\0';
-    line = lenient_skip_blanks(text);
+    line = lenient_skip_spaces(text);
     if (*line == '\0' || *line == '#' || *line == ';')
         return ERR_OK;
     if (*line != '[')
@@ -116,7 +117,7 @@ enum err conf_read_lines(struct conf_parse *p, const char *text, size_t len)
     if (lenient_is_utf16(text, len))
         return conf_refuse(p, 1, ERR_MALFORMED,
                            "the file is UTF-16: save it as UTF-8, with the same name");
-    while (conf_may_go_on(p) && text < end) {
+    while (conf_can_continue(p) && text < end) {
         const char *line = text, *newline = memchr(line, '\n', (size_t)(end - line));
 
         p->line++;

@@ -12,8 +12,8 @@ const char *conf_page_text(const struct conf_page *page, enum conf_page_setting 
     return page->value[setting].text;
 }
 
-bool conf_page_has(const struct conf_page *page, enum conf_page_setting setting,
-                   const char *words)
+bool conf_page_has_word(const struct conf_page *page, enum conf_page_setting setting,
+                        const char *words)
 {
     const char *word;
     size_t len;
@@ -51,7 +51,7 @@ bool conf_pages_equal(const struct conf_pages *a, const struct conf_pages *b)
             return false;
     for (size_t i = 0; i < a->counter_count; i++)
         if (strcmp(a->counter[i].pattern, b->counter[i].pattern) != 0 ||
-            strcmp(a->counter[i].text, b->counter[i].text) != 0)
+            strcmp(a->counter[i].label, b->counter[i].label) != 0)
             return false;
     return true;
 }
@@ -101,8 +101,8 @@ static size_t format_time_field(char letter, const struct tm *local, char out[8]
     }
 }
 
-bool conf_page_pattern_at(const char *pattern, const struct tm *local,
-                          char out[CONF_PAGE_PATTERN_MAX + 1])
+bool conf_page_expand_pattern(const char *pattern, const struct tm *local,
+                              char out[CONF_PAGE_PATTERN_MAX + 1])
 {
     size_t len = 0;
 

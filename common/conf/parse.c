@@ -44,7 +44,7 @@ enum err conf_refuse(struct conf_parse *p, unsigned line, enum err err,
 {
     va_list args;
 
-    if (!p->mistaken) {
+    if (!p->had_error) {
         va_start(args, format);
         write_error(p->error, p->path, line, format, args);
         va_end(args);
@@ -64,13 +64,14 @@ void conf_warn(struct conf_parse *p, unsigned line, const char *format, ...)
     va_end(args);
 }
 
-enum err conf_refuse_again(struct conf_parse *p, const char *name, unsigned line)
+enum err conf_refuse_duplicate(struct conf_parse *p, const char *name, unsigned line)
 {
     return conf_refuse(p, p->line, ERR_EXISTS,
                        "%s is set a second time: line %u has it already", name, line);
 }
 
-enum err conf_refuse_second(struct conf_parse *p, const char *name, unsigned line)
+enum err conf_refuse_duplicate_section(struct conf_parse *p, const char *name,
+                                       unsigned line)
 {
     return conf_refuse(p, p->line, ERR_EXISTS, "a second [%s %s]: line %u has it already",
                        p->named->name, name, line);
@@ -105,7 +106,7 @@ unsigned conf_line_of(const struct conf *conf, const char *section, const char *
     return 0;
 }
 
-bool conf_may_be_listed(const struct conf *conf)
+bool conf_may_have_roster(const struct conf *conf)
 {
     char path[sizeof conf->state_dir + sizeof "/" CONF_NODES_FILE];
 
@@ -113,13 +114,13 @@ bool conf_may_be_listed(const struct conf *conf)
     return access(path, F_OK) == 0 || errno == EACCES;
 }
 
-bool conf_may_go_on(struct conf_parse *p)
+bool conf_can_continue(struct conf_parse *p)
 {
     if (p->err == ERR_OK)
         return true;
     if (!p->lenient || p->err == ERR_MEMORY)
         return false;
-    p->mistaken = true;
+    p->had_error = true;
     p->err = ERR_OK;
     return true;
 }

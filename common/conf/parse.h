@@ -26,20 +26,21 @@ enum {
 
 /* Parser state for one configuration file. */
 struct conf_parse {
-    const char *path; /* file name as shown in error messages */
-    bool keyless;     /* ignore missing or invalid peer keys */
-    bool nodeless;    /* do not require the settings that a node needs */
-    bool lenient;     /* continue after an error */
-    bool mistaken;    /* an error was skipped; `error` describes the first one */
-    bool stateless;   /* the `state` setting had an error */
-    bool placeless;   /* a setting that locates a node had an error */
-    unsigned line;    /* current line, from 1; 0 after the last line */
+    const char *path;      /* file name as shown in error messages */
+    bool keyless;          /* ignore missing or invalid peer keys */
+    bool nodeless;         /* do not require the settings that a node needs */
+    bool lenient;          /* continue after an error */
+    bool had_error;        /* an error was skipped; `error` describes the first one */
+    bool bad_state_dir;    /* the `state` setting had an error */
+    bool bad_node_address; /* a setting that locates a node had an error */
+    unsigned line;         /* current line, from 1; 0 after the last line */
     /* The current section, such as "log" or "peer b". NULL before the first section. ""
      * if the section header was invalid, in which case its lines are skipped. */
     const char *section;
-    char title[CONF_LINE_MAX + 1]; /* storage for a named section's `section` string */
+    char section_buf[CONF_LINE_MAX +
+                     1]; /* storage for a named section's `section` string */
     /* Callbacks of the current section; NULL if the section is table-driven. */
-    const struct conf_named *named;
+    const struct conf_named_section *named;
     const struct conf_setting *setting; /* the setting being parsed */
     const char *literal;                /* the value as written; NULL for a default */
     struct conf *conf;
@@ -62,7 +63,7 @@ struct conf_list {
                                sizeof((type *)0)->values[0], offsetof(type, count)})
 
 /* A value type: how to parse, print and describe the values of a setting. */
-struct conf_kind {
+struct conf_type {
     const char *expected;           /* description for errors: "a path" */
     const struct value_unit *units; /* units of a numeric type; otherwise NULL */
     size_t width;                   /* size of a numeric field, in bytes */
@@ -84,12 +85,12 @@ struct conf_kind {
 
 struct conf_setting {
     const char *section, *name;
-    const struct conf_kind *kind;
+    const struct conf_type *type;
     size_t offset;     /* offset of the field in struct conf */
     uint64_t min, max; /* range of a number, or of a string's length in bytes */
     /* The default in tally.conf syntax, with list elements separated by spaces. NULL if
      * there is no default. */
-    const char *standard;
+    const char *default_text;
 };
 
 struct conf_table {
@@ -108,33 +109,34 @@ extern const struct conf_table conf_node_table, conf_fastagi_table, conf_log_tab
     conf_web_table, conf_programs_table, conf_etcd_table, conf_tally_agi_table;
 
 /* Value types shared by several sections (value_types.c). */
-extern const struct conf_kind kind_name, kind_path, kind_number, kind_duration, kind_size,
-    kind_switch, kind_address;
+extern const struct conf_type conf_type_name, conf_type_path, conf_type_number,
+    conf_type_duration, conf_type_size, conf_type_switch, conf_type_address;
 enum err conf_parse_path(struct conf_parse *p, void *field, const char *text);
 /* Parses a path like conf_parse_path(), but uses `exists` to test whether a file
  * exists. */
-enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
-                          bool (*exists)(const char *path));
+enum err conf_parse_path_with(struct conf_parse *p, void *field, const char *text,
+                              bool (*exists)(const char *path));
 enum err conf_parse_number(struct conf_parse *p, void *field, const char *text);
 void conf_print_address(const void *field, char out[CONF_TEXT_SIZE]);
 
 /* ---- Named sections, such as [peer NAME] ---- */
 
-struct conf_named {
+struct conf_named_section {
     const char *name; /* section keyword: "peer" for [peer NAME] */
     /* The punctuation allowed in NAME besides letters and digits, worded for error
      * messages: " and ._-". */
-    const char *marks;
+    const char *punctuation;
     /* Starts a new section called `name`, to which the following lines belong. */
     enum err (*begin)(struct conf_parse *p, const char *name);
     /* Adds the line "name = text" to the current section. `text` is raw and may still
      * contain quotes and a comment; see common/text/lenient.h. */
-    enum err (*line)(struct conf_parse *p, const char *name, const char *text);
+    enum err (*parse_line)(struct conf_parse *p, const char *name, const char *text);
     /* Calls `found` for every value in all sections of this kind, on behalf of
      * conf_each(). */
     void (*each)(const struct conf *conf, conf_found *found, void *user);
 };
-extern const struct conf_named conf_named_page, conf_named_peer, conf_named_script;
+extern const struct conf_named_section conf_named_page, conf_named_peer,
+    conf_named_script;
 
 void conf_pages_free(struct conf_pages *pages);
 void conf_scripts_free(struct conf *conf);
@@ -158,9 +160,10 @@ enum err conf_check_pages(struct conf_parse *p);
 enum err conf_refuse(struct conf_parse *p, unsigned line, enum err err,
                      const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Reports that the setting `name` was already set on `line`. */
-enum err conf_refuse_again(struct conf_parse *p, const char *name, unsigned line);
+enum err conf_refuse_duplicate(struct conf_parse *p, const char *name, unsigned line);
 /* Reports that a named section called `name` was already defined on `line`. */
-enum err conf_refuse_second(struct conf_parse *p, const char *name, unsigned line);
+enum err conf_refuse_duplicate_section(struct conf_parse *p, const char *name,
+                                       unsigned line);
 /* Reports that the current section has no setting `name`. `suggestion` is a similar valid
  * name, or NULL. */
 enum err conf_refuse_unknown(struct conf_parse *p, const char *name,
@@ -177,11 +180,11 @@ void conf_warn(struct conf_parse *p, unsigned line, const char *format, ...)
 
 /* Returns true if the state directory contains a roster (the cluster's member list), or
  * if this user lacks permission to check. */
-bool conf_may_be_listed(const struct conf *conf);
+bool conf_may_have_roster(const struct conf *conf);
 
 /* Returns false if an error must stop the parser. In lenient mode, clears any error other
  * than ERR_MEMORY and returns true. */
-bool conf_may_go_on(struct conf_parse *p);
+bool conf_can_continue(struct conf_parse *p);
 
 /* Reallocates `list`, an array of `count` elements of `size` bytes, with one more zeroed
  * element. On failure, records ERR_MEMORY and returns NULL. */
@@ -202,7 +205,7 @@ enum err conf_read_lines(struct conf_parse *p, const char *text, size_t len);
 enum err conf_begin_section(struct conf_parse *p, const char *section);
 /* Parses one "name = text" line of the current section. `text` is everything after the
  * '='. */
-enum err conf_take_line(struct conf_parse *p, const char *name, const char *text);
+enum err conf_parse_setting(struct conf_parse *p, const char *name, const char *text);
 /* Applies the defaults of all table-driven settings that the file does not set. */
 void conf_set_defaults(struct conf_parse *p);
 

@@ -49,7 +49,7 @@ static enum err parse_endpoints(struct conf_parse *p, void *field, const char *t
         err = value_url_parse(word, len, endpoint->url);
         if (err != ERR_OK)
             return conf_refuse_address(p, err, "endpoint", word,
-                                       p->setting->kind->expected);
+                                       p->setting->type->expected);
         if (check_endpoint(p, endpoint, word) != ERR_OK)
             return p->err;
         endpoint->line = p->line;
@@ -64,7 +64,7 @@ static const char *print_no_endpoint(const void *field)
     return ((const struct conf_etcd *)field)->named ? "none" : "";
 }
 
-static const struct conf_kind type_endpoint = {
+static const struct conf_type type_endpoint = {
     .expected = "where etcd is reached, such as http://10.0.0.1:2379 or "
                 "https://[2001:db8::1]:2379, at most 127 bytes",
     .list = CONF_LIST(struct conf_etcd, endpoints, endpoint_count),
@@ -82,7 +82,7 @@ static enum err parse_prefix(struct conf_parse *p, void *field, const char *text
     return ERR_OK;
 }
 
-static const struct conf_kind type_prefix = {
+static const struct conf_type type_prefix = {
     .expected = "at most 64 bytes such as /tally, with a slash first, none last, and no "
                 "blanks",
     .parse = parse_prefix,
@@ -112,7 +112,7 @@ static void print_late(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", late_names[*(const enum conf_late *)field]);
 }
 
-static const struct conf_kind type_late = {
+static const struct conf_type type_late = {
     .expected = "provisional or fail",
     .parse = parse_late,
     .print = print_late,
@@ -120,14 +120,14 @@ static const struct conf_kind type_late = {
 
 static const struct conf_setting settings[] = {
     {"etcd", "endpoint", &type_endpoint, FIELD(etcd), 0, 0, NULL},
-    {"etcd", "user", &kind_name, FIELD(etcd.user), 0, 32, ""},
-    {"etcd", "password-file", &kind_path, FIELD(etcd.password_file), 0,
+    {"etcd", "user", &conf_type_name, FIELD(etcd.user), 0, 32, ""},
+    {"etcd", "password-file", &conf_type_path, FIELD(etcd.password_file), 0,
      CONF_TEXT_SIZE - 1, ""},
-    {"etcd", "ca", &kind_path, FIELD(etcd.ca), 0, CONF_TEXT_SIZE - 1, ""},
-    {"etcd", "cert", &kind_path, FIELD(etcd.cert), 0, CONF_TEXT_SIZE - 1, ""},
-    {"etcd", "key", &kind_path, FIELD(etcd.key), 0, CONF_TEXT_SIZE - 1, ""},
+    {"etcd", "ca", &conf_type_path, FIELD(etcd.ca), 0, CONF_TEXT_SIZE - 1, ""},
+    {"etcd", "cert", &conf_type_path, FIELD(etcd.cert), 0, CONF_TEXT_SIZE - 1, ""},
+    {"etcd", "key", &conf_type_path, FIELD(etcd.key), 0, CONF_TEXT_SIZE - 1, ""},
     {"etcd", "prefix", &type_prefix, FIELD(etcd.prefix), 0, 0, "/tally"},
-    {"etcd", "wait", &kind_duration, FIELD(etcd.wait_ms), 0, 60 * SECOND, "3s"},
+    {"etcd", "wait", &conf_type_duration, FIELD(etcd.wait_ms), 0, 60 * SECOND, "3s"},
     {"etcd", "late", &type_late, FIELD(etcd.late), 0, 0, "provisional"},
 };
 const struct conf_table conf_etcd_table = {CONF_TABLE(settings)};
@@ -200,7 +200,7 @@ enum err conf_check_etcd(struct conf_parse *p)
 
     etcd->password_line = conf_line_of(p->conf, "etcd", "password-file");
     if (etcd->line != 0 && conf_line_of(p->conf, "etcd", "endpoint") == 0 &&
-        !conf_may_be_listed(p->conf)) {
+        !conf_may_have_roster(p->conf)) {
         if (p->conf->peer_count > 0)
             return conf_refuse(
                 p, etcd->line, ERR_MALFORMED,

@@ -31,7 +31,7 @@ static enum err parse_listen(struct conf_parse *p, void *field, const char *text
     return ERR_OK;
 }
 
-static const struct conf_kind type_listen = {
+static const struct conf_type type_listen = {
     .expected =
         "an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or "
         "a socket's path, such as /run/tally/agi",
@@ -76,7 +76,7 @@ static void print_allow(const void *field, char out[CONF_TEXT_SIZE])
     value_network_format(field, out);
 }
 
-static const struct conf_kind type_allow = {
+static const struct conf_type type_allow = {
     .expected =
         "a network such as 10.0.0.0/8 or 2001:db8::/32 with no bits beyond its prefix, "
         "an address, or any",
@@ -85,7 +85,7 @@ static const struct conf_kind type_allow = {
     .print = print_allow,
 };
 
-static const struct conf_kind type_asterisk = {
+static const struct conf_type type_asterisk = {
     .expected =
         "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
         "beyond its prefix",
@@ -108,7 +108,7 @@ static enum err parse_workers(struct conf_parse *p, void *field, const char *tex
     return ERR_OK;
 }
 
-static const struct conf_kind type_workers = {
+static const struct conf_type type_workers = {
     .expected = "auto (one per CPU) or a number",
     .units = value_plain,
     .width = sizeof(unsigned),
@@ -120,15 +120,19 @@ static const struct conf_setting settings[] = {
     {"fastagi", "allow", &type_allow, 0, 0, 0, "127.0.0.0/8 ::1/128"},
     {"fastagi", "asterisk", &type_asterisk, 0, 0, 0, NULL},
     {"fastagi", "workers", &type_workers, FIELD(workers), 0, CONF_WORKERS_MAX, "auto"},
-    {"fastagi", "calls", &kind_number, FIELD(calls), 1, 100000, "10000"},
-    {"fastagi", "backlog", &kind_number, FIELD(backlog), 1, 65535, "4096"},
-    {"fastagi", "greeting-time", &kind_duration, FIELD(greeting_ms), 100, HOUR, "5s"},
-    {"fastagi", "command-time", &kind_duration, FIELD(command_ms), 100, 24 * HOUR, "10m"},
-    {"fastagi", "call-time", &kind_duration, FIELD(call_ms), SECOND, 168 * HOUR, "4h"},
-    {"fastagi", "answer-time", &kind_duration, FIELD(answer_ms), 100, HOUR, "10s"},
-    {"fastagi", "drain-time", &kind_duration, FIELD(drain_ms), 0, 24 * HOUR, "30s"},
-    {"fastagi", "greeting-size", &kind_size, FIELD(greeting_bytes), 4096, MIB, "64k"},
-    {"fastagi", "default-script", &kind_name, FIELD(default_script), 1,
+    {"fastagi", "calls", &conf_type_number, FIELD(calls), 1, 100000, "10000"},
+    {"fastagi", "backlog", &conf_type_number, FIELD(backlog), 1, 65535, "4096"},
+    {"fastagi", "greeting-time", &conf_type_duration, FIELD(greeting_ms), 100, HOUR,
+     "5s"},
+    {"fastagi", "command-time", &conf_type_duration, FIELD(command_ms), 100, 24 * HOUR,
+     "10m"},
+    {"fastagi", "call-time", &conf_type_duration, FIELD(call_ms), SECOND, 168 * HOUR,
+     "4h"},
+    {"fastagi", "answer-time", &conf_type_duration, FIELD(answer_ms), 100, HOUR, "10s"},
+    {"fastagi", "drain-time", &conf_type_duration, FIELD(drain_ms), 0, 24 * HOUR, "30s"},
+    {"fastagi", "greeting-size", &conf_type_size, FIELD(greeting_bytes), 4096, MIB,
+     "64k"},
+    {"fastagi", "default-script", &conf_type_name, FIELD(default_script), 1,
      CONF_SCRIPT_NAME_MAX, "hits"},
 };
 const struct conf_table conf_fastagi_table = {CONF_TABLE(settings)};
@@ -272,7 +276,7 @@ static enum err parse_node(struct conf_parse *p, void *field, const char *text)
     return ERR_OK;
 }
 
-static const struct conf_kind type_node = {
+static const struct conf_type type_node = {
     .expected = "where a node takes calls, such as 192.0.2.7, node-b.example.net:4573 or "
                 "/run/tally/agi",
     .is_address = true,

@@ -9,17 +9,17 @@
  * hung mount, and the node must start without it. */
 static enum err parse_archive(struct conf_parse *p, void *field, const char *text)
 {
-    return conf_choose_path(p, field, text, exists_soon);
+    return conf_parse_path_with(p, field, text, file_exists_timed);
 }
 
-static const struct conf_kind type_archive = {
+static const struct conf_type type_archive = {
     .expected = "a path",
     .parse = parse_archive,
 };
 
 static const struct value_unit value_days[] = {{"d", 1, " day days "}};
 
-static const struct conf_kind type_days = {
+static const struct conf_type type_days = {
     .expected = "a number of days such as 31d,",
     .units = value_days,
     .width = sizeof(unsigned),
@@ -37,20 +37,21 @@ static void print_level(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", log_level_name(*(const enum log_level *)field));
 }
 
-static const struct conf_kind type_level = {
+static const struct conf_type type_level = {
     .expected = "error, warn, info or debug",
     .parse = parse_level,
     .print = print_level,
 };
 
 static const struct conf_setting settings[] = {
-    {"log", "segment-size", &kind_size, FIELD(segment_bytes), MIB, 1024 * MIB, "16m"},
-    {"log", "checkpoint-size", &kind_size, FIELD(checkpoint_bytes), MIB, TIB, "64m"},
-    {"log", "checkpoint-time", &kind_duration, FIELD(checkpoint_ms), SECOND, 168 * HOUR,
-     "1h"},
+    {"log", "segment-size", &conf_type_size, FIELD(segment_bytes), MIB, 1024 * MIB,
+     "16m"},
+    {"log", "checkpoint-size", &conf_type_size, FIELD(checkpoint_bytes), MIB, TIB, "64m"},
+    {"log", "checkpoint-time", &conf_type_duration, FIELD(checkpoint_ms), SECOND,
+     168 * HOUR, "1h"},
     {"log", "keep-time", &type_days, FIELD(keep_days), 1, 36500, "31d"},
-    {"log", "keep-size", &kind_size, FIELD(keep_bytes), 0, TIB, "1g"},
-    {"log", "counters", &kind_number, FIELD(counters), 1, 100000000, "1000000"},
+    {"log", "keep-size", &conf_type_size, FIELD(keep_bytes), 0, TIB, "1g"},
+    {"log", "counters", &conf_type_number, FIELD(counters), 1, 100000000, "1000000"},
     {"log", "archive", &type_archive, FIELD(archive_dir), 0, CONF_TEXT_SIZE - 1, ""},
     {"log", "level", &type_level, FIELD(level), 0, 0, "info"},
 };

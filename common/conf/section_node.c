@@ -22,7 +22,7 @@ static enum err parse_peer_listen(struct conf_parse *p, void *field, const char 
     return err;
 }
 
-static const struct conf_kind type_peer_listen = {
+static const struct conf_type type_peer_listen = {
     .expected = "an address of this machine and a port from 1 to 65535, such as "
                 "0.0.0.0:4574, [::]:4574 or 192.0.2.1:4574",
     .is_address = true,
@@ -53,7 +53,7 @@ static void print_country(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%.0u", code); /* "%.0u" prints nothing for 0. */
 }
 
-static const struct conf_kind type_country = {
+static const struct conf_type type_country = {
     .expected =
         "the digits with which telephone numbers of the country begin abroad, such "
         "as 49 for Germany or 1 for the USA and Canada",
@@ -62,16 +62,16 @@ static const struct conf_kind type_country = {
 };
 
 static const struct conf_setting settings[] = {
-    {"node", "name", &kind_name, FIELD(node_name), 1, 32, NULL},
-    {"node", "state", &kind_path, FIELD(state_dir), 1, CONF_TEXT_SIZE - 1, NULL},
-    {"node", "user", &kind_name, FIELD(user), 0, 32, ""},
+    {"node", "name", &conf_type_name, FIELD(node_name), 1, 32, NULL},
+    {"node", "state", &conf_type_path, FIELD(state_dir), 1, CONF_TEXT_SIZE - 1, NULL},
+    {"node", "user", &conf_type_name, FIELD(user), 0, 32, ""},
     {"node", "peer-listen", &type_peer_listen, FIELD(peer_listen), 0, CONF_ADDRESS_MAX,
      ""},
-    {"node", "join-wait", &kind_duration, FIELD(join_ms), 0, HOUR, "30s"},
-    {"node", "copies", &kind_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
-    {"node", "copies-wait", &kind_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
+    {"node", "join-wait", &conf_type_duration, FIELD(join_ms), 0, HOUR, "30s"},
+    {"node", "copies", &conf_type_number, FIELD(copies), 1, CONF_PEERS_MAX + 1, "1"},
+    {"node", "copies-wait", &conf_type_duration, FIELD(copies_wait_ms), 1, HOUR, "2s"},
     {"node", "country", &type_country, FIELD(country), 0, 0, ""},
-    {"node", "format", &kind_number, FIELD(format), 4, 5, "5"},
+    {"node", "format", &conf_type_number, FIELD(format), 4, 5, "5"},
 };
 const struct conf_table conf_node_table = {CONF_TABLE(settings)};
 
@@ -114,7 +114,7 @@ enum err conf_check_copies(struct conf_parse *p)
     for (size_t i = 0; i < conf->peer_count; i++)
         nodes +=
             !conf->peers[i].gone && strcmp(conf->peers[i].name, conf->node_name) != 0;
-    if (conf->copies > nodes && !conf_may_be_listed(conf))
+    if (conf->copies > nodes && !conf_may_have_roster(conf))
         return conf_refuse(
             p, line, ERR_RANGE,
             "copies = %u: expected at most %u, this node and every [peer NAME] "

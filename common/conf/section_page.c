@@ -189,7 +189,7 @@ static bool pattern_valid(const char *pattern)
     const struct tm local = {.tm_year = 100, .tm_mday = 1};
     char name[CONF_PAGE_PATTERN_MAX + 1];
 
-    return conf_page_pattern_at(pattern, &local, name);
+    return conf_page_expand_pattern(pattern, &local, name);
 }
 
 /* Removes all layers of enclosing quotes, since users sometimes quote a text twice. */
@@ -236,7 +236,7 @@ static enum err add_counter(struct conf_parse *p, struct conf_page *page,
             return conf_refuse(p, p->line, ERR_EXISTS,
                                "counter = %s: line %u has it already", counter->pattern,
                                pages->counter[i].line);
-    unquote(value + len, counter->text);
+    unquote(value + len, counter->label);
     counter->line = p->line;
     pages->counter_count++;
     page->count++;
@@ -256,7 +256,7 @@ static enum err begin_page(struct conf_parse *p, const char *name)
                            "[page %s]: /api/ is for programs: expected another name",
                            name);
     if (other != NULL)
-        return conf_refuse_second(p, other->name, other->line);
+        return conf_refuse_duplicate_section(p, other->name, other->line);
     if (pages->count == CONF_PAGES_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d pages",
                            CONF_PAGES_MAX);
@@ -275,7 +275,7 @@ static enum err set_value(struct conf_parse *p, const struct setting *s,
                           struct conf_page_value *value, const char *text)
 {
     if (value->line != 0)
-        return conf_refuse_again(p, s->name, value->line);
+        return conf_refuse_duplicate(p, s->name, value->line);
     if (text[0] != '\0' && !parse_value(s, text, value->text)) {
         value->text[0] = '\0';
         return refuse_value(p, s, text);
@@ -320,7 +320,7 @@ static void each_page(const struct conf *conf, conf_found *found, void *user)
             const struct conf_page_counter *counter = &conf->pages.counter[j];
 
             snprintf(text, sizeof text, "%s%s%s", counter->pattern,
-                     counter->text[0] != '\0' ? " " : "", counter->text);
+                     counter->label[0] != '\0' ? " " : "", counter->label);
             found(user, &(struct conf_value){section, "counter", text, counter->line});
         }
         for (size_t j = 0; j < CONF_PAGE_SETTINGS; j++)
@@ -329,8 +329,8 @@ static void each_page(const struct conf *conf, conf_found *found, void *user)
     }
 }
 
-const struct conf_named conf_named_page = {"page", ", - and _", begin_page, parse_line,
-                                           each_page};
+const struct conf_named_section conf_named_page = {"page", ", - and _", begin_page,
+                                                   parse_line, each_page};
 
 /* ---- Defaults and checks ---- */
 
@@ -364,7 +364,7 @@ static enum err check_page(struct conf_parse *p, const struct conf_page *page)
     const struct conf_page_value *value = page->value;
     const char *kind = value[CONF_PAGE_KIND].text, *goal = value[CONF_PAGE_GOAL].text;
     const char *reached = value[CONF_PAGE_REACHED].text;
-    bool needs_goal = conf_page_has(page, CONF_PAGE_KIND, "goal contest");
+    bool needs_goal = conf_page_has_word(page, CONF_PAGE_KIND, "goal contest");
 
     if (page->count == 0)
         return conf_refuse(
@@ -383,7 +383,7 @@ static enum err check_page(struct conf_parse *p, const struct conf_page *page)
     if (reached[0] != '\0' && goal[0] == '\0')
         return conf_refuse(p, value[CONF_PAGE_REACHED].line, ERR_MALFORMED,
                            "reached = %s: expected goal = NUMBER, too", reached);
-    if (conf_page_has(page, CONF_PAGE_HIDE, "votes") && strcmp(kind, "results") != 0)
+    if (conf_page_has_word(page, CONF_PAGE_HIDE, "votes") && strcmp(kind, "results") != 0)
         return conf_refuse(
             p, value[CONF_PAGE_HIDE].line, ERR_MALFORMED,
             "hide = %s: a page of kind = %s is about the number: votes can be "

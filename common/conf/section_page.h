@@ -41,7 +41,7 @@ enum conf_page_setting {
  * `label` is its display name, or "" if it has none. */
 struct conf_page_counter {
     char pattern[CONF_PAGE_PATTERN_MAX + 1];
-    char text[CONF_PAGE_TEXT_MAX + 1];
+    char label[CONF_PAGE_TEXT_MAX + 1];
     unsigned line; /* line number in tally.conf, from 1 */
 };
 
@@ -69,8 +69,8 @@ struct conf_pages {
 const char *conf_page_text(const struct conf_page *page, enum conf_page_setting setting);
 /* Returns true if the setting's value contains any of the space-separated `words`. For
  * example, the value "votes percent" matches "title votes". */
-bool conf_page_has(const struct conf_page *page, enum conf_page_setting setting,
-                   const char *words);
+bool conf_page_has_word(const struct conf_page *page, enum conf_page_setting setting,
+                        const char *words);
 
 /* Returns the page called `name` (`len` bytes, from a URL), or NULL. Ignores case,
  * because phone keyboards capitalize the first letter. */
@@ -92,7 +92,7 @@ void conf_pages_patterns(const struct conf_pages *pages,
 /* Expands %Y, %m, %d, %H and %M in `pattern` for the time `local`. Returns false for any
  * other conversion, or if the result is not a valid counter name with an optional
  * trailing '*'. */
-bool conf_page_pattern_at(const char *pattern, const struct tm *local,
-                          char out[CONF_PAGE_PATTERN_MAX + 1]);
+bool conf_page_expand_pattern(const char *pattern, const struct tm *local,
+                              char out[CONF_PAGE_PATTERN_MAX + 1]);
 
 #endif

@@ -14,7 +14,7 @@ static enum err begin_peer(struct conf_parse *p, const char *name)
 
     for (size_t i = 0; i < conf->peer_count; i++)
         if (strcmp(conf->peers[i].name, name) == 0)
-            return conf_refuse_second(p, name, conf->peers[i].line);
+            return conf_refuse_duplicate_section(p, name, conf->peers[i].line);
     if (conf->peer_count == CONF_MEMBERS_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG,
                            "more than %d peers, those with address = none included",
@@ -95,7 +95,7 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
                            "[%s] has no setting named '%s': expected address and key",
                            p->section, name);
     if (*line != 0)
-        return conf_refuse_again(p, name, *line);
+        return conf_refuse_duplicate(p, name, *line);
     *line = p->line;
     lenient_value(text, value);
     return is_key ? parse_key(p, peer, value) : parse_address(p, peer, value);
@@ -116,8 +116,8 @@ static void each_peer(const struct conf *conf, conf_found *found, void *user)
     }
 }
 
-const struct conf_named conf_named_peer = {"peer", " and ._-", begin_peer, parse_line,
-                                           each_peer};
+const struct conf_named_section conf_named_peer = {"peer", " and ._-", begin_peer,
+                                                   parse_line, each_peer};
 
 static enum err check_peer_count(struct conf_parse *p)
 {

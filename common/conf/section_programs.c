@@ -6,7 +6,7 @@
 
 #include "common/conf/parse.h"
 
-static const struct conf_kind type_socket = {
+static const struct conf_type type_socket = {
     .expected = "a path of at most 107 bytes, as UNIX sockets have it",
     .parse = conf_parse_path,
 };
@@ -30,14 +30,14 @@ static void print_notes(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", notes_names[*(const enum conf_notes *)field]);
 }
 
-static const struct conf_kind type_notes = {
+static const struct conf_type type_notes = {
     .expected = "no, read or write",
     .parse = parse_notes,
     .print = print_notes,
 };
 
 static const struct conf_setting settings[] = {
-    {"programs", "group", &kind_name, FIELD(programs.group), 0, 32, ""},
+    {"programs", "group", &conf_type_name, FIELD(programs.group), 0, 32, ""},
     {"programs", "socket", &type_socket, FIELD(programs.socket), 0, CONF_SOCKET_MAX,
      NULL},
     {"programs", "notes", &type_notes, FIELD(programs.notes), 0, 0, "no"},

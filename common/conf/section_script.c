@@ -14,7 +14,7 @@ static enum err begin_script(struct conf_parse *p, const char *name)
 
     for (size_t i = 0; i < conf->script_count; i++)
         if (strcmp(conf->scripts[i].name, name) == 0)
-            return conf_refuse_second(p, name, conf->scripts[i].line);
+            return conf_refuse_duplicate_section(p, name, conf->scripts[i].line);
     if (conf->script_count == CONF_SCRIPTS_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG, "more than %d scripts",
                            CONF_SCRIPTS_MAX);
@@ -71,8 +71,8 @@ static void each_script(const struct conf *conf, conf_found *found, void *user)
     }
 }
 
-const struct conf_named conf_named_script = {"script", " and ._-", begin_script,
-                                             parse_line, each_script};
+const struct conf_named_section conf_named_script = {"script", " and ._-", begin_script,
+                                                     parse_line, each_script};
 
 void conf_scripts_free(struct conf *conf)
 {

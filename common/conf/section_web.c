@@ -12,7 +12,7 @@ static enum err parse_counters(struct conf_parse *p, void *field, const char *te
     while ((word = conf_next_word(&text, &len)) != NULL) {
         if (!value_shown_valid(word, len))
             return conf_refuse(p, p->line, ERR_MALFORMED, "counters = %.*s: expected %s",
-                               (int)len, word, p->setting->kind->expected);
+                               (int)len, word, p->setting->type->expected);
         if (web->count == CONF_SHOWN_MAX)
             return conf_refuse(p, p->line, ERR_TOO_LONG,
                                "more than %d counters and patterns", CONF_SHOWN_MAX);
@@ -22,7 +22,7 @@ static enum err parse_counters(struct conf_parse *p, void *field, const char *te
     return ERR_OK;
 }
 
-static const struct conf_kind type_counters = {
+static const struct conf_type type_counters = {
     .expected =
         "counters' names, or their beginnings with a * behind them, such as song-*",
     .list = CONF_LIST(struct conf_web, counters, count),
@@ -37,7 +37,7 @@ static enum err parse_hosts(struct conf_parse *p, void *field, const char *text)
     return value_words(text, value_host_valid, field) ? ERR_OK : ERR_MALFORMED;
 }
 
-static const struct conf_kind type_hosts = {
+static const struct conf_type type_hosts = {
     .expected = "names without https:// and port, such as votes.example.org",
     .parse = parse_hosts,
 };
@@ -48,18 +48,18 @@ static enum err parse_sites(struct conf_parse *p, void *field, const char *text)
     return value_words(text, value_site_valid, field) ? ERR_OK : ERR_MALFORMED;
 }
 
-static const struct conf_kind type_sites = {
+static const struct conf_type type_sites = {
     .expected = "any, or sites without a path, such as https://www.example.org",
     .parse = parse_sites,
 };
 
 static const struct conf_setting settings[] = {
-    {"metrics", "listen", &kind_address, FIELD(metrics.listen), 0, 0, ""},
+    {"metrics", "listen", &conf_type_address, FIELD(metrics.listen), 0, 0, ""},
     {"metrics", "counters", &type_counters, FIELD(metrics), 0, 0, NULL},
-    {"web", "listen", &kind_address, FIELD(web.listen), 0, 0, ""},
+    {"web", "listen", &conf_type_address, FIELD(web.listen), 0, 0, ""},
     {"web", "counters", &type_counters, FIELD(web), 0, 0, NULL},
     {"web", "host", &type_hosts, FIELD(web_hosts), 0, 0, ""},
     {"web", "embed", &type_sites, FIELD(web_embed), 0, 0, ""},
-    {"web", "overview", &kind_switch, FIELD(web_overview), 0, 0, "yes"},
+    {"web", "overview", &conf_type_switch, FIELD(web_overview), 0, 0, "yes"},
 };
 const struct conf_table conf_web_table = {CONF_TABLE(settings)};

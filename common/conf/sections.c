@@ -13,8 +13,8 @@
 static const struct conf_table *const tables[] = {
     &conf_node_table,     &conf_fastagi_table, &conf_log_table,      &conf_web_table,
     &conf_programs_table, &conf_etcd_table,    &conf_tally_agi_table};
-static const struct conf_named *const named[] = {&conf_named_page, &conf_named_peer,
-                                                 &conf_named_script};
+static const struct conf_named_section *const named[] = {
+    &conf_named_page, &conf_named_peer, &conf_named_script};
 
 /* Returns the i-th setting across all tables, or NULL if `i` is past the end. */
 static const struct conf_setting *setting_at(size_t i)
@@ -34,9 +34,9 @@ static enum err refuse_out_of_range(struct conf_parse *p, const char *text)
     const struct conf_setting *s = p->setting;
     char limit[VALUE_NUMBER_SIZE];
     uint64_t v;
-    bool above = value_number_parse(text, s->kind->units, &v) == ERR_RANGE || v > s->max;
+    bool above = value_number_parse(text, s->type->units, &v) == ERR_RANGE || v > s->max;
 
-    value_number_format(above ? s->max : s->min, s->kind->units, limit);
+    value_number_format(above ? s->max : s->min, s->type->units, limit);
     return conf_refuse(p, p->line, ERR_RANGE, "%s = %s: expected at %s %s", s->name, text,
                        above ? "most" : "least", limit);
 }
@@ -44,7 +44,7 @@ static enum err refuse_out_of_range(struct conf_parse *p, const char *text)
 static enum err refuse_value(struct conf_parse *p, enum err err, const char *text)
 {
     const struct conf_setting *s = p->setting;
-    const struct conf_kind *type = s->kind;
+    const struct conf_type *type = s->type;
     char min[VALUE_NUMBER_SIZE], max[VALUE_NUMBER_SIZE];
 
     if (err == ERR_RANGE && type->units != NULL)
@@ -86,7 +86,7 @@ static enum err refuse_unknown_section(struct conf_parse *p, const char *section
         section);
 }
 
-static enum err begin_named(struct conf_parse *p, const struct conf_named *kind,
+static enum err begin_named(struct conf_parse *p, const struct conf_named_section *kind,
                             const char *name)
 {
     size_t len = strlen(name);
@@ -96,13 +96,13 @@ static enum err begin_named(struct conf_parse *p, const struct conf_named *kind,
                       (int)CONF_SECTION_NAME_MAX == (int)CONF_SCRIPT_NAME_MAX,
                   "every name fits");
     p->named = kind;
-    p->section = p->title;
-    snprintf(p->title, sizeof p->title, "%s %s", kind->name, name);
+    p->section = p->section_buf;
+    snprintf(p->section_buf, sizeof p->section_buf, "%s %s", kind->name, name);
     if (len > CONF_SECTION_NAME_MAX || !name_valid(name, len) ||
-        (strchr(name, '.') != NULL && strchr(kind->marks, '.') == NULL))
+        (strchr(name, '.') != NULL && strchr(kind->punctuation, '.') == NULL))
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "[%s]: expected a name of 1 to %d letters, digits%s", p->title,
-                           CONF_SECTION_NAME_MAX, kind->marks);
+                           "[%s]: expected a name of 1 to %d letters, digits%s",
+                           p->section_buf, CONF_SECTION_NAME_MAX, kind->punctuation);
     return kind->begin(p, name);
 }
 
@@ -158,7 +158,7 @@ static enum err parse_value(struct conf_parse *p, const struct conf_setting *s,
     enum err err;
 
     p->setting = s;
-    err = s->kind->parse(p, (char *)p->conf + s->offset, text);
+    err = s->type->parse(p, (char *)p->conf + s->offset, text);
     return err == ERR_OK || p->err != ERR_OK ? err : refuse_value(p, err, text);
 }
 
@@ -177,8 +177,8 @@ static enum err parse_table_setting(struct conf_parse *p, const char *name,
     if (s == NULL)
         return refuse_unknown_setting(p, name);
     line = conf_line_of(conf, s->section, name);
-    if (line != 0 && s->kind->list == NULL)
-        return conf_refuse_again(p, name, line);
+    if (line != 0 && s->type->list == NULL)
+        return conf_refuse_duplicate(p, name, line);
     lenient_value(text + (*text == '>'), value);
     lenient_literal(text, literal);
     p->literal = literal;
@@ -189,9 +189,9 @@ static enum err parse_table_setting(struct conf_parse *p, const char *name,
     return p->err;
 }
 
-enum err conf_take_line(struct conf_parse *p, const char *name, const char *text)
+enum err conf_parse_setting(struct conf_parse *p, const char *name, const char *text)
 {
-    return p->named != NULL ? p->named->line(p, name, text + (*text == '>'))
+    return p->named != NULL ? p->named->parse_line(p, name, text + (*text == '>'))
                             : parse_table_setting(p, name, text);
 }
 
@@ -207,11 +207,11 @@ void conf_set_defaults(struct conf_parse *p)
     for (; (s = setting_at(i)) != NULL; i++) {
         char text[64], *rest = text, *word;
 
-        if (s->standard == NULL || conf_line_of(p->conf, s->section, s->name) != 0)
+        if (s->default_text == NULL || conf_line_of(p->conf, s->section, s->name) != 0)
             continue;
-        assert(strlen(s->standard) < sizeof text);
-        memcpy(text, s->standard, strlen(s->standard) + 1);
-        while ((word = strsep(&rest, s->kind->list != NULL ? " " : "")) != NULL) {
+        assert(strlen(s->default_text) < sizeof text);
+        memcpy(text, s->default_text, strlen(s->default_text) + 1);
+        while ((word = strsep(&rest, s->type->list != NULL ? " " : "")) != NULL) {
             enum err err = parse_value(p, s, word);
 
             assert(err == ERR_OK);
@@ -223,7 +223,7 @@ void conf_set_defaults(struct conf_parse *p)
 static const char *format_value(const struct conf_setting *s, const void *field,
                                 char out[CONF_TEXT_SIZE])
 {
-    const struct conf_kind *type = s->kind;
+    const struct conf_type *type = s->type;
 
     if (type->print != NULL)
         type->print(field, out);
@@ -240,16 +240,16 @@ static void each_value(const struct conf *conf, const struct conf_setting *s,
                        conf_found *found, void *user)
 {
     const char *field = (const char *)conf + s->offset;
-    const struct conf_list *list = s->kind->list;
+    const struct conf_list *list = s->type->list;
     size_t count = list != NULL ? *(const size_t *)(field + list->count) : 1;
     unsigned line = conf_line_of(conf, s->section, s->name);
     char text[CONF_TEXT_SIZE];
 
-    if (count == 0 && s->kind->may_be_empty)
+    if (count == 0 && s->type->may_be_empty)
         found(user,
               &(struct conf_value){
                   s->section, s->name,
-                  s->kind->print_empty != NULL ? s->kind->print_empty(field) : "", line});
+                  s->type->print_empty != NULL ? s->type->print_empty(field) : "", line});
     for (size_t i = 0; i < count; i++) {
         const char *at = list != NULL ? field + list->first + i * list->size : field;
 

@@ -20,7 +20,7 @@ static enum err parse_name(struct conf_parse *p, void *field, const char *text)
     return ERR_OK;
 }
 
-const struct conf_kind kind_name = {
+const struct conf_type conf_type_name = {
     .expected = "letters, digits and ._-",
     .is_name = true,
     .parse = parse_name,
@@ -48,10 +48,10 @@ static enum err store_path(struct conf_parse *p, char *field, const char *text)
 
 /* If a path exists exactly as written, it is used verbatim with a warning, however odd it
  * looks. It may hold live data, which normalizing the path would abandon. */
-enum err conf_choose_path(struct conf_parse *p, void *field, const char *text,
-                          bool (*exists)(const char *path))
+enum err conf_parse_path_with(struct conf_parse *p, void *field, const char *text,
+                              bool (*exists)(const char *path))
 {
-    const char *problem = lenient_path_fault(text), *literal = p->literal;
+    const char *problem = lenient_check_path(text), *literal = p->literal;
     const char *name = p->setting->name;
     bool odd = literal != NULL && (problem != NULL || strcmp(text, literal) != 0);
 
@@ -75,10 +75,10 @@ static bool path_exists(const char *path)
 
 enum err conf_parse_path(struct conf_parse *p, void *field, const char *text)
 {
-    return conf_choose_path(p, field, text, path_exists);
+    return conf_parse_path_with(p, field, text, path_exists);
 }
 
-const struct conf_kind kind_path = {.expected = "a path", .parse = conf_parse_path};
+const struct conf_type conf_type_path = {.expected = "a path", .parse = conf_parse_path};
 
 /* ---- Numbers and booleans ---- */
 
@@ -86,34 +86,34 @@ enum err conf_parse_number(struct conf_parse *p, void *field, const char *text)
 {
     const struct conf_setting *s = p->setting;
     uint64_t v;
-    enum err err = value_number_parse(text, s->kind->units, &v);
+    enum err err = value_number_parse(text, s->type->units, &v);
 
     if (err != ERR_OK)
         return err;
     if (v < s->min || v > s->max)
         return ERR_RANGE;
-    if (s->kind->width == sizeof(size_t))
+    if (s->type->width == sizeof(size_t))
         *(size_t *)field = (size_t)v;
     else
         *(unsigned *)field = (unsigned)v;
     return ERR_OK;
 }
 
-const struct conf_kind kind_number = {
+const struct conf_type conf_type_number = {
     .expected = "a number",
     .units = value_plain,
     .width = sizeof(unsigned),
     .parse = conf_parse_number,
 };
 
-const struct conf_kind kind_duration = {
+const struct conf_type conf_type_duration = {
     .expected = "a duration such as 500ms, 3s, 10m or 2h,",
     .units = value_duration,
     .width = sizeof(unsigned),
     .parse = conf_parse_number,
 };
 
-const struct conf_kind kind_size = {
+const struct conf_type conf_type_size = {
     .expected = "a size such as 4096, 64k, 16m or 1g,",
     .units = value_size,
     .width = sizeof(size_t),
@@ -144,7 +144,7 @@ static void print_switch(const void *field, char out[CONF_TEXT_SIZE])
     snprintf(out, CONF_TEXT_SIZE, "%s", *(const bool *)field ? "yes" : "no");
 }
 
-const struct conf_kind kind_switch = {
+const struct conf_type conf_type_switch = {
     .expected = "yes or no",
     .parse = parse_switch,
     .print = print_switch,
@@ -170,7 +170,7 @@ void conf_print_address(const void *field, char out[CONF_TEXT_SIZE])
 }
 
 /* A single IP address and port to listen on; an empty value disables the listener. */
-const struct conf_kind kind_address = {
+const struct conf_type conf_type_address = {
     .expected =
         "an address and a port from 1 to 65535, such as 127.0.0.1:9464 or [::1]:9464",
     .is_address = true,

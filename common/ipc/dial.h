@@ -15,7 +15,7 @@ struct dial {
     uint64_t tried_ms;
     size_t send_max;
     uint32_t request; /* the id of the last one, with SP_REQ */
-    bool old;         /* the next connection speaks SP_OLD */
+    bool old;         /* the next connection speaks SP_LEGACY */
     struct frames frames;
 };
 

@@ -10,11 +10,11 @@
 enum err frames_init(struct frames *f, enum sp_protocol own, size_t receive_max,
                      size_t send_max)
 {
-    assert(receive_max <= SP_OLD_MAX && send_max <= SP_OLD_MAX);
+    assert(receive_max <= SP_LEGACY_MAX && send_max <= SP_LEGACY_MAX);
     *f = (struct frames){.own = own};
-    f->in.size = SP_HEAD_MAX + receive_max;
+    f->in.size = SP_HEADER_MAX + receive_max;
     f->in.bytes = malloc(f->in.size);
-    f->out.size = SP_GREETING + SP_HEAD_MAX + send_max;
+    f->out.size = SP_GREETING_SIZE + SP_HEADER_MAX + send_max;
     return f->in.bytes == NULL ? ERR_MEMORY : ERR_OK;
 }
 
@@ -46,7 +46,7 @@ static void make_room(struct frames_buffer *b)
 static void begin(struct frames *f, enum sp_protocol spoken)
 {
     f->spoken = spoken;
-    f->heard = spoken == SP_OLD;
+    f->heard = spoken == SP_LEGACY;
     f->greets = f->broken = false;
     f->skip = 0;
     f->in.start = f->in.end = f->out.start = f->out.end = 0;
@@ -72,10 +72,10 @@ static void hear_greeting(struct frames *f)
     f->broken = err != ERR_OK || (f->spoken != SP_NONE && f->spoken != spoken);
     if (f->broken)
         return;
-    f->greets = f->spoken == SP_NONE && spoken != SP_OLD;
+    f->greets = f->spoken == SP_NONE && spoken != SP_LEGACY;
     f->spoken = spoken;
-    if (spoken != SP_OLD)
-        f->in.start += SP_GREETING;
+    if (spoken != SP_LEGACY)
+        f->in.start += SP_GREETING_SIZE;
 }
 
 /* Leave out what has come of a message that is too long. */
@@ -104,7 +104,7 @@ void frames_came(struct frames *f, size_t len)
 }
 
 /* Errors: ERR_AGAIN, ERR_TOO_LONG, ERR_MALFORMED: as frames_next(). */
-static enum err look(const struct frames *f, struct sp_head *head)
+static enum err look(const struct frames *f, struct sp_header *head)
 {
     size_t left = left_in(&f->in);
     enum err err;
@@ -113,17 +113,17 @@ static enum err look(const struct frames *f, struct sp_head *head)
         return ERR_MALFORMED;
     if (!f->heard)
         return ERR_AGAIN;
-    err = sp_read_head(f->in.bytes + f->in.start, left, f->spoken, head);
+    err = sp_read_header(f->in.bytes + f->in.start, left, f->spoken, head);
     if (err != ERR_OK)
         return err;
-    if (head->len > f->in.size - SP_HEAD_MAX)
+    if (head->len > f->in.size - SP_HEADER_MAX)
         return ERR_TOO_LONG;
     return head->len > left - head->size ? ERR_AGAIN : ERR_OK;
 }
 
 enum err frames_next(struct frames *f, struct frame *frame)
 {
-    struct sp_head head;
+    struct sp_header head;
     enum err err = look(f, &head);
 
     if (err != ERR_OK && err != ERR_TOO_LONG)
@@ -142,7 +142,7 @@ enum err frames_next(struct frames *f, struct frame *frame)
 
 enum err frames_peek(const struct frames *f)
 {
-    struct sp_head head;
+    struct sp_header head;
 
     return look(f, &head);
 }
@@ -205,8 +205,8 @@ static enum err send_or_keep(struct frames *f, int fd, struct iovec parts[2])
 enum err frames_send(struct frames *f, int fd, uint32_t id, const void *message,
                      size_t len)
 {
-    uint8_t head[SP_HEAD_MAX];
-    struct iovec parts[] = {{head, sp_put_head(head, f->spoken, id, len)},
+    uint8_t head[SP_HEADER_MAX];
+    struct iovec parts[] = {{head, sp_put_header(head, f->spoken, id, len)},
                             {(void *)(uintptr_t)message, len}};
 
     return send_or_keep(f, fd, parts);
@@ -214,7 +214,7 @@ enum err frames_send(struct frames *f, int fd, uint32_t id, const void *message,
 
 static enum err greet(struct frames *f, int fd)
 {
-    uint8_t greeting[SP_GREETING];
+    uint8_t greeting[SP_GREETING_SIZE];
     struct iovec parts[] = {{greeting, sizeof greeting}, {NULL, 0}};
 
     sp_put_greeting(greeting, f->own);
@@ -242,7 +242,7 @@ enum err frames_flush(struct frames *f, int fd)
 
 enum err frames_connect(struct frames *f, int fd, bool old)
 {
-    begin(f, old ? SP_OLD : f->own);
+    begin(f, old ? SP_LEGACY : f->own);
     return old ? ERR_OK : greet(f, fd);
 }
 

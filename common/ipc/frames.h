@@ -17,12 +17,13 @@ struct frames_buffer {
 };
 
 struct frames {
-    enum sp_protocol own;    /* what this end greets with */
-    enum sp_protocol spoken; /* own or SP_OLD; SP_NONE: the other end has yet to choose */
-    bool heard;              /* no greeting is to come, or no longer */
-    bool greets;             /* the other end's greeting is to be answered */
-    bool broken;             /* what came last is no greeting */
-    uint64_t skip;           /* bytes still to come of a message that is too long */
+    enum sp_protocol own; /* what this end greets with */
+    enum sp_protocol
+        spoken;    /* own or SP_LEGACY; SP_NONE: the other end has yet to choose */
+    bool heard;    /* no greeting is to come, or no longer */
+    bool greets;   /* the other end's greeting is to be answered */
+    bool broken;   /* what came last is no greeting */
+    uint64_t skip; /* bytes still to come of a message that is too long */
     struct frames_buffer in, out;
 };
 
@@ -45,7 +46,7 @@ void frames_free(struct frames *f);
 
 /* This end accepted it, and speaks what the other one does. */
 void frames_accept(struct frames *f);
-/* This end made it, and greets; with old it speaks SP_OLD. Messages may follow at once. Errors: as of frames_send(). */
+/* This end made it, and greets; with old it speaks SP_LEGACY. Messages may follow at once. Errors: as of frames_send(). */
 enum err frames_connect(struct frames *f, int fd, bool old);
 
 /* ---- what comes ---- */

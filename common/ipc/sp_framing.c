@@ -12,15 +12,16 @@ enum { MESSAGE = 1 }; /* the only message type of nng's IPC transport */
 
 static const uint8_t magic[] = {0, 'S', 'P', 0};
 
-static_assert(SP_OLD_MAX < (('P' << 16) | ('S' << 8)), "no frame begins like a greeting");
+static_assert(SP_LEGACY_MAX < (('P' << 16) | ('S' << 8)),
+              "no frame begins like a greeting");
 
 /* SP is big-endian and byte.h is little-endian, hence the bswap calls in this file. */
 
 /* ---- Greetings ---- */
 
-void sp_put_greeting(uint8_t to[SP_GREETING], enum sp_protocol own)
+void sp_put_greeting(uint8_t to[SP_GREETING_SIZE], enum sp_protocol own)
 {
-    struct writer w = writer_of(to, SP_GREETING);
+    struct writer w = writer_of(to, SP_GREETING_SIZE);
 
     write_bytes(&w, magic, sizeof magic);
     write_u16(&w, bswap_16((uint16_t)own));
@@ -42,15 +43,15 @@ static enum sp_protocol counterpart(enum sp_protocol own)
 enum err sp_read_greeting(const uint8_t *bytes, size_t len, enum sp_protocol own,
                           enum sp_protocol *protocol)
 {
-    uint8_t expected[SP_GREETING];
+    uint8_t expected[SP_GREETING_SIZE];
 
     if (len < sizeof magic)
         return ERR_AGAIN;
     if (memcmp(bytes, magic, sizeof magic) != 0) {
-        *protocol = SP_OLD;
+        *protocol = SP_LEGACY;
         return ERR_OK;
     }
-    if (len < SP_GREETING)
+    if (len < SP_GREETING_SIZE)
         return ERR_AGAIN;
     sp_put_greeting(expected, counterpart(own));
     if (memcmp(bytes, expected, sizeof expected) != 0)
@@ -66,14 +67,14 @@ static size_t id_size(enum sp_protocol protocol)
     return protocol == SP_REQ || protocol == SP_REP ? sizeof(uint32_t) : 0;
 }
 
-size_t sp_put_head(uint8_t to[SP_HEAD_MAX], enum sp_protocol protocol, uint32_t id,
-                   size_t len)
+size_t sp_put_header(uint8_t to[SP_HEADER_MAX], enum sp_protocol protocol, uint32_t id,
+                     size_t len)
 {
-    struct writer w = writer_of(to, SP_HEAD_MAX);
+    struct writer w = writer_of(to, SP_HEADER_MAX);
 
     assert(protocol != SP_NONE);
-    if (protocol == SP_OLD) {
-        assert(len <= SP_OLD_MAX);
+    if (protocol == SP_LEGACY) {
+        assert(len <= SP_LEGACY_MAX);
         write_u32(&w, (uint32_t)len);
         return w.len;
     }
@@ -85,7 +86,7 @@ size_t sp_put_head(uint8_t to[SP_HEAD_MAX], enum sp_protocol protocol, uint32_t 
 }
 
 static enum err read_sp_header(struct reader *r, enum sp_protocol protocol,
-                               struct sp_head *header)
+                               struct sp_header *header)
 {
     const size_t id_bytes = id_size(protocol);
     uint8_t type = read_u8(r);
@@ -107,15 +108,15 @@ static enum err read_sp_header(struct reader *r, enum sp_protocol protocol,
     return r->bad ? ERR_AGAIN : ERR_OK;
 }
 
-enum err sp_read_head(const uint8_t *bytes, size_t len, enum sp_protocol protocol,
-                      struct sp_head *header)
+enum err sp_read_header(const uint8_t *bytes, size_t len, enum sp_protocol protocol,
+                        struct sp_header *header)
 {
     struct reader r = reader_of(bytes, len);
     enum err err;
 
     assert(protocol != SP_NONE);
-    if (protocol == SP_OLD) {
-        *header = (struct sp_head){.len = read_u32(&r)};
+    if (protocol == SP_LEGACY) {
+        *header = (struct sp_header){.len = read_u32(&r)};
         err = r.bad ? ERR_AGAIN : ERR_OK;
     } else {
         err = read_sp_header(&r, protocol, header);

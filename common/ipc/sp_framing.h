@@ -17,8 +17,8 @@
 #include "common/base/err.h"
 
 enum sp_protocol {
-    SP_NONE, /* protocol not detected yet */
-    SP_OLD,  /* length-prefixed frames of older Tally releases */
+    SP_NONE,   /* protocol not detected yet */
+    SP_LEGACY, /* length-prefixed frames of older Tally releases */
     SP_PAIR0 = 0x10,
     SP_REQ = 0x30,
     SP_REP = 0x31,
@@ -26,17 +26,17 @@ enum sp_protocol {
 
 /* Sizes in bytes. */
 enum {
-    SP_GREETING = 8,
-    SP_HEAD_MAX = 1 + 8 + 4,
+    SP_GREETING_SIZE = 8,
+    SP_HEADER_MAX = 1 + 8 + 4,
     /* Maximum payload of a legacy frame. The length prefix of a larger frame could be
      * mistaken for the start of an SP greeting. */
-    SP_OLD_MAX = 4 * 1024 * 1024,
+    SP_LEGACY_MAX = 4 * 1024 * 1024,
 };
 
 /* Largest request id. Ids in this API exclude the top bit, which is set on the wire. */
 #define SP_ID_MAX 0x7fffffffu
 
-void sp_put_greeting(uint8_t to[SP_GREETING], enum sp_protocol own);
+void sp_put_greeting(uint8_t to[SP_GREETING_SIZE], enum sp_protocol own);
 
 /* Detects the peer's protocol from the first bytes that it sent. Sets *protocol to `own`
  * if they are a compatible greeting of SP_GREETING_SIZE bytes, or to SP_LEGACY if they
@@ -47,7 +47,7 @@ enum err sp_read_greeting(const uint8_t *bytes, size_t len, enum sp_protocol own
                           enum sp_protocol *protocol);
 
 /* The decoded header that precedes a payload. */
-struct sp_head {
+struct sp_header {
     size_t size;  /* size of the header, in bytes */
     uint64_t len; /* size of the payload, in bytes */
     uint32_t id;  /* request id; 0 if the protocol has none */
@@ -55,12 +55,12 @@ struct sp_head {
 
 /* Encodes the header for a payload of `len` bytes, and returns the header's size. The
  * request id is used only by SP_REQ and SP_REP. */
-size_t sp_put_head(uint8_t to[SP_HEAD_MAX], enum sp_protocol protocol, uint32_t id,
-                   size_t len);
+size_t sp_put_header(uint8_t to[SP_HEADER_MAX], enum sp_protocol protocol, uint32_t id,
+                     size_t len);
 /* Decodes the message header at the start of `bytes`.
  * Errors: ERR_AGAIN      more bytes are needed
  *         ERR_MALFORMED  invalid header; the stream cannot be resynchronized */
-enum err sp_read_head(const uint8_t *bytes, size_t len, enum sp_protocol protocol,
-                      struct sp_head *header);
+enum err sp_read_header(const uint8_t *bytes, size_t len, enum sp_protocol protocol,
+                        struct sp_header *header);
 
 #endif

@@ -80,7 +80,7 @@ enum {
 };
 
 void msg_set_request_ids(struct msg_request *request, enum voter_use use,
-                         const struct voter_names *names)
+                         const struct voter_ids *names)
 {
     if (use == VOTER_ONCE)
         request->voter = names->id;

@@ -122,7 +122,7 @@ struct msg_request {
     uint32_t wait_ms;
     int32_t amount;
     struct id voter; /* id_of_voter(); all zero if it does not vote */
-    /* As struct voter_names has them: the voter may be known by these, or the request if it does not vote. */
+    /* As struct voter_ids has them: the voter may be known by these, or the request if it does not vote. */
     uint8_t spellings;
     struct id spelling[VOTER_SPELLINGS];
 
@@ -140,9 +140,9 @@ struct msg_request {
     char tag[TAG_MAX_BYTES]; /* a count's `text` on the wire */
 };
 
-/* Set the ids that voter_read() wrote. For a request that votes, those for VOTER_ONCE come last. */
+/* Set the ids that voter_parse() wrote. For a request that votes, those for VOTER_ONCE come last. */
 void msg_set_request_ids(struct msg_request *request, enum voter_use use,
-                         const struct voter_names *names);
+                         const struct voter_ids *names);
 
 /* With all its texts, in one piece for free(). NULL without memory. */
 struct msg_request *msg_copy_request(const struct msg_request *request);

@@ -21,7 +21,7 @@ static bool begins_with(const char *text, size_t len, const char *prefix)
     return len >= strlen(prefix) && memcmp(text, prefix, strlen(prefix)) == 0;
 }
 
-const char *note_refuse_name(const char *name, size_t len)
+const char *note_check_name(const char *name, size_t len)
 {
     static const char *const options[] = {"of", "for", "if", "default"};
     static const char *const asterisk_variables[] = {
@@ -51,13 +51,13 @@ bool note_text_valid(const char *text, size_t len)
     return len <= TEXT_MAX_BYTES;
 }
 
-const char *note_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
-                          uint8_t *len)
+const char *note_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
+                           uint8_t *len)
 {
     *len = 0;
     if (text->len > VOTER_KEY_MAX || !note_text_valid(text->at, text->len))
         return "expected a key of at most 128 bytes, such as a caller's number";
-    if (voter_read_key(text, key, len) == VOTER_EVERYBODY)
+    if (voter_parse_key(text, key, len) == VOTER_CONSTANT)
         return "this is the same for everybody: expected a key, such as a caller's "
                "number";
     return NULL;

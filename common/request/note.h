@@ -18,7 +18,7 @@
  * reads a note from the channel variable of the same name, so the names of Asterisk's
  * built-in variables are reserved.
  * Source: Asterisk main/pbx_variables.c, ast_str_retrieve_variable(). */
-const char *note_refuse_name(const char *name, size_t len);
+const char *note_check_name(const char *name, size_t len);
 
 /* Returns true if `text` is a valid note value: at most TEXT_MAX_BYTES, with no control
  * characters. */
@@ -27,7 +27,7 @@ bool note_text_valid(const char *text, size_t len);
 /* Normalizes `text`, the value of of=, into the key under which notes are stored, and
  * sets *len. Returns NULL on success, or a static error message. A withheld caller ID
  * yields an empty key: such a caller has no notes, which is not a dialplan error. */
-const char *note_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
-                          uint8_t *len);
+const char *note_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
+                           uint8_t *len);
 
 #endif

@@ -13,34 +13,36 @@
 
 #define EXPECTED_NAME "expected 1 to 64 letters, digits and ._-"
 
-const struct verb_option_row verb_options[VERB_OPTIONS] = {
-    [OPTION_BY] =
+const struct verb_option_spec verb_options[VERB_OPTIONS] = {
+    [VERB_OPTION_BY] =
         {"by", "N", "count N, not 1",
          "expected a number from 1 to 2147483647; tallyctl add takes counts back", true},
-    [OPTION_ID] = {"id", "TEXT", "once more with the same TEXT counts once",
-                   "expected a text that no other count of this counter has", false},
-    [OPTION_TAG] = {"tag", "TEXT", "TEXT goes into the log with the count",
-                    "expected a text of at most 64 bytes without control characters",
-                    false},
-    [OPTION_WAIT] = {"wait", "DURATION", "how long to wait for a FINAL number",
-                     "expected a duration, such as 500ms or 3s", false},
-    [OPTION_LATE] = {"late", "fail", "what comes after that wait: provisional or fail",
-                     "expected provisional or fail", false},
-    [OPTION_ONCE] = {"once", "KEY", "who is counted: once, however often he calls",
-                     "expected who is counted, such as a caller's number", false},
-    [OPTION_VOTE] = {"vote", "NAME", "with once: in this vote, not once a counter",
-                     EXPECTED_NAME, false},
-    [OPTION_MAX] = {"max", "N", "count nothing if the total would pass N",
-                    "expected a number from 1 to 4611686018427387904", true},
-    [OPTION_OF] = {"of", "KEY", "one for each KEY, such as a caller's number",
-                   "expected a key of at most 128 bytes, such as a caller's number",
-                   false},
-    [OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
-                    "expected a duration, such as 30m, 24h or 30d", false},
-    [OPTION_IF] = {"if", "OLD", "only if this is stored now; empty: only if nothing is",
-                   NOTE_EXPECTED_TEXT, false},
-    [OPTION_DEFAULT] = {"default", "TEXT", "what is read if nothing is stored",
+    [VERB_OPTION_ID] = {"id", "TEXT", "once more with the same TEXT counts once",
+                        "expected a text that no other count of this counter has", false},
+    [VERB_OPTION_TAG] = {"tag", "TEXT", "TEXT goes into the log with the count",
+                         "expected a text of at most 64 bytes without control characters",
+                         false},
+    [VERB_OPTION_WAIT] = {"wait", "DURATION", "how long to wait for a FINAL number",
+                          "expected a duration, such as 500ms or 3s", false},
+    [VERB_OPTION_LATE] = {"late", "fail",
+                          "what comes after that wait: provisional or fail",
+                          "expected provisional or fail", false},
+    [VERB_OPTION_ONCE] = {"once", "KEY", "who is counted: once, however often he calls",
+                          "expected who is counted, such as a caller's number", false},
+    [VERB_OPTION_VOTE] = {"vote", "NAME", "with once: in this vote, not once a counter",
+                          EXPECTED_NAME, false},
+    [VERB_OPTION_MAX] = {"max", "N", "count nothing if the total would pass N",
+                         "expected a number from 1 to 4611686018427387904", true},
+    [VERB_OPTION_OF] = {"of", "KEY", "one for each KEY, such as a caller's number",
+                        "expected a key of at most 128 bytes, such as a caller's number",
+                        false},
+    [VERB_OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
+                         "expected a duration, such as 30m, 24h or 30d", false},
+    [VERB_OPTION_IF] = {"if", "OLD",
+                        "only if this is stored now; empty: only if nothing is",
                         NOTE_EXPECTED_TEXT, false},
+    [VERB_OPTION_DEFAULT] = {"default", "TEXT", "what is read if nothing is stored",
+                             NOTE_EXPECTED_TEXT, false},
 };
 
 static const char *check_counter_name(const char *name, size_t len)
@@ -54,7 +56,7 @@ static const char *check_limit_name(const char *name, size_t len)
 {
     if (!name_valid(name, len))
         return "expected a limit's name: 1 to 64 letters, digits and ._-";
-    return verb_option_named(name, len) == OPTION_OF
+    return verb_find_option(name, len) == VERB_OPTION_OF
                ? "this is an option: expected a limit's name"
                : NULL;
 }
@@ -62,81 +64,83 @@ static const char *check_limit_name(const char *name, size_t len)
 static const char note_denied[] = "what is stored now is not what \"if\" says, or there "
                                   "are too many notes of that name, as the log says";
 
-const struct verb_row verb_rows[VERBS] = {
+const struct verb_spec verb_specs[VERBS] = {
     [VERB_COUNT] = {.number = VERB_COUNT,
                     .name = "count",
-                    .subject = "counter",
-                    .words = "[COUNTER]",
+                    .name_member = "counter",
+                    .operands = "[COUNTER]",
                     .writes = true,
-                    .counts = true,
-                    .refuse_name = check_counter_name,
-                    .contexts = {[OPTION_BY] = EVERYWHERE,
-                                 [OPTION_ID] = EVERYWHERE,
-                                 [OPTION_TAG] = EVERYWHERE,
-                                 [OPTION_WAIT] = IN_CALL,
-                                 [OPTION_LATE] = IN_CALL,
-                                 [OPTION_ONCE] = EVERYWHERE,
-                                 [OPTION_VOTE] = EVERYWHERE,
-                                 [OPTION_MAX] = EVERYWHERE,
-                                 [OPTION_OF] = EVERYWHERE,
-                                 [OPTION_FOR] = EVERYWHERE}},
+                    .returns_number = true,
+                    .check_name = check_counter_name,
+                    .contexts = {[VERB_OPTION_BY] = VERB_ANYWHERE,
+                                 [VERB_OPTION_ID] = VERB_ANYWHERE,
+                                 [VERB_OPTION_TAG] = VERB_ANYWHERE,
+                                 [VERB_OPTION_WAIT] = VERB_IN_CALL,
+                                 [VERB_OPTION_LATE] = VERB_IN_CALL,
+                                 [VERB_OPTION_ONCE] = VERB_ANYWHERE,
+                                 [VERB_OPTION_VOTE] = VERB_ANYWHERE,
+                                 [VERB_OPTION_MAX] = VERB_ANYWHERE,
+                                 [VERB_OPTION_OF] = VERB_ANYWHERE,
+                                 [VERB_OPTION_FOR] = VERB_ANYWHERE}},
     [VERB_GET] = {.number = VERB_GET,
                   .name = "get",
-                  .subject = "name",
-                  .words = "[COUNTER]",
-                  .counts = true,
-                  .refuse_name = check_counter_name,
-                  .contexts = {[OPTION_OF] = EVERYWHERE}},
-    [VERB_RECALL] = {.number = VERB_RECALL,
-                     .name = "recall",
-                     .subject = "name",
-                     .words = "[NOTE...]",
-                     .noun = "note",
-                     .refuse_name = note_refuse_name,
-                     .contexts = {[OPTION_OF] = EVERYWHERE, [OPTION_DEFAULT] = IN_CALL}},
+                  .name_member = "name",
+                  .operands = "[COUNTER]",
+                  .returns_number = true,
+                  .check_name = check_counter_name,
+                  .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE}},
+    [VERB_RECALL] =
+        {.number = VERB_RECALL,
+         .name = "recall",
+         .name_member = "name",
+         .operands = "[NOTE...]",
+         .noun = "note",
+         .check_name = note_check_name,
+         .contexts =
+             {[VERB_OPTION_OF] = VERB_ANYWHERE, [VERB_OPTION_DEFAULT] = VERB_IN_CALL}},
     [VERB_REMEMBER] = {.number = VERB_REMEMBER,
                        .name = "remember",
-                       .subject = "name",
-                       .words = "[NOTE=VALUE]",
+                       .name_member = "name",
+                       .operands = "[NOTE=VALUE]",
                        .noun = "note",
                        .example = "agent=201",
                        .writes = true,
                        .has_value = true,
-                       .refuse_name = note_refuse_name,
-                       .denied = note_denied,
-                       .contexts = {[OPTION_OF] = EVERYWHERE,
-                                    [OPTION_FOR] = EVERYWHERE,
-                                    [OPTION_IF] = EVERYWHERE}},
+                       .check_name = note_check_name,
+                       .denied_message = note_denied,
+                       .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE,
+                                    [VERB_OPTION_FOR] = VERB_ANYWHERE,
+                                    [VERB_OPTION_IF] = VERB_ANYWHERE}},
     [VERB_FORGET] = {.number = VERB_FORGET,
                      .name = "forget",
-                     .subject = "name",
-                     .words = "[NOTE...]",
+                     .name_member = "name",
+                     .operands = "[NOTE...]",
                      .noun = "note",
                      .writes = true,
-                     .refuse_name = note_refuse_name,
-                     .denied = note_denied,
-                     .contexts = {[OPTION_OF] = EVERYWHERE}},
+                     .check_name = note_check_name,
+                     .denied_message = note_denied,
+                     .contexts = {[VERB_OPTION_OF] = VERB_ANYWHERE}},
     [VERB_LIMIT] = {.number = VERB_LIMIT,
                     .name = "limit",
-                    .words = "[LIMIT=MAX]",
+                    .operands = "[LIMIT=MAX]",
                     .noun = "limit",
                     .example = "trunk1=30",
-                    .for_calls = true,
+                    .calls_only = true,
                     .writes = true,
                     .has_value = true,
-                    .counts = true,
-                    .refuse_name = check_limit_name,
-                    .contexts = {[OPTION_OF] = IN_CALL}},
+                    .returns_number = true,
+                    .check_name = check_limit_name,
+                    .contexts = {[VERB_OPTION_OF] = VERB_IN_CALL}},
     [VERB_FREE] = {.number = VERB_FREE,
                    .name = "free",
-                   .words = "[LIMIT...]",
+                   .operands = "[LIMIT...]",
                    .noun = "limit",
-                   .for_calls = true,
+                   .calls_only = true,
                    .writes = true,
-                   .counts = true,
-                   .refuse_name = check_limit_name,
-                   .contexts = {[OPTION_OF] = IN_CALL}},
-    [VERB_RENEW] = {.number = VERB_RENEW, .name = "keep", .for_calls = true},
+                   .returns_number = true,
+                   .check_name = check_limit_name,
+                   .contexts = {[VERB_OPTION_OF] = VERB_IN_CALL}},
+    [VERB_RENEW] = {.number = VERB_RENEW, .name = "keep", .calls_only = true},
 };
 
 /* Wrong names that users often try, and the option to suggest for each. */
@@ -144,27 +148,30 @@ static const struct {
     const char *word;
     enum verb_option option;
 } misnomers[] = {
-    {"amount", OPTION_BY},    {"count", OPTION_BY},    {"add", OPTION_BY},
-    {"plus", OPTION_BY},      {"inc", OPTION_BY},      {"step", OPTION_BY},
-    {"increment", OPTION_BY}, {"times", OPTION_BY},    {"quantity", OPTION_BY},
-    {"qty", OPTION_BY},       {"uniqueid", OPTION_ID}, {"callid", OPTION_ID},
-    {"requestid", OPTION_ID}, {"uuid", OPTION_ID},     {"label", OPTION_TAG},
-    {"timeout", OPTION_WAIT},
+    {"amount", VERB_OPTION_BY},    {"count", VERB_OPTION_BY},
+    {"add", VERB_OPTION_BY},       {"plus", VERB_OPTION_BY},
+    {"inc", VERB_OPTION_BY},       {"step", VERB_OPTION_BY},
+    {"increment", VERB_OPTION_BY}, {"times", VERB_OPTION_BY},
+    {"quantity", VERB_OPTION_BY},  {"qty", VERB_OPTION_BY},
+    {"uniqueid", VERB_OPTION_ID},  {"callid", VERB_OPTION_ID},
+    {"requestid", VERB_OPTION_ID}, {"uuid", VERB_OPTION_ID},
+    {"label", VERB_OPTION_TAG},    {"timeout", VERB_OPTION_WAIT},
 };
 
-bool verb_takes(const struct verb_row *verb, enum verb_context context,
-                enum verb_option option)
+bool verb_accepts(const struct verb_spec *verb, enum verb_context context,
+                  enum verb_option option)
 {
     return (verb->contexts[option] & context) != 0;
 }
 
-bool verb_quota_takes(enum verb_option option)
+bool verb_quota_accepts(enum verb_option option)
 {
-    return option == OPTION_BY || option == OPTION_ID || option == OPTION_MAX ||
-           option == OPTION_OF || option == OPTION_FOR;
+    return option == VERB_OPTION_BY || option == VERB_OPTION_ID ||
+           option == VERB_OPTION_MAX || option == VERB_OPTION_OF ||
+           option == VERB_OPTION_FOR;
 }
 
-enum verb_option verb_option_named(const char *name, size_t len)
+enum verb_option verb_find_option(const char *name, size_t len)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (strlen(verb_options[o].name) == len &&
@@ -173,7 +180,7 @@ enum verb_option verb_option_named(const char *name, size_t len)
     return VERB_OPTIONS;
 }
 
-enum verb_option verb_option_meant(const char *word)
+enum verb_option verb_suggest_option(const char *word)
 {
     for (size_t i = 0; i < sizeof misnomers / sizeof *misnomers; i++)
         if (strcmp(misnomers[i].word, word) == 0)
@@ -181,15 +188,15 @@ enum verb_option verb_option_meant(const char *word)
     return VERB_OPTIONS;
 }
 
-void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE])
+void verb_format_usage(const struct verb_spec *verb, char usage[VERB_USAGE_SIZE])
 {
     size_t len =
-        (size_t)snprintf(usage, VERB_USAGE_SIZE, "%s %s", verb->name, verb->words);
+        (size_t)snprintf(usage, VERB_USAGE_SIZE, "%s %s", verb->name, verb->operands);
 
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(verb, IN_CALL, o) && len < VERB_USAGE_SIZE)
+        if (verb_accepts(verb, VERB_IN_CALL, o) && len < VERB_USAGE_SIZE)
             len += (size_t)snprintf(usage + len, VERB_USAGE_SIZE - len, " [%s=%s]",
-                                    verb_options[o].name, verb_options[o].value);
+                                    verb_options[o].name, verb_options[o].placeholder);
 }
 
 /* ---- Option values ---- */
@@ -206,7 +213,7 @@ static bool parse_digits(const char *text, size_t len, int64_t max, int64_t *num
     return len > 0 && *number <= max;
 }
 
-const char *verb_read_slots(const char *text, size_t len, int64_t *max)
+const char *verb_parse_slots(const char *text, size_t len, int64_t *max)
 {
     return parse_digits(text, len, INT32_MAX, max)
                ? NULL
@@ -260,8 +267,8 @@ static bool parse_for(const char *text, struct msg_request *request)
            request->for_ms > 0 && request->for_ms <= NOTE_FOR_MAX_MS;
 }
 
-const char *verb_read_option(enum verb_option option, const char *text, size_t len,
-                             struct msg_request *request)
+const char *verb_parse_option(enum verb_option option, const char *text, size_t len,
+                              struct msg_request *request)
 {
     /* Stays empty if the text is too long for a duration or keyword. */
     char word[32] = "";
@@ -270,40 +277,40 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
     if (len < sizeof word && memchr(text, '\0', len) == NULL)
         memcpy(word, text, len);
     switch (option) {
-    case OPTION_BY:
+    case VERB_OPTION_BY:
         valid = parse_amount(text, len, &request->amount);
         break;
-    case OPTION_MAX:
+    case VERB_OPTION_MAX:
         valid = parse_digits(text, len, TOTAL_MAX, &request->max) && request->max > 0;
         break;
-    case OPTION_TAG:
+    case VERB_OPTION_TAG:
         valid = parse_tag(text, len, request);
         break;
-    case OPTION_WAIT:
+    case VERB_OPTION_WAIT:
         valid = parse_wait(word, request);
         break;
-    case OPTION_LATE:
+    case VERB_OPTION_LATE:
         valid = parse_late(word, request);
         break;
-    case OPTION_VOTE:
+    case VERB_OPTION_VOTE:
         valid = name_valid(text, len);
         break;
-    case OPTION_FOR:
+    case VERB_OPTION_FOR:
         valid = parse_for(word, request);
         break;
-    case OPTION_IF:
+    case VERB_OPTION_IF:
         valid = note_text_valid(text, len);
         request->compares = true;
         request->old = (struct msg_text){text, valid ? (uint8_t)len : 0};
         break;
-    case OPTION_DEFAULT:
+    case VERB_OPTION_DEFAULT:
         valid = note_text_valid(text, len);
         break;
-    case OPTION_OF:
+    case VERB_OPTION_OF:
         valid = len > 0 && len <= VOTER_KEY_MAX;
         break;
-    case OPTION_ID:
-    case OPTION_ONCE:
+    case VERB_OPTION_ID:
+    case VERB_OPTION_ONCE:
     case VERB_OPTIONS:
         break;
     }
@@ -314,26 +321,26 @@ const char *verb_read_option(enum verb_option option, const char *text, size_t l
 
 enum { QUOTED_MAX = 80 }; /* max. bytes of user input quoted in an error */
 
-const char verb_not_of_quotas[] =
+const char verb_error_quota_option[] =
     "a count with of or for takes by, id and max, and no other option";
-const char verb_lacks_once[] = "this needs once, which says who is counted once";
+const char verb_error_needs_once[] = "this needs once, which says who is counted once";
 
-void verb_refuse(enum verb_context context, enum verb_option option,
-                 const struct voter_text *text, const char *expected,
-                 char error[VERB_ERROR_SIZE])
+void verb_format_error(enum verb_context context, enum verb_option option,
+                       const struct voter_text *text, const char *expected,
+                       char error[VERB_ERROR_SIZE])
 {
     const char *name = verb_options[option].name;
     int quoted_len = (int)text_cut(text->at, text->len, QUOTED_MAX);
 
     switch (context) {
-    case IN_CALL:
+    case VERB_IN_CALL:
         snprintf(error, VERB_ERROR_SIZE, "%s=%.*s: %s", name, quoted_len, text->at,
                  expected);
         break;
-    case IN_REQUEST: /* The API client knows what it sent, so omit the value. */
+    case VERB_IN_API: /* The API client knows what it sent, so omit the value. */
         snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", name, expected);
         break;
-    case IN_CTL:
+    case VERB_IN_CTL:
         snprintf(error, VERB_ERROR_SIZE, "--%s%s%.*s: %s", name,
                  quoted_len > 0 ? " " : "", quoted_len, text->at, expected);
         break;
@@ -346,11 +353,12 @@ void verb_refuse(enum verb_context context, enum verb_option option,
  * success, or an error message. */
 static const char *parse_id(const struct voter_text *text, struct msg_request *request)
 {
-    struct voter_names ids;
+    struct voter_ids ids;
 
     if (text->len == 0)
-        return verb_options[OPTION_ID].expected;
-    if (voter_read(VOTER_ID, request->name, request->name_len, text, &ids) != VOTER_KNOWN)
+        return verb_options[VERB_OPTION_ID].expected;
+    if (voter_parse(VOTER_ID, request->name, request->name_len, text, &ids) !=
+        VOTER_KNOWN)
         return "this is the same for everybody, and all requests with it would be one: "
                "expected a text that no other count of this counter has";
     msg_set_request_ids(request, VOTER_ID, &ids);
@@ -363,15 +371,15 @@ static const char *parse_id(const struct voter_text *text, struct msg_request *r
 static const char *parse_once(const struct voter_text *text,
                               const struct voter_text *vote, struct msg_request *request)
 {
-    struct voter_names ids;
+    struct voter_ids ids;
 
     if (text->len == 0)
-        return verb_options[OPTION_ONCE].expected;
-    switch (voter_read(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &ids)) {
-    case VOTER_NOBODY:
+        return verb_options[VERB_OPTION_ONCE].expected;
+    switch (voter_parse(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &ids)) {
+    case VOTER_ANONYMOUS:
         return "this names nobody, as a hidden number does: expected who is counted, such "
                "as a caller's number";
-    case VOTER_EVERYBODY:
+    case VOTER_CONSTANT:
         return "this is the same for everybody: expected who is counted, such as a "
                "caller's number";
     case VOTER_KNOWN:
@@ -385,10 +393,10 @@ static const char *parse_once(const struct voter_text *text,
 /* Parses `of` into a key. Returns NULL on success, or an error message. Unlike in a call,
  * an anonymous key is an error: API clients and tallyctl users choose the key
  * themselves. */
-static const char *parse_of(struct verb_given *args, struct msg_request *request)
+static const char *parse_of(struct verb_args *args, struct msg_request *request)
 {
-    const struct voter_text *text = &args->option[OPTION_OF];
-    const char *expected = note_read_key(text, args->key, &request->of.len);
+    const struct voter_text *text = &args->option[VERB_OPTION_OF];
+    const char *expected = note_parse_key(text, args->key, &request->of.len);
 
     request->of.bytes = args->key;
     if (expected == NULL && request->of.len == 0)
@@ -400,39 +408,39 @@ static const char *parse_of(struct verb_given *args, struct msg_request *request
 /* Parses one option, if it is present. Returns false, with a message in `error`, if its
  * value is invalid. */
 static bool parse_argument(enum verb_context context, enum verb_option option,
-                           struct verb_given *args, struct msg_request *request,
+                           struct verb_args *args, struct msg_request *request,
                            char error[VERB_ERROR_SIZE])
 {
     const struct voter_text *text = &args->option[option],
-                            *vote = &args->option[OPTION_VOTE];
+                            *vote = &args->option[VERB_OPTION_VOTE];
     const char *expected;
 
     if (text->at == NULL)
         return true;
-    if (option == OPTION_ID)
+    if (option == VERB_OPTION_ID)
         expected = parse_id(text, request);
-    else if (option == OPTION_ONCE)
+    else if (option == VERB_OPTION_ONCE)
         expected = parse_once(text, vote->at != NULL ? vote : &args->name, request);
-    else if (option == OPTION_OF)
+    else if (option == VERB_OPTION_OF)
         expected = parse_of(args, request);
     else
-        expected = verb_read_option(option, text->at, text->len, request);
+        expected = verb_parse_option(option, text->at, text->len, request);
     if (expected != NULL)
-        verb_refuse(context, option, text, expected, error);
+        verb_format_error(context, option, text, expected, error);
     return expected == NULL;
 }
 
 /* Returns NULL if the name is valid for this verb, or else an error message. */
-static const char *check_name(const struct verb_row *verb, const struct voter_text *name)
+static const char *check_name(const struct verb_spec *verb, const struct voter_text *name)
 {
     const char *at = name->at != NULL ? name->at : "";
 
-    if (verb->refuse_name != NULL)
-        return verb->refuse_name(at, name->len);
+    if (verb->check_name != NULL)
+        return verb->check_name(at, name->len);
     return name_valid(at, name->len) ? NULL : EXPECTED_NAME;
 }
 
-static bool parse_name(const struct verb_row *verb, enum verb_context context,
+static bool parse_name(const struct verb_spec *verb, enum verb_context context,
                        const struct voter_text *name, struct msg_request *request,
                        char error[VERB_ERROR_SIZE])
 {
@@ -443,8 +451,8 @@ static bool parse_name(const struct verb_row *verb, enum verb_context context,
         request->name_len = (uint8_t)name->len;
         return true;
     }
-    if (context == IN_REQUEST)
-        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb->subject, expected);
+    if (context == VERB_IN_API)
+        snprintf(error, VERB_ERROR_SIZE, "\"%s\": %s", verb->name_member, expected);
     else
         snprintf(error, VERB_ERROR_SIZE, "%.80s: %s", name->at, expected);
     return false;
@@ -459,18 +467,18 @@ static bool parse_value(enum verb_context context, const struct voter_text *valu
         return true;
     }
     snprintf(error, VERB_ERROR_SIZE, "%s: %s",
-             context == IN_REQUEST ? "\"value\"" : "the value", NOTE_EXPECTED_TEXT);
+             context == VERB_IN_API ? "\"value\"" : "the value", NOTE_EXPECTED_TEXT);
     return false;
 }
 
-bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *args, struct msg_request *request,
-               char error[VERB_ERROR_SIZE])
+bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
+                        struct verb_args *args, struct msg_request *request,
+                        char error[VERB_ERROR_SIZE])
 {
-    const struct voter_text *vote = &args->option[OPTION_VOTE];
+    const struct voter_text *vote = &args->option[VERB_OPTION_VOTE];
     const bool is_quota =
-        verb->number == VERB_COUNT &&
-        (args->option[OPTION_OF].at != NULL || args->option[OPTION_FOR].at != NULL);
+        verb->number == VERB_COUNT && (args->option[VERB_OPTION_OF].at != NULL ||
+                                       args->option[VERB_OPTION_FOR].at != NULL);
 
     *request = verb->number == VERB_COUNT
                    ? (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1}
@@ -478,19 +486,19 @@ bool verb_read(const struct verb_row *verb, enum verb_context context,
     if (!parse_name(verb, context, &args->name, request, error) ||
         (verb->has_value && !parse_value(context, &args->value, request, error)))
         return false;
-    if (vote->at != NULL && args->option[OPTION_ONCE].at == NULL) {
-        verb_refuse(context, OPTION_VOTE, vote, verb_lacks_once, error);
+    if (vote->at != NULL && args->option[VERB_OPTION_ONCE].at == NULL) {
+        verb_format_error(context, VERB_OPTION_VOTE, vote, verb_error_needs_once, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS && is_quota; o++) {
-        if (args->option[o].at == NULL || verb_quota_takes(o))
+        if (args->option[o].at == NULL || verb_quota_accepts(o))
             continue;
-        verb_refuse(context, o, &args->option[o], verb_not_of_quotas, error);
+        verb_format_error(context, o, &args->option[o], verb_error_quota_option, error);
         return false;
     }
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (o != OPTION_ONCE && !parse_argument(context, o, args, request, error))
+        if (o != VERB_OPTION_ONCE && !parse_argument(context, o, args, request, error))
             return false;
     /* Parse `once` last: it uses the vote's name, which is valid by now. */
-    return parse_argument(context, OPTION_ONCE, args, request, error);
+    return parse_argument(context, VERB_OPTION_ONCE, args, request, error);
 }

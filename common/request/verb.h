@@ -19,83 +19,83 @@
 
 /* The interface through which a request arrives. The values are bit flags. */
 enum verb_context {
-    IN_CALL = 1,    /* call script or AGI() argument: count hits by=5 */
-    IN_REQUEST = 2, /* JSON API: {"do": "count", "counter": "hits", "by": 5} */
-    IN_CTL = 4,     /* command line: tallyctl count hits --by 5 */
+    VERB_IN_CALL = 1, /* call script or AGI() argument: count hits by=5 */
+    VERB_IN_API = 2,  /* JSON API: {"do": "count", "counter": "hits", "by": 5} */
+    VERB_IN_CTL = 4,  /* command line: tallyctl count hits --by 5 */
 };
-#define EVERYWHERE (IN_CALL | IN_REQUEST | IN_CTL)
+#define VERB_ANYWHERE (VERB_IN_CALL | VERB_IN_API | VERB_IN_CTL)
 
 /* The options of all verbs. verb_options[] in verb.c has a line of help for each. */
 enum verb_option {
-    OPTION_BY,
-    OPTION_ID,
-    OPTION_TAG,
-    OPTION_WAIT,
-    OPTION_LATE,
-    OPTION_ONCE,
-    OPTION_VOTE,
-    OPTION_MAX,
-    OPTION_OF,
-    OPTION_FOR,
-    OPTION_IF,
-    OPTION_DEFAULT,
+    VERB_OPTION_BY,
+    VERB_OPTION_ID,
+    VERB_OPTION_TAG,
+    VERB_OPTION_WAIT,
+    VERB_OPTION_LATE,
+    VERB_OPTION_ONCE,
+    VERB_OPTION_VOTE,
+    VERB_OPTION_MAX,
+    VERB_OPTION_OF,
+    VERB_OPTION_FOR,
+    VERB_OPTION_IF,
+    VERB_OPTION_DEFAULT,
     VERB_OPTIONS /* number of options; lookups return it for "no such option" */
 };
 
-struct verb_option_row {
-    const char *name, *value; /* name, and placeholder in usage text: "by", "N" */
-    const char *help;         /* one-line help text */
-    const char *expected;     /* error text for an invalid value: "expected ..." */
-    bool is_number;           /* the JSON value is a number, not a string */
+struct verb_option_spec {
+    const char *name, *placeholder; /* name, and placeholder in usage text: "by", "N" */
+    const char *help;               /* one-line help text */
+    const char *expected;           /* error text for an invalid value: "expected ..." */
+    bool is_number;                 /* the JSON value is a number, not a string */
 };
-extern const struct verb_option_row verb_options[VERB_OPTIONS];
+extern const struct verb_option_spec verb_options[VERB_OPTIONS];
 
 /* Describes one verb. verb_specs[] holds the verbs available to calls. A component may
  * define further verbs in its own file, for the JSON API and tallyctl. */
-struct verb_row {
+struct verb_spec {
     uint8_t number; /* wire value, as in msg_request.verb */
     const char *name;
-    const char *subject; /* JSON member that holds the name: "counter" */
-    const char *words;   /* synopsis for usage text: "[COUNTER]" */
-    const char *noun;    /* kind of object, for error messages: "note" */
-    const char *example; /* sample NAME=VALUE for errors: "agent=201" */
-    bool for_calls;      /* not available to the JSON API or tallyctl */
-    bool writes;         /* may modify state; false if read-only */
-    bool has_value;      /* the operand has the form NAME=VALUE */
-    bool counts;         /* the result is a number, not a text */
+    const char *name_member; /* JSON member that holds the name: "counter" */
+    const char *operands;    /* synopsis for usage text: "[COUNTER]" */
+    const char *noun;        /* kind of object, for error messages: "note" */
+    const char *example;     /* sample NAME=VALUE for errors: "agent=201" */
+    bool calls_only;         /* not available to the JSON API or tallyctl */
+    bool writes;             /* may modify state; false if read-only */
+    bool has_value;          /* the operand has the form NAME=VALUE */
+    bool returns_number;     /* the result is a number, not a text */
     /* Validates the name of the counter, note or limit. Returns NULL if it is valid, or
      * else an error message. If this pointer is NULL, name_valid() is used. */
-    const char *(*refuse_name)(const char *name, size_t len);
+    const char *(*check_name)(const char *name, size_t len);
     /* Explains STATUS_DENIED to API clients and tallyctl users. NULL for count, whose
      * denials are explained in replica/control/count.c. */
-    const char *denied;
+    const char *denied_message;
     /* For each option, a bit mask of the contexts (enum verb_context) in which this verb
      * accepts it; 0 if the verb never does. */
     uint8_t contexts[VERB_OPTIONS];
 };
-extern const struct verb_row verb_rows[VERBS]; /* indexed by enum verb */
+extern const struct verb_spec verb_specs[VERBS]; /* indexed by enum verb */
 
 /* Returns true if the verb may modify state. If the response to such a request is lost,
  * the change may or may not have been applied. */
 static inline bool verb_writes(uint8_t verb)
 {
-    return verb < VERBS && verb_rows[verb].writes;
+    return verb < VERBS && verb_specs[verb].writes;
 }
 
 /* Returns true if the verb accepts the option in `context`. */
-bool verb_takes(const struct verb_row *verb, enum verb_context context,
-                enum verb_option option);
+bool verb_accepts(const struct verb_spec *verb, enum verb_context context,
+                  enum verb_option option);
 
 /* Looks up an option by name, ignoring case. Returns VERB_OPTIONS if there is none. */
-enum verb_option verb_option_named(const char *name, size_t len);
+enum verb_option verb_find_option(const char *name, size_t len);
 /* Maps a common wrong name to the option that the user probably meant, such as "amount"
  * to `by`. Returns VERB_OPTIONS if there is no suggestion. */
-enum verb_option verb_option_meant(const char *word);
+enum verb_option verb_suggest_option(const char *word);
 
 enum { VERB_USAGE_SIZE = 256, VERB_ERROR_SIZE = 320 }; /* buffer sizes, including NUL */
 
 /* Formats the verb's synopsis as a call script step: "count [COUNTER] [by=N] ...". */
-void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
+void verb_format_usage(const struct verb_spec *verb, char usage[VERB_USAGE_SIZE]);
 
 /* Parses the value of one option into *request. Returns NULL on success, or a static
  * error message. For `if`, *request points into `text`, which must outlive it.
@@ -103,31 +103,31 @@ void verb_usage(const struct verb_row *verb, char usage[VERB_USAGE_SIZE]);
  * `vote`, `of` and `default` are validated but not stored, and `id` and `once` are
  * ignored. To derive ids and keys from `id`, `once` and `of`, use verb_parse_request()
  * or, in a call, server/call/voter.h and server/call/note.h. */
-const char *verb_read_option(enum verb_option option, const char *text, size_t len,
-                             struct msg_request *request);
+const char *verb_parse_option(enum verb_option option, const char *text, size_t len,
+                              struct msg_request *request);
 
 /* Parses MAX, the number of slots, in "limit NAME=MAX". Returns NULL on success, or a
  * static error message. */
-const char *verb_read_slots(const char *text, size_t len, int64_t *max);
+const char *verb_parse_slots(const char *text, size_t len, int64_t *max);
 
 /* Returns true if the option is allowed in a quota count, that is, a count with `of` or
  * `for`. verb_error_quota_option is the error message for the options that are not. */
-bool verb_quota_takes(enum verb_option option);
-extern const char verb_not_of_quotas[];
+bool verb_quota_accepts(enum verb_option option);
+extern const char verb_error_quota_option[];
 
 /* Error message for `vote` without `once`. */
-extern const char verb_lacks_once[];
+extern const char verb_error_needs_once[];
 
 /* Formats the error for an invalid option value, in the syntax of `context`. `text` is
  * the rejected value and `expected` the reason:
  * "by=0: expected a number from 1 to 2147483647". */
-void verb_refuse(enum verb_context context, enum verb_option option,
-                 const struct voter_text *text, const char *expected,
-                 char error[VERB_ERROR_SIZE]);
+void verb_format_error(enum verb_context context, enum verb_option option,
+                       const struct voter_text *text, const char *expected,
+                       char error[VERB_ERROR_SIZE]);
 
 /* The unparsed arguments of a request from the JSON API or tallyctl. An option is absent
  * if its `at` pointer is NULL. */
-struct verb_given {
+struct verb_args {
     struct voter_text name, option[VERB_OPTIONS];
     struct voter_text value; /* the value to store in a note */
     char key[VOTER_KEY_MAX]; /* output: the normalized `of` key */
@@ -136,8 +136,8 @@ struct verb_given {
 /* Validates *args and builds *request from them. Returns false, with a message in
  * `error`, if an argument is invalid. *request points into *args and into the strings
  * that *args refers to, so both must outlive it. */
-bool verb_read(const struct verb_row *verb, enum verb_context context,
-               struct verb_given *args, struct msg_request *request,
-               char error[VERB_ERROR_SIZE]);
+bool verb_parse_request(const struct verb_spec *verb, enum verb_context context,
+                        struct verb_args *args, struct msg_request *request,
+                        char error[VERB_ERROR_SIZE]);
 
 #endif

@@ -224,11 +224,11 @@ static struct id make_id(enum voter_use use, const char *name, uint8_t name_len,
                              : id_of_text(name, name_len, text, len);
 }
 
-struct voter_names voter_names_of(enum voter_use use, const char *name, uint8_t name_len,
-                                  const struct voter_text *text,
-                                  const struct voter_text *original)
+struct voter_ids voter_make_ids(enum voter_use use, const char *name, uint8_t name_len,
+                                const struct voter_text *text,
+                                const struct voter_text *original)
 {
-    struct voter_names ids = {.id = make_id(use, name, name_len, text->at, text->len)};
+    struct voter_ids ids = {.id = make_id(use, name, name_len, text->at, text->len)};
 
     if (text->len != original->len || memcmp(text->at, original->at, text->len) != 0)
         ids.spelling[ids.count++] =
@@ -237,7 +237,7 @@ struct voter_names voter_names_of(enum voter_use use, const char *name, uint8_t 
 }
 
 /* Adds an alternative id, unless *ids already contains it. */
-static void add_spelling(struct voter_names *ids, struct id id)
+static void add_spelling(struct voter_ids *ids, struct id id)
 {
     if (id_equal(&id, &ids->id))
         return;
@@ -251,10 +251,10 @@ static void add_spelling(struct voter_names *ids, struct id id)
  * form from phone_parse(). */
 static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_len,
                            const struct voter_text *text, const char *number,
-                           struct voter_names *ids)
+                           struct voter_ids *ids)
 {
     char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE];
-    const size_t count = phone_spell(number, text->country, spelling);
+    const size_t count = phone_spellings(number, text->country, spelling);
 
     static_assert(PHONE_SPELLINGS + 1 <= VOTER_SPELLINGS,
                   "with the text as it was given");
@@ -265,8 +265,8 @@ static void make_phone_ids(enum voter_use use, const char *name, uint8_t name_le
         add_spelling(ids, make_id(use, name, name_len, spelling[i], strlen(spelling[i])));
 }
 
-enum voter_kind voter_read(enum voter_use use, const char *name, uint8_t name_len,
-                           const struct voter_text *text, struct voter_names *ids)
+enum voter_kind voter_parse(enum voter_use use, const char *name, uint8_t name_len,
+                            const struct voter_text *text, struct voter_ids *ids)
 {
     const struct voter_text trimmed = trim(*text);
     enum phone_kind phone = PHONE_NONE;
@@ -275,22 +275,22 @@ enum voter_kind voter_read(enum voter_use use, const char *name, uint8_t name_le
 
     if (normalize(&trimmed, &plain)) {
         if (is_constant(&plain, text->from))
-            return VOTER_EVERYBODY;
+            return VOTER_CONSTANT;
         extract_uri_user(&plain);
         if (use == VOTER_ONCE || text->from == VOTER_FROM_CALLER || *plain.at == '+')
-            phone = phone_read(plain.at, plain.len, text->country, number);
+            phone = phone_parse(plain.at, plain.len, text->country, number);
         if (phone == PHONE_HIDDEN || is_anonymous(&plain))
-            return VOTER_NOBODY;
+            return VOTER_ANONYMOUS;
     }
     if (phone == PHONE_NUMBER)
         make_phone_ids(use, name, name_len, text, number, ids);
     else
-        *ids = voter_names_of(use, name, name_len, &trimmed, text);
+        *ids = voter_make_ids(use, name, name_len, &trimmed, text);
     return VOTER_KNOWN;
 }
 
-enum voter_kind voter_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
-                               uint8_t *len)
+enum voter_kind voter_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
+                                uint8_t *len)
 {
     const struct voter_text trimmed = trim(*text);
     char number[PHONE_SIZE];
@@ -299,13 +299,13 @@ enum voter_kind voter_read_key(const struct voter_text *text, char key[VOTER_KEY
 
     static_assert((int)VOTER_KEY_MAX <= (int)PLAIN_MAX, "read_plain() takes any key");
     if (trimmed.len > VOTER_KEY_MAX || !normalize(&trimmed, &plain))
-        return VOTER_NOBODY;
+        return VOTER_ANONYMOUS;
     if (is_mistyped_key(&plain, text->from))
-        return VOTER_EVERYBODY;
+        return VOTER_CONSTANT;
     extract_uri_user(&plain);
-    phone = phone_read(plain.at, plain.len, text->country, number);
+    phone = phone_parse(plain.at, plain.len, text->country, number);
     if (phone == PHONE_HIDDEN || is_anonymous(&plain))
-        return VOTER_NOBODY;
+        return VOTER_ANONYMOUS;
     *len = (uint8_t)(phone == PHONE_NUMBER ? strlen(number) : trimmed.len);
     memcpy(key, phone == PHONE_NUMBER ? number : trimmed.at, *len);
     return VOTER_KNOWN;

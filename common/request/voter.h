@@ -10,16 +10,16 @@
 #include "common/base/id.h"
 
 enum voter_kind {
-    VOTER_KNOWN,  /* identifies one caller or request */
-    VOTER_NOBODY, /* the caller ID is missing or withheld */
+    VOTER_KNOWN,     /* identifies one caller or request */
+    VOTER_ANONYMOUS, /* the caller ID is missing or withheld */
     /* The text would be the same for all callers, so it is probably a typo: "UNIQUEID"
      * instead of "${UNIQUEID}", or "yes". */
-    VOTER_EVERYBODY,
+    VOTER_CONSTANT,
 };
 
 enum voter_source {
     VOTER_FROM_CALLER, /* caller data sent by Asterisk; never treated as a typo */
-    VOTER_GIVEN,       /* from AGI() arguments, the JSON API or tallyctl */
+    VOTER_FROM_USER,   /* from AGI() arguments, the JSON API or tallyctl */
 };
 
 struct voter_text {
@@ -32,7 +32,7 @@ struct voter_text {
 enum { VOTER_SPELLINGS = 4 };
 
 /* The ids under which a request or a voter may be recorded. */
-struct voter_names {
+struct voter_ids {
     struct id id;
     /* Number of alternative ids in spelling[]; 0 if the text has only one spelling. Older
      * releases hashed the text without normalizing it, so an existing record may use any
@@ -51,21 +51,21 @@ enum voter_use {
 
 /* Classifies `text` and derives its ids. *ids is written only if the result is
  * VOTER_KNOWN. */
-enum voter_kind voter_read(enum voter_use use, const char *name, uint8_t name_len,
-                           const struct voter_text *text, struct voter_names *ids);
+enum voter_kind voter_parse(enum voter_use use, const char *name, uint8_t name_len,
+                            const struct voter_text *text, struct voter_ids *ids);
 
 /* Derives the ids of a text that is already normalized. `text` is the normalized form and
  * `original` the text as it was received. */
-struct voter_names voter_names_of(enum voter_use use, const char *name, uint8_t name_len,
-                                  const struct voter_text *text,
-                                  const struct voter_text *original);
+struct voter_ids voter_make_ids(enum voter_use use, const char *name, uint8_t name_len,
+                                const struct voter_text *text,
+                                const struct voter_text *original);
 
 enum { VOTER_KEY_MAX = 128 }; /* maximum key length, in bytes */
 
 /* Normalizes `text` into a lookup key for notes: the canonical form of a phone number, or
  * any other text with surrounding whitespace removed. `key` and *len are written only if
  * the result is VOTER_KNOWN. A text longer than VOTER_KEY_MAX yields VOTER_ANONYMOUS. */
-enum voter_kind voter_read_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
-                               uint8_t *len);
+enum voter_kind voter_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX],
+                                uint8_t *len);
 
 #endif

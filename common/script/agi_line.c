@@ -21,7 +21,7 @@ static void add_quoted(struct draft *line, const struct draft *word)
     draft_puts(line, "\"");
 }
 
-void step_word(struct draft *line, const struct word *word)
+void agi_line_add_word(struct draft *line, const struct word *word)
 {
     char text[2 * CONF_LINE_MAX + 2];
     struct agi_command command = agi_command_of(text, sizeof text);
@@ -38,7 +38,7 @@ void step_word(struct draft *line, const struct word *word)
     draft_text(line, text, command.len);
 }
 
-enum err step_line(struct compiler *c, struct step_draft *s)
+enum err agi_line_finish(struct compiler *c, struct step_draft *s)
 {
     draft_puts(&s->line, "\n");
     return draft_keep(c, &s->line, &s->step->command);

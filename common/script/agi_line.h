@@ -5,10 +5,10 @@
 #include "common/script/step.h"
 
 /* Appends a space and `word` to the line, quoting the word if Asterisk requires it. */
-void step_word(struct draft *line, const struct word *word);
+void agi_line_add_word(struct draft *line, const struct word *word);
 
 /* Terminates s->line with a newline and stores it as the step's command. Returns
  * ERR_MEMORY, with a message in c->error, if allocation fails. */
-enum err step_line(struct compiler *c, struct step_draft *s);
+enum err agi_line_finish(struct compiler *c, struct step_draft *s);
 
 #endif

@@ -7,10 +7,10 @@
 #include "common/request/verb.h"
 #include "common/script/ready.h"
 
-bool fixed_is_line(const char *name)
+bool declarative_is_option(const char *name)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) &&
+        if (verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o) &&
             strcmp(name, verb_options[o].name) == 0)
             return true;
     return false;
@@ -68,7 +68,7 @@ static enum err build_count_step(struct compiler *c, const struct conf_script *s
         const size_t capacity = CONF_LINE_MAX + 1 - (size_t)len;
         const struct conf_line *line;
 
-        if (!verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o))
+        if (!verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o))
             continue;
         err = find_line(c, source, name, &line);
         if (err == ERR_OK && line != NULL)
@@ -118,8 +118,8 @@ static enum err build_steps(struct compiler *c, const struct conf_script *source
     return ERR_OK;
 }
 
-enum err fixed_steps(struct compiler *c, const struct conf_script *source,
-                     struct step_draft *draft, struct conf_script *steps)
+enum err declarative_expand(struct compiler *c, const struct conf_script *source,
+                            struct step_draft *draft, struct conf_script *steps)
 {
     const struct conf_line *first_option = NULL;
     char count[CONF_LINE_MAX + 1];
@@ -128,7 +128,7 @@ enum err fixed_steps(struct compiler *c, const struct conf_script *source,
 
     *steps = *source;
     for (size_t i = 0; i < source->count; i++) {
-        if (first_option == NULL && fixed_is_line(source->lines[i].name))
+        if (first_option == NULL && declarative_is_option(source->lines[i].name))
             first_option = &source->lines[i];
         has_steps |= strcmp(source->lines[i].name, "step") == 0;
         has_counter |= strcmp(source->lines[i].name, "counter") == 0;

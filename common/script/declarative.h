@@ -12,7 +12,7 @@
 
 /* Returns true if `name` is a count option that a declarative script can set, such as by,
  * id or tag. */
-bool fixed_is_line(const char *name);
+bool declarative_is_option(const char *name);
 
 /* Expands a declarative script into the equivalent script with steps. If `source` is not
  * declarative, *steps is a shallow copy of it. Generated lines belong to c->table.
@@ -20,7 +20,7 @@ bool fixed_is_line(const char *name);
  *         ERR_MALFORMED  an invalid option, or options mixed with steps
  *         ERR_EXISTS     an option is set twice
  *         ERR_TOO_LONG, ERR_RANGE, ERR_MEMORY */
-enum err fixed_steps(struct compiler *c, const struct conf_script *source,
-                     struct step_draft *draft, struct conf_script *steps);
+enum err declarative_expand(struct compiler *c, const struct conf_script *source,
+                            struct step_draft *draft, struct conf_script *steps);
 
 #endif

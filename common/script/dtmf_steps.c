@@ -63,7 +63,7 @@ static enum err compile_timeout(struct compiler *c, struct step_draft *s, size_t
     return err;
 }
 
-enum err keys_get_data(struct compiler *c, struct step_draft *s)
+enum err dtmf_step_get_data(struct compiler *c, struct step_draft *s)
 {
     int64_t max = 16;
     char text[32];
@@ -80,13 +80,13 @@ enum err keys_get_data(struct compiler *c, struct step_draft *s)
     if (err != ERR_OK)
         return err;
     draft_puts(&s->line, "GET DATA");
-    step_word(&s->line, s->place[0]);
+    agi_line_add_word(&s->line, s->place[0]);
     snprintf(text, sizeof text, " %u %d", s->step->ms, (int)max);
     draft_puts(&s->line, text);
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }
 
-enum err keys_wait_for_digit(struct compiler *c, struct step_draft *s)
+enum err dtmf_step_wait_for_digit(struct compiler *c, struct step_draft *s)
 {
     char text[32];
     enum err err = compile_timeout(c, s, 0, 5000);
@@ -99,5 +99,5 @@ enum err keys_wait_for_digit(struct compiler *c, struct step_draft *s)
         return err;
     snprintf(text, sizeof text, "WAIT FOR DIGIT %u", s->step->ms);
     draft_puts(&s->line, text);
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }

@@ -6,7 +6,7 @@
 
 /* Compile steps into the AGI commands GET DATA and WAIT FOR DIGIT. Both functions report
  * errors as step_compile() does. */
-enum err keys_get_data(struct compiler *c, struct step_draft *s);
-enum err keys_wait_for_digit(struct compiler *c, struct step_draft *s);
+enum err dtmf_step_get_data(struct compiler *c, struct step_draft *s);
+enum err dtmf_step_wait_for_digit(struct compiler *c, struct step_draft *s);
 
 #endif

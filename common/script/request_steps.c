@@ -23,7 +23,7 @@ static enum err refuse_option(struct compiler *c, enum verb_option option,
     const struct voter_text value = {.at = word->bytes, .len = word->len};
     char error[VERB_ERROR_SIZE];
 
-    verb_refuse(IN_CALL, option, &value, expected, error);
+    verb_format_error(VERB_IN_CALL, option, &value, expected, error);
     return compiler_refuse(c, ERR_MALFORMED, "%s", error);
 }
 
@@ -36,7 +36,7 @@ static enum err check_vote(struct compiler *c, const struct word *once,
     size_t len;
 
     if (vote != NULL && once == NULL && !c->partial)
-        return refuse_option(c, OPTION_VOTE, &vote->draft, verb_lacks_once);
+        return refuse_option(c, VERB_OPTION_VOTE, &vote->draft, verb_error_needs_once);
     if (once == NULL || !word_fixed(once, &text, &len))
         return ERR_OK;
     return compiler_refuse(c, ERR_MALFORMED,
@@ -54,9 +54,9 @@ static enum err check_option(struct compiler *c, enum verb_option option,
     size_t len = word->draft.len;
     struct msg_request request;
 
-    if (!word_fixed(word, &text, &len) && (option != OPTION_VOTE || len == 0))
+    if (!word_fixed(word, &text, &len) && (option != VERB_OPTION_VOTE || len == 0))
         return ERR_OK;
-    expected = verb_read_option(option, text, len, &request);
+    expected = verb_parse_option(option, text, len, &request);
     return expected == NULL ? ERR_OK : refuse_option(c, option, &word->draft, expected);
 }
 
@@ -86,7 +86,7 @@ static enum err store_options(struct compiler *c, struct step_draft *s)
     return err;
 }
 
-enum err ask_get(struct compiler *c, struct step_draft *s)
+enum err request_step_get(struct compiler *c, struct step_draft *s)
 {
     enum err err = compile_counter_name(c, s);
 
@@ -95,14 +95,14 @@ enum err ask_get(struct compiler *c, struct step_draft *s)
     return err == ERR_OK ? store_options(c, s) : err;
 }
 
-enum err ask_count(struct compiler *c, struct step_draft *s)
+enum err request_step_count(struct compiler *c, struct step_draft *s)
 {
     enum err err = compile_counter_name(c, s);
 
     if (err == ERR_OK)
         err = check_options(c, s);
     if (err == ERR_OK)
-        err = check_vote(c, s->option[OPTION_ONCE], s->option[OPTION_VOTE]);
+        err = check_vote(c, s->option[VERB_OPTION_ONCE], s->option[VERB_OPTION_VOTE]);
     return err == ERR_OK ? store_options(c, s) : err;
 }
 
@@ -142,7 +142,7 @@ static bool split_assignment(const struct draft *word, struct draft *name,
 
 /* Validates and stores the name of a note or limit. For a note with a constant name, also
  * defines ${note.NAME} for later steps. */
-static enum err store_name(struct compiler *c, const struct verb_row *verb,
+static enum err store_name(struct compiler *c, const struct verb_spec *verb,
                            const struct word *word, struct script_text *out)
 {
     struct script_slot slot = {.kind = SCRIPT_SLOT_NOTE, .max = TEXT_MAX_BYTES};
@@ -150,15 +150,15 @@ static enum err store_name(struct compiler *c, const struct verb_row *verb,
     const char *text, *expected;
     uint16_t index;
     size_t len;
-    enum err err = rule_name(c, verb->for_calls ? "a limit's name" : "a note's name",
+    enum err err = rule_name(c, verb->calls_only ? "a limit's name" : "a note's name",
                              &word->draft, out);
 
     if (err != ERR_OK || !word_fixed(word, &text, &len) || memchr(text, '%', len) != NULL)
         return err;
-    expected = verb->refuse_name(text, len);
+    expected = verb->check_name(text, len);
     if (expected != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "%.*s: %s", (int)len, text, expected);
-    if (verb->for_calls)
+    if (verb->calls_only)
         return ERR_OK;
     memcpy(name, text, len);
     name[len] = '\0';
@@ -175,7 +175,7 @@ static enum err store_value(struct compiler *c, struct step_draft *s, struct wor
     size_t len;
 
     if (s->step->asks == VERB_LIMIT && word_fixed(value, &text, &len) &&
-        (expected = verb_read_slots(text, len, &max)) != NULL)
+        (expected = verb_parse_slots(text, len, &max)) != NULL)
         return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\": %s", (int)len, text,
                                expected);
     if (word_fixed(value, &text, &len))
@@ -196,22 +196,22 @@ static enum err compile_value(struct compiler *c, struct step_draft *s)
         return ERR_OK;
     if (!split_assignment(&operand->draft, name, &value->draft))
         return compiler_refuse(c, ERR_MALFORMED, "expected NAME=VALUE, such as %s",
-                               verb_rows[s->step->asks].example);
+                               verb_specs[s->step->asks].example);
     operand->draft = *name;
     s->line.count = s->line.len = 0;
     return store_value(c, s, value);
 }
 
-enum err ask_notes(struct compiler *c, struct step_draft *s)
+enum err request_step_note_or_limit(struct compiler *c, struct step_draft *s)
 {
     struct script_text *note =
         script_keep(c->table, (s->places + 1) * sizeof *s->step->note);
     enum err err = note != NULL ? check_options(c, s) : compiler_no_memory(c);
 
-    if (err == ERR_OK && verb_rows[s->step->asks].has_value)
+    if (err == ERR_OK && verb_specs[s->step->asks].has_value)
         err = compile_value(c, s);
     for (size_t i = 0; i < s->places && err == ERR_OK; i++)
-        err = store_name(c, &verb_rows[s->step->asks], s->place[i], &note[i]);
+        err = store_name(c, &verb_specs[s->step->asks], s->place[i], &note[i]);
     if (err != ERR_OK)
         return err;
     s->step->note = note;

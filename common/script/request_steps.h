@@ -6,9 +6,9 @@
 
 /* Compile a count or get step. All functions in this header report errors as
  * step_compile() does. */
-enum err ask_count(struct compiler *c, struct step_draft *s);
-enum err ask_get(struct compiler *c, struct step_draft *s);
+enum err request_step_count(struct compiler *c, struct step_draft *s);
+enum err request_step_get(struct compiler *c, struct step_draft *s);
 /* Compiles a step on notes (recall, remember, forget) or on limits (limit, free). */
-enum err ask_notes(struct compiler *c, struct step_draft *s);
+enum err request_step_note_or_limit(struct compiler *c, struct step_draft *s);
 
 #endif

@@ -89,7 +89,7 @@ static enum err check_names(struct compiler *c, const struct conf_script *source
         const char *name = source->lines[i].name;
         c->line = source->lines[i].line;
         if (strcmp(name, "step") != 0 && strcmp(name, "on-error") != 0 &&
-            strcmp(name, "counter") != 0 && !fixed_is_line(name))
+            strcmp(name, "counter") != 0 && !declarative_is_option(name))
             return compiler_refuse(
                 c, ERR_MALFORMED,
                 "\"%s\" in a script: expected step, on-error or counter; or, without "
@@ -124,7 +124,7 @@ static enum err compile_script(struct compiler *c, const struct conf_script *sou
     if (err == ERR_OK)
         err = compile_counter(c, source, draft);
     if (err == ERR_OK)
-        err = fixed_steps(c, source, draft, &steps);
+        err = declarative_expand(c, source, draft, &steps);
     c->line = source->line;
     if (err == ERR_OK)
         err = compile_steps(c, &steps, "step", draft, &c->script->steps);

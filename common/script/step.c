@@ -18,19 +18,19 @@
 static enum err compile_answer(struct compiler *c, struct step_draft *s)
 {
     draft_puts(&s->line, "ANSWER");
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }
 
 static enum err compile_hangup(struct compiler *c, struct step_draft *s)
 {
     draft_puts(&s->line, "HANGUP");
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }
 
 static enum err compile_places(struct compiler *c, struct step_draft *s)
 {
     c->script->has_limits = c->numbered = true;
-    return ask_notes(c, s);
+    return request_step_note_or_limit(c, s);
 }
 
 static enum err compile_dialplan(struct compiler *c, struct step_draft *s)
@@ -60,11 +60,11 @@ static enum err compile_stream_file(struct compiler *c, struct step_draft *s)
     if (err != ERR_OK)
         return err;
     draft_puts(&s->line, "STREAM FILE");
-    step_word(&s->line, s->place[0]);
+    agi_line_add_word(&s->line, s->place[0]);
     draft_puts(&s->line, " \"");
     draft_puts(&s->line, keys);
     draft_puts(&s->line, "\"");
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }
 
 /* What say-number and say-digits say: their word, or the last number. */
@@ -132,9 +132,9 @@ static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
             c, ERR_MALFORMED,
             "a channel variable's name is not empty and has no blanks, quotes or \\");
     draft_puts(&s->line, "SET VARIABLE");
-    step_word(&s->line, s->place[0]);
-    step_word(&s->line, s->place[1]);
-    return step_line(c, s);
+    agi_line_add_word(&s->line, s->place[0]);
+    agi_line_add_word(&s->line, s->place[1]);
+    return agi_line_finish(c, s);
 }
 
 static enum err compile_verbose(struct compiler *c, struct step_draft *s)
@@ -148,10 +148,10 @@ static enum err compile_verbose(struct compiler *c, struct step_draft *s)
     if (err != ERR_OK)
         return err;
     draft_puts(&s->line, "VERBOSE");
-    step_word(&s->line, s->place[0]);
+    agi_line_add_word(&s->line, s->place[0]);
     snprintf(text, sizeof text, " %d", (int)level);
     draft_puts(&s->line, text);
-    return step_line(c, s);
+    return agi_line_finish(c, s);
 }
 
 static enum err compile_exec(struct compiler *c, struct step_draft *s)
@@ -166,10 +166,10 @@ static enum err compile_exec(struct compiler *c, struct step_draft *s)
     s->step->ms = UINT_MAX; /* A call that Dial connects lasts as long as people talk. */
     s->step->dials = strcasecmp(name, "Dial") == 0;
     draft_puts(&s->line, "EXEC");
-    step_word(&s->line, s->place[0]);
+    agi_line_add_word(&s->line, s->place[0]);
     if (s->place[1] != NULL)
-        step_word(&s->line, s->place[1]);
-    return step_line(c, s);
+        agi_line_add_word(&s->line, s->place[1]);
+    return agi_line_finish(c, s);
 }
 
 static const struct step_row {
@@ -195,23 +195,27 @@ static const struct step_row {
      .verb = SCRIPT_COUNT,
      .most = 1,
      .asks = VERB_COUNT,
-     .compile = ask_count},
-    {.name = "get", .verb = SCRIPT_GET, .most = 1, .asks = VERB_GET, .compile = ask_get},
+     .compile = request_step_count},
+    {.name = "get",
+     .verb = SCRIPT_GET,
+     .most = 1,
+     .asks = VERB_GET,
+     .compile = request_step_get},
     {.name = "recall",
      .verb = SCRIPT_NOTES,
      .most = SCRIPT_NOTES_MAX,
      .asks = VERB_RECALL,
-     .compile = ask_notes},
+     .compile = request_step_note_or_limit},
     {.name = "remember",
      .verb = SCRIPT_NOTES,
      .most = 1,
      .asks = VERB_REMEMBER,
-     .compile = ask_notes},
+     .compile = request_step_note_or_limit},
     {.name = "forget",
      .verb = SCRIPT_NOTES,
      .most = SCRIPT_NOTES_MAX,
      .asks = VERB_FORGET,
-     .compile = ask_notes},
+     .compile = request_step_note_or_limit},
     {.name = "limit",
      .verb = SCRIPT_LIMITS,
      .most = 1,
@@ -255,14 +259,14 @@ static const struct step_row {
      .most = 3,
      .options = {"into", "digits", "tries"},
      .usage = "get-data FILE [TIMEOUT] [MAX-DIGITS] into=NAME [digits=1-9] [tries=N]",
-     .compile = keys_get_data},
+     .compile = dtmf_step_get_data},
     {.name = "wait-for-digit",
      .verb = SCRIPT_WAIT_FOR_DIGIT,
      .least = 1,
      .most = 1,
      .options = {"into", "digits", "tries"},
      .usage = "wait-for-digit TIMEOUT into=NAME [digits=1-9] [tries=N]",
-     .compile = keys_wait_for_digit},
+     .compile = dtmf_step_wait_for_digit},
     {.name = "verbose",
      .verb = SCRIPT_VERBOSE,
      .least = 1,
@@ -329,10 +333,11 @@ static bool has_comment(const struct step_draft *s)
 static void list_options(const struct step_row *row, const char *options[OPTIONS_MAX])
 {
     for (size_t i = 0; i < OPTIONS_MAX; i++)
-        options[i] = row->asks == 0 ? row->options[i]
-                     : verb_takes(&verb_rows[row->asks], IN_CALL, (enum verb_option)i)
-                         ? verb_options[i].name
-                         : NULL;
+        options[i] =
+            row->asks == 0 ? row->options[i]
+            : verb_accepts(&verb_specs[row->asks], VERB_IN_CALL, (enum verb_option)i)
+                ? verb_options[i].name
+                : NULL;
 }
 
 static enum err refuse_words(struct compiler *c, const struct step_row *row,
@@ -341,7 +346,7 @@ static enum err refuse_words(struct compiler *c, const struct step_row *row,
     char usage[VERB_USAGE_SIZE] = "";
 
     if (row->asks != 0)
-        verb_usage(&verb_rows[row->asks], usage);
+        verb_format_usage(&verb_specs[row->asks], usage);
     return compiler_refuse(
         c, ERR_MALFORMED, "too %s words: expected %s%s",
         s->places < row->least ? "few" : "many", row->asks != 0 ? usage : row->usage,

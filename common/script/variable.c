@@ -148,21 +148,21 @@ enum err variable_find(struct compiler *c, const char *name, struct script_piece
 enum err variable_sent(struct compiler *c, const char *option, struct draft *value)
 {
     const struct agi_text text = {value->bytes, value->len};
-    const struct sent sent = sent_find(option, &text);
+    const struct agi_var sent = agi_var_resolve(option, &text);
     struct script_piece piece = {.from = SCRIPT_SLOT};
     struct script_slot slot = {.kind = SCRIPT_SLOT_ENV, .index = sent.index};
-    char why[SENT_WHY_SIZE];
+    char why[AGI_VAR_ERROR_SIZE];
     enum err err;
 
     /* A call with a value that is the same for all callers is refused. tally.conf is not: earlier versions took it. */
-    if (sent.kind == SENT_TEXT ||
-        (sent.kind == SENT_SAME && sent.index == AGI_NAME_COUNT))
+    if (sent.kind == AGI_VAR_LITERAL ||
+        (sent.kind == AGI_VAR_CONSTANT && sent.index == AGI_NAME_COUNT))
         return ERR_OK;
-    if (sent.kind == SENT_MISTAKE) {
-        sent_explain(&sent, option, &text, why);
+    if (sent.kind == AGI_VAR_UNKNOWN) {
+        agi_var_format_error(&sent, option, &text, why);
         return compiler_refuse(c, ERR_MALFORMED, "%s", why);
     }
-    if (sent.kind == SENT_ARGUMENT)
+    if (sent.kind == AGI_VAR_ARGUMENT)
         slot.kind = SCRIPT_SLOT_ARG;
     err = variable_slot(c, &slot, &piece.slot);
     if (err != ERR_OK)

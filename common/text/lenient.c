@@ -115,7 +115,7 @@ bool lenient_is_utf8(const char *text)
     return true;
 }
 
-const char *lenient_skip_blanks(const char *text)
+const char *lenient_skip_spaces(const char *text)
 {
     size_t len;
 
@@ -133,7 +133,7 @@ static void copy_normalized(const char *from, const char *end, char *to)
     char *begin = to;
     size_t len;
 
-    for (from = lenient_skip_blanks(from); from < end; from += len) {
+    for (from = lenient_skip_spaces(from); from < end; from += len) {
         enum char_class cls = classify_at(from, &len);
 
         if (cls == CHAR_SPACE) {
@@ -205,7 +205,7 @@ static const char *quoted_end(const char *from, const char *comment_chars)
     if (*end == '\0')
         return NULL;
     quote_at(end, &len);
-    rest = lenient_skip_blanks(end + len);
+    rest = lenient_skip_spaces(end + len);
     return *rest == '\0' || begins_comment(*rest, comment_chars) ? end : NULL;
 }
 
@@ -229,7 +229,7 @@ static void copy_value(const char *from, char *to, const char *comment_chars)
     const char *end = NULL;
     size_t len;
 
-    from = lenient_skip_blanks(from);
+    from = lenient_skip_spaces(from);
     if (quote_at(from, &len) != QUOTE_NONE)
         end = quoted_end(from, comment_chars);
     if (end != NULL)
@@ -350,7 +350,7 @@ void lenient_script(const char *from, char *to)
     const char *begin = to;
     bool after_space = true;
 
-    from = lenient_skip_blanks(from);
+    from = lenient_skip_spaces(from);
     while (*from != '\0' && !(after_space && *from == ';')) {
         const char *rest = copy_quoted(from, after_space || to[-1] == '=', &to);
 
@@ -381,7 +381,7 @@ static bool has_variable(const char *path)
     return false;
 }
 
-const char *lenient_path_fault(const char *path)
+const char *lenient_check_path(const char *path)
 {
     size_t len;
 

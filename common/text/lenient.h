@@ -20,7 +20,7 @@ extern const char lenient_not_utf8[];
 
 /* Skips whitespace and zero-width characters. Returns a pointer to the first visible
  * character, or to the terminating NUL. */
-const char *lenient_skip_blanks(const char *text);
+const char *lenient_skip_spaces(const char *text);
 
 /* Copies a setting or section name of `len` bytes, trimming both ends and collapsing each
  * run of whitespace to one space. */
@@ -49,6 +49,6 @@ void lenient_literal(const char *from, char *to);
 
 /* Returns a static error message if `path` looks like a user error, such as "~/x",
  * "$HOME/x" or a URL. Otherwise returns NULL. */
-const char *lenient_path_fault(const char *path);
+const char *lenient_check_path(const char *path);
 
 #endif

@@ -288,8 +288,8 @@ static bool is_keypad_word(const struct digits *digits)
 
 /* ---- Public functions ---- */
 
-enum phone_kind phone_read(const char *text, size_t len, unsigned country,
-                           char number[PHONE_SIZE])
+enum phone_kind phone_parse(const char *text, size_t len, unsigned country,
+                            char number[PHONE_SIZE])
 {
     const struct country *home = find_country(country);
     struct digits digits;
@@ -321,12 +321,12 @@ static size_t keep_if_round_trips(const char *spelling, size_t count, const char
     char parsed[PHONE_SIZE];
 
     return count +
-           (phone_read(spelling, strlen(spelling), country, parsed) == PHONE_NUMBER &&
+           (phone_parse(spelling, strlen(spelling), country, parsed) == PHONE_NUMBER &&
             strcmp(parsed, number) == 0);
 }
 
-size_t phone_spell(const char *number, unsigned country,
-                   char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE])
+size_t phone_spellings(const char *number, unsigned country,
+                       char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE])
 {
     static const char *const international_prefixes[] = {"+", "00"};
     const struct country *home = find_country(country);

@@ -26,12 +26,12 @@ bool phone_country_exists(unsigned country);
 /* Parses `text` as a phone number. `country` is the node's country calling code, which is
  * added to national numbers; if it is 0 (unknown), they are left as they are. The
  * canonical form is written to `number` only if the result is PHONE_NUMBER. */
-enum phone_kind phone_read(const char *text, size_t len, unsigned country,
-                           char number[PHONE_SIZE]);
+enum phone_kind phone_parse(const char *text, size_t len, unsigned country,
+                            char number[PHONE_SIZE]);
 
 /* Lists the other formats in which carriers may send the canonical `number`: with "+",
  * with "00", and as a national number. Returns how many it wrote. */
-size_t phone_spell(const char *number, unsigned country,
-                   char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE]);
+size_t phone_spellings(const char *number, unsigned country,
+                       char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE]);
 
 #endif

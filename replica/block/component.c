@@ -20,9 +20,9 @@ uint8_t component_reads(void)
     return level;
 }
 
-static const struct verb_row *find_verb(const struct component *component, uint8_t verb)
+static const struct verb_spec *find_verb(const struct component *component, uint8_t verb)
 {
-    const struct verb_row *const *row = component->verbs;
+    const struct verb_spec *const *row = component->verbs;
 
     while (*row != NULL && (*row)->number != verb)
         row++;
@@ -46,19 +46,19 @@ const struct component *component_for_request(const struct core *core,
     return component_by_verb(request->verb);
 }
 
-const struct verb_row *component_verb(uint8_t verb)
+const struct verb_spec *component_verb(uint8_t verb)
 {
-    const struct verb_row *row = NULL;
+    const struct verb_spec *row = NULL;
 
     for (size_t i = 1; i < COMPONENT_END && row == NULL; i++)
         row = find_verb(components[i], verb);
     return row;
 }
 
-const struct verb_row *component_verb_named(const char *name)
+const struct verb_spec *component_verb_named(const char *name)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
-        for (const struct verb_row *const *row = components[i]->verbs; *row != NULL;
+        for (const struct verb_spec *const *row = components[i]->verbs; *row != NULL;
              row++)
             if (strcmp((*row)->name, name) == 0)
                 return *row;

@@ -109,7 +109,7 @@ struct component {
     const char *name;
     const struct store *store;
     /* The verbs that the component handles, terminated by NULL. */
-    const struct verb_row *verbs[COMPONENT_VERBS_MAX + 1];
+    const struct verb_spec *verbs[COMPONENT_VERBS_MAX + 1];
     /* The read level (READS_* in op.h) that every member must advertise before the core
      * lets this component write. A new component uses the current component_read_level()
      * plus 1. 0 if every version can read the component. */
@@ -182,7 +182,7 @@ const struct component *component_by_verb(uint8_t verb);
  * verb. */
 const struct component *component_for_request(const struct core *core,
                                               const struct msg_request *request);
-const struct verb_row *component_verb(uint8_t verb);
-const struct verb_row *component_verb_named(const char *name);
+const struct verb_spec *component_verb(uint8_t verb);
+const struct verb_spec *component_verb_named(const char *name);
 
 #endif

@@ -29,11 +29,11 @@ static json_t *json_text(const struct msg_text *text)
     return json_stringn(utf8, len);
 }
 
-static json_t *json_error_message(const struct verb_row *verb, enum status status)
+static json_t *json_error_message(const struct verb_spec *verb, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        return json_sprintf("nothing was written: %s", verb->denied);
+        return json_sprintf("nothing was written: %s", verb->denied_message);
     case STATUS_UNKNOWN:
         return json_string(
             "it cannot be told yet whether it was written: look, or ask again");
@@ -46,10 +46,10 @@ static json_t *json_error_message(const struct verb_row *verb, enum status statu
     }
 }
 
-static void set_result(json_t *json_response, const struct verb_row *verb,
+static void set_result(json_t *json_response, const struct verb_spec *verb,
                        const struct msg_response *response)
 {
-    if (verb->counts)
+    if (verb->returns_number)
         json_object_set_new(json_response, "number", json_integer(response->number));
     else
         json_object_set_new(json_response, "value", json_text(&response->text));
@@ -57,7 +57,7 @@ static void set_result(json_t *json_response, const struct verb_row *verb,
 
 char *control_component_reply(uint8_t verb, const struct msg_response *response)
 {
-    const struct verb_row *row = component_verb(verb);
+    const struct verb_spec *row = component_verb(verb);
     const bool succeeded = status_has_number(response->status);
     json_t *json = json_pack("{s:s}", "status", status_name(response->status));
     char *text;
@@ -100,7 +100,7 @@ static json_t *invalid_response(const char *message)
 
 static json_t *do_read(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(request_name(json));
+    const struct verb_spec *verb = component_verb_named(request_name(json));
     struct control_given options;
     struct msg_response response;
     struct msg_request request;
@@ -110,7 +110,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
     if (!is_allowed(view, CONF_NOTES_READ))
         return forbidden_response(CONF_NOTES_READ);
     if (!control_given_read(json, verb, &options, error) ||
-        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     core_set_wall(view->core, clock_wall_ms());
     core_read(view->core, &request, &response);
@@ -121,7 +121,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
 static json_t *do_write(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(request_name(json));
+    const struct verb_spec *verb = component_verb_named(request_name(json));
     const struct control_ask *node = &view->about.ask;
     struct control_given options;
     struct msg_request request;
@@ -132,7 +132,7 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
         return forbidden_response(CONF_NOTES_WRITE);
     if (!control_given_read(json, verb, &options, error) ||
         !control_given_wait(json, &wait_ms, error) ||
-        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     if (node->run == NULL)
         return control_error("the node is not running: its files are left as they are");
@@ -287,11 +287,11 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
 
 bool control_component_request(const char *name, struct control_request *request)
 {
-    const struct verb_row *verb = component_verb_named(name);
+    const struct verb_spec *verb = component_verb_named(name);
     const struct component *component =
         verb != NULL ? component_by_verb(verb->number) : find_listing(name);
 
-    if (component == NULL || (verb != NULL && verb->for_calls))
+    if (component == NULL || (verb != NULL && verb->calls_only))
         return false;
     if (verb == NULL)
         *request =

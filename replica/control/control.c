@@ -43,9 +43,9 @@ static size_t list_members(const struct control_request *row,
     }
     if (row->verb == NULL)
         return count;
-    members[count++] = row->verb->subject;
+    members[count++] = row->verb->name_member;
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(row->verb, IN_REQUEST, o))
+        if (verb_accepts(row->verb, VERB_IN_API, o))
             members[count++] = verb_options[o].name;
     return count;
 }
@@ -68,7 +68,7 @@ static const char *member_meant(const struct control_request *row, const char *m
     } others[] = {{"name", "counter"}, {"counter", "name"}, {"n", "by"},
                   {"number", "by"},    {"reason", "tag"},   {"tag", "reason"},
                   {"timeout", "wait"}};
-    enum verb_option option = verb_option_meant(member);
+    enum verb_option option = verb_suggest_option(member);
     const char *members[MEMBERS_MAX];
     struct nearest near = nearest_to(member);
 

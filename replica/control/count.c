@@ -19,11 +19,12 @@ bool control_count_read(const json_t *json, struct control_given *options,
                         struct msg_request *request, unsigned *wait_ms,
                         char error[VERB_ERROR_SIZE])
 {
-    if (!control_given_read(json, &verb_rows[VERB_COUNT], options, error) ||
+    if (!control_given_read(json, &verb_specs[VERB_COUNT], options, error) ||
         !control_given_wait(json, wait_ms, error) ||
-        !verb_read(&verb_rows[VERB_COUNT], IN_REQUEST, &options->given, request, error))
+        !verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_API, &options->given,
+                            request, error))
         return false;
-    return options->given.option[OPTION_ID].at != NULL ||
+    return options->given.option[VERB_OPTION_ID].at != NULL ||
            set_error(
                error,
                "\"id\" is missing: without one, a request that is repeated would count "
@@ -97,5 +98,5 @@ static json_t *do_count(const struct control_view *view, const json_t *json)
 const struct control_request control_count_request = {.name = "count",
                                                       .answer = do_count,
                                                       .for_group = do_count,
-                                                      .verb = &verb_rows[VERB_COUNT],
+                                                      .verb = &verb_specs[VERB_COUNT],
                                                       .members = {"wait"}};

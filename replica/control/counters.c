@@ -76,14 +76,14 @@ static const struct item *find_item(const struct control_view *view, const char 
  * misspelled name cannot be detected. */
 static json_t *get_quota(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = &verb_rows[VERB_GET];
+    const struct verb_spec *verb = &verb_specs[VERB_GET];
     struct control_given options;
     struct msg_response response;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
 
     if (!control_given_read(json, verb, &options, error) ||
-        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
     core_read(view->core, &request, &response);
@@ -226,7 +226,7 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_get_request = {
-    .name = "get", .answer = do_get, .for_group = do_get, .verb = &verb_rows[VERB_GET]};
+    .name = "get", .answer = do_get, .for_group = do_get, .verb = &verb_specs[VERB_GET]};
 const struct control_request control_counters_request = {
     .name = "counters",
     .answer = do_counters,

@@ -11,7 +11,7 @@
 static bool read_member(const json_t *value, enum verb_option option,
                         struct control_given *options, struct voter_text *text)
 {
-    const struct verb_option_row *row = &verb_options[option];
+    const struct verb_option_spec *row = &verb_options[option];
     char *digits = options->digits[option];
 
     if (value == NULL)
@@ -37,22 +37,22 @@ static struct voter_text string_member(const json_t *json, const char *member)
                                .len = json_string_length(value)};
 }
 
-bool control_given_read(const json_t *json, const struct verb_row *verb,
+bool control_given_read(const json_t *json, const struct verb_spec *verb,
                         struct control_given *options, char error[VERB_ERROR_SIZE])
 {
     struct control_settings settings = {.country = 0};
 
     *options =
-        (struct control_given){.given = {.name = string_member(json, verb->subject),
+        (struct control_given){.given = {.name = string_member(json, verb->name_member),
                                          .value = string_member(json, "value")}};
     (void)control_settings_look(&settings);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
-        const struct verb_option_row *row = &verb_options[o];
+        const struct verb_option_spec *row = &verb_options[o];
         struct voter_text *text = &options->given.option[o];
 
-        if (!verb_takes(verb, IN_REQUEST, o))
+        if (!verb_accepts(verb, VERB_IN_API, o))
             continue;
-        text->from = VOTER_GIVEN;
+        text->from = VOTER_FROM_USER;
         text->country = settings.country;
         if (read_member(json_object_get(json, row->name), o, options, text))
             continue;

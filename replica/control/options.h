@@ -8,13 +8,13 @@ struct json_t;
 
 struct control_given {
     /* its strings point into the JSON request or into `digits` */
-    struct verb_given given;
+    struct verb_args given;
     char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
 };
 
 /* Extracts the verb's arguments and options from the JSON request. Returns false if an
  * option has the wrong type; `error` then says what was expected. */
-bool control_given_read(const struct json_t *json, const struct verb_row *verb,
+bool control_given_read(const struct json_t *json, const struct verb_spec *verb,
                         struct control_given *options, char error[VERB_ERROR_SIZE]);
 
 /* Reads "wait", the time the client waits for its response; the default is

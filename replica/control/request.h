@@ -21,7 +21,7 @@ struct control_request {
      * `group_handler` is NULL if API clients may not make this request. */
     control_answer_fn *answer, *for_group;
     /* the verb whose options the request accepts, or NULL */
-    const struct verb_row *verb;
+    const struct verb_spec *verb;
     /* JSON members accepted in addition to "do" and the verb's options. */
     const char *members[CONTROL_MEMBERS_MAX + 1];
 };

@@ -10,7 +10,7 @@
 
 struct control_settings {
     uint64_t counters; /* maximum number of counters; new names beyond it are refused */
-    /* the node's country calling code, for phone_read(); 0 if unknown */
+    /* the node's country calling code, for phone_parse(); 0 if unknown */
     unsigned country;
     /* Settings that have changed in tally.conf but need a restart of tallyd, such as
      * "state, archive"; "" if there are none. */

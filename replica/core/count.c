@@ -413,7 +413,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
 const struct component counters_component = {
     .name = "counters",
     .store = &counters_store,
-    .verbs = {&verb_rows[VERB_COUNT], &verb_rows[VERB_GET]},
+    .verbs = {&verb_specs[VERB_COUNT], &verb_specs[VERB_GET]},
     .read = core_get,
     .submit = core_count,
     .check = counters_check,

@@ -9,7 +9,7 @@
 
 bool core_is_read_only(uint8_t verb)
 {
-    const struct verb_row *row = component_verb(verb);
+    const struct verb_spec *row = component_verb(verb);
 
     return row != NULL && !row->writes;
 }

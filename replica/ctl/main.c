@@ -101,7 +101,7 @@ int main(int argc, char **argv)
     enum ctl_exit code;
     char error[256];
 
-    standard_fill();
+    std_fds_ensure_open();
     ctl_out_open(NULL, false);
     log_init("tallyctl", LOG_LEVEL_WARN);
     if (!ctl_words_read(argc, argv, &cmdline, error, sizeof error))

@@ -205,7 +205,7 @@ static int on_new_socket(void *arg, curl_socket_t fd, curlsocktype purpose)
 {
     (void)arg;
     (void)purpose;
-    packets_limit(fd);
+    tcp_mss_clamp(fd);
     return CURL_SOCKOPT_OK;
 }
 

@@ -27,7 +27,7 @@ struct connection *connection_new(uv_loop_t *loop, int family, void *owner)
         return NULL;
     }
     if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0)
-        packets_limit(fd);
+        tcp_mss_clamp(fd);
     connection->tcp.data = connection->connecting.data = connection;
     connection->owner = owner;
     return connection;

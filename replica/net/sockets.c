@@ -157,7 +157,7 @@ static void limit_if_it_listens(int fd, const void *arg)
     if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &size) == 0 && listens &&
         getsockname(fd, (struct sockaddr *)&at, &len) == 0 && end_of(&at, &own) &&
         own.port == *(const uint16_t *)arg)
-        packets_limit(fd);
+        tcp_mss_clamp(fd);
 }
 
 void sockets_limit_listener(const char *address)

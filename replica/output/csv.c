@@ -45,7 +45,7 @@ static bool is_control(char byte)
     return (unsigned char)byte < ' ' || byte == 0x7f;
 }
 
-bool csv_is_marked(const char *text, size_t len)
+bool csv_needs_escape(const char *text, size_t len)
 {
     char copy[CSV_TEXT_MAX + 1];
     const char *begin;
@@ -54,7 +54,7 @@ bool csv_is_marked(const char *text, size_t len)
         if (is_control(text[i]))
             return true;
     copy_text(text, len, copy);
-    begin = lenient_skip_blanks(copy);
+    begin = lenient_skip_spaces(copy);
     return !lenient_is_utf8(copy) || copy[0] == '\'' ||
            (begins_formula(begin) && !is_number(begin));
 }
@@ -76,9 +76,9 @@ static size_t character_bytes(const char *text, size_t len)
     return 0;
 }
 
-void csv_write(const char *text, size_t len, char cell[CSV_CELL_SIZE])
+void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE])
 {
-    if (!csv_is_marked(text, len)) {
+    if (!csv_needs_escape(text, len)) {
         copy_text(text, len, cell);
         return;
     }
@@ -99,7 +99,7 @@ void csv_write(const char *text, size_t len, char cell[CSV_CELL_SIZE])
     *cell = '\0';
 }
 
-bool csv_is_changed(const char *text, size_t len)
+bool csv_would_be_reformatted(const char *text, size_t len)
 {
     enum { PRECISION = 15 }; /* digits of precision in a spreadsheet number */
     size_t digits = strspn(text, "0123456789");
@@ -145,7 +145,7 @@ static size_t decode_escapes(const char *from, const char *end, char text[CSV_TE
     return from == end ? len : CSV_TEXT_MAX + 1;
 }
 
-size_t csv_read(char *cell, size_t len)
+size_t csv_unescape(char *cell, size_t len)
 {
     char text[CSV_TEXT_MAX + 1], reescaped[CSV_CELL_SIZE];
     size_t text_len;
@@ -156,11 +156,11 @@ size_t csv_read(char *cell, size_t len)
     if (text_len >= CSV_TEXT_MAX + 1)
         return len;
     text[text_len] = '\0';
-    if (csv_is_changed(text, text_len)) {
+    if (csv_would_be_reformatted(text, text_len)) {
         memcpy(cell, text, text_len);
         return text_len;
     }
-    csv_write(text, text_len, reescaped);
+    csv_escape(text, text_len, reescaped);
     /* csv_escape() did not write this; the apostrophe is data. */
     if (strlen(reescaped) != len || memcmp(reescaped, cell, len) != 0)
         return len;

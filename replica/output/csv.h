@@ -15,15 +15,15 @@ enum { CSV_CELL_SIZE = 1 + 4 * CSV_TEXT_MAX + 1 };
 /* Returns true if the text contains invalid UTF-8 or a control byte, starts with an
  * apostrophe, or starts with one of = + - @ after optional whitespace. Plain numbers such
  * as -3 or +4930123456 need no escaping. */
-bool csv_is_marked(const char *text, size_t len);
+bool csv_needs_escape(const char *text, size_t len);
 /* Writes the text, escaped if necessary, to `cell` as a NUL-terminated string. Does not
  * add the enclosing double quotes. */
-void csv_write(const char *text, size_t len, char cell[CSV_CELL_SIZE]);
+void csv_escape(const char *text, size_t len, char cell[CSV_CELL_SIZE]);
 /* Returns true if a spreadsheet may interpret the text as a number or date and display it
  * differently, as with 030123 or 2026-12. `text` must be NUL-terminated. */
-bool csv_is_changed(const char *text, size_t len);
+bool csv_would_be_reformatted(const char *text, size_t len);
 /* Reverses the escaping of csv_escape() or spreadsheet_put_text() in place, and returns
  * the new length. A cell that neither function escaped is left unchanged. */
-size_t csv_read(char *cell, size_t len);
+size_t csv_unescape(char *cell, size_t len);
 
 #endif

@@ -12,10 +12,10 @@ void csv_print(const char *text, size_t len, bool terminal)
 
     putchar('"');
     if (!terminal) {
-        csv_write(text, len, cell);
+        csv_escape(text, len, cell);
         text = cell;
         len = strlen(cell);
-    } else if (csv_is_marked(text, len)) {
+    } else if (csv_needs_escape(text, len)) {
         putchar('\'');
     }
     while (len > 0) {

@@ -42,13 +42,13 @@ static void put_utf8(const char *text)
 
 /* ---- Cells ---- */
 
-void sheet_put_text(const char *text, size_t len)
+void spreadsheet_put_text(const char *text, size_t len)
 {
     char cell[CSV_CELL_SIZE];
 
-    csv_write(text, len, cell);
+    csv_escape(text, len, cell);
     put_unit('"');
-    if (csv_is_changed(cell, strlen(cell)))
+    if (csv_would_be_reformatted(cell, strlen(cell)))
         put_unit('\'');
     for (char *quote, *at = cell; *at != '\0'; at = quote) {
         quote = at + strcspn(at, "\"");
@@ -64,7 +64,7 @@ void sheet_put_text(const char *text, size_t len)
     put_utf8("\"\t");
 }
 
-void sheet_put_number(int64_t number)
+void spreadsheet_put_number(int64_t number)
 {
     char text[24];
 
@@ -72,7 +72,7 @@ void sheet_put_number(int64_t number)
     put_utf8(text);
 }
 
-void sheet_put_time(uint64_t ms)
+void spreadsheet_put_time(uint64_t ms)
 {
     char text[CTL_TIME_SIZE];
 
@@ -82,7 +82,7 @@ void sheet_put_time(uint64_t ms)
     put_unit('\t');
 }
 
-void sheet_put_date(uint64_t ms)
+void spreadsheet_put_date(uint64_t ms)
 {
     char text[CTL_TIME_SIZE];
 
@@ -94,15 +94,15 @@ void sheet_put_date(uint64_t ms)
 
 /* ---- Rows ---- */
 
-void sheet_begin(const char *titles)
+void spreadsheet_begin(const char *titles)
 {
     put_unit(0xfeff);
     for (; *titles != '\0'; titles++)
         put_unit(*titles == ',' ? '\t' : (unsigned char)*titles);
-    sheet_end_row();
+    spreadsheet_end_row();
 }
 
-void sheet_end_row(void)
+void spreadsheet_end_row(void)
 {
     put_utf8("\r\n");
 }

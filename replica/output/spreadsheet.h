@@ -9,17 +9,17 @@
 
 /* Writes the byte order mark and the header row. `titles` is a comma-separated list of
  * column titles. */
-void sheet_begin(const char *titles);
+void spreadsheet_begin(const char *titles);
 /* Writes a text cell of at most CSV_TEXT_MAX bytes, escaped by csv_escape(). Text that a
  * spreadsheet would reformat as a number or date, such as 030123 or 2026-12, is also
  * prefixed with an apostrophe. */
-void sheet_put_text(const char *text, size_t len);
-void sheet_put_number(int64_t number);
+void spreadsheet_put_text(const char *text, size_t len);
+void spreadsheet_put_number(int64_t number);
 /* Writes a date and time cell; `ms` is Unix time in milliseconds. Fractional seconds are
  * dropped, because the decimal separator depends on the locale. */
-void sheet_put_time(uint64_t ms);
+void spreadsheet_put_time(uint64_t ms);
 /* Writes a date cell without the time of day; `ms` is Unix time in milliseconds. */
-void sheet_put_date(uint64_t ms);
-void sheet_end_row(void);
+void spreadsheet_put_date(uint64_t ms);
+void spreadsheet_end_row(void);
 
 #endif

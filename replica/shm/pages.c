@@ -57,8 +57,8 @@ static void collect_totals(struct node *node, const struct conf_page_patterns *p
         bool more;
 
         /* Cannot happen: the configuration parser rejects invalid patterns. */
-        if (!conf_page_pattern_at(patterns->pattern[i], local,
-                                  single_pattern.counters[0].pattern))
+        if (!conf_page_expand_pattern(patterns->pattern[i], local,
+                                      single_pattern.counters[0].pattern))
             continue;
         list = shm_status_counters(&view, &single_pattern, &more);
         json_array_foreach(list, j, counter)

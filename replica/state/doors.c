@@ -201,7 +201,7 @@ static void answer_bad(struct door *d, struct guest *g, enum err err,
 {
     const char *why = d->config.too_long;
 
-    if (err == ERR_TOO_LONG && why != NULL && g->frames.spoken != SP_OLD) {
+    if (err == ERR_TOO_LONG && why != NULL && g->frames.spoken != SP_LEGACY) {
         send_to(d, g, frame->id, why, strlen(why));
         return;
     }

@@ -171,7 +171,8 @@ void program_find(struct program *binary)
 {
     const struct stat before = binary->file;
 
-    if (!exists_in_path("etcd", binary->path) || stat(binary->path, &binary->file) != 0) {
+    if (!file_exists_in_path("etcd", binary->path) ||
+        stat(binary->path, &binary->file) != 0) {
         *binary = (struct program){.found = binary->found};
         return;
     }

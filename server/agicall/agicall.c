@@ -236,7 +236,7 @@ int main(int argc, char **argv)
     struct stats stats;
     enum err err;
 
-    standard_fill();
+    std_fds_ensure_open();
     log_init("agicall", LOG_LEVEL_INFO);
     options_parse(argc, argv, &options);
     make_plan(&options, &names, &plan);

@@ -515,8 +515,8 @@ void call_answered(struct call *call, const struct msg_response *response, int64
     if (call->state != ASKING)
         return;
     if (script_step_says(&current_steps(call)->step[call->step])) {
-        (call->said->verb->for_calls ? limit_step_answered : notes_answered)(call,
-                                                                             response);
+        (call->said->verb->calls_only ? limit_step_answered : notes_answered)(call,
+                                                                              response);
         advance(call, unix_s, todo);
         return;
     }

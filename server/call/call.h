@@ -45,7 +45,7 @@ struct call_limits {
     /* 8 letters and digits that tell this node from all others, for the name of a channel variable. */
     char node_mark[9];
     const char *default_script;
-    unsigned country; /* as phone_read() takes it */
+    unsigned country; /* as phone_parse() takes it */
     /* The next four are for the reason why a count has no number. */
     bool has_peers;  /* the node is one of several */
     bool uses_etcd;  /* it gets FINAL numbers from etcd */

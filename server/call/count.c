@@ -51,7 +51,7 @@ static bool expand_option(struct call *call, const struct script_step *step,
 
     if (len == 0)
         return true;
-    expected = fits ? verb_read_option(option, value, len, request)
+    expected = fits ? verb_parse_option(option, value, len, request)
                     : verb_options[option].expected;
     if (expected == NULL)
         return true;
@@ -81,7 +81,7 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     struct voter_text given = {.at = value,
                                .country = call->limits->country,
                                .from = text_is_callers(call, of) ? VOTER_FROM_CALLER
-                                                                 : VOTER_GIVEN};
+                                                                 : VOTER_FROM_USER};
     const char *expected = "there is no memory left for it";
     bool has_empty = false;
 
@@ -91,12 +91,12 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     if (call->key == NULL)
         call->key = malloc(OF_MAX_BYTES);
     if (call->key != NULL)
-        expected = note_read_key(&given, call->key, &request->of.len);
+        expected = note_parse_key(&given, call->key, &request->of.len);
     request->of.bytes = call->key;
     if (expected == NULL && request->of.len == 0)
         expected = "a caller without a number has no quota";
     if (expected != NULL)
-        why_refuse(call, OPTION_OF, value, given.len, expected);
+        why_refuse(call, VERB_OPTION_OF, value, given.len, expected);
     return expected == NULL;
 }
 
@@ -105,9 +105,9 @@ static bool check_quota_options(struct call *call, const struct script_step *ste
 {
     for (enum verb_option o = 0;
          o < VERB_OPTIONS && (request->of.len > 0 || request->for_ms > 0); o++) {
-        if (verb_quota_takes(o) || !text_is_given(call, &step->option[o]))
+        if (verb_quota_accepts(o) || !text_is_given(call, &step->option[o]))
             continue;
-        why_set(call, "%s=: %s", verb_options[o].name, verb_not_of_quotas);
+        why_set(call, "%s=: %s", verb_options[o].name, verb_error_quota_option);
         return false;
     }
     return true;
@@ -122,19 +122,19 @@ bool question_count(struct call *call, const struct script_step *step, int64_t u
     *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
     if (!question_name(call, "counter", &step->text, unix_s, request->name,
                        &request->name_len) ||
-        !expand_option(call, step, OPTION_BY, unix_s, request) ||
-        !call_name_request(call, &step->option[OPTION_ID], unix_s, request) ||
-        !expand_option(call, step, OPTION_MAX, unix_s, request) ||
-        !expand_option(call, step, OPTION_WAIT, unix_s, request) ||
-        !expand_option(call, step, OPTION_LATE, unix_s, request) ||
-        !expand_option(call, step, OPTION_FOR, unix_s, request) ||
-        !expand_of(call, &step->option[OPTION_OF], unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_BY, unix_s, request) ||
+        !call_name_request(call, &step->option[VERB_OPTION_ID], unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_MAX, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_WAIT, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_LATE, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_FOR, unix_s, request) ||
+        !expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request) ||
         !check_quota_options(call, step, request) ||
         !call_name_voter(call, step, unix_s, request))
         return false;
     if (request->wait_ms > max_wait_ms)
         request->wait_ms = max_wait_ms;
-    expand_tag(call, &step->option[OPTION_TAG], unix_s, request);
+    expand_tag(call, &step->option[VERB_OPTION_TAG], unix_s, request);
     return true;
 }
 
@@ -144,5 +144,5 @@ bool question_get(struct call *call, const struct script_step *step, int64_t uni
     *request = (struct msg_request){.verb = VERB_GET};
     return question_name(call, "counter", &step->text, unix_s, request->name,
                          &request->name_len) &&
-           expand_of(call, &step->option[OPTION_OF], unix_s, request);
+           expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request);
 }

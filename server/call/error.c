@@ -34,7 +34,7 @@ void why_refuse(struct call *call, enum verb_option option, const char *text, si
     const struct voter_text given = {.at = text, .len = len};
     char error[VERB_ERROR_SIZE];
 
-    verb_refuse(IN_CALL, option, &given, expected, error);
+    verb_format_error(VERB_IN_CALL, option, &given, expected, error);
     why_set(call, "%s", error);
 }
 

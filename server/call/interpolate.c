@@ -20,14 +20,14 @@ static char *variable_values(const struct call *call)
 enum err text_blame_argument(struct call *call, const char *name,
                              const struct agi_text *value, enum err err)
 {
-    const struct sent sent = sent_find(name, value);
-    char message[SENT_WHY_SIZE];
+    const struct agi_var sent = agi_var_resolve(name, value);
+    char message[AGI_VAR_ERROR_SIZE];
 
     if (err == ERR_EXISTS) {
         why_set(call, "an argument NAME=... is there twice");
         return ERR_MALFORMED;
     }
-    sent_explain(&sent, name, value, message);
+    agi_var_format_error(&sent, name, value, message);
     why_set(call, "%s", message);
     return ERR_MALFORMED;
 }
@@ -58,9 +58,9 @@ static bool caller_is_anonymous(const struct agi_env *env)
     const struct agi_text *number = &env->value[AGI_CALLERID];
     const struct voter_text text = {
         .at = number->at, .len = number->len, .from = VOTER_FROM_CALLER};
-    struct voter_names names;
+    struct voter_ids names;
 
-    return voter_read(VOTER_ONCE, "", 0, &text, &names) == VOTER_NOBODY;
+    return voter_parse(VOTER_ONCE, "", 0, &text, &names) == VOTER_ANONYMOUS;
 }
 
 static bool is_from_caller(const struct script_slot *slot, const struct agi_env *env,
@@ -71,7 +71,7 @@ static bool is_from_caller(const struct script_slot *slot, const struct agi_env 
         return true;
     if (env == NULL || text->at == NULL)
         return false;
-    return text->len > 0 ? argument_is_callers(env, text) : caller_is_anonymous(env);
+    return text->len > 0 ? argument_is_from_caller(env, text) : caller_is_anonymous(env);
 }
 
 static bool is_caller_number(const struct script_slot *slot, const struct agi_env *env,

@@ -187,7 +187,7 @@ static enum step_next finish_limit_request(struct call *call)
     const struct limit_step *limit = call->limit;
     const struct text *value = &call->said->value;
     struct msg_request *request = &call->out.request;
-    const char *expected = verb_read_slots(value->at, value->len, &request->max);
+    const char *expected = verb_parse_slots(value->at, value->len, &request->max);
     char given[NAME_MAX_BYTES + 32];
 
     request->text = (struct msg_text){limit->channel, limit->channel_len};

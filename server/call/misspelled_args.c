@@ -45,14 +45,14 @@ static const char *similar_option(const struct agi_text *name)
     for (size_t i = 0; i < sizeof unrelated_names / sizeof *unrelated_names; i++)
         if (strcmp(letters, unrelated_names[i]) == 0)
             return NULL;
-    option = verb_option_meant(letters);
+    option = verb_suggest_option(letters);
     if (option != VERB_OPTIONS)
         return verb_options[option].name;
     near = nearest_to(letters);
     near.distance = 2; /* Accept an edit distance of at most 1. */
     /* Skip max= and later options: existing dialplans may pass "fax" or "fog". */
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(&verb_rows[VERB_COUNT], IN_CALL, o) && o < OPTION_MAX)
+        if (verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o) && o < VERB_OPTION_MAX)
             nearest_try(&near, verb_options[o].name);
     return near.best;
 }
@@ -82,13 +82,14 @@ static const char *similar_option_bare(const struct agi_text *argument)
         return "by";
     /* A bare "once" or "id" identifies nobody, so callers could be counted any number of
      * times. */
-    if (argument_is_word(argument, "once") || argument_is_word(argument, "id"))
-        return argument_is_word(argument, "id") ? "id" : "once";
+    if (argument_equals(argument, "once") || argument_equals(argument, "id"))
+        return argument_equals(argument, "id") ? "id" : "once";
     while (name.len < argument->len && argument->at[name.len] != ' ' &&
            !is_digit(argument->at[name.len]))
         name.len++;
-    option = verb_option_named(name.at, name.len);
-    return option < OPTION_OF && verb_takes(&verb_rows[VERB_COUNT], IN_CALL, option) &&
+    option = verb_find_option(name.at, name.len);
+    return option < VERB_OPTION_OF &&
+                   verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, option) &&
                    name.len < argument->len
                ? verb_options[option].name
                : NULL;
@@ -100,7 +101,7 @@ static bool reads_option(const struct script *script, const struct agi_text *nam
 {
     for (size_t i = 0; i < script->slots; i++)
         if (script->slot[i].kind == SCRIPT_SLOT_OPTION &&
-            argument_is_word(name, script->slot[i].name))
+            argument_equals(name, script->slot[i].name))
             return true;
     return false;
 }
@@ -157,7 +158,7 @@ bool misspelt_find(const struct agi_env *env, const struct script *script,
 
         found->argument = argument_trim(env->arg[i]);
         if (reads_position(script, i, counter_in_url) ||
-            argument_is_callers(env, &found->argument))
+            argument_is_from_caller(env, &found->argument))
             continue;
         found->meant = suggest_option(env, script, &found->argument);
         if (found->meant == NULL)
@@ -178,7 +179,7 @@ bool misspelt_ignores_by(const struct agi_env *env, const struct script *script,
         return false;
     for (size_t i = 0; i < script->steps.count; i++)
         by_one |= script->steps.step[i].verb == SCRIPT_COUNT &&
-                  script->steps.step[i].option[OPTION_BY].count == 0;
+                  script->steps.step[i].option[VERB_OPTION_BY].count == 0;
     return by_one && argument_value(env, "by", value) == ERR_OK && value->len > 0 &&
-           !argument_is_word(value, "1");
+           !argument_equals(value, "1");
 }

@@ -20,7 +20,7 @@ static struct step_args *step_args_new(struct call *call, enum verb verb)
     free(call->said);
     call->said = calloc(1, sizeof *call->said + notes * sizeof *call->said->note);
     if (call->said != NULL)
-        call->said->verb = &verb_rows[verb];
+        call->said->verb = &verb_specs[verb];
     return call->said;
 }
 
@@ -53,14 +53,14 @@ static bool set_key(struct call *call, struct step_args *step_args,
 {
     const struct voter_text given = {.at = text->at,
                                      .len = text->len,
-                                     .from =
-                                         from_caller ? VOTER_FROM_CALLER : VOTER_GIVEN,
+                                     .from = from_caller ? VOTER_FROM_CALLER
+                                                         : VOTER_FROM_USER,
                                      .country = call->limits->country};
-    const char *expected = note_read_key(&given, step_args->key.at, &step_args->key.len);
+    const char *expected = note_parse_key(&given, step_args->key.at, &step_args->key.len);
 
     step_args->nobodys = step_args->key.len == 0;
     if (expected != NULL)
-        why_refuse(call, OPTION_OF, text->at, text->len, expected);
+        why_refuse(call, VERB_OPTION_OF, text->at, text->len, expected);
     return expected == NULL;
 }
 
@@ -68,11 +68,12 @@ static bool set_period(struct call *call, struct step_args *step_args,
                        const struct agi_text *text)
 {
     struct msg_request request = {.for_ms = 0};
-    const char *expected = verb_read_option(OPTION_FOR, text->at, text->len, &request);
+    const char *expected =
+        verb_parse_option(VERB_OPTION_FOR, text->at, text->len, &request);
 
     step_args->for_ms = request.for_ms;
     if (expected != NULL)
-        why_refuse(call, OPTION_FOR, text->at, text->len, expected);
+        why_refuse(call, VERB_OPTION_FOR, text->at, text->len, expected);
     return expected == NULL;
 }
 
@@ -83,14 +84,14 @@ static bool set_option(struct call *call, struct step_args *step_args,
                        bool from_caller)
 {
     switch (option) {
-    case OPTION_OF:
+    case VERB_OPTION_OF:
         return set_key(call, step_args, text, from_caller);
-    case OPTION_FOR:
+    case VERB_OPTION_FOR:
         return set_period(call, step_args, text);
-    case OPTION_IF:
+    case VERB_OPTION_IF:
         step_args->compares = true;
         return set_text(call, "if=", text, &step_args->note->old);
-    case OPTION_DEFAULT:
+    case VERB_OPTION_DEFAULT:
         return set_text(call, "default=", text, &step_args->note->standard);
     default:
         return true;
@@ -124,7 +125,7 @@ static bool reject_argument(struct call *call, const struct step_args *step_args
 {
     char usage[VERB_USAGE_SIZE];
 
-    verb_usage(step_args->verb, usage);
+    verb_format_usage(step_args->verb, usage);
     why_set(call, "'%.*s' is no argument here: expected %s", CITED(argument), usage);
     return false;
 }
@@ -134,23 +135,23 @@ static bool read_pair(struct call *call, struct step_args *step_args,
                       const struct agi_env *env, const struct agi_text *argument,
                       const struct agi_text *name, struct agi_text *value)
 {
-    const enum verb_option option = verb_option_named(name->at, name->len);
+    const enum verb_option option = verb_find_option(name->at, name->len);
     const bool is_option =
-        option != VERB_OPTIONS && verb_takes(step_args->verb, IN_CALL, option);
+        option != VERB_OPTIONS && verb_accepts(step_args->verb, VERB_IN_CALL, option);
     const char *value_of = is_option ? verb_options[option].name : "value";
     const char *given = value->at;
     enum err err;
 
     if (!is_option && (!step_args->verb->has_value || step_args->count > 0))
         return reject_argument(call, step_args, argument);
-    err = argument_read_sent(env, value_of, value);
+    err = argument_expand_variable(env, value_of, value);
     if (err != ERR_OK) {
         text_blame_argument(call, value_of, value, err);
         return false;
     }
     if (is_option)
         return set_option(call, step_args, option, value,
-                          value->at != given || argument_is_callers(env, value));
+                          value->at != given || argument_is_from_caller(env, value));
     return add_name(call, step_args, name) &&
            set_text(call, value_name(step_args), value, &step_args->value);
 }
@@ -163,7 +164,7 @@ static bool read_argument(struct call *call, struct step_args *step_args,
 
     if (argument.len == 0)
         return true;
-    if (argument_is_part(env, raw)) {
+    if (argument_is_injected(env, raw)) {
         why_set(call,
                 "'%.*s' stands behind a comma in the caller's number or name: write "
                 "agi_callerid or agi_calleridname, without ${}",
@@ -271,7 +272,7 @@ static bool finish_names(struct call *call, struct step_args *step_args, int64_t
         struct agi_text name = {step_args->name[i].at, step_args->name[i].len};
         const char *expected =
             text_put_time(call, unix_s, step_args->name[i].at, NAME_MAX_BYTES, &name.len)
-                ? step_args->verb->refuse_name(name.at, name.len)
+                ? step_args->verb->check_name(name.at, name.len)
                 : "the name has more than 64 bytes";
 
         step_args->name[i].len = (uint8_t)name.len;
@@ -305,7 +306,7 @@ bool step_args_begin(struct call *call, const struct script_step *step, int64_t 
         why_set(
             call,
             "no %s is named here, and an earlier step has used the arguments of AGI()",
-            verb_rows[step->asks].noun);
+            verb_specs[step->asks].noun);
         return false;
     }
     if ((step->notes > 0 && !read_step(call, call->said, step, unix_s)) ||
@@ -347,7 +348,7 @@ bool step_args_answered(struct call *call, enum status status)
 
 bool step_args_end(struct call *call)
 {
-    const struct verb_row *verb = call->said->verb;
+    const struct verb_spec *verb = call->said->verb;
     const bool anonymous_write = call->said->nobodys && verb->writes;
 
     step_args_free(call);

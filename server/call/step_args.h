@@ -16,7 +16,7 @@ struct note_texts {
 
 /* The parsed arguments of a note or limit step, and its progress through the names. */
 struct step_args {
-    const struct verb_row *verb;
+    const struct verb_spec *verb;
     bool going;
     /* of= is a missing or withheld number, which cannot have notes or limit slots */
     bool nobodys;

@@ -75,8 +75,7 @@ struct key_scope {
  * caller's number in canonical form. */
 static enum voter_kind read_pieces(const struct call *call, const struct key_scope *scope,
                                    const struct script_text *text, int64_t unix_s,
-                                   const struct agi_text *given,
-                                   struct voter_names *names)
+                                   const struct agi_text *given, struct voter_ids *names)
 {
     char key[KEY_MAX + PHONE_SIZE];
     size_t len = 0;
@@ -90,10 +89,10 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
                                           .country = call->limits->country};
 
         if (is_caller_number(call, &text->piece[i])) {
-            if (voter_read(VOTER_ONCE, "", 0, &caller, names) == VOTER_NOBODY &&
+            if (voter_parse(VOTER_ONCE, "", 0, &caller, names) == VOTER_ANONYMOUS &&
                 (scope->use == VOTER_ONCE || !identifies_call(call, text)))
-                return VOTER_NOBODY;
-            if (phone_read(value.at, value.len, caller.country, number) == PHONE_NUMBER)
+                return VOTER_ANONYMOUS;
+            if (phone_parse(value.at, value.len, caller.country, number) == PHONE_NUMBER)
                 value = (struct agi_text){number, strlen(number)};
         }
         if (value.len > sizeof key - len)
@@ -102,7 +101,7 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
             memcpy(key + len, value.at, value.len);
         len += value.len;
     }
-    *names = voter_names_of(scope->use, scope->name, scope->name_len,
+    *names = voter_make_ids(scope->use, scope->name, scope->name_len,
                             &(struct voter_text){.at = key, .len = len},
                             &(struct voter_text){.at = given->at, .len = given->len});
     return VOTER_KNOWN;
@@ -110,31 +109,31 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
 
 static enum voter_kind read_key(const struct call *call, const struct key_scope *scope,
                                 const struct script_text *text, int64_t unix_s,
-                                const struct agi_text *given, struct voter_names *names)
+                                const struct agi_text *given, struct voter_ids *names)
 {
     const struct script_piece *piece = text->piece;
     struct voter_text key = {.at = given->at,
                              .len = given->len,
-                             .from = VOTER_GIVEN,
+                             .from = VOTER_FROM_USER,
                              .country = call->limits->country};
     bool varies = false;
 
     for (size_t i = 0; i < text->count; i++)
         varies = varies || varies_by_call(call, &piece[i]);
     if (!varies)
-        return VOTER_EVERYBODY;
+        return VOTER_CONSTANT;
     if (text->count > 1)
         return read_pieces(call, scope, text, unix_s, given, names);
     if (piece->from == SCRIPT_SLOT && call->slots[piece->slot].callers)
         key.from = VOTER_FROM_CALLER;
-    return voter_read(scope->use, scope->name, scope->name_len, &key, names);
+    return voter_parse(scope->use, scope->name, scope->name_len, &key, names);
 }
 
 /* Expands the value of id= or once= and derives its ids. Returns false, with ${error}
  * set, if the value is unusable. */
 static bool expand_key(struct call *call, const struct key_scope *scope,
                        const struct script_text *text, int64_t unix_s,
-                       enum voter_kind *kind, struct voter_names *names)
+                       enum voter_kind *kind, struct voter_ids *names)
 {
     char key[KEY_MAX];
     struct agi_text quoted = {key, 0};
@@ -145,9 +144,9 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
         return false;
     }
     *kind = has_empty && scope->use == VOTER_ONCE
-                ? VOTER_NOBODY
+                ? VOTER_ANONYMOUS
                 : read_key(call, scope, text, unix_s, &quoted, names);
-    if (*kind == VOTER_EVERYBODY) {
+    if (*kind == VOTER_CONSTANT) {
         why_set(call,
                 "%s=%.*s: this is the same for all callers; expected a variable, such as "
                 "%s=%s",
@@ -155,13 +154,13 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
                 scope->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
         return false;
     }
-    if (*kind == VOTER_NOBODY && quoted.len == 0 && text->count == 1 &&
+    if (*kind == VOTER_ANONYMOUS && quoted.len == 0 && text->count == 1 &&
         !call->slots[text->piece->slot].callers) {
         why_set(call, "%s= has no value: is its variable set in the dialplan?",
                 scope->option);
         return false;
     }
-    if (*kind == VOTER_NOBODY && scope->use == VOTER_ONCE) {
+    if (*kind == VOTER_ANONYMOUS && scope->use == VOTER_ONCE) {
         why_set(call, "%s=%.*s: a caller without a number cannot be counted once",
                 scope->option, CITED(&quoted));
         return false;
@@ -175,7 +174,7 @@ bool call_name_request(struct call *call, const struct script_text *id, int64_t 
                        struct msg_request *request)
 {
     const struct key_scope scope = {VOTER_ID, "id", request->name, request->name_len};
-    struct voter_names names;
+    struct voter_ids names;
     enum voter_kind kind;
 
     if (id->count == 0 || !text_is_given(call, id) || has_empty_uniqueid(call, id))
@@ -203,7 +202,7 @@ static bool reject_vote_without_once(struct call *call, const struct script_text
     if (!text_is_given(call, vote))
         return false;
     text_expand(call, vote, unix_s, name, sizeof name, &quoted.len, &has_empty);
-    why_refuse(call, OPTION_VOTE, quoted.at, quoted.len, verb_lacks_once);
+    why_refuse(call, VERB_OPTION_VOTE, quoted.at, quoted.len, verb_error_needs_once);
     return true;
 }
 
@@ -225,8 +224,8 @@ static bool expand_vote(struct call *call, const struct script_text *text, int64
         *len = (uint8_t)quoted.len;
         return true;
     }
-    why_refuse(call, OPTION_VOTE, quoted.at, quoted.len,
-               verb_options[OPTION_VOTE].expected);
+    why_refuse(call, VERB_OPTION_VOTE, quoted.at, quoted.len,
+               verb_options[VERB_OPTION_VOTE].expected);
     return false;
 }
 
@@ -237,14 +236,14 @@ bool call_name_voter(struct call *call, const struct script_step *step, int64_t 
 {
     char vote[NAME_MAX_BYTES];
     struct key_scope scope = {VOTER_ONCE, "once", vote, 0};
-    struct voter_names names;
+    struct voter_ids names;
     enum voter_kind kind;
 
-    if (!text_is_given(call, &step->option[OPTION_ONCE]))
-        return !reject_vote_without_once(call, &step->option[OPTION_VOTE], unix_s);
-    if (!expand_vote(call, &step->option[OPTION_VOTE], unix_s, request, vote,
+    if (!text_is_given(call, &step->option[VERB_OPTION_ONCE]))
+        return !reject_vote_without_once(call, &step->option[VERB_OPTION_VOTE], unix_s);
+    if (!expand_vote(call, &step->option[VERB_OPTION_VOTE], unix_s, request, vote,
                      &scope.name_len) ||
-        !expand_key(call, &scope, &step->option[OPTION_ONCE], unix_s, &kind, &names))
+        !expand_key(call, &scope, &step->option[VERB_OPTION_ONCE], unix_s, &kind, &names))
         return false;
     msg_set_request_ids(request, VOTER_ONCE, &names);
     request->votes = true;

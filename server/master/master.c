@@ -463,7 +463,7 @@ int main(int argc, char **argv)
     bool check = false, key = false, share = false;
     int option;
 
-    standard_fill();
+    std_fds_ensure_open();
     master.argv0 = argv[0];
     master.argv0_len = strlen(argv[0]);
     setproctitle_init(argc, argv, environ);

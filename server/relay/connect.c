@@ -16,7 +16,7 @@
 static int wait_connected(int fd)
 {
     struct pollfd pfd = {.fd = fd, .events = POLLOUT};
-    int error = ETIMEDOUT, ready = poll(&pfd, 1, REACH_MS);
+    int error = ETIMEDOUT, ready = poll(&pfd, 1, RELAY_CONNECT_TIMEOUT_MS);
     socklen_t len = sizeof error;
 
     if (ready < 0 ||
@@ -78,7 +78,7 @@ static int connect_host(char *host, const char *port, const char **reason)
     return fd;
 }
 
-int reach_node(const char *address)
+int relay_connect(const char *address)
 {
     char text[CONF_ADDRESS_MAX + 1], *host = text, *colon;
     const char *reason = "";
@@ -102,7 +102,7 @@ int reach_node(const char *address)
     return fd;
 }
 
-const char *reach_address(const struct conf *conf, size_t i)
+const char *relay_node_address(const struct conf *conf, size_t i)
 {
     if (conf == NULL)
         return i == 0 ? "127.0.0.1:4573" : NULL;
@@ -111,12 +111,12 @@ const char *reach_address(const struct conf *conf, size_t i)
     return i < conf->listen_count ? conf->listen[i].text : NULL;
 }
 
-bool reach_was_refused(int node)
+bool relay_was_refused(int node)
 {
     enum { STEP_MS = 10 };
     struct pollfd pfd = {.fd = node};
 
-    for (int waited = 0; waited < REACH_MS; waited += STEP_MS) {
+    for (int waited = 0; waited < RELAY_CONNECT_TIMEOUT_MS; waited += STEP_MS) {
         int unacked, error = 0;
         socklen_t len = sizeof error;
 

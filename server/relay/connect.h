@@ -8,23 +8,23 @@
 #include "common/conf/conf.h"
 
 /* Connect timeout per address. It matches Asterisk's timeout for a FastAGI server. */
-enum { REACH_MS = 2000 };
+enum { RELAY_CONNECT_TIMEOUT_MS = 2000 };
 
 /* Returns the i-th address to try, counting from 0, or NULL if there are no more. The
  * addresses are the nodes of [tally-agi] or, if there are none, the local node's
  * [fastagi] listen addresses. If `conf` is NULL, the default address is used. The string
  * is valid as long as `conf` is. */
-const char *reach_address(const struct conf *conf, size_t i);
+const char *relay_node_address(const struct conf *conf, size_t i);
 
 /* Connects to a node. `address` is a UNIX socket path or HOST:PORT, with an IPv6 host in
  * brackets. Returns a blocking socket, or -1 after printing the address and the error to
  * standard error. */
-int reach_node(const char *address);
+int relay_connect(const char *address);
 
 /* Returns true if the node closed the connection without reading everything sent to it.
  * Call this after read() has returned 0. The node's kernel resets such a connection and
  * never acknowledges the remaining data; this waits up to RELAY_CONNECT_TIMEOUT_MS for
  * the reset. */
-bool reach_was_refused(int node);
+bool relay_was_refused(int node);
 
 #endif

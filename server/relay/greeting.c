@@ -15,7 +15,7 @@ size_t greeting_end(const char *text, size_t len)
     return end != NULL ? (size_t)(end - text) + 2 : 0;
 }
 
-size_t greeting_size(size_t len, const struct greeting_call *args)
+size_t greeting_size(size_t len, const struct greeting_args *args)
 {
     size_t size = len + sizeof network + sizeof script + sizeof request + 2;
 
@@ -52,7 +52,7 @@ static bool is_replaced(const char *line, size_t len)
            starts_with(line, len, "agi_request:") || starts_with(line, len, argument);
 }
 
-static char *put_request(char *out, const struct greeting_call *args)
+static char *put_request(char *out, const struct greeting_args *args)
 {
     const char *path = args->count > 0 ? args->words[0] : "";
 
@@ -63,7 +63,7 @@ static char *put_request(char *out, const struct greeting_call *args)
     return put_word(put(out, request), path);
 }
 
-size_t greeting_write(const char *text, size_t len, const struct greeting_call *args,
+size_t greeting_write(const char *text, size_t len, const struct greeting_args *args,
                       char *out)
 {
     char *at = put_request(out, args);

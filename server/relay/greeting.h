@@ -10,7 +10,7 @@
 
 /* The AGI() arguments after "tally-agi": the script name, then the script's arguments.
  * `count` may be 0. */
-struct greeting_call {
+struct greeting_args {
     char *const *words;
     size_t count;
 };
@@ -21,13 +21,13 @@ size_t greeting_end(const char *text, size_t len);
 
 /* Returns the buffer size that greeting_write() needs for an environment of `len`
  * bytes. */
-size_t greeting_size(size_t len, const struct greeting_call *args);
+size_t greeting_size(size_t len, const struct greeting_args *args);
 
 /* Writes the FastAGI greeting to `out` and returns its length. `text` is Asterisk's
  * environment and `len` its length from greeting_end(). The request and argument lines
  * are rebuilt from `args` instead of being copied, because a caller ID name could inject
  * forged ones. */
-size_t greeting_write(const char *text, size_t len, const struct greeting_call *args,
+size_t greeting_write(const char *text, size_t len, const struct greeting_args *args,
                       char *out);
 
 #endif

@@ -87,7 +87,7 @@ struct greeting {
     bool has_extra; /* `text` includes data that followed the environment */
 };
 
-static struct greeting make_greeting(const struct greeting_call *args)
+static struct greeting make_greeting(const struct greeting_args *args)
 {
     char *text = malloc(GREETING_MAX);
     size_t len = 0, end = text != NULL ? read_greeting(text, &len) : 0;
@@ -188,7 +188,7 @@ static bool offer_call(struct relay *r, const struct greeting *greeting)
     while (!r->responded && !r->done)
         relay(r);
     return r->responded || r->sent_extra || !r->closed ||
-           !(r->reset || reach_was_refused(r->node));
+           !(r->reset || relay_was_refused(r->node));
 }
 
 /* Offers the call to each configured node in turn. Returns true once one accepts it. */
@@ -197,9 +197,9 @@ static bool find_node(struct relay *r, const struct conf *conf,
 {
     const char *address;
 
-    for (size_t i = 0; (address = reach_address(conf, i)) != NULL; i++) {
+    for (size_t i = 0; (address = relay_node_address(conf, i)) != NULL; i++) {
         *r = (struct relay){.signals = r->signals, .hangup_pending = r->hangup_pending};
-        r->node = reach_node(address);
+        r->node = relay_connect(address);
         if (r->node < 0)
             continue;
         if (offer_call(r, greeting))
@@ -248,7 +248,7 @@ static bool read_conf(const char *path, bool explicit_path, struct conf **conf)
 
 int main(int argc, char **argv)
 {
-    struct greeting_call args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
+    struct greeting_args args = {argv + 1, argc > 1 ? (size_t)argc - 1 : 0};
     const char *path = "/etc/tally/tally.conf";
     bool explicit_path = args.count > 1 && strcmp(args.words[0], "-c") == 0;
     bool help = args.count > 0 && strcmp(args.words[0], "--help") == 0;
@@ -257,7 +257,7 @@ int main(int argc, char **argv)
     struct conf *conf;
     bool found;
 
-    standard_fill();
+    std_fds_ensure_open();
     if (help || isatty(STDIN_FILENO)) {
         fputs(usage, help ? stdout : stderr);
         return help ? 0 : EXIT_USAGE;

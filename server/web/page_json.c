@@ -19,7 +19,7 @@ static const char *wildcard_part(const struct conf_page_counter *counter,
     const struct tm local = {.tm_mday = 1};
     char expanded[CONF_PAGE_PATTERN_MAX + 1];
 
-    if (!conf_page_pattern_at(counter->pattern, &local, expanded) ||
+    if (!conf_page_expand_pattern(counter->pattern, &local, expanded) ||
         strlen(expanded) - 1 > strlen(name))
         return name;
     return name + strlen(expanded) - 1;
@@ -31,11 +31,11 @@ static const char *wildcard_part(const struct conf_page_counter *counter,
 static json_t *display_name(const struct conf_page *page,
                             const struct conf_page_counter *counter, const char *name)
 {
-    if (counter->text[0] != '\0' && has_star(counter))
-        return json_sprintf("%s %s", counter->text, wildcard_part(counter, name));
-    if (counter->text[0] != '\0')
-        return json_string(counter->text);
-    return json_string(conf_page_has(page, CONF_PAGE_KIND, "number") &&
+    if (counter->label[0] != '\0' && has_star(counter))
+        return json_sprintf("%s %s", counter->label, wildcard_part(counter, name));
+    if (counter->label[0] != '\0')
+        return json_string(counter->label);
+    return json_string(conf_page_has_word(page, CONF_PAGE_KIND, "number") &&
                                page->count == 1 && !has_star(counter)
                            ? ""
                            : name);
@@ -148,7 +148,7 @@ static json_t *settings_of(const struct conf_page *page)
         document, "decimals",
         json_integer(strtoll(conf_page_text(page, CONF_PAGE_DECIMALS), NULL, 10)));
     json_object_set_new(document, "sound",
-                        json_boolean(conf_page_has(page, CONF_PAGE_SOUND, "yes")));
+                        json_boolean(conf_page_has_word(page, CONF_PAGE_SOUND, "yes")));
     json_object_set_new(document, "hide",
                         split_words(conf_page_text(page, CONF_PAGE_HIDE)));
     return document;
@@ -161,7 +161,7 @@ char *page_text(const struct conf_pages *pages, const struct conf_page *page,
            *counters = counters_of(pages, page, input->totals);
     char *text;
 
-    if (conf_page_has(page, CONF_PAGE_HIDE, "votes"))
+    if (conf_page_has_word(page, CONF_PAGE_HIDE, "votes"))
         hide_votes(counters);
     json_object_set_new(document, "version", json_string(TALLY_VERSION));
     json_object_set_new(document, "fresh", json_boolean(input->fresh));

@@ -227,7 +227,7 @@ static bool ask(struct conn *c, const struct msg_request *asked)
 
     if (id_is_zero(&request.id))
         request.id =
-            verb_rows[request.verb].for_calls ? conn_hold(c, &request) : draw_id(w);
+            verb_specs[request.verb].calls_only ? conn_hold(c, &request) : draw_id(w);
     conn_wait(c, UINT64_MAX, asks_ask(client_asks(w->client), &request, c, w->now_ms));
     c->asked_us = clock_mono_us();
     c->counts = request.verb == VERB_COUNT;

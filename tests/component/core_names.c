@@ -88,16 +88,18 @@ static enum core_verdict submit(struct core *core, const struct msg_request *req
     return core_await(core, request, completion_id, response);
 }
 
-#define CHANGE(verb, word)                                                  \
-    {                                                                       \
-        .number = (verb), .name = (word), .subject = "set", .writes = true, \
-        .counts = true, .denied = "it is not said which name",              \
-        .contexts = {[OPTION_OF] = IN_REQUEST | IN_CTL},                    \
+#define CHANGE(verb, word)                                                      \
+    {                                                                           \
+        .number = (verb), .name = (word), .name_member = "set", .writes = true, \
+        .returns_number = true, .denied_message = "it is not said which name",  \
+        .contexts = {[VERB_OPTION_OF] = VERB_IN_API | VERB_IN_CTL},             \
     }
-static const struct verb_row enrol = CHANGE(VERB_ENROL, "enrol");
-static const struct verb_row strike = CHANGE(VERB_STRIKE, "strike");
-static const struct verb_row enrolled = {
-    .number = VERB_ENROLLED, .name = "enrolled", .subject = "set", .counts = true};
+static const struct verb_spec enrol = CHANGE(VERB_ENROL, "enrol");
+static const struct verb_spec strike = CHANGE(VERB_STRIKE, "strike");
+static const struct verb_spec enrolled = {.number = VERB_ENROLLED,
+                                          .name = "enrolled",
+                                          .name_member = "set",
+                                          .returns_number = true};
 
 const struct component names_component = {.name = "names",
                                           .store = &entries_store,

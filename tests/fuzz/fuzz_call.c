@@ -140,7 +140,7 @@ static void check(struct run *run)
         assert(tag_valid(todo->request->tag, todo->request->tag_len));
         if (todo->request->verb == VERB_COUNT)
             assert(todo->request->amount >= 1);
-        else if (!verb_rows[todo->request->verb].for_calls)
+        else if (!verb_specs[todo->request->verb].calls_only)
             assert(id_is_zero(&todo->request->id));
         break;
     case CALL_CLOSE:

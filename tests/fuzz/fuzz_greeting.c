@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     enum { WORDS_MAX = 8 };
     char *words[WORDS_MAX], *copy = malloc(size + 1), *rest = copy, *out;
-    struct greeting_call call = {words, 0};
+    struct greeting_args call = {words, 0};
     size_t end, len;
 
     assert(copy != NULL);

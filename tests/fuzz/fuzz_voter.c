@@ -11,13 +11,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 static void check_number(const char *number, unsigned country)
 {
     char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE], again[PHONE_SIZE];
-    const size_t len = strlen(number), count = phone_spell(number, country, spelling);
+    const size_t len = strlen(number), count = phone_spellings(number, country, spelling);
 
     if (len < 7 || len >= PHONE_SIZE || strspn(number, "0123456789") != len ||
         count > PHONE_SPELLINGS)
         abort();
     for (size_t i = 0; i < count; i++)
-        if (phone_read(spelling[i], strlen(spelling[i]), country, again) !=
+        if (phone_parse(spelling[i], strlen(spelling[i]), country, again) !=
                 PHONE_NUMBER ||
             strcmp(again, number) != 0)
             abort();
@@ -25,10 +25,10 @@ static void check_number(const char *number, unsigned country)
 
 static void check_names(const struct voter_text *text)
 {
-    struct voter_names names;
+    struct voter_ids names;
 
     for (int use = VOTER_ONCE; use <= VOTER_ID; use++)
-        if (voter_read((enum voter_use)use, "final", 5, text, &names) == VOTER_KNOWN &&
+        if (voter_parse((enum voter_use)use, "final", 5, text, &names) == VOTER_KNOWN &&
             (id_is_zero(&names.id) || names.count > VOTER_SPELLINGS))
             abort();
 }
@@ -44,9 +44,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     if (len > 0)
         memcpy(text, data + 2, len);
-    if (phone_read(text, len, country, number) == PHONE_NUMBER)
+    if (phone_parse(text, len, country, number) == PHONE_NUMBER)
         check_number(number, country);
-    for (int from = VOTER_FROM_CALLER; from <= VOTER_GIVEN; from++)
+    for (int from = VOTER_FROM_CALLER; from <= VOTER_FROM_USER; from++)
         check_names(&(struct voter_text){text, len, (enum voter_source)from, country});
     free(text);
     return 0;

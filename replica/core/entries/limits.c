@@ -557,7 +557,7 @@ static bool is_quota(const struct core *core, const struct msg_request *request)
 const struct component limits_component = {
     .name = "limits",
     .store = &limit_index_store,
-    .verbs = {&verb_rows[VERB_LIMIT], &verb_rows[VERB_FREE], &verb_rows[VERB_RENEW]},
+    .verbs = {&verb_specs[VERB_LIMIT], &verb_specs[VERB_FREE], &verb_specs[VERB_RENEW]},
     .reads = READS_LIMITS,
     .takes = is_quota,
     .read = read_or_renew,

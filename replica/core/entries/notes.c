@@ -259,9 +259,9 @@ static void gather(struct core *core, size_t space)
 
 const struct component notes_component = {.name = "notes",
                                           .store = &entries_store,
-                                          .verbs = {&verb_rows[VERB_RECALL],
-                                                    &verb_rows[VERB_REMEMBER],
-                                                    &verb_rows[VERB_FORGET]},
+                                          .verbs = {&verb_specs[VERB_RECALL],
+                                                    &verb_specs[VERB_REMEMBER],
+                                                    &verb_specs[VERB_FORGET]},
                                           .reads = READS_ENTRIES,
                                           .read = read_note,
                                           .submit = write_note,

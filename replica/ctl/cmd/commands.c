@@ -67,11 +67,11 @@ static bool is_listed(const struct ctl_option_help *list, enum ctl_option option
 bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option)
 {
     const char *name = ctl_option_rows[option].name;
-    enum verb_option verb_option = verb_option_named(name, strlen(name));
+    enum verb_option verb_option = verb_find_option(name, strlen(name));
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
            (command->asks && verb_option != VERB_OPTIONS &&
-            verb_takes(component_verb_named(command->name), IN_CTL, verb_option));
+            verb_accepts(component_verb_named(command->name), VERB_IN_CTL, verb_option));
 }
 
 /* ---- help ---- */
@@ -103,11 +103,11 @@ static void print_options(const struct ctl_option_help *list,
     }
 }
 
-static void print_verb_options(const struct verb_row *verb)
+static void print_verb_options(const struct verb_spec *verb)
 {
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(verb, IN_CTL, o))
-            print_option(0, verb_options[o].name, verb_options[o].value,
+        if (verb_accepts(verb, VERB_IN_CTL, o))
+            print_option(0, verb_options[o].name, verb_options[o].placeholder,
                          verb_options[o].help);
 }
 

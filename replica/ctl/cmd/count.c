@@ -14,7 +14,7 @@
 enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
 
 struct count_args {
-    struct verb_given given;
+    struct verb_args given;
     const char *counter, *id;
     int32_t by;
     int64_t max; /* upper limit for the counter's total; 0 or less if there is none */
@@ -24,7 +24,7 @@ struct count_args {
  * options such as --by. */
 static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct count_args *args)
 {
-    struct verb_given *given = &args->given;
+    struct verb_args *given = &args->given;
     char error[VERB_ERROR_SIZE];
     struct msg_request request;
 
@@ -35,10 +35,10 @@ static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct count_ar
         const char *text = ctl_words_named(cmdline, verb_options[o].name);
 
         if (text != NULL)
-            given->option[o] =
-                (struct voter_text){.at = text, .len = strlen(text), .from = VOTER_GIVEN};
+            given->option[o] = (struct voter_text){
+                .at = text, .len = strlen(text), .from = VOTER_FROM_USER};
     }
-    if (!verb_read(&verb_rows[VERB_COUNT], IN_CTL, given, &request, error))
+    if (!verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, given, &request, error))
         return ctl_usage("%s", error);
     args->by = request.amount;
     args->max = request.max;

@@ -167,7 +167,7 @@ static enum ctl_exit limits_run(struct ctl *ctl)
 {
     const char *name = ctl->words->args > 0 ? ctl->words->arg[0] : NULL;
     const char *expected =
-        name != NULL ? verb_rows[VERB_LIMIT].refuse_name(name, strlen(name)) : NULL;
+        name != NULL ? verb_specs[VERB_LIMIT].check_name(name, strlen(name)) : NULL;
     struct grouping g = {.ctl = ctl};
     enum ctl_exit code;
 

@@ -15,16 +15,16 @@ static struct msg_text draw_word(struct rng *rng)
     return (struct msg_text){word, (uint8_t)strlen(word)};
 }
 
-static bool offers(const struct verb_row *verb, enum verb_option option)
+static bool offers(const struct verb_spec *verb, enum verb_option option)
 {
-    return verb_takes(verb, EVERYWHERE, option);
+    return verb_accepts(verb, VERB_ANYWHERE, option);
 }
 
 static struct msg_request draw_question(const struct component *component,
                                         struct rng *rng)
 {
     const struct msg_text name = draw_word(rng);
-    const struct verb_row *verb;
+    const struct verb_spec *verb;
     struct msg_request request = {.name_len = name.len};
     size_t count = 0;
 
@@ -36,15 +36,15 @@ static struct msg_request draw_question(const struct component *component,
     rng_bytes(rng, &request.id, sizeof request.id);
     if (verb->has_value)
         request.text = draw_word(rng);
-    if (offers(verb, OPTION_OF))
+    if (offers(verb, VERB_OPTION_OF))
         request.of = draw_word(rng);
-    if (offers(verb, OPTION_BY))
+    if (offers(verb, VERB_OPTION_BY))
         request.amount = (int32_t)rng_wide(rng, 1, 5);
-    if (offers(verb, OPTION_MAX))
+    if (offers(verb, VERB_OPTION_MAX))
         request.max = (int64_t)rng_wide(rng, 1, 100);
-    if (offers(verb, OPTION_FOR) && rng_chance(rng, 1, 2))
+    if (offers(verb, VERB_OPTION_FOR) && rng_chance(rng, 1, 2))
         request.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
-    request.compares = offers(verb, OPTION_IF) && rng_chance(rng, 1, 2);
+    request.compares = offers(verb, VERB_OPTION_IF) && rng_chance(rng, 1, 2);
     if (request.compares)
         request.old = draw_word(rng);
     return request;

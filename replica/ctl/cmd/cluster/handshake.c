@@ -51,7 +51,7 @@ static int connect_to(const struct addrinfo *ai, const char *from)
 
     if (fd < 0)
         return -1;
-    packets_limit(fd);
+    tcp_mss_clamp(fd);
     if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &send_timeout, sizeof send_timeout) ==
             0 &&
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &recv_timeout, sizeof recv_timeout) ==

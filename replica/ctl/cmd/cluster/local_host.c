@@ -126,7 +126,7 @@ static bool is_in_path(const char *program)
 {
     char path[PATH_MAX];
 
-    return exists_in_path(program, path);
+    return file_exists_in_path(program, path);
 }
 
 /* Runs a command and returns true if it succeeds. Its stdout is redirected to stderr, so

@@ -35,8 +35,8 @@ static void print_csv(const struct export_state *e, const struct history_count *
     id_format(&op->id, id);
     ctl_format_time(block->stamp_ms, time);
     history_node(count, node);
-    csv_write(node, strlen(node), node_cell);
-    csv_write(op->key, op->key_len, counter);
+    csv_escape(node, strlen(node), node_cell);
+    csv_escape(op->key, op->key_len, counter);
     printf("%s,%s,%" PRIu64 ",%s,%s,%" PRId64 ",%" PRId64 ",%s,%s,", stream, node_cell,
            block->number, time, counter, op_amount(op), number.value, number.status, id);
     csv_print(op->text, op->text_len, e->terminal);
@@ -53,17 +53,17 @@ static void print_excel(const struct history_count *count)
     id_format(&block->stream, stream);
     id_format(&op->id, id);
     history_node(count, node);
-    sheet_put_text(stream, ID_HEX);
-    sheet_put_text(node, strlen(node));
-    sheet_put_number((int64_t)block->number);
-    sheet_put_time(block->stamp_ms);
-    sheet_put_text(op->key, op->key_len);
-    sheet_put_number(op_amount(op));
-    sheet_put_number(number.value);
-    sheet_put_text(number.status, strlen(number.status));
-    sheet_put_text(id, ID_HEX);
-    sheet_put_text(op->text, op->text_len);
-    sheet_end_row();
+    spreadsheet_put_text(stream, ID_HEX);
+    spreadsheet_put_text(node, strlen(node));
+    spreadsheet_put_number((int64_t)block->number);
+    spreadsheet_put_time(block->stamp_ms);
+    spreadsheet_put_text(op->key, op->key_len);
+    spreadsheet_put_number(op_amount(op));
+    spreadsheet_put_number(number.value);
+    spreadsheet_put_text(number.status, strlen(number.status));
+    spreadsheet_put_text(id, ID_HEX);
+    spreadsheet_put_text(op->text, op->text_len);
+    spreadsheet_end_row();
 }
 
 static bool print_count(void *arg, const struct history_count *count)
@@ -90,7 +90,7 @@ static void print_header(const struct export_state *e)
     if (e->sums.ways > 0)
         return;
     if (e->excel)
-        sheet_begin(columns);
+        spreadsheet_begin(columns);
     else if (!e->json)
         puts(columns);
 }

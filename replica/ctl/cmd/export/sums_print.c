@@ -26,7 +26,7 @@ static void print_csv(const struct sums *sums, const struct sum *sum)
         char cell[CSV_CELL_SIZE], time[CTL_TIME_SIZE];
 
         if (name != NULL) {
-            csv_write(name, strlen(name), cell);
+            csv_escape(name, strlen(name), cell);
             printf("%s,", cell);
             continue;
         }
@@ -43,16 +43,16 @@ static void print_excel(const struct sums *sums, const struct sum *sum)
         const char *name = column_text(sum, sums->by[i]);
 
         if (name != NULL)
-            sheet_put_text(name, strlen(name));
+            spreadsheet_put_text(name, strlen(name));
         else if (sums->by[i] == SUMS_DAY)
-            sheet_put_date(sum->key.begin_ms);
+            spreadsheet_put_date(sum->key.begin_ms);
         else
-            sheet_put_time(sum->key.begin_ms);
+            spreadsheet_put_time(sum->key.begin_ms);
     }
-    sheet_put_number(sum->counts);
-    sheet_put_number(sum->amount);
-    sheet_put_number(sum->corrections);
-    sheet_end_row();
+    spreadsheet_put_number(sum->counts);
+    spreadsheet_put_number(sum->amount);
+    spreadsheet_put_number(sum->corrections);
+    spreadsheet_end_row();
 }
 
 static void print_json(const struct sums *sums, const struct sum *sum)
@@ -83,7 +83,7 @@ static void print_header(const struct sums *sums, enum export_format format)
                                 sums_names[sums->by[i]]);
     snprintf(header + len, sizeof header - len, "%s", value_columns);
     if (format == EXPORT_EXCEL)
-        sheet_begin(header);
+        spreadsheet_begin(header);
     else if (format == EXPORT_CSV)
         puts(header);
 }

@@ -18,7 +18,7 @@ enum { BATCH_SIZE = MSG_ITEMS_MAX }; /* lines per batch */
 /* One line of the import file. The line's request points into this struct. */
 struct line {
     struct note_row row;
-    struct verb_given given;
+    struct verb_args given;
     char error[VERB_ERROR_SIZE]; /* why the line is rejected; "" if it is accepted */
     /* the line's request and response; NULL if the line is rejected */
     struct asked *item;
@@ -28,7 +28,7 @@ struct line {
 struct import {
     struct ctl *ctl;
     bool dry_run;
-    /* the node's country calling code, for phone_read(); 0 if unknown */
+    /* the node's country calling code, for phone_parse(); 0 if unknown */
     unsigned country;
     struct note_rows rows;
     /* the current batch: BATCH_SIZE elements, `count` of them in use */
@@ -44,7 +44,7 @@ static struct voter_text text_of(const struct import *import, struct piece text)
 {
     return (struct voter_text){.at = text.len > 0 ? text.at : NULL,
                                .len = text.len,
-                               .from = VOTER_GIVEN,
+                               .from = VOTER_FROM_USER,
                                .country = import->country};
 }
 
@@ -76,10 +76,11 @@ static bool make_request(const struct import *import, struct line *l,
         snprintf(l->error, sizeof l->error, "%s", l->row.wrong);
         return false;
     }
-    l->given = (struct verb_given){.name = text_of(import, l->row.name),
-                                   .value = text_of(import, l->row.value)};
-    l->given.option[OPTION_OF] = text_of(import, l->row.of);
-    if (!verb_read(&verb_rows[VERB_REMEMBER], IN_CTL, &l->given, request, l->error))
+    l->given = (struct verb_args){.name = text_of(import, l->row.name),
+                                  .value = text_of(import, l->row.value)};
+    l->given.option[VERB_OPTION_OF] = text_of(import, l->row.of);
+    if (!verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &l->given, request,
+                            l->error))
         return false;
     randombytes_buf(&request->id, sizeof request->id);
     return l->row.until.len == 0 || parse_expiry(import, l, request);

@@ -51,12 +51,12 @@ static void print_csv(const struct listing *l, const char *name, const char *of,
 static void print_excel(const char *name, const char *of, const char *value,
                         uint64_t ends_ms)
 {
-    sheet_put_text(name, strlen(name));
-    sheet_put_text(of, strlen(of));
-    sheet_put_text(value, strlen(value));
+    spreadsheet_put_text(name, strlen(name));
+    spreadsheet_put_text(of, strlen(of));
+    spreadsheet_put_text(value, strlen(value));
     if (ends_ms > 0)
-        sheet_put_time(ends_ms);
-    sheet_end_row();
+        spreadsheet_put_time(ends_ms);
+    spreadsheet_end_row();
 }
 
 static bool print_note(void *arg, const json_t *note)
@@ -86,7 +86,7 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name, const char *f
     enum ctl_exit code;
 
     if (!ctl->json && format != NULL && strcmp(format, "excel") == 0)
-        sheet_begin(note_rows_titles);
+        spreadsheet_begin(note_rows_titles);
     else if (!ctl->json && format != NULL)
         puts(note_rows_titles);
     code = listing_each(ctl, "notes", name, print_note, &l);
@@ -108,9 +108,9 @@ static enum ctl_exit notes_run(struct ctl *ctl)
         return ctl_usage("--format is for the list, and does not go with --import");
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
         return ctl_usage("--json and --format %s contradict each other", format);
-    if (name != NULL && note_refuse_name(name, strlen(name)) != NULL)
+    if (name != NULL && note_check_name(name, strlen(name)) != NULL)
         return ctl_usage("%.80s: %s. For the note of a key there is tallyctl recall",
-                         name, note_refuse_name(name, strlen(name)));
+                         name, note_check_name(name, strlen(name)));
     if (file != NULL)
         return notes_import(ctl, name, file);
     ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);

@@ -42,7 +42,7 @@ static bool set_found(void *arg, const json_t *note)
 static void report_missing(struct ctl *ctl, enum verb verb,
                            const struct question *request)
 {
-    const char *of = request->given.option[OPTION_OF].at;
+    const char *of = request->given.option[VERB_OPTION_OF].at;
     char text[2 * NAME_MAX_BYTES + VOTER_KEY_MAX + 80];
     bool any = false;
     int len = snprintf(text, sizeof text, "nothing is stored as %s%s%.128s",
@@ -72,15 +72,15 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
     json_t *response;
     bool missing;
 
-    code = question_read(ctl, verb_rows[verb].name, arg, &request);
+    code = question_read(ctl, verb_specs[verb].name, arg, &request);
     if (code == CTL_FINE)
-        code = question_ask(ctl, verb_rows[first].name, &request, &response);
+        code = question_ask(ctl, verb_specs[first].name, &request, &response);
     if (code != CTL_FINE)
         return code;
     missing = first == VERB_RECALL && json_is_null(json_object_get(response, "value"));
     if (verb == VERB_FORGET && !missing) {
         json_decref(response);
-        code = question_ask(ctl, verb_rows[verb].name, &request, &response);
+        code = question_ask(ctl, verb_specs[verb].name, &request, &response);
         if (code != CTL_FINE)
             return code;
     }
@@ -131,9 +131,9 @@ static enum ctl_exit forget_run(struct ctl *ctl)
         return ctl_usage("--yes goes with --all");
     if (all && (cmdline->args != 1 || cmdline->option[CTL_OPT_OF] != NULL))
         return ctl_usage("--all is for one NOTE, and for all its keys");
-    if (all && note_refuse_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
+    if (all && note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
         return ctl_usage("%.80s: %s", cmdline->arg[0],
-                         note_refuse_name(cmdline->arg[0], strlen(cmdline->arg[0])));
+                         note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])));
     if (all && ctl->node.running)
         return notes_forget(ctl, cmdline->arg[0]);
     return run_verb_on_args(ctl, VERB_FORGET);

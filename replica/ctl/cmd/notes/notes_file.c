@@ -81,7 +81,7 @@ static struct piece copy_cell(struct piece cell, char **to)
         end -= 3;
         memmove(*to, *to + 2, (size_t)(end - *to));
     }
-    text.len = csv_read(*to, (size_t)(end - *to));
+    text.len = csv_unescape(*to, (size_t)(end - *to));
     end = *to + text.len;
     *end = '\0';
     *to = end + 1;

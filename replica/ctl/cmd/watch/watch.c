@@ -288,7 +288,7 @@ static enum ctl_exit watch_notes_run(struct ctl *ctl)
     if (name == NULL)
         return ctl_usage("--run goes with --notes NOTE; for a counter there is tallyctl "
                          "when");
-    refused = note_refuse_name(name, strlen(name));
+    refused = note_check_name(name, strlen(name));
     if (refused != NULL)
         return ctl_usage("--notes %.80s: %s", name, refused);
     if (words->args > 0 || words->option[CTL_OPT_EVENTS] != NULL ||

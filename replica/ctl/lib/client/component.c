@@ -13,7 +13,7 @@ enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
 static struct voter_text text_of(const char *text)
 {
     return (struct voter_text){
-        .at = text, .len = text != NULL ? strlen(text) : 0, .from = VOTER_GIVEN};
+        .at = text, .len = text != NULL ? strlen(text) : 0, .from = VOTER_FROM_USER};
 }
 
 /* The node validates requests too, but its error messages cannot name command-line
@@ -21,7 +21,7 @@ static struct voter_text text_of(const char *text)
 enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
                             struct question *parsed)
 {
-    const struct verb_row *row = component_verb_named(verb);
+    const struct verb_spec *row = component_verb_named(verb);
     const char *equals = row->has_value ? strchr(arg, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
     char error[VERB_ERROR_SIZE];
@@ -38,19 +38,19 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
     snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
     parsed->given.name = text_of(parsed->name);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_takes(row, IN_CTL, o))
+        if (verb_accepts(row, VERB_IN_CTL, o))
             parsed->given.option[o] =
                 text_of(ctl_words_named(ctl->words, verb_options[o].name));
-    return verb_read(row, IN_CTL, &parsed->given, &request, error)
+    return verb_parse_request(row, VERB_IN_CTL, &parsed->given, &request, error)
                ? CTL_FINE
                : ctl_usage("%s", error);
 }
 
 /* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
-static json_t *make_request(const struct verb_row *row, const struct verb_given *given)
+static json_t *make_request(const struct verb_spec *row, const struct verb_args *given)
 {
     json_t *request =
-        json_pack("{s:s, s:s}", "do", row->name, row->subject, given->name.at);
+        json_pack("{s:s, s:s}", "do", row->name, row->name_member, given->name.at);
     int failed = 0;
 
     if (row->writes)

@@ -7,7 +7,7 @@
 
 /* A parsed request. Do not copy it: `given` points into `name` and into argv. */
 struct question {
-    struct verb_given given;
+    struct verb_args given;
     /* has one extra byte, so that an overlong name is detected rather than truncated */
     char name[NAME_MAX_BYTES + 2];
 };

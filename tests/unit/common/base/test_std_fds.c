@@ -25,7 +25,7 @@ static int open_without_files(void)
 
     for (int fd = 0; fd <= STDERR_FILENO; fd++)
         close(fd);
-    standard_fill();
+    std_fds_ensure_open();
     if (open("/dev/null", O_RDONLY) <= STDERR_FILENO)
         return 1;
     if (read(STDIN_FILENO, &byte, 1) != 0)
@@ -43,7 +43,7 @@ static int keep_files(void)
     int before = open("/dev/null", O_RDONLY);
 
     close(before);
-    standard_fill();
+    std_fds_ensure_open();
     return open("/dev/null", O_RDONLY) == before ? 0 : 1;
 }
 

@@ -71,9 +71,9 @@ Test(conf_pages, texts_are_taken_as_people_write_them)
     cr_assert_eq(conf->pages.counter_count, 3);
     cr_assert_not_null(counter);
     cr_expect_str_eq(counter[0].pattern, "song-1");
-    cr_expect_str_eq(counter[0].text, "Zw\xc3\xb6lf Laternen");
-    cr_expect_str_eq(counter[1].text, "Salt & Thimble");
-    cr_expect_str_eq(counter[2].text, "");
+    cr_expect_str_eq(counter[0].label, "Zw\xc3\xb6lf Laternen");
+    cr_expect_str_eq(counter[1].label, "Salt & Thimble");
+    cr_expect_str_eq(counter[2].label, "");
     cr_expect_eq(counter[2].line, 11);
     conf_free(conf);
 }
@@ -117,8 +117,8 @@ Test(conf_pages, each_value_has_one_spelling_in_force)
     cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_DECIMALS), "1");
     cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_LOOK), "dark");
     cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_EMBED), "https://www.example.org any");
-    cr_expect(conf_page_has(&conf->pages.page[0], CONF_PAGE_HIDE, "votes"));
-    cr_expect_not(conf_page_has(&conf->pages.page[0], CONF_PAGE_HIDE, "title"));
+    cr_expect(conf_page_has_word(&conf->pages.page[0], CONF_PAGE_HIDE, "votes"));
+    cr_expect_not(conf_page_has_word(&conf->pages.page[0], CONF_PAGE_HIDE, "title"));
     conf_free(conf);
 }
 
@@ -187,15 +187,15 @@ Test(conf_pages, a_counter_s_name_may_have_the_time_in_it)
     char name[CONF_PAGE_PATTERN_MAX + 1],
         longest[] = "%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y%Y*x";
 
-    cr_assert(conf_page_pattern_at("served-%Y%m%d-%H.%M", &local, name));
+    cr_assert(conf_page_expand_pattern("served-%Y%m%d-%H.%M", &local, name));
     cr_expect_str_eq(name, "served-20260307-05.04");
-    cr_assert(conf_page_pattern_at("song-%Y-*", &local, name));
+    cr_assert(conf_page_expand_pattern("song-%Y-*", &local, name));
     cr_expect_str_eq(name, "song-2026-*");
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-        cr_expect_not(conf_page_pattern_at(bad[i], &local, name), "%s", bad[i]);
-    cr_expect_not(conf_page_pattern_at(longest, &local, name));
+        cr_expect_not(conf_page_expand_pattern(bad[i], &local, name), "%s", bad[i]);
+    cr_expect_not(conf_page_expand_pattern(longest, &local, name));
     longest[33] = '\0';
-    cr_expect(conf_page_pattern_at(longest, &local, name));
+    cr_expect(conf_page_expand_pattern(longest, &local, name));
 }
 
 Test(conf_pages, a_page_is_found_by_its_name_in_any_letter_case)

@@ -202,14 +202,14 @@ Test(dial, an_end_that_closes_without_a_greeting_is_asked_in_the_old_frames)
 
 Test(dial, an_end_that_closes_on_the_old_frames_too_is_greeted_again)
 {
-    uint8_t greeting[SP_GREETING];
+    uint8_t greeting[SP_GREETING_SIZE];
 
     meet();
     is_hung_up_on();
     meet_again();
     is_hung_up_on();
     meet_again();
-    cr_assert_eq(recv(accepted, greeting, sizeof greeting, 0), SP_GREETING);
+    cr_assert_eq(recv(accepted, greeting, sizeof greeting, 0), SP_GREETING_SIZE);
     cr_assert_eq(memcmp(greeting, "\0SP", 4), 0);
 }
 

@@ -233,7 +233,7 @@ static uint32_t send_until_full(void)
     uint32_t sent = 0;
 
     connect_other(false);
-    while (frames_kept(&other) + LONG + SP_HEAD_MAX <= other.out.size)
+    while (frames_kept(&other) + LONG + SP_HEADER_MAX <= other.out.size)
         cr_assert_eq(frames_send(&other, pair[1], sent++, bytes, sizeof bytes), ERR_OK);
     return sent;
 }
@@ -262,7 +262,7 @@ Test(frames_sent, what_a_full_socket_does_not_take_is_kept_and_goes_on_in_order)
         cr_assert_eq(frames_read(&f, pair[0]), ERR_OK);
         take_long(&taken);
         /* And more behind it, which the socket had room for. */
-        if (more == 0 && other.out.start >= SP_HEAD_MAX + LONG &&
+        if (more == 0 && other.out.start >= SP_HEADER_MAX + LONG &&
             frames_kept(&other) > 0) {
             while (frames_read(&f, pair[0]) == ERR_OK)
                 take_long(&taken);

@@ -4,14 +4,14 @@
 #include <criterion/criterion.h>
 #include <string.h>
 
-static struct voter_names names;
+static struct voter_ids names;
 
 static enum voter_kind read_as(enum voter_use use, const char *text,
                                enum voter_source from)
 {
     const struct voter_text given = {.at = text, .len = strlen(text), .from = from};
 
-    return voter_read(use, "final", 5, &given, &names);
+    return voter_parse(use, "final", 5, &given, &names);
 }
 
 static void expect_kind(enum voter_use use, const char *text, enum voter_source from,
@@ -34,7 +34,7 @@ Test(voter, is_one_whether_he_calls_or_writes)
     for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_CALLER, VOTER_KNOWN);
         cr_expect(id_equal(&names.id, &id), "%s", same[i]);
-        expect_kind(VOTER_ONCE, same[i], VOTER_GIVEN, VOTER_KNOWN);
+        expect_kind(VOTER_ONCE, same[i], VOTER_FROM_USER, VOTER_KNOWN);
         cr_expect(id_equal(&names.id, &id), "%s", same[i]);
     }
 }
@@ -66,10 +66,10 @@ Test(voter, is_the_same_with_blanks_or_a_line_s_end_around_the_name)
         const struct id before = id_of_voter("final", 5, same[i][0], strlen(same[i][0]));
 
         id = id_of_voter("final", 5, same[i][1], strlen(same[i][1]));
-        expect_kind(VOTER_ONCE, same[i][0], VOTER_GIVEN, VOTER_KNOWN);
+        expect_kind(VOTER_ONCE, same[i][0], VOTER_FROM_USER, VOTER_KNOWN);
         cr_expect(id_equal(&names.id, &id) && id_equal(&names.spelling[0], &before));
     }
-    expect_kind(VOTER_ONCE, "+49301234567\r", VOTER_GIVEN, VOTER_KNOWN);
+    expect_kind(VOTER_ONCE, "+49301234567\r", VOTER_FROM_USER, VOTER_KNOWN);
     id = id_of_voter("final", 5, "49301234567", 11);
     cr_expect(id_equal(&names.id, &id));
 }
@@ -88,7 +88,7 @@ Test(voter, with_a_name_keeps_it)
     for (size_t i = 0; i < sizeof others / sizeof *others; i++) {
         const struct id id = id_of_voter("final", 5, others[i], strlen(others[i]));
 
-        expect_kind(VOTER_ONCE, others[i], VOTER_GIVEN, VOTER_KNOWN);
+        expect_kind(VOTER_ONCE, others[i], VOTER_FROM_USER, VOTER_KNOWN);
         cr_expect(id_equal(&names.id, &id) && names.count == 0, "%s", others[i]);
     }
 }
@@ -114,9 +114,9 @@ Test(voter, is_nobody_without_a_number)
                                          "undefined"};
 
     for (size_t i = 0; i < sizeof nobody / sizeof *nobody; i++) {
-        expect_kind(VOTER_ONCE, nobody[i], VOTER_FROM_CALLER, VOTER_NOBODY);
-        expect_kind(VOTER_ONCE, nobody[i], VOTER_GIVEN, VOTER_NOBODY);
-        expect_kind(VOTER_ID, nobody[i], VOTER_FROM_CALLER, VOTER_NOBODY);
+        expect_kind(VOTER_ONCE, nobody[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
+        expect_kind(VOTER_ONCE, nobody[i], VOTER_FROM_USER, VOTER_ANONYMOUS);
+        expect_kind(VOTER_ID, nobody[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
     }
 }
 
@@ -128,14 +128,14 @@ Test(voter, is_not_made_of_a_variable_s_name_or_a_word_that_all_callers_share)
         "TRUE",       "ARG1",     "EXTEN"};
 
     for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
-        expect_kind(VOTER_ONCE, same[i], VOTER_GIVEN, VOTER_EVERYBODY);
-        expect_kind(VOTER_ID, same[i], VOTER_GIVEN, VOTER_EVERYBODY);
+        expect_kind(VOTER_ONCE, same[i], VOTER_FROM_USER, VOTER_CONSTANT);
+        expect_kind(VOTER_ID, same[i], VOTER_FROM_USER, VOTER_CONSTANT);
         /* A caller may have such a name. */
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_CALLER, VOTER_KNOWN);
     }
     /* An account may have this number. */
-    expect_kind(VOTER_ONCE, "1", VOTER_GIVEN, VOTER_KNOWN);
-    expect_kind(VOTER_ID, "1", VOTER_GIVEN, VOTER_KNOWN);
+    expect_kind(VOTER_ONCE, "1", VOTER_FROM_USER, VOTER_KNOWN);
+    expect_kind(VOTER_ID, "1", VOTER_FROM_USER, VOTER_KNOWN);
 }
 
 /* Orders and vouchers are no telephone numbers. */
@@ -147,7 +147,7 @@ Test(voter, ids_of_requests_differ_when_their_digits_do)
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         const struct id id = id_of_text("final", 5, texts[i], strlen(texts[i]));
 
-        expect_kind(VOTER_ID, texts[i], VOTER_GIVEN, VOTER_KNOWN);
+        expect_kind(VOTER_ID, texts[i], VOTER_FROM_USER, VOTER_KNOWN);
         cr_expect(id_equal(&names.id, &id) && names.count == 0, "%s", texts[i]);
     }
 }

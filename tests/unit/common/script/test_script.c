@@ -232,10 +232,10 @@ Test(script, without_steps_it_counts_and_fixes_what_its_lines_say)
     const struct script_step *count = step_of(table, "contest", 0);
 
     cr_assert_eq(count->verb, SCRIPT_COUNT);
-    cr_assert_eq(count->option[OPTION_BY].count, 1);
-    cr_assert_eq(count->option[OPTION_BY].piece[0].from, SCRIPT_TEXT);
-    cr_assert_eq(count->option[OPTION_TAG].count, 2);
-    cr_assert_eq(count->option[OPTION_ID].piece[0].from, SCRIPT_SLOT,
+    cr_assert_eq(count->option[VERB_OPTION_BY].count, 1);
+    cr_assert_eq(count->option[VERB_OPTION_BY].piece[0].from, SCRIPT_TEXT);
+    cr_assert_eq(count->option[VERB_OPTION_TAG].count, 2);
+    cr_assert_eq(count->option[VERB_OPTION_ID].piece[0].from, SCRIPT_SLOT,
                  "AGI() may still give it");
     cr_assert_eq(script_find(table, "contest", 7)->steps.count,
                  script_find(table, "count", 5)->steps.count);
@@ -256,7 +256,7 @@ Test(script, it_may_fix_the_vote_and_leave_to_agi_who_votes)
 {
     struct script_table *table = compiled("[script contest]\nvote = final\n");
 
-    cr_assert_eq(step_of(table, "contest", 0)->option[OPTION_ONCE].piece[0].from,
+    cr_assert_eq(step_of(table, "contest", 0)->option[VERB_OPTION_ONCE].piece[0].from,
                  SCRIPT_SLOT);
     script_table_free(table);
 }

@@ -8,7 +8,7 @@
 static void expect_number(unsigned country, const char *text, const char *number)
 {
     char read[PHONE_SIZE] = "";
-    enum phone_kind kind = phone_read(text, strlen(text), country, read);
+    enum phone_kind kind = phone_parse(text, strlen(text), country, read);
 
     cr_expect_eq(kind,
                  number == NULL    ? PHONE_NONE
@@ -109,7 +109,7 @@ Test(phone, has_the_same_number_in_each_way_in_which_it_is_spelled)
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char spelling[PHONE_SPELLINGS][PHONE_SPELLING_SIZE];
-        size_t count = phone_spell(cases[i].number, cases[i].country, spelling);
+        size_t count = phone_spellings(cases[i].number, cases[i].country, spelling);
 
         cr_expect_geq(count, 2);
         for (size_t j = 0; j < count; j++)

@@ -379,9 +379,9 @@ Test(archiver, a_question_whether_a_file_exists_ends_on_a_mount_that_hangs)
 {
     int server;
 
-    cr_expect(exists_soon("archive"));
-    cr_expect_not(exists_soon("archive/old # weekly"));
+    cr_expect(file_exists_timed("archive"));
+    cr_expect_not(file_exists_timed("archive/old # weekly"));
     server = mount_hanging();
-    cr_expect_not(exists_soon("archive/old # weekly"));
+    cr_expect_not(file_exists_timed("archive/old # weekly"));
     close(server);
 }

@@ -238,7 +238,7 @@ Test(etcd, no_large_packets_come_or_go)
 {
     serve(do_well, NULL);
     expect(LIMIT_MS, KV_ANSWERED);
-    cr_expect_leq(first.segment, PACKETS_SEGMENT_MAX);
+    cr_expect_leq(first.segment, TCP_MSS_LIMIT);
 }
 
 Test(etcd, requests_can_be_under_way_at_once)

@@ -11,7 +11,7 @@ static void is_written(const char *text, const char *wanted)
 {
     char cell[CSV_CELL_SIZE];
 
-    csv_write(text, strlen(text), cell);
+    csv_escape(text, strlen(text), cell);
     cr_expect_str_eq(cell, wanted, "%s, not %s", cell, wanted);
 }
 
@@ -58,9 +58,9 @@ Test(ctl_csv, every_text_can_be_told_from_its_cell)
 
         for (size_t i = 0; i < len; i++)
             text[i] = bytes[(size_t)rand() % (sizeof bytes - 1)];
-        csv_write(text, len, cell);
+        csv_escape(text, len, cell);
         cr_assert(lenient_is_utf8(cell), "%s", cell);
-        cr_assert_eq(csv_read(cell, strlen(cell)), len);
+        cr_assert_eq(csv_unescape(cell, strlen(cell)), len);
         cr_assert_arr_eq(cell, text, len);
     }
 }
@@ -69,9 +69,9 @@ Test(ctl_csv, a_number_of_which_a_spreadsheet_was_told_that_it_is_a_text_is_read
 {
     char number[] = "'0301234567", date[] = "'2026-12";
 
-    cr_expect_eq(csv_read(number, strlen(number)), 10);
+    cr_expect_eq(csv_unescape(number, strlen(number)), 10);
     cr_expect_arr_eq(number, "0301234567", 10);
-    cr_expect_eq(csv_read(date, strlen(date)), 7);
+    cr_expect_eq(csv_unescape(date, strlen(date)), 7);
     cr_expect_arr_eq(date, "2026-12", 7);
 }
 
@@ -84,7 +84,7 @@ Test(ctl_csv, an_apostrophe_that_somebody_has_typed_stays)
         char cell[CSV_CELL_SIZE];
 
         snprintf(cell, sizeof cell, "%s", typed[i]);
-        cr_expect_eq(csv_read(cell, strlen(cell)), strlen(typed[i]), "%s", typed[i]);
+        cr_expect_eq(csv_unescape(cell, strlen(cell)), strlen(typed[i]), "%s", typed[i]);
         cr_expect_str_eq(cell, typed[i]);
     }
 }

@@ -16,7 +16,7 @@ static const char from_asterisk[] = "agi_request: tally-agi\n"
 static void greet(const char *text, char *const *words, size_t count, char *out,
                   size_t size)
 {
-    const struct greeting_call call = {words, count};
+    const struct greeting_args call = {words, count};
     size_t len = greeting_end(text, strlen(text));
 
     cr_assert_leq(greeting_size(len, &call), size);

@@ -55,9 +55,9 @@ static struct msg_request request_of(uint64_t caller, const char *number)
     const struct voter_text text = {
         .at = number, .len = strlen(number), .country = GERMANY};
     struct msg_request request = history_req(caller, "song-1", 1);
-    struct voter_names names;
+    struct voter_ids names;
 
-    cr_assert_eq(voter_read(VOTER_ONCE, vote_name, 5, &text, &names), VOTER_KNOWN);
+    cr_assert_eq(voter_parse(VOTER_ONCE, vote_name, 5, &text, &names), VOTER_KNOWN);
     msg_set_request_ids(&request, VOTER_ONCE, &names);
     request.votes = true;
     return request;
@@ -250,9 +250,9 @@ Test(spellings, a_repeat_gets_its_number_by_each_of_them)
                                         .from = VOTER_FROM_CALLER,
                                         .country = GERMANY};
         struct msg_request request = history_req(1 + i, "tickets", 1);
-        struct voter_names names;
+        struct voter_ids names;
 
-        cr_assert_eq(voter_read(VOTER_ID, "tickets", 7, &text, &names), VOTER_KNOWN);
+        cr_assert_eq(voter_parse(VOTER_ID, "tickets", 7, &text, &names), VOTER_KNOWN);
         if (i > 0)
             msg_set_request_ids(&request, VOTER_ID, &names);
         else
