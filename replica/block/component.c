@@ -10,13 +10,13 @@ const struct component *component_by_number(uint8_t number)
     return number < COMPONENT_END ? components[number] : NULL;
 }
 
-uint8_t component_reads(void)
+uint8_t component_read_level(void)
 {
     uint8_t level = 0;
 
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->reads > level)
-            level = components[i]->reads;
+        if (components[i]->read_level > level)
+            level = components[i]->read_level;
     return level;
 }
 
@@ -41,7 +41,7 @@ const struct component *component_for_request(const struct core *core,
                                               const struct msg_request *request)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->takes != NULL && components[i]->takes(core, request))
+        if (components[i]->intercepts != NULL && components[i]->intercepts(core, request))
             return components[i];
     return component_by_verb(request->verb);
 }
@@ -55,7 +55,7 @@ const struct verb_spec *component_verb(uint8_t verb)
     return row;
 }
 
-const struct verb_spec *component_verb_named(const char *name)
+const struct verb_spec *component_verb_by_name(const char *name)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
         for (const struct verb_spec *const *row = components[i]->verbs; *row != NULL;

@@ -38,7 +38,7 @@ struct store {
     /* Returns the version that encode(), or a snapshot started now, would write. This is
      * the oldest version that can represent the state, so that older nodes can read it.
      * Returns 0 if there is nothing to write. */
-    unsigned (*encodes)(const void *state);
+    unsigned (*encoding_version)(const void *state);
 
     /* Creates an empty state, or returns NULL if out of memory. items_max is the limit on
      * counters, and hash is the core's hash function. */
@@ -76,7 +76,7 @@ struct origin {
     struct position at;
     const struct public_key *node;
     uint64_t stamp_ms; /* wall clock of the node that wrote the block */
-    bool here;         /* the block was sealed by this run of the state process */
+    bool sealed_here;  /* the block was sealed by this run of the state process */
     /* ---- used by counters only ---- */
     const struct stream *stream;
     /* This node claims the FINAL numbers for the block's counts, and tracks the
@@ -85,7 +85,7 @@ struct origin {
 };
 
 /* One key in a component's listing. The pointers are valid until the state changes. */
-struct listed {
+struct listed_key {
     /* NAME, or NAME "\0" OF for a request with of=OF. Anything after a second NUL byte is
      * internal and is not shown to users. */
     const char *key;
@@ -113,11 +113,11 @@ struct component {
     /* The read level (READS_* in op.h) that every member must advertise before the core
      * lets this component write. A new component uses the current component_read_level()
      * plus 1. 0 if every version can read the component. */
-    uint8_t reads;
+    uint8_t read_level;
 
     /* Optional. Returns true to handle a request whose verb belongs to another
      * component. */
-    bool (*takes)(const struct core *core, const struct msg_request *request);
+    bool (*intercepts)(const struct core *core, const struct msg_request *request);
     /* Handles a read-only request. */
     void (*read)(const struct core *core, const struct msg_request *request,
                  struct msg_response *response);
@@ -137,7 +137,7 @@ struct component {
     /* Finds the first key after `key` in byte order, or the very first key if key_len is
      * 0. Returns false if there is none. NULL if the component has no listing. */
     bool (*next)(const struct core *core, const char *key, uint8_t key_len,
-                 struct listed *next);
+                 struct listed_key *next);
 
     /* Validates an op while its block is decoded, so that apply() need not.
      * Errors: ERR_VERSION    this version does not know the op's kind
@@ -173,7 +173,7 @@ static_assert(VERBS_OF(COMPONENT_END) <= UINT8_MAX + 1, "a verb's number is one 
 extern const struct component *const components[COMPONENT_END];
 /* Returns the read level that this version advertises to peers: the highest read_level of
  * any component. */
-uint8_t component_reads(void);
+uint8_t component_read_level(void);
 
 /* The lookups below return NULL if nothing matches. */
 const struct component *component_by_number(uint8_t number);
@@ -183,6 +183,6 @@ const struct component *component_by_verb(uint8_t verb);
 const struct component *component_for_request(const struct core *core,
                                               const struct msg_request *request);
 const struct verb_spec *component_verb(uint8_t verb);
-const struct verb_spec *component_verb_named(const char *name);
+const struct verb_spec *component_verb_by_name(const char *name);
 
 #endif

@@ -74,12 +74,12 @@ struct op {
     uint8_t format; /* the block's format */
 };
 /* Returns true if the op is a count: an addition to a counter, or a vote. */
-static inline bool op_counts(const struct op *op)
+static inline bool op_is_count(const struct op *op)
 {
     return op->kind == OP_ADD || op->kind == OP_ADD_SHARED || op->kind == OP_VOTE;
 }
 /* Returns true if the op's id identifies a voter rather than a request. */
-static inline bool op_votes(const struct op *op)
+static inline bool op_has_voter_id(const struct op *op)
 {
     return op->kind == OP_VOTE || op->kind == OP_OUTVOTED || op->kind == OP_VOTED;
 }
@@ -102,7 +102,7 @@ static inline uint8_t op_format(const struct op *op)
 /* Returns the amount that the op adds to its counter's total. */
 static inline int64_t op_amount(const struct op *op)
 {
-    return op_counts(op) ? op->value : op->kind == OP_REPEATED ? -op->value : 0;
+    return op_is_count(op) ? op->value : op->kind == OP_REPEATED ? -op->value : 0;
 }
 
 #endif

@@ -1,8 +1,9 @@
 #include "replica/block/op_text.h"
 
-uint8_t note_write(const struct note *assignment, char text[NOTE_TEXT_MAX])
+uint8_t assignment_write(const struct assignment *assignment,
+                         char text[ASSIGNMENT_TEXT_MAX])
 {
-    struct writer w = writer_of((uint8_t *)text, NOTE_TEXT_MAX);
+    struct writer w = writer_of((uint8_t *)text, ASSIGNMENT_TEXT_MAX);
 
     write_varint(&w, assignment->until.number);
     write_varint(&w, assignment->revision);
@@ -10,8 +11,8 @@ uint8_t note_write(const struct note *assignment, char text[NOTE_TEXT_MAX])
     return (uint8_t)w.len;
 }
 
-enum err note_read(const struct id *stream, int64_t value, const char *text,
-                   uint8_t text_len, struct note *assignment)
+enum err assignment_read(const struct id *stream, int64_t value, const char *text,
+                         uint8_t text_len, struct assignment *assignment)
 {
     struct reader r = reader_of((const uint8_t *)text, text_len);
 
@@ -25,20 +26,21 @@ enum err note_read(const struct id *stream, int64_t value, const char *text,
                : ERR_MALFORMED;
 }
 
-uint8_t first_write(const struct first *first, char text[FIRST_TEXT_MAX])
+uint8_t first_number_write(const struct first_number *first,
+                           char text[FIRST_NUMBER_TEXT_MAX])
 {
-    struct writer w = writer_of((uint8_t *)text, FIRST_TEXT_MAX);
+    struct writer w = writer_of((uint8_t *)text, FIRST_NUMBER_TEXT_MAX);
 
     if (first->known)
         write_svarint(&w, first->number);
     return (uint8_t)w.len;
 }
 
-enum err first_read(const char *text, uint8_t text_len, struct first *first)
+enum err first_number_read(const char *text, uint8_t text_len, struct first_number *first)
 {
     struct reader r = reader_of((const uint8_t *)text, text_len);
 
-    *first = (struct first){.known = text_len > 0};
+    *first = (struct first_number){.known = text_len > 0};
     if (first->known)
         first->number = read_svarint(&r);
     return reader_done(&r) ? ERR_OK : ERR_MALFORMED;
@@ -56,7 +58,7 @@ uint8_t vote_text_write(const struct vote_text *vote, char text[VOTE_TEXT_MAX])
     struct writer w = writer_of(text, VOTE_TEXT_MAX);
 
     write_u64(&w, vote->origin);
-    return (uint8_t)(w.len + first_write(&vote->first, text + w.len));
+    return (uint8_t)(w.len + first_number_write(&vote->first, text + w.len));
 }
 
 enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vote)
@@ -65,32 +67,32 @@ enum err vote_text_read(const char *text, uint8_t text_len, struct vote_text *vo
 
     vote->origin = read_u64(&r);
     return r.bad ? ERR_MALFORMED
-                 : first_read((const char *)r.at, (uint8_t)r.left, &vote->first);
+                 : first_number_read((const char *)r.at, (uint8_t)r.left, &vote->first);
 }
 
-enum err op_first(const struct op *op, struct first *first)
+enum err op_first_number(const struct op *op, struct first_number *first)
 {
     struct vote_text text = {0};
     enum err err;
 
     if (op->kind != OP_OUTVOTED)
-        return first_read(op->text, op->text_len, first);
+        return first_number_read(op->text, op->text_len, first);
     err = vote_text_read(op->text, op->text_len, &text);
     *first = text.first;
     return err;
 }
 
-uint8_t poll_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
-                        char text[POLL_TEXT_MAX])
+uint8_t void_text_write(const uint8_t vote[ID_VOTE_BYTES], uint64_t epoch,
+                        char text[VOID_TEXT_MAX])
 {
-    struct writer w = writer_of(text, POLL_TEXT_MAX);
+    struct writer w = writer_of(text, VOID_TEXT_MAX);
 
     write_bytes(&w, vote, ID_VOTE_BYTES);
     write_varint(&w, epoch);
     return (uint8_t)w.len;
 }
 
-enum err poll_text_read(const char *text, uint8_t len, struct id *voter, uint64_t *epoch)
+enum err void_text_read(const char *text, uint8_t len, struct id *voter, uint64_t *epoch)
 {
     struct reader r = reader_of(text, len);
 

@@ -41,7 +41,7 @@ struct stream {
      * this node's hands alone. 0: none. */
     uint64_t known;
     /* Of this node's own: up to which block enough other nodes hold it, as they say at present; and how many repeats
-     * wait for that. See core_copied(). */
+     * wait for that. See core_set_copied(). */
     uint64_t copied;
     size_t again;
     uint8_t name_len;

@@ -256,7 +256,7 @@ void cluster_set_network(struct cluster *c, struct network *network)
     if (cluster_has_list(c)) {
         const struct id id = roster_cluster_id(&c->council.roster);
 
-        core_name(c->core, &id);
+        core_propose_cluster_id(c->core, &id);
     }
 }
 

@@ -100,7 +100,7 @@ static json_t *invalid_response(const char *message)
 
 static json_t *do_read(const struct control_view *view, const json_t *json)
 {
-    const struct verb_spec *verb = component_verb_named(request_name(json));
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
     struct control_given options;
     struct msg_response response;
     struct msg_request request;
@@ -121,7 +121,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
 static json_t *do_write(const struct control_view *view, const json_t *json)
 {
-    const struct verb_spec *verb = component_verb_named(request_name(json));
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
     const struct control_ask *node = &view->about.ask;
     struct control_given options;
     struct msg_request request;
@@ -176,7 +176,7 @@ static bool read_after(const json_t *json, struct key *key)
 }
 
 /* Returns the length of the name at the start of the item's key. */
-static size_t name_len(const struct listed *item)
+static size_t name_len(const struct listed_key *item)
 {
     const char *end = memchr(item->key, '\0', item->key_len);
 
@@ -195,7 +195,7 @@ static void set_text(json_t *json, const char *member, const struct msg_text *te
         json_object_set_new(json, member, json_text(text));
 }
 
-static json_t *json_listed(const struct listed *item)
+static json_t *json_listed(const struct listed_key *item)
 {
     const size_t len = name_len(item), rest = item->key_len - len;
     const char *of = item->key + len + (rest > 0);
@@ -234,7 +234,7 @@ static bool read_name(const json_t *json, const char **name, struct key *key)
     return true;
 }
 
-static bool matches_name(const struct listed *item, const char *name)
+static bool matches_name(const struct listed_key *item, const char *name)
 {
     const size_t len = name_len(item);
 
@@ -247,7 +247,7 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
     enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
     const struct component *component = find_listing(request_name(json));
     json_t *list, *json_response;
-    struct listed item;
+    struct listed_key item;
     size_t scanned = 0;
     bool more = false;
     struct key cursor;
@@ -287,7 +287,7 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
 
 bool control_component_request(const char *name, struct control_request *request)
 {
-    const struct verb_spec *verb = component_verb_named(name);
+    const struct verb_spec *verb = component_verb_by_name(name);
     const struct component *component =
         verb != NULL ? component_by_verb(verb->number) : find_listing(name);
 

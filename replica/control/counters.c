@@ -13,7 +13,7 @@
 static const struct item *first_from(const struct control_view *view, const char *name,
                                      bool exclusive)
 {
-    return core_counter_from(view->core, name, strlen(name), exclusive);
+    return core_seek_counter(view->core, name, strlen(name), exclusive);
 }
 
 static const struct item *next(const struct item *item)
@@ -26,7 +26,7 @@ static json_t *json_counter(const struct item *item)
     json_t *counter = json_pack("{s:s%, s:o}", "name", item->key, (size_t)item->key_len,
                                 "total", json_integer(item->total));
 
-    if (counter != NULL && item_hidden(item))
+    if (counter != NULL && item_is_hidden(item))
         json_object_set_new(counter, "retired", json_true());
     return counter;
 }
@@ -137,7 +137,7 @@ static json_t *list_page(const struct item *item, const struct page_query *p)
         if (more)
             break;
         last = item;
-        if (!item->applied || (item_hidden(item) && !p->all))
+        if (!item->applied || (item_is_hidden(item) && !p->all))
             continue;
         if (json_array_append_new(list, json_counter(item)) != 0) {
             json_decref(list);
@@ -211,7 +211,7 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
     item = find_item(view, name);
     if (item == NULL)
         return no_such_counter(view, name);
-    was_hidden = item_hidden(item);
+    was_hidden = item_is_hidden(item);
     retirement.name = name;
     retirement.name_len = (uint8_t)strlen(name);
     retirement.reason = reason;
@@ -221,8 +221,8 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
     if (!status_has_number(status))
         return control_refused(view, status);
     return json_pack("{s:s, s:I, s:b, s:b}", "name", name, "total",
-                     (json_int_t)item->total, "retired", item_hidden(item), "changed",
-                     item_hidden(item) != was_hidden);
+                     (json_int_t)item->total, "retired", item_is_hidden(item), "changed",
+                     item_is_hidden(item) != was_hidden);
 }
 
 const struct control_request control_get_request = {

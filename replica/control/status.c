@@ -37,7 +37,7 @@ static json_t *json_end(const struct stream_end *end)
 }
 
 /* Returns the cluster id, or JSON null until the node holds a stream that names one. */
-static json_t *json_cluster(const struct core_figures *f)
+static json_t *json_cluster(const struct core_stats *f)
 {
     return id_is_zero(&f->cluster) ? json_null() : json_id(&f->cluster);
 }
@@ -108,10 +108,10 @@ static json_t *json_digest(struct core *core)
 
 static json_t *status_copies(const struct control_view *view)
 {
-    const struct core_figures *f = &view->figures.core;
+    const struct core_stats *f = &view->figures.core;
 
     return json_pack("{s:i, s:i, s:b, s:o, s:o}", "wanted", (int)f->copies, "nodes",
-                     (int)f->nodes, "to_be_had", core_copies_to_be_had(view->core),
+                     (int)f->nodes, "to_be_had", core_copies_available(view->core),
                      "waiting", control_json_u64(f->waiting), "late",
                      control_json_u64(f->late));
 }
@@ -126,7 +126,7 @@ static json_t *json_doubt(enum giver giver)
 /* Returns etcd's health and statistics, or JSON null if the node uses no etcd. */
 static json_t *status_etcd(const struct control_view *view)
 {
-    const struct core_figures *f = &view->figures.core;
+    const struct core_stats *f = &view->figures.core;
     struct etcd_health health;
     bool has_error, gives_numbers;
 

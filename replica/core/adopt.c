@@ -19,7 +19,7 @@ static enum err meet(struct core *core, struct core *old)
     core->config.stream = old->config.stream;
     stream = streams_find(&core->streams, &core->config.stream);
     if (stream != NULL && stream->end.position.number > old->sealed_end.position.number) {
-        core_heard_lost(old, &old->config.stream, false);
+        core_report_lost(old, &old->config.stream, false);
         old->stream_lost = true; /* Also where no block of it is here. */
     }
     return ERR_OK;
@@ -62,7 +62,7 @@ enum err core_adopt_record(struct core *core, const uint8_t *bytes, size_t len)
         return core_apply_proof(core, &block, bytes + 1, len - 1);
     if (stream != NULL) {
         switch (core_block_place(&stream->end, &block)) {
-        case CORE_TAKEN:
+        case CORE_ACCEPTED:
             break;
         case CORE_HELD:
             return ERR_OK;
@@ -181,7 +181,7 @@ static void move_reach(struct core *core, const struct core *old)
         const struct stream_end *end = &core->streams.own[i]->end;
         struct own_position place = {i + 1, end->position.number};
 
-        if (end->position.number > core_held(old, &end->position.stream) &&
+        if (end->position.number > core_last_held(old, &end->position.stream) &&
             !MUTANT(keep_reach) && own_position_before(reach, place))
             reach = place;
     }
@@ -224,7 +224,7 @@ static size_t move_known(struct core *core, size_t most)
     for (; moving->known_next < moving->known_count && most > 0; most--) {
         struct request *count = &moving->known[moving->known_next++];
 
-        count->item = core_item_here(core, count->item);
+        count->item = core_translate_item(core, count->item);
         if (count->item != NULL)
             shared_requests_add(core->known, count);
     }
@@ -246,7 +246,7 @@ enum err core_adopt_requests(struct core *core, const struct core *old, size_t r
     for (; moving->next < moving->count && requests > 0; requests--) {
         struct request *request = &moving->requests[moving->next++];
 
-        request->item = core_item_here(core, request->item);
+        request->item = core_translate_item(core, request->item);
         if (request->item == NULL)
             return ERR_NOT_FOUND;
         request->place = core_translate_position(core, old, request->place);
@@ -261,7 +261,7 @@ enum err core_adopt_requests(struct core *core, const struct core *old, size_t r
     return ERR_OK;
 }
 
-const struct id *core_adopt_stopped(const struct core *core)
+const struct id *core_adopt_failed_stream(const struct core *core)
 {
     return &core->stopped;
 }
@@ -276,7 +276,7 @@ static void move_waits(struct core *core, const struct core *old, struct waits *
 
         wait->place = core_translate_position(core, old, wait->place);
         if (wait->request == NULL)
-            wait->item = core_item_here(core, wait->item);
+            wait->item = core_translate_item(core, wait->item);
         assert(wait->request != NULL || wait->item != NULL);
         if (to == &core->again && wait->place.stream > 0)
             core->streams.own[wait->place.stream - 1]->again++;

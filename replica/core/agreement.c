@@ -53,7 +53,7 @@ void core_set_presence(struct core *core, uint32_t silent, bool caught_up)
     core->met_all = caught_up;
 }
 
-bool core_has_met_all(const struct core *core)
+bool core_has_caught_up(const struct core *core)
 {
     return core->met_all && core->trusted_count > 0;
 }
@@ -69,13 +69,13 @@ bool core_is_silent(const struct core *core, const struct id *stream)
     return false;
 }
 
-bool core_all_alike(const struct core *core)
+bool core_all_in_sync(const struct core *core)
 {
     return core->trusted_count == 0 || core->alike;
 }
 
-bool core_agreed(struct core *core, struct own_position reachable,
-                 struct own_position all, bool in_sync)
+bool core_set_agreed(struct core *core, struct own_position reachable,
+                     struct own_position all, bool in_sync)
 {
     const struct wait *first = waits_first(&core->settling);
 

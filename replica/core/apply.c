@@ -31,18 +31,19 @@ enum err core_block_stream(struct core *core, const struct block *block, bool fr
     return ERR_OK;
 }
 
-enum core_taken core_block_place(const struct stream_end *end, const struct block *block)
+enum core_receive_result core_block_place(const struct stream_end *end,
+                                          const struct block *block)
 {
     if (block->number > end->position.number + 1)
-        return MUTANT(take_gap) ? CORE_TAKEN : CORE_GAP;
+        return MUTANT(take_gap) ? CORE_ACCEPTED : CORE_GAP;
     if (block->number == end->position.number + 1)
         return hash_equal(&block->previous, &end->hash) || MUTANT(skip_previous)
-                   ? CORE_TAKEN
+                   ? CORE_ACCEPTED
                    : CORE_FORKED;
     if (block->number == end->position.number && !hash_equal(&block->hash, &end->hash))
         return CORE_FORKED;
     if (MUTANT(take_again))
-        return CORE_TAKEN;
+        return CORE_ACCEPTED;
     return CORE_HELD; /* Of an older one it cannot be told here whether it is the same. */
 }
 
@@ -61,13 +62,13 @@ static bool is_claimed(const struct core *core, const struct stream *stream,
                        const struct block *block)
 {
     return block->epoch > 0 && block->epoch == core_epoch(core) && stream->own > 0 &&
-           !core->adopting && !core_may_be_a_copys(core, stream);
+           !core->adopting && !core_may_be_from_clone(core, stream);
 }
 
-void core_fetch(const struct core *core, const struct op *ops, size_t count)
+void core_prefetch(const struct core *core, const struct op *ops, size_t count)
 {
-    assert(count <= COUNTERS_FETCH);
-    counters_fetch(core_counters(core), ops, count);
+    assert(count <= COUNTERS_PREFETCH_MAX);
+    counters_prefetch(core_counters(core), ops, count);
 }
 
 /* A lone op has nothing to wait for beside it. */
@@ -75,7 +76,7 @@ static void fetch(const struct core *core, const struct op *ops, size_t count)
 {
     if (count <= 1)
         return;
-    core_fetch(core, ops, count);
+    core_prefetch(core, ops, count);
     for (size_t i = 0; i < count; i++)
         requests_fetch(core->requests, &ops[i].id, i);
 }
@@ -84,7 +85,7 @@ static enum err apply_ops(struct core *core, const struct block *block,
                           const struct origin *from)
 {
     struct block_cursor cursor = block_ops(block);
-    struct op ops[COUNTERS_FETCH];
+    struct op ops[COUNTERS_PREFETCH_MAX];
     bool memory = true;
     size_t count;
 
@@ -92,7 +93,8 @@ static enum err apply_ops(struct core *core, const struct block *block,
     assert(block->number == from->stream->end.position.number + 1 || MUTANT(take_gap) ||
            MUTANT(take_again));
     do {
-        for (count = 0; count < COUNTERS_FETCH && block_next_op(&cursor, &ops[count]);)
+        for (count = 0;
+             count < COUNTERS_PREFETCH_MAX && block_next_op(&cursor, &ops[count]);)
             count++;
         fetch(core, ops, count);
         for (size_t i = 0; i < count && memory; i++) {
@@ -101,7 +103,7 @@ static enum err apply_ops(struct core *core, const struct block *block,
             assert(component != NULL); /* block_decode() has asked it. */
             memory = component->apply(core, &ops[i], from);
         }
-    } while (count == COUNTERS_FETCH && memory);
+    } while (count == COUNTERS_PREFETCH_MAX && memory);
     return memory ? ERR_OK : ERR_MEMORY;
 }
 
@@ -116,7 +118,7 @@ enum err core_apply_block(struct core *core, const struct block *block, bool her
     struct stream *stream;
     enum err err = core_block_stream(core, block, false, &stream);
 
-    if (err == ERR_OK && core_block_place(&stream->end, block) != CORE_TAKEN)
+    if (err == ERR_OK && core_block_place(&stream->end, block) != CORE_ACCEPTED)
         err = ERR_CORRUPT; /* Such a block is never appended. */
     core_enter_epoch(core, block->epoch);
     if (err == ERR_OK)
@@ -124,7 +126,7 @@ enum err core_apply_block(struct core *core, const struct block *block, bool her
                         &(struct origin){.at = {block->stream, block->number},
                                          .node = &stream->key,
                                          .stamp_ms = block->stamp_ms,
-                                         .here = here,
+                                         .sealed_here = here,
                                          .stream = stream,
                                          .claimed = is_claimed(core, stream, block)});
     if (err != ERR_OK)

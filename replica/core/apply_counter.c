@@ -18,7 +18,7 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
                               .shared = op->kind == OP_ADD_SHARED ||
                                         (op->kind == OP_VOTE && op->epoch > 0)};
 
-    assert(op_counts(op));
+    assert(op_is_count(op));
     core_forget_claim(core, requests_leaving(core->requests));
     core_remember_claim(core, requests_add(core->requests, &request), op->epoch);
 }
@@ -52,7 +52,7 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 {
     struct op own = *op;
 
-    assert(!from->here); /* count_new() has already remembered those. */
+    assert(!from->sealed_here); /* count_new() has already remembered those. */
     if (!from->claimed)
         own.epoch = 0; /* This count will not get a number from etcd. */
     core_remember(core, &own, item, own_position_of(from));
@@ -65,7 +65,7 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 bool core_apply_to_counter(struct core *core, const struct op *op,
                            const struct origin *from)
 {
-    struct item *item = counters_apply(core_counters(core), op, from->here);
+    struct item *item = counters_apply(core_counters(core), op, from->sealed_here);
 
     if (item == NULL || (op_format(op) > 0 && !core_apply_vote(core, op, from)))
         return false;
@@ -75,9 +75,9 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
     if ((from->claimed || reverts_remembered_count(core, from->stream, op)) &&
         !core_claim_op(core, op, item, own_position_of(from)))
         return false;
-    if (!op_counts(op))
+    if (!op_is_count(op))
         return true;
-    if (core_own_key(core, from->node) && !from->here && !core->adopting &&
+    if (core_own_key(core, from->node) && !from->sealed_here && !core->adopting &&
         (from->stream->own > 0 || !MUTANT(forget_lost)))
         remember_own(core, op, item, from);
     core->ops++;

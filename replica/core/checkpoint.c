@@ -315,7 +315,7 @@ bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items)
 static struct item **items_in_order(struct core *core, size_t count)
 {
     struct item **list = malloc((count + 1) * sizeof(struct item *)), **to = list;
-    struct item *item = counters_first_from(core_counters(core), "", 0, false);
+    struct item *item = counters_seek(core_counters(core), "", 0, false);
 
     for (; list != NULL && item != NULL; item = counters_next(item))
         *to++ = item;
@@ -400,7 +400,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
     return err == ERR_OK && r->bad ? ERR_MALFORMED : err;
 }
 
-enum err core_own_of(struct core *core, const struct public_key *node)
+enum err core_set_checkpoint_owner(struct core *core, const struct public_key *node)
 {
     static const struct public_key unknown;
 

@@ -44,7 +44,7 @@ enum err core_decode_own(struct core *core, struct reader *r);
  * after a restore under a new key, the core discards the own part; it keeps that node's
  * streams, but not as its own. A read-only core, which has no key, discards nothing.
  * Errors: ERR_MEMORY */
-enum err core_own_of(struct core *core, const struct public_key *node);
+enum err core_set_checkpoint_owner(struct core *core, const struct public_key *node);
 
 /* ---- installing a peer's snapshot ----
  *
@@ -80,7 +80,7 @@ enum err core_adopt_record(struct core *core, const uint8_t *bytes, size_t len);
 enum err core_adopt_own(struct core *core, const struct core *old);
 /* Returns the stream that caused the last ERR_NOT_FOUND, ERR_CORRUPT or ERR_AGAIN from
  * core_adopt_record() or core_adopt_own(). */
-const struct id *core_adopt_stopped(const struct core *core);
+const struct id *core_adopt_failed_stream(const struct core *core);
 /* Step 4: inserts up to `requests` of the copied entries into the new core's
  * deduplication tables.
  * Errors: ERR_AGAIN      more entries remain: call again

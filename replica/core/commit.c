@@ -14,7 +14,7 @@ size_t core_gathered_bytes(const struct core *core)
     return core->gathered_count > 0 ? BLOCK_FIXED_MAX + core->gathered_bytes : 0;
 }
 
-bool core_unwritten(const struct core *core)
+bool core_has_unwritten(const struct core *core)
 {
     return core->unwritten_len > 0;
 }
@@ -53,7 +53,7 @@ static void set_origin(const struct core *core, struct block_origin *origin)
 }
 
 /* True if all blocks of this node's own are durable, and applied. Those of others need not be. */
-bool core_own_are_written(const struct core *core)
+bool core_own_blocks_written(const struct core *core)
 {
     const struct stream *own = streams_find(&core->streams, &core->config.stream);
 
@@ -69,7 +69,7 @@ void core_gather_unasked(struct core *core, size_t room)
         if (component->gather != NULL && (room > 0 || component->due != NULL))
             component->gather(
                 core,
-                component->reads == 0 || core_may_write(core, component) ? room : 0);
+                component->read_level == 0 || core_may_write(core, component) ? room : 0);
     }
 }
 
@@ -332,7 +332,7 @@ void core_set_nodes(struct core *core, unsigned nodes)
     core->nodes = nodes;
 }
 
-void core_copied(struct core *core, const struct id *stream, uint64_t number)
+void core_set_copied(struct core *core, const struct id *stream, uint64_t number)
 {
     struct stream *own = streams_find(&core->streams, stream);
 
@@ -343,7 +343,7 @@ void core_copied(struct core *core, const struct id *stream, uint64_t number)
     own->copied = number;
 }
 
-void core_time(struct core *core, uint64_t now_ms)
+void core_set_time(struct core *core, uint64_t now_ms)
 {
     core->now_ms = now_ms;
 }
@@ -356,7 +356,7 @@ static bool copies_caught_up(const struct core *core)
     return core->copies <= 1 || own == NULL || own->copied >= own->end.position.number;
 }
 
-bool core_copies_to_be_had(const struct core *core)
+bool core_copies_available(const struct core *core)
 {
     return core->copies <= 1 || (core->nodes >= core->copies && !core->lags);
 }

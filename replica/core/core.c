@@ -73,14 +73,14 @@ bool core_clear(struct core *core, size_t items)
     return cleared;
 }
 
-void core_put_off_order(struct core *core)
+void core_defer_sorting(struct core *core)
 {
-    counters_put_off_order(core_counters(core));
+    counters_defer_sorting(core_counters(core));
 }
 
-void core_put_in_order(struct core *core)
+void core_finish_sorting(struct core *core)
 {
-    counters_put_in_order(core_counters(core));
+    counters_finish_sorting(core_counters(core));
 }
 
 /* ---- requests ---- */
@@ -95,18 +95,18 @@ bool core_is_open(const struct core *core)
     return core->open || core->trusted_count == 0 || MUTANT(count_early);
 }
 
-bool core_joins(const struct core *core)
+bool core_was_joining(const struct core *core)
 {
     return core->joins;
 }
 
-void core_name(struct core *core, const struct id *cluster)
+void core_propose_cluster_id(struct core *core, const struct id *cluster)
 {
     if (!core->clustered)
         core->config.cluster = *cluster;
 }
 
-void core_found(struct core *core)
+void core_bootstrap_cluster(struct core *core)
 {
     core->founds = true;
 }
@@ -115,7 +115,7 @@ void core_join(struct core *core, const struct id *cluster)
 {
     if (id_is_zero(cluster))
         return;
-    core_name(core, cluster);
+    core_propose_cluster_id(core, cluster);
     core->clustered = true;
 }
 
@@ -164,24 +164,24 @@ bool core_unwritten_reserve(struct core *core, size_t bytes)
 
 /* ---- queries ---- */
 
-void core_figures(const struct core *core, struct core_figures *stats)
+void core_stats(const struct core *core, struct core_stats *stats)
 {
     const struct stream *own = streams_last_own(&core->streams);
 
-    *stats = (struct core_figures){.cluster = core_cluster(core),
-                                   .stream = core->config.stream,
-                                   .streams = core->streams.count,
-                                   .blocks = core->blocks,
-                                   .ops = core->ops,
-                                   .requests = requests_count(core->requests),
-                                   .copies = core->copies,
-                                   .nodes = core->nodes,
-                                   .waiting = core->fresh.count + core->again.count,
-                                   .late = core->late,
-                                   .giver = core_giver(core),
-                                   .epoch = core_epoch(core),
-                                   .unnumbered = final_unnumbered(core->final),
-                                   .etcd_fails = final_fails(core->final)};
+    *stats = (struct core_stats){.cluster = core_cluster(core),
+                                 .stream = core->config.stream,
+                                 .streams = core->streams.count,
+                                 .blocks = core->blocks,
+                                 .ops = core->ops,
+                                 .requests = requests_count(core->requests),
+                                 .copies = core->copies,
+                                 .nodes = core->nodes,
+                                 .waiting = core->fresh.count + core->again.count,
+                                 .late = core->late,
+                                 .giver = core_giver(core),
+                                 .epoch = core_epoch(core),
+                                 .unnumbered = final_unnumbered(core->final),
+                                 .etcd_fails = final_fails(core->final)};
     if (own != NULL)
         stats->end = own->end;
     for (const struct stream *s = core->streams.open; s != NULL; s = s->open_after) {
@@ -191,7 +191,7 @@ void core_figures(const struct core *core, struct core_figures *stats)
     stats->items = counters_count(core_counters(core));
 }
 
-struct item *core_counter_from(struct core *core, const char *name, size_t len, bool past)
+struct item *core_seek_counter(struct core *core, const char *name, size_t len, bool past)
 {
-    return counters_first_from(core_counters(core), name, len, past);
+    return counters_seek(core_counters(core), name, len, past);
 }

@@ -96,14 +96,14 @@ enum err core_replay(struct core *core, const uint8_t *bytes, size_t len);
 /* A long log replays faster if new counters are sorted once, at the end. Call
  * core_defer_sorting() before the replay, and core_finish_sorting() before serving
  * requests. */
-void core_put_off_order(struct core *core);
-void core_put_in_order(struct core *core);
+void core_defer_sorting(struct core *core);
+void core_finish_sorting(struct core *core);
 
 /* ---- clocks ---- */
 
 /* Sets the monotonic clock, which is used for timeouts. Call it before submitting
  * requests, and before core_written() and core_respond(). */
-void core_time(struct core *core, uint64_t now_ms);
+void core_set_time(struct core *core, uint64_t now_ms);
 /* Sets the wall clock, which is used for expiry. Call it before each request and each
  * block. */
 void core_set_wall(struct core *core, uint64_t wall_ms);
@@ -130,7 +130,7 @@ enum core_verdict core_count(struct core *core, const struct msg_request *reques
                              struct msg_response *response);
 /* Prefetches the counters that these ops will access into the CPU cache. `count` must not
  * exceed COUNTERS_PREFETCH_MAX. */
-void core_fetch(const struct core *core, const struct op *ops, size_t count);
+void core_prefetch(const struct core *core, const struct op *ops, size_t count);
 /* Returns STATUS_FINAL if this node has never had a peer, because its order of counts is
  * then the only one. Otherwise returns STATUS_PROVISIONAL. */
 enum status core_status(const struct core *core);
@@ -187,7 +187,7 @@ enum err core_seal(struct core *core, uint64_t wall_ms, const uint8_t **bytes,
                    size_t *len);
 /* Returns true if any block, sealed here or received from a peer, is waiting for
  * core_written(). */
-bool core_unwritten(const struct core *core);
+bool core_has_unwritten(const struct core *core);
 
 /* ---- steps 3 and 4: responses ---- */
 
@@ -212,19 +212,20 @@ uint64_t core_due(const struct core *core);
 struct position core_position(const struct core *core);
 /* Returns the number of the last block of `stream` that this node holds, or 0 if it holds
  * none. */
-uint64_t core_held(const struct core *core, const struct id *stream);
+uint64_t core_last_held(const struct core *core, const struct id *stream);
 /* Returns the table of streams, valid until the next block is applied. */
 const struct streams *core_streams(const struct core *core);
 /* Returns the first counter whose name is >= `name` (> if `past` is set), or NULL if
  * there is none. Continue with counters_next(). */
-struct item *core_counter_from(struct core *core, const char *name, size_t len,
+struct item *core_seek_counter(struct core *core, const char *name, size_t len,
                                bool past);
 /* Returns true if this node has a record of at least one voter. */
 bool core_has_voters(const struct core *core);
 /* Returns a name that cannot get any more keys (see entries_may_add_key()), or NULL if
  * there is none, and sets *count to its number of keys. `component` is COMPONENT_NOTES or
  * COMPONENT_LIMITS. */
-const char *core_crowded(const struct core *core, uint8_t component, size_t *count);
+const char *core_find_full_name(const struct core *core, uint8_t component,
+                                size_t *count);
 
 /* Statistics for all limits or quotas with one name, across all values of `of`. */
 struct core_limit {
@@ -244,7 +245,7 @@ size_t core_limits(const struct core *core, struct core_limit *limits, size_t si
  * limit. */
 int64_t core_slots_used(const struct core *core, const char *name, size_t len);
 
-struct core_figures {
+struct core_stats {
     struct id cluster, stream;
     struct stream_end end; /* the last block that this node wrote */
     uint64_t forks;        /* streams frozen because of a fork (peers.h) */
@@ -260,6 +261,6 @@ struct core_figures {
     size_t unnumbered; /* counters with durable counts that await numbers from etcd */
     bool etcd_fails;   /* an etcd request failed, and no quorum has responded since */
 };
-void core_figures(const struct core *core, struct core_figures *stats);
+void core_stats(const struct core *core, struct core_stats *stats);
 
 #endif

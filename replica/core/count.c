@@ -263,7 +263,7 @@ static bool exceeds_max(const struct core *core, const struct msg_request *reque
     if (request->max <= 0)
         return false;
     response->total =
-        counters_admitted(core_counters(core), request->name, request->name_len);
+        counters_admitted_total(core_counters(core), request->name, request->name_len);
     response->number = response->total;
     return response->total > request->max - request->amount && !MUTANT(pass_max);
 }
@@ -358,7 +358,7 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
         return respond_with(response, STATUS_DENIED);
     if (!is_provably_new(core, request))
         return respond_with(response, STATUS_UNKNOWN);
-    if (!core_copies_to_be_had(core))
+    if (!core_copies_available(core))
         return respond_with(response, STATUS_UNAVAILABLE);
     return count_new(core, request, &wait, space, response);
 }
@@ -395,7 +395,7 @@ enum core_verdict core_retire(struct core *core, const struct core_retirement *w
         return CORE_RESPONDED;
     *status = core_status(core);
     /* Already in the requested state. */
-    if (item_hidden(item) != wanted->show)
+    if (item_is_hidden(item) != wanted->show)
         return CORE_RESPONDED;
     *status = STATUS_UNAVAILABLE;
     if (space < BLOCK_FIXED_MAX + BLOCK_GROUP_MAX + BLOCK_OP_MAX)

@@ -26,7 +26,8 @@ enum core_verdict core_submit(struct core *core, const struct msg_request *reque
 {
     const struct component *component = core_asked(core, request);
 
-    if (component != NULL && (component->reads == 0 || core_may_write(core, component)))
+    if (component != NULL &&
+        (component->read_level == 0 || core_may_write(core, component)))
         return component->submit(core, request, completion_id, space, response);
     *response = (struct msg_response){.id = request->id,
                                       .status = component != NULL ? STATUS_UNAVAILABLE
@@ -53,7 +54,7 @@ enum core_verdict core_await(struct core *core, const struct msg_request *reques
     return CORE_RESPONDED;
 }
 
-enum core_verdict core_await_again(struct core *core, const struct msg_request *request,
+enum core_verdict core_await_retry(struct core *core, const struct msg_request *request,
                                    uint64_t completion_id, const struct position *at,
                                    struct msg_response *response)
 {

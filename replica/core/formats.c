@@ -12,12 +12,12 @@ bool core_goes_back(const struct core *core)
     return core->config.format == FORMAT_VOTES;
 }
 
-uint8_t core_reads(const struct core *core)
+uint8_t core_read_level(const struct core *core)
 {
-    return core_goes_back(core) ? READS_VOTES : component_reads();
+    return core_goes_back(core) ? READS_VOTES : component_read_level();
 }
 
-void core_set_least_read(struct core *core, uint8_t reads)
+void core_set_min_read_level(struct core *core, uint8_t reads)
 {
     core->least_read = reads;
 }
@@ -26,17 +26,17 @@ unsigned core_encodes(const struct core *core, size_t number)
 {
     const struct component *component = components[number];
 
-    return core_goes_back(core) && component->reads > READS_VOTES
+    return core_goes_back(core) && component->read_level > READS_VOTES
                ? 0
-               : component->store->encodes(core->state[number]);
+               : component->store->encoding_version(core->state[number]);
 }
 
-bool core_digests_compare(const struct core *core, uint8_t peer_reads)
+bool core_digests_comparable(const struct core *core, uint8_t peer_reads)
 {
     if (core_goes_back(core))
         return peer_reads <= READS_VOTES;
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->reads > peer_reads && core_encodes(core, i) > 0)
+        if (components[i]->read_level > peer_reads && core_encodes(core, i) > 0)
             return false;
     return true;
 }
@@ -48,11 +48,11 @@ bool core_may_write(const struct core *core, const struct component *component)
 {
     size_t number = 1;
 
-    if (core_reads(core) < component->reads)
+    if (core_read_level(core) < component->read_level)
         return false;
-    if (core->trusted_count == 0 || core_members_read(core) >= component->reads)
+    if (core->trusted_count == 0 || core_members_read(core) >= component->read_level)
         return true;
     while (components[number] != component)
         number++;
-    return core->least_read >= component->reads && core_encodes(core, number) > 0;
+    return core->least_read >= component->read_level && core_encodes(core, number) > 0;
 }

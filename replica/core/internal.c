@@ -29,7 +29,7 @@ const struct key_pair *core_keys(const struct core *core)
     return &core->config.key;
 }
 
-const struct id *core_run(const struct core *core)
+const struct id *core_current_stream(const struct core *core)
 {
     return &core->config.stream;
 }
@@ -74,7 +74,7 @@ struct counters *core_counters(const struct core *core)
     return core->state[COMPONENT_COUNTER];
 }
 
-void *core_held_by(const struct core *core, uint8_t component)
+void *core_component_state(const struct core *core, uint8_t component)
 {
     assert(component > 0 && component < COMPONENT_END);
     return core->state[component];
@@ -118,7 +118,7 @@ bool core_has_position(const struct core *core, struct own_position position)
            position.number <= s->own[position.stream - 1]->end.position.number;
 }
 
-struct item *core_item_here(const struct core *core, const struct item *item)
+struct item *core_translate_item(const struct core *core, const struct item *item)
 {
     return (struct item *)(uintptr_t)counters_find(core_counters(core), item->key,
                                                    item->key_len);
@@ -143,7 +143,7 @@ const struct streams *core_streams(const struct core *core)
     return &core->streams;
 }
 
-uint64_t core_held(const struct core *core, const struct id *stream)
+uint64_t core_last_held(const struct core *core, const struct id *stream)
 {
     const struct stream *held = streams_find(&core->streams, stream);
 
@@ -155,7 +155,7 @@ bool core_own_key(const struct core *core, const struct public_key *key)
     return memcmp(key->byte, core->config.key.public.byte, sizeof key->byte) == 0;
 }
 
-bool core_may_be_a_copys(const struct core *core, const struct stream *stream)
+bool core_may_be_from_clone(const struct core *core, const struct stream *stream)
 {
     const struct stream *before =
         streams_find(&core->streams, &stream->before.position.stream);

@@ -25,14 +25,14 @@ const struct crypto *core_crypto(const struct core *core);
 const struct key_pair *core_keys(const struct core *core);
 bool core_own_key(const struct core *core, const struct public_key *key);
 /* Returns the id of the stream that this run writes. */
-const struct id *core_run(const struct core *core);
+const struct id *core_current_stream(const struct core *core);
 uint64_t core_now(const struct core *core);
 uint64_t core_wall(const struct core *core);
 /* Returns true if the membership is known and `key` does not belong to a current peer. */
 bool core_has_left(const struct core *core, const struct public_key *key);
 /* Returns true if this run has caught up with every member at least once; false if there
  * are no peers. */
-bool core_has_met_all(const struct core *core);
+bool core_has_caught_up(const struct core *core);
 /* Returns config.quota_ids_ms, or its default. */
 uint64_t core_quota_ids_ms(const struct core *core);
 /* Returns true if `stream` belongs to a member that core_set_presence() reported as
@@ -48,7 +48,7 @@ size_t core_trusted_count(const struct core *core);
 
 struct counters *core_counters(const struct core *core);
 /* Returns the object that the component's store created. */
-void *core_held_by(const struct core *core, uint8_t component);
+void *core_component_state(const struct core *core, uint8_t component);
 /* Return the deduplication tables: one for this node's own requests, and one for shared
  * requests, built from the blocks of all nodes (tables/shared_requests.h). */
 struct requests *core_requests(const struct core *core);
@@ -61,7 +61,7 @@ struct final *core_final(const struct core *core);
 struct own_position core_last_position(const struct core *core);
 /* Returns true if a clone of this machine continued from the same point as `stream`. One
  * of the two streams is then the clone's, and the log does not show which. */
-bool core_may_be_a_copys(const struct core *core, const struct stream *stream);
+bool core_may_be_from_clone(const struct core *core, const struct stream *stream);
 /* Returns true if `position` lies within this node's own history, or is {0, 0}. */
 bool core_has_position(const struct core *core, struct own_position position);
 
@@ -69,7 +69,7 @@ bool core_has_position(const struct core *core, struct own_position position);
 
 /* Returns this core's counter with the same name as `item`, a counter of another core, or
  * NULL if there is none. */
-struct item *core_item_here(const struct core *core, const struct item *item);
+struct item *core_translate_item(const struct core *core, const struct item *item);
 /* Converts a position from the old core's numbering of this node's streams to the new
  * core's. */
 struct own_position core_translate_position(const struct core *core,
@@ -101,13 +101,13 @@ enum core_verdict core_await(struct core *core, const struct msg_request *reques
                              uint64_t completion_id, struct msg_response *response);
 /* Returns true if every member is reachable and holds everything that this node holds, so
  * that none can receive an older write later. */
-bool core_all_alike(const struct core *core);
+bool core_all_in_sync(const struct core *core);
 /* Like core_await(), for a retry whose ops are already in the durable block `at`. */
-enum core_verdict core_await_again(struct core *core, const struct msg_request *request,
+enum core_verdict core_await_retry(struct core *core, const struct msg_request *request,
                                    uint64_t completion_id, const struct position *at,
                                    struct msg_response *response);
 /* Returns true if the pending block is empty and all of this node's own blocks are
  * durable and applied. Blocks from peers may still be unwritten. */
-bool core_own_are_written(const struct core *core);
+bool core_own_blocks_written(const struct core *core);
 
 #endif

@@ -103,7 +103,7 @@ struct core {
     struct decoding decoding;
     struct moving moving;
     bool stream_lost;
-    struct id stopped;              /* see core_adopt_stopped() */
+    struct id stopped;              /* see core_adopt_failed_stream() */
     struct core_snapshot *snapshot; /* under way; NULL: none */
 
     struct final *final;
@@ -119,11 +119,11 @@ struct core {
     bool again_changed;
     bool lags;             /* copies came too late, and have not caught up since */
     struct waits settling; /* answers that wait until all members agree */
-    struct own_position agreed_here, agreed; /* see core_agreed() */
+    struct own_position agreed_here, agreed; /* see core_set_agreed() */
     bool alike, told;                        /* told: members are known */
     uint32_t silent;                         /* see core_set_presence() */
     bool met_all;
-    uint8_t least_read;       /* see core_set_least_read() */
+    uint8_t least_read;       /* see core_set_min_read_level() */
     struct waits numbered;    /* answers that wait for a FINAL number */
     uint64_t numbered_due_ms; /* when the first of them no longer waits */
 };
@@ -161,9 +161,10 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
  *         ERR_MEMORY */
 enum err core_block_stream(struct core *core, const struct block *block, bool from_peer,
                            struct stream **stream);
-/* Where a block stands that says of itself that it is block->number: CORE_TAKEN for the next one, CORE_HELD, CORE_GAP,
+/* Where a block stands that says of itself that it is block->number: CORE_ACCEPTED for the next one, CORE_HELD, CORE_GAP,
  * CORE_FORKED. */
-enum core_taken core_block_place(const struct stream_end *end, const struct block *block);
+enum core_receive_result core_block_place(const struct stream_end *end,
+                                          const struct block *block);
 /* Take no more of this stream. */
 void core_freeze(struct core *core, struct stream *stream);
 /* So that whoever asks for the digest keeps nobody waiting. */

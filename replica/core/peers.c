@@ -37,13 +37,14 @@ static bool gathers_in(const struct core *core, const struct id *stream)
 }
 
 /* May the block's signature be looked at, and with whose key? */
-static enum core_taken receive_key(const struct core *core, const struct stream *stream,
-                                   const struct block *block,
-                                   const struct public_key **key)
+static enum core_receive_result receive_key(const struct core *core,
+                                            const struct stream *stream,
+                                            const struct block *block,
+                                            const struct public_key **key)
 {
     if (stream != NULL) {
         *key = &stream->key;
-        return stream->frozen ? CORE_FROZEN : CORE_TAKEN;
+        return stream->frozen ? CORE_FROZEN : CORE_ACCEPTED;
     }
     if (block->number != 1)
         return CORE_GAP;
@@ -54,7 +55,7 @@ static enum core_taken receive_key(const struct core *core, const struct stream 
     if (core_is_foreign(core, &block->origin.cluster))
         return CORE_REFUSED;
     return core_trusts(core, *key) && core_open_streams(core, *key) < CORE_OPEN_STREAMS
-               ? CORE_TAKEN
+               ? CORE_ACCEPTED
                : CORE_REFUSED;
 }
 
@@ -78,22 +79,22 @@ static bool add_record(struct core *core, bool proof, const uint8_t *bytes, size
     return true;
 }
 
-static enum core_taken take(struct core *core, struct stream *stream,
-                            const struct block *block)
+static enum core_receive_result take(struct core *core, struct stream *stream,
+                                     const struct block *block)
 {
-    enum core_taken taken = core_block_place(&stream->taken, block);
+    enum core_receive_result taken = core_block_place(&stream->taken, block);
 
     assert(!stream->frozen && !gathers_in(core, &block->stream));
     if (taken == CORE_FORKED)
         core_freeze(core, stream);
-    if (taken != CORE_TAKEN)
+    if (taken != CORE_ACCEPTED)
         return taken;
     stream->taken.position.number = block->number;
     stream->taken.hash = block->hash;
     if (id_equal(&block->stream, &core->config.stream))
         core->stream_lost =
             true; /* Only this run writes it, and this block is not its own. */
-    return CORE_TAKEN;
+    return CORE_ACCEPTED;
 }
 
 /* As many as follow one another from the first on. *last: of them. */
@@ -112,8 +113,8 @@ static unsigned chained(const struct crypto *crypto, const struct core_record *b
     return n;
 }
 
-unsigned core_covered(const struct core *core, const struct core_record *blocks,
-                      unsigned count)
+unsigned core_verify_chain(const struct core *core, const struct core_record *blocks,
+                           unsigned count)
 {
     const struct crypto *crypto = core->config.crypto;
     const struct public_key *key;
@@ -123,20 +124,20 @@ unsigned core_covered(const struct core *core, const struct core_record *blocks,
     if (count < 2 ||
         block_decode(blocks[0].bytes, blocks[0].len, crypto, &first) != ERR_OK ||
         receive_key(core, streams_find(&core->streams, &first.stream), &first, &key) !=
-            CORE_TAKEN)
+            CORE_ACCEPTED)
         return 0;
     last = first;
     n = chained(crypto, blocks, count, &last);
     return n > 1 && block_signed(&last, crypto, key) ? n : 0;
 }
 
-enum core_taken core_receive(struct core *core, const uint8_t *bytes, size_t len,
-                             bool covered, struct core_record *record)
+enum core_receive_result core_receive(struct core *core, const uint8_t *bytes, size_t len,
+                                      bool covered, struct core_record *record)
 {
     const struct public_key *key;
     struct stream *stream;
     struct block block;
-    enum core_taken taken;
+    enum core_receive_result taken;
     enum err err = block_decode(bytes, len, core->config.crypto, &block);
 
     if (err != ERR_OK)
@@ -145,7 +146,7 @@ enum core_taken core_receive(struct core *core, const uint8_t *bytes, size_t len
         return CORE_GAP;
     stream = streams_find(&core->streams, &block.stream);
     taken = receive_key(core, stream, &block, &key);
-    if (taken != CORE_TAKEN)
+    if (taken != CORE_ACCEPTED)
         return taken;
     if (stream != NULL) {
         taken = core_block_place(&stream->taken, &block);
@@ -159,7 +160,7 @@ enum core_taken core_receive(struct core *core, const uint8_t *bytes, size_t len
     if (core_block_stream(core, &block, true, &stream) != ERR_OK)
         return CORE_FAILED;
     taken = take(core, stream, &block);
-    if ((taken == CORE_TAKEN || taken == CORE_FORKED) &&
+    if ((taken == CORE_ACCEPTED || taken == CORE_FORKED) &&
         !add_record(core, taken == CORE_FORKED, bytes, len, record))
         return CORE_FAILED;
     return taken;
@@ -176,8 +177,8 @@ static bool still_grows(struct stream *stream)
 }
 
 /* The stream that a proof is of, if it says anything new. */
-static enum core_taken proof_stream(const struct core *core, const struct block *block,
-                                    struct stream **stream)
+static enum core_receive_result
+proof_stream(const struct core *core, const struct block *block, struct stream **stream)
 {
     *stream = streams_find(&core->streams, &block->stream);
     if (*stream == NULL || (*stream)->end.position.number == 0)
@@ -186,23 +187,23 @@ static enum core_taken proof_stream(const struct core *core, const struct block 
         ((*stream)->proof.blocks == 2 ||
          core->streams.proof_bytes + FORK_PROOF_MAX > CORE_PROOF_BYTES))
         return CORE_FROZEN;
-    return CORE_TAKEN;
+    return CORE_ACCEPTED;
 }
 
-enum core_taken core_take_proof(struct core *core, const uint8_t *bytes, size_t len,
-                                struct core_record record[2])
+enum core_receive_result core_receive_proof(struct core *core, const uint8_t *bytes,
+                                            size_t len, struct core_record record[2])
 {
     const struct crypto *crypto = core->config.crypto;
     struct fork_half half[2];
     struct stream *stream;
-    enum core_taken taken;
+    enum core_receive_result taken;
     unsigned count;
     enum err err = fork_read(bytes, len, crypto, half, &count);
 
     if (err != ERR_OK || count != 2)
         return err == ERR_VERSION ? CORE_NEWER : CORE_REFUSED;
     taken = proof_stream(core, &half[0].block, &stream);
-    if (taken != CORE_TAKEN)
+    if (taken != CORE_ACCEPTED)
         return taken;
     for (unsigned i = 0; i < 2; i++)
         if (!block_signed(&half[i].block, crypto, &stream->key))
@@ -218,7 +219,7 @@ enum core_taken core_take_proof(struct core *core, const uint8_t *bytes, size_t 
     return CORE_FORKED;
 }
 
-bool core_lacks_proof(const struct core *core)
+bool core_has_partial_proof(const struct core *core)
 {
     for (const struct stream *s = core->streams.open; s != NULL; s = s->open_after)
         if (s->frozen && s->proof.blocks == 1)
@@ -226,7 +227,7 @@ bool core_lacks_proof(const struct core *core)
     return false;
 }
 
-enum err core_find_proof(struct core *core, const uint8_t *bytes, size_t len)
+enum err core_complete_proof(struct core *core, const uint8_t *bytes, size_t len)
 {
     struct fork_half held[2];
     struct position position;
@@ -280,7 +281,7 @@ void core_have(const struct core *core, struct writer *w)
 
         if (s->end.position.number == 0)
             continue; /* Its first block is not durable yet. */
-        if (!id_is_zero(before) && core_held(core, before) == 0)
+        if (!id_is_zero(before) && core_last_held(core, before) == 0)
             core_put_have(w, &(const struct stream_end){.position.stream = *before});
         if (!stream_is_named(s))
             core_put_have(w, &s->end);
@@ -295,8 +296,8 @@ void core_have_ended(const struct core *core, struct writer *w)
             core_put_have(w, &s->end);
 }
 
-const struct stream_end *core_ended_before(const struct core *core,
-                                           const struct id *stream)
+const struct stream_end *core_ended_predecessor(const struct core *core,
+                                                const struct id *stream)
 {
     const struct stream *s = streams_find(&core->streams, stream), *before;
 
@@ -309,7 +310,8 @@ const struct stream_end *core_ended_before(const struct core *core,
                : NULL;
 }
 
-const struct stream_end *core_before(const struct core *core, const struct id *stream)
+const struct stream_end *core_predecessor(const struct core *core,
+                                          const struct id *stream)
 {
     const struct stream *s = streams_find(&core->streams, stream);
 
@@ -329,7 +331,7 @@ void core_digest(struct core *core, struct hash *digest)
     core->config.crypto->hash(digest, parts, count * sizeof parts[0]);
 }
 
-bool core_heard(struct core *core, const struct stream_end *theirs)
+bool core_receive_have_item(struct core *core, const struct stream_end *theirs)
 {
     struct stream *stream = streams_find(&core->streams, &theirs->position.stream);
 
@@ -349,7 +351,7 @@ bool core_is_frozen(const struct core *core, const struct id *stream)
     return held != NULL && held->frozen;
 }
 
-size_t core_frozen(const struct core *core, uint8_t *out, size_t size, bool *more)
+size_t core_list_frozen(const struct core *core, uint8_t *out, size_t size, bool *more)
 {
     struct writer w = writer_of(out, size);
 
@@ -362,7 +364,7 @@ size_t core_frozen(const struct core *core, uint8_t *out, size_t size, bool *mor
 
 /* The proof is on the way, or contradicts a block that was followed by others since, or no log has it any more. To believe it
  * costs a stream. */
-void core_heard_lost(struct core *core, const struct id *stream, bool other)
+void core_report_lost(struct core *core, const struct id *stream, bool other)
 {
     struct stream *own = streams_find(&core->streams, stream);
 
@@ -393,7 +395,7 @@ size_t core_open_streams(const struct core *core, const struct public_key *key)
     return count;
 }
 
-bool core_bears_own_key(const struct core *core, const struct id *stream)
+bool core_is_signed_by_self(const struct core *core, const struct id *stream)
 {
     const struct stream *held = streams_find(&core->streams, stream);
 

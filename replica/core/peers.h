@@ -38,9 +38,9 @@ bool core_trusts(const struct core *core, const struct public_key *key);
 void core_set_members(struct core *core, size_t members, uint8_t reads);
 /* Sets the lowest read level among the members that have reported one; UINT8_MAX if none
  * has. */
-void core_set_least_read(struct core *core, uint8_t reads);
+void core_set_min_read_level(struct core *core, uint8_t reads);
 /* Returns the read level that this node advertises to its peers. */
-uint8_t core_reads(const struct core *core);
+uint8_t core_read_level(const struct core *core);
 /* Updates the liveness of members. Bit i of `silent` is set if nothing has been received
  * from member i of core_trust() for LEASE_TTL_MS; the slots of its calls then count as
  * free. `caught_up` is true once this run has caught up with every member at least
@@ -52,7 +52,7 @@ void core_set_presence(struct core *core, uint32_t silent, bool caught_up);
 bool core_knows_members(const struct core *core);
 /* Sets whether any member has reported a read level below READS_SPELLINGS. This matters
  * while other members have not reported yet. */
-void core_set_older(struct core *core, bool any);
+void core_set_any_older(struct core *core, bool any);
 
 /* Marks the node as ready to serve. A joining node must not give out numbers before it
  * has caught up, so a node with peers responds with STATUS_UNAVAILABLE until this is
@@ -68,7 +68,7 @@ bool core_has_joined(const struct core *core);
 /* Returns true if the checkpoint or log shows that the node was in the middle of joining,
  * so it may hold only some of its peers' blocks. A node that has ever counted does not
  * join again, even if its peers change. */
-bool core_joins(const struct core *core);
+bool core_was_joining(const struct core *core);
 
 /* Returns the cluster id recorded in the held blocks, or all zeros if there is none. */
 struct id core_cluster(const struct core *core);
@@ -77,18 +77,18 @@ struct id core_cluster(const struct core *core);
 bool core_is_foreign(const struct core *core, const struct id *cluster);
 /* Sets the id to use instead of config.cluster if this node bootstraps the cluster. Has
  * no effect once the cluster id is known. */
-void core_name(struct core *core, const struct id *cluster);
+void core_propose_cluster_id(struct core *core, const struct id *cluster);
 /* Declares that this node starts a new cluster, because no peer holds any block. A node
  * without peers need not call it. A node that counts before reaching a peer cannot know
  * the cluster id; its stream then carries none, and belongs to whichever cluster accepts
  * it. */
-void core_found(struct core *core);
+void core_bootstrap_cluster(struct core *core);
 
 /* ---- blocks from peers ---- */
 
-enum core_taken {
+enum core_receive_result {
     /* The block continues its stream. Append it to the log; core_written() applies it. */
-    CORE_TAKEN,
+    CORE_ACCEPTED,
     /* The block contradicts one that is held, so its stream has been frozen. Append it to
      * the log as proof. */
     CORE_FORKED,
@@ -112,15 +112,15 @@ struct core_record {
  * `covered` means that core_verify_chain() has already verified the signature. For
  * CORE_ACCEPTED and CORE_FORKED, *record is the record to append to the log; it is owned
  * by the core and valid until core_written(). */
-enum core_taken core_receive(struct core *core, const uint8_t *bytes, size_t len,
-                             bool covered, struct core_record *record);
+enum core_receive_result core_receive(struct core *core, const uint8_t *bytes, size_t len,
+                                      bool covered, struct core_record *record);
 /* Verifies a batch of blocks with one signature check. Each block contains the hash of
  * its predecessor, so the last signature of a chain covers the whole chain. Returns the
  * number of leading blocks verified; 0 if each must be checked separately. An invalid
  * signature in the middle of a validly signed chain is detected only by `tallyctl
  * verify`. */
-unsigned core_covered(const struct core *core, const struct core_record *blocks,
-                      unsigned count);
+unsigned core_verify_chain(const struct core *core, const struct core_record *blocks,
+                           unsigned count);
 
 /* Validates a peer's proof of a fork: two blocks, each preceded by a u32 length
  * (forks.h). Returns:
@@ -129,13 +129,13 @@ unsigned core_covered(const struct core *core, const struct core_record *blocks,
  *                 reconsidered when the peer resends it
  *   CORE_FROZEN   the fork is already known
  *   CORE_REFUSED  the proof is invalid */
-enum core_taken core_take_proof(struct core *core, const uint8_t *bytes, size_t len,
-                                struct core_record record[2]);
+enum core_receive_result core_receive_proof(struct core *core, const uint8_t *bytes,
+                                            size_t len, struct core_record record[2]);
 /* Returns true if, for some fork, the core has only one of the two conflicting blocks. */
-bool core_lacks_proof(const struct core *core);
+bool core_has_partial_proof(const struct core *core);
 /* Adds this log record to a partial proof of a fork if it is the missing block.
  * Errors: ERR_MEMORY */
-enum err core_find_proof(struct core *core, const uint8_t *bytes, size_t len);
+enum err core_complete_proof(struct core *core, const uint8_t *bytes, size_t len);
 
 /* ---- switching to a new stream ---- */
 
@@ -166,32 +166,33 @@ void core_have_ended(const struct core *core, struct writer *w);
 /* Returns the end of the same node's previous stream, as recorded in the first block of
  * `stream`, or NULL if there is none or it is unknown. Valid until the next block is
  * applied. */
-const struct stream_end *core_before(const struct core *core, const struct id *stream);
+const struct stream_end *core_predecessor(const struct core *core,
+                                          const struct id *stream);
 /* Like core_predecessor(), but also returns NULL if core_have() already lists the
  * predecessor. */
-const struct stream_end *core_ended_before(const struct core *core,
-                                           const struct id *stream);
+const struct stream_end *core_ended_predecessor(const struct core *core,
+                                                const struct id *stream);
 /* Computes a digest of the replicated state. Nodes that hold the same blocks have the
  * same digest. */
 void core_digest(struct core *core, struct hash *digest);
 /* Returns true if this node's digest can be compared with that of a peer at read level
  * `peer_reads`. It cannot if only one of the two omits components from its digest in
  * preparation for a downgrade. */
-bool core_digests_compare(const struct core *core, uint8_t peer_reads);
+bool core_digests_comparable(const struct core *core, uint8_t peer_reads);
 /* Writes the 16-byte ids of the frozen streams and returns the number of bytes written.
  * Sets *more if some did not fit. */
-size_t core_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
+size_t core_list_frozen(const struct core *core, uint8_t *out, size_t size, bool *more);
 bool core_is_frozen(const struct core *core, const struct id *stream);
 
 /* Processes one item of a peer's HAVE. Returns true if it contradicts a held block: the
  * stream has forked, and the peer needs our block as proof. */
-bool core_heard(struct core *core, const struct stream_end *theirs);
+bool core_receive_have_item(struct core *core, const struct stream_end *theirs);
 /* Reports that a peer has frozen `stream`, holds more of it than this node, or (if
  * `other` is set) holds a different block with the same number. If it is this run's
  * stream, core_stream_lost() becomes true, and the stream is marked *in doubt*: the
  * peer's blocks may extend ours or diverge from them. It is not in doubt if a peer has
  * already confirmed holding exactly our blocks. */
-void core_heard_lost(struct core *core, const struct id *stream, bool other);
+void core_report_lost(struct core *core, const struct id *stream, bool other);
 /* Returns true if this run's stream is in doubt. The caller must record that in the log,
  * for the next run. */
 bool core_stream_doubted(const struct core *core);
@@ -199,7 +200,7 @@ bool core_stream_doubted(const struct core *core);
 size_t core_open_streams(const struct core *core, const struct public_key *key);
 /* Returns true if the stream is signed by this node's key. Unlike the node's list of its
  * own streams, this survives the loss of its disk. */
-bool core_bears_own_key(const struct core *core, const struct id *stream);
+bool core_is_signed_by_self(const struct core *core, const struct id *stream);
 
 /* ---- synchronous replication ----
  *
@@ -220,9 +221,9 @@ unsigned core_copies(const struct core *core);
 void core_set_nodes(struct core *core, unsigned nodes);
 /* Reports that enough nodes hold this node's `stream` up to block `number`. The latest
  * report wins even if its number is lower, because a peer may have lost its disk. */
-void core_copied(struct core *core, const struct id *stream, uint64_t number);
+void core_set_copied(struct core *core, const struct id *stream, uint64_t number);
 /* Returns true if a new count can be expected to reach the required number of nodes. */
-bool core_copies_to_be_had(const struct core *core);
+bool core_copies_available(const struct core *core);
 
 /* ---- agreement ----
  *
@@ -235,8 +236,8 @@ bool core_copies_to_be_had(const struct core *core);
  * reachable members, and `all` every member. `in_sync` is true if every member is
  * reachable and holds everything that this node holds. Returns true if core_respond() has
  * a response ready. */
-bool core_agreed(struct core *core, struct own_position reachable,
-                 struct own_position all, bool in_sync);
+bool core_set_agreed(struct core *core, struct own_position reachable,
+                     struct own_position all, bool in_sync);
 /* Returns true if any response is waiting for agreement. */
 bool core_awaits_agreement(const struct core *core);
 

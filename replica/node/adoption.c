@@ -187,7 +187,7 @@ bool adoption_has_arrived(const struct adoption *a)
 
 enum err adoption_settle(struct adoption *a, const struct core *old)
 {
-    assert(adoption_has_arrived(a) && !core_unwritten(old));
+    assert(adoption_has_arrived(a) && !core_has_unwritten(old));
     a->phase = ADOPTION_MOVES;
     return core_adopt_own(a->core, old);
 }
@@ -224,7 +224,7 @@ struct core *adoption_take_over(struct adoption *a, struct core *old)
     struct core *core = a->core;
 
     assert(a->phase == ADOPTION_STANDS);
-    assert(at_end(a) && !core_unwritten(old)); /* The new core has every block. */
+    assert(at_end(a) && !core_has_unwritten(old)); /* The new core has every block. */
     core_take_over(core, old);
     start_freeing(a, old);
     return core;

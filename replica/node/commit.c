@@ -20,7 +20,7 @@ static enum err log_joins(struct node *node, bool joins)
     const uint8_t record[BLOCK_JOINS_BYTES] = {BLOCK_JOINS, joins};
     enum err err;
 
-    if (core_joins(node->core) == joins || wal_room(node->wal) < sizeof record)
+    if (core_was_joining(node->core) == joins || wal_room(node->wal) < sizeof record)
         return ERR_OK;
     err = wal_append(node->wal, record, sizeof record);
     if (err == ERR_OK)
@@ -34,10 +34,10 @@ static enum err log_member(struct node *node)
 {
     enum err err;
 
-    if (!core_is_open(node->core) || !core_joins(node->core))
+    if (!core_is_open(node->core) || !core_was_joining(node->core))
         return ERR_OK;
     err = log_joins(node, false);
-    if (err != ERR_OK || core_joins(node->core) || !core_unwritten(node->core))
+    if (err != ERR_OK || core_was_joining(node->core) || !core_has_unwritten(node->core))
         return err;
     assert(node_is_synced(node));
     return core_written(node->core, node->config.reply, node->config.reply_arg);
@@ -48,7 +48,7 @@ static enum err log_member(struct node *node)
 /* What a block may have, for core_count(). */
 static size_t count_room(const struct node *node)
 {
-    return core_joins(node->core) ? 0 : wal_room(node->wal);
+    return core_was_joining(node->core) ? 0 : wal_room(node->wal);
 }
 
 enum err node_count(struct node *node, const struct msg_request *request,
@@ -60,7 +60,7 @@ enum err node_count(struct node *node, const struct msg_request *request,
 
     if (err != ERR_OK)
         return err;
-    core_time(node->core, now.mono_ms);
+    core_set_time(node->core, now.mono_ms);
     core_set_wall(node->core, now.wall_ms);
     verdict =
         core_submit(node->core, request, completion_id, count_room(node), &response);
@@ -100,7 +100,7 @@ static bool takes_blocks(const struct node *node)
 }
 
 enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool covered,
-                      enum core_taken *taken)
+                      enum core_receive_result *taken)
 {
     struct core_record record;
     enum err err;
@@ -110,7 +110,7 @@ enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool 
         return ERR_OK;
     if (!core_is_open(node->core)) {
         err = log_joins(node, true);
-        if (err != ERR_OK || !core_joins(node->core))
+        if (err != ERR_OK || !core_was_joining(node->core))
             return err;
     }
     /* As proof it is a byte longer; no node makes one that large. */
@@ -120,13 +120,13 @@ enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool 
     if (*taken == CORE_FAILED)
         return ERR_MEMORY;
     node->forked = node->forked || *taken == CORE_FORKED;
-    return *taken == CORE_TAKEN || *taken == CORE_FORKED
+    return *taken == CORE_ACCEPTED || *taken == CORE_FORKED
                ? wal_append(node->wal, record.bytes, record.len)
                : ERR_OK;
 }
 
 static enum err take_proof(struct node *node, const uint8_t *bytes, size_t len,
-                           enum core_taken *taken)
+                           enum core_receive_result *taken)
 {
     struct core_record record[2];
     enum err err = ERR_OK;
@@ -134,7 +134,7 @@ static enum err take_proof(struct node *node, const uint8_t *bytes, size_t len,
     assert(takes_blocks(node));
     if (!has_room(node, 2, len))
         return ERR_OK;
-    *taken = core_take_proof(node->core, bytes, len, record);
+    *taken = core_receive_proof(node->core, bytes, len, record);
     if (*taken == CORE_FAILED)
         return ERR_MEMORY;
     for (unsigned i = 0; i < 2 && err == ERR_OK && *taken == CORE_FORKED; i++)
@@ -155,7 +155,7 @@ static bool is_worth_a_search(const struct node *node, const struct block *half)
 
 /* What was found for it is taken when it is said again. */
 static enum err take_half(struct node *node, const struct fork_half *half,
-                          uint64_t now_ms, enum core_taken *taken)
+                          uint64_t now_ms, enum core_receive_result *taken)
 {
     const struct fork_proof *proof = search_found(&node->search, half);
     enum err err = node_receive(node, half->bytes, half->len, false, taken);
@@ -172,7 +172,7 @@ static enum err take_half(struct node *node, const struct fork_half *half,
 }
 
 enum err node_take_proof(struct node *node, const uint8_t *bytes, size_t len,
-                         uint64_t now_ms, enum core_taken *taken)
+                         uint64_t now_ms, enum core_receive_result *taken)
 {
     struct fork_half half[2];
     unsigned count;
@@ -191,13 +191,13 @@ static enum err log_doubt(struct node *node)
 {
     uint8_t bytes[BLOCK_DOUBT_BYTES];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct core_figures figures;
+    struct core_stats figures;
     enum err err;
 
     assert(core_stream_lost(node->core) && node_is_flushed(node));
     if (!core_stream_doubted(node->core) || wal_room(node->wal) < sizeof bytes)
         return ERR_OK;
-    core_figures(node->core, &figures);
+    core_stats(node->core, &figures);
     write_u8(&w, BLOCK_DOUBT);
     write_bytes(&w, figures.stream.byte, ID_BYTES);
     err = wal_append(node->wal, bytes, w.len);
@@ -265,7 +265,7 @@ static enum err commit(struct node *node, struct node_time now)
         if (err == ERR_OK)
             err = wal_append(node->wal, bytes, len);
     }
-    if (err != ERR_OK || !core_unwritten(node->core))
+    if (err != ERR_OK || !core_has_unwritten(node->core))
         return err;
     if (MUTANT(answer_before_sync))
         err = core_written(node->core, node->config.reply, node->config.reply_arg);
@@ -284,7 +284,7 @@ static enum err commit(struct node *node, struct node_time now)
 
 void node_respond(struct node *node, struct node_time now)
 {
-    core_time(node->core, now.mono_ms);
+    core_set_time(node->core, now.mono_ms);
     core_respond(node->core, node->config.reply, node->config.reply_arg);
 }
 
@@ -292,7 +292,7 @@ enum err node_flush(struct node *node, struct node_time now)
 {
     enum err err;
 
-    core_time(node->core, now.mono_ms);
+    core_set_time(node->core, now.mono_ms);
     err = commit(node, now);
     if (err != ERR_OK)
         return err;
@@ -310,7 +310,7 @@ enum err node_flush(struct node *node, struct node_time now)
 
 enum err node_commit(struct node *node, struct node_time now)
 {
-    if (!core_unwritten(node->core) || !node_defers_sync(node, now.mono_ms))
+    if (!core_has_unwritten(node->core) || !node_defers_sync(node, now.mono_ms))
         return node_flush(node, now);
     node_respond(node, now);
     return ERR_OK;
@@ -351,7 +351,7 @@ enum err node_retire(struct node *node, const struct core_retirement *wanted,
 bool node_etcd_request(struct node *node, struct node_time now,
                        struct kv_request *request)
 {
-    core_time(node->core, now.mono_ms);
+    core_set_time(node->core, now.mono_ms);
     return core_etcd_request(node->core, request);
 }
 

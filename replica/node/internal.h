@@ -47,7 +47,7 @@ static inline bool node_is_synced(const struct node *node)
 /* Returns true between commits: every op and block is durable and applied. */
 static inline bool node_is_flushed(const struct node *node)
 {
-    return !core_gathered(node->core) && !core_unwritten(node->core) &&
+    return !core_gathered(node->core) && !core_has_unwritten(node->core) &&
            node_is_synced(node);
 }
 

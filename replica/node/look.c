@@ -87,7 +87,7 @@ static enum err look_log(struct disk *disk, struct look *look)
     const struct wal_mark mark = look->figures.end;
     enum err err;
 
-    core_put_off_order(look->core);
+    core_defer_sorting(look->core);
     err = wal_scan(disk, look->figures.checkpoint != 0 ? &mark : NULL, look_frame, look,
                    &look->end);
     if (err == ERR_OK && look->figures.checkpoint == 0 && look->end.first != 0) {
@@ -111,7 +111,7 @@ enum err look_open(struct disk *disk, const struct public_key *own, struct look 
         look_close(look);
         return err;
     }
-    core_figures(look->core, &look->figures.core);
+    core_stats(look->core, &look->figures.core);
     look->figures.end = look->end.mark;
     look->figures.first = look->end.first;
     return ERR_OK;

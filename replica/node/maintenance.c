@@ -103,7 +103,7 @@ static size_t slice(const struct node *node)
 /* True if the new core is as of the present. */
 static bool is_level(const struct node *node)
 {
-    return adoption_is_level(&node->adoption) && !core_unwritten(node->core);
+    return adoption_is_level(&node->adoption) && !core_has_unwritten(node->core);
 }
 
 static enum err take_over(struct node *node, struct node_time now)
@@ -131,13 +131,13 @@ static enum err adopt(struct node *node, struct node_time now)
 
     if (err == ERR_OK && adoption_is_under_way(a) && core_stream_lost(node->core))
         err = node_flush(node, now);
-    if (err == ERR_OK && adoption_has_arrived(a) && !core_unwritten(node->core))
+    if (err == ERR_OK && adoption_has_arrived(a) && !core_has_unwritten(node->core))
         err = adoption_settle(a, node->core);
     if (err == ERR_OK && a->phase == ADOPTION_STANDS && is_level(node))
         return take_over(node, now);
     if (err == ERR_OK || err == ERR_MEMORY || err == ERR_IO || !refusable)
         return err;
-    refusals_add(&node->refusals, err, core_adopt_stopped(a->core), now.mono_ms);
+    refusals_add(&node->refusals, err, core_adopt_failed_stream(a->core), now.mono_ms);
     adoption_refuse(a);
     return ERR_OK;
 }
@@ -260,7 +260,7 @@ static enum err start_make(struct node *node, uint64_t now_ms)
         has_needless(node))
         return ERR_OK;
     /* A draft is of what is durable. If blocks were put off, the next call flushes them first: flush_due(). */
-    if (node->making.draft == NULL && !core_unwritten(node->core))
+    if (node->making.draft == NULL && !core_has_unwritten(node->core))
         err = draft_next(node, now_ms);
     return err == ERR_OK ? preallocation_start(&node->making, node->wal) : err;
 }
@@ -272,7 +272,7 @@ static bool flush_due(const struct node *node, uint64_t now_ms)
 {
     if (node_must_seal(node))
         return true;
-    return core_unwritten(node->core) &&
+    return core_has_unwritten(node->core) &&
            (!node_defers_sync(node, now_ms) || adoption_is_under_way(&node->adoption) ||
             (node->making.draft == NULL &&
              (node->making.state == PREALLOCATION_LACKS_ROOM ||
@@ -343,8 +343,9 @@ static uint64_t next_turn(const struct node *node, uint64_t now_ms)
     next_ms = earlier(next_ms, core_gather_due(node->core));
     next_ms = earlier(next_ms, search_due(&node->search));
     next_ms = earlier(next_ms, holes_due(&node->holes));
-    return core_unwritten(node->core) ? earlier(next_ms, node->synced_ms + NODE_SHARE_MS)
-                                      : next_ms;
+    return core_has_unwritten(node->core)
+               ? earlier(next_ms, node->synced_ms + NODE_SHARE_MS)
+               : next_ms;
 }
 
 enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_ms)
@@ -374,7 +375,7 @@ void node_want_checkpoint(struct node *node)
 
 bool node_busy(const struct node *node)
 {
-    return preallocation_is_under_way(&node->making) || core_unwritten(node->core) ||
+    return preallocation_is_under_way(&node->making) || core_has_unwritten(node->core) ||
            (node->making.state == PREALLOCATION_NOTHING &&
             (node->making.wanted || node->making.draft != NULL ||
              adoption_is_under_way(&node->adoption)));

@@ -15,7 +15,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
                    struct node **node)
 {
     struct node *n = calloc(1, sizeof *n);
-    struct core_figures figures;
+    struct core_stats figures;
     struct recovery found;
     struct hash digest;
     enum err err;
@@ -44,9 +44,9 @@ enum err node_open(const struct node_config *config, struct node_time now,
                        .made.mono_ms = now.mono_ms};
     assert(node_is_flushed(n));
     core_digest(n->core, &digest); /* Of all counters, before anybody waits for it. */
-    core_figures(n->core, &figures);
+    core_stats(n->core, &figures);
     if (figures.streams > 0 && !config->rejoin &&
-        (!core_joins(n->core) || MUTANT(forget_joining)))
+        (!core_was_joining(n->core) || MUTANT(forget_joining)))
         core_open(n->core); /* It has been a member before. */
     search_forked(&n->search);
     *node = n;
@@ -125,7 +125,7 @@ void node_figures(const struct node *node, struct node_figures *figures)
 {
     const struct hole *hole = holes_told(&node->holes);
 
-    core_figures(node->core, &figures->core);
+    core_stats(node->core, &figures->core);
     figures->damaged = hole != NULL;
     if (hole != NULL)
         wal_place(node->wal, hole->from, figures->damaged_file, &figures->damaged_offset);

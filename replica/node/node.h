@@ -92,13 +92,13 @@ enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
  * node_commit() is through. *taken says what became of it; CORE_GAP also where the log has no room now.
  * Errors: as node_commit(). */
 enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool covered,
-                      enum core_taken *taken);
+                      enum core_receive_result *taken);
 /* What a peer hands over as proof of a fork: one block or two (forks.h). A single one that contradicts what the log holds
  * of its stream, further back than where it ends, proves it together with that: the log is searched for it (search.h), and what
  * was found is taken when the peer says it again. *taken: CORE_FORKED where the stream is frozen since; else as
- * core_take_proof(). Errors: as node_commit(). */
+ * core_receive_proof(). Errors: as node_commit(). */
 enum err node_take_proof(struct node *node, const uint8_t *bytes, size_t len,
-                         uint64_t now_ms, enum core_taken *taken);
+                         uint64_t now_ms, enum core_receive_result *taken);
 /* A checkpoint that another node made: its state's encoding, from malloc(), and the hash of that. With ERR_OK it is the
  * node's, which goes over to it once it stands in a file of this node's own: out of node_maintain(), a slice at a
  * time, which looks at it and may still refuse it. From when the new state holds all that the old one does, no block is
@@ -162,7 +162,7 @@ struct position node_position(const struct node *node);
 struct core *node_core(struct node *node);
 
 struct node_figures {
-    struct core_figures core;
+    struct core_stats core;
     struct wal_mark end; /* durable end of the log */
     uint64_t first;      /* LSN of the oldest byte kept */
     uint64_t checkpoint; /* number of the last; 0: none */

@@ -150,13 +150,13 @@ static enum err recover(struct recovery *r)
     assert(r->kept.before.number <= r->kept.last.number);
     if (MUTANT(remove_early))
         err = compaction_remove(&r->kept, r->kept.before.number);
-    core_put_off_order(r->core);
+    core_defer_sorting(r->core);
     /* Without a checkpoint, the mark is zero, so the log must be complete from its
      * start. */
     if (err == ERR_OK)
         err = wal_open(r->config->disk, r->config->segment_bytes, &r->kept.last.mark,
                        replay, r, &r->wal);
-    core_put_in_order(r->core);
+    core_finish_sorting(r->core);
     /* If the last checkpoint is ever damaged, recovery needs an older one or the complete
      * log. Neither exists here, so a new checkpoint is due. */
     if (err == ERR_OK && r->kept.before.number == 0 && wal_first(r->wal) > 0)

@@ -83,7 +83,7 @@ enum err search_turn(struct search *s, const struct core *core, const struct wal
 {
     if (now_ms < search_due(s))
         return ERR_OK;
-    if (core_lacks_proof(core))
+    if (core_has_partial_proof(core))
         return begin(s, wal, now_ms);
     s->forked = false;
     return ERR_OK;
@@ -130,13 +130,13 @@ enum err search_step(struct search *s, struct core *core, const struct crypto *c
         if (err == ERR_OK)
             err = compare(s, crypto, &frame);
         if (err == ERR_OK)
-            err = core_find_proof(core, frame.bytes, frame.len);
+            err = core_complete_proof(core, frame.bytes, frame.len);
     }
     if (err == ERR_NOT_FOUND) { /* It was released meanwhile. */
         wal_reader_seek(s->reader, wal_first(s->wal));
         err = ERR_OK;
     }
-    if (err == ERR_OK && (s->proof.blocks == 1 || core_lacks_proof(core)))
+    if (err == ERR_OK && (s->proof.blocks == 1 || core_has_partial_proof(core)))
         return ERR_OK;
     if (err == ERR_AGAIN)
         note_vain(s, crypto);

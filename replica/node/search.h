@@ -38,7 +38,7 @@ struct search {
 
 void search_clear(struct search *s);
 
-/* The core lacks one half of a proof (core_lacks_proof()). */
+/* The core lacks one half of a proof (core_has_partial_proof()). */
 void search_forked(struct search *s);
 /* Could this half of a peer's be sought for now? */
 bool search_may_begin(const struct search *s, const struct fork_half *half,

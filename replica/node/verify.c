@@ -95,7 +95,7 @@ static enum err new_core(struct verify *v)
     v->core = core_new(&config);
     if (v->core == NULL)
         return ERR_MEMORY;
-    core_put_off_order(v->core);
+    core_defer_sorting(v->core);
     return ERR_OK;
 }
 
@@ -223,7 +223,7 @@ static enum err begin_anew(struct verify *v, const struct checkpoint *checkpoint
         err = checkpoint_load(v->disk, checkpoint->number, v->crypto, v->core, &loaded);
     for (const struct stream *s = core_streams(before)->table; s != NULL && err == ERR_OK;
          s = s->hh.next)
-        if (core_held(v->core, &s->end.position.stream) < s->end.position.number)
+        if (core_last_held(v->core, &s->end.position.stream) < s->end.position.number)
             err = misfit_checkpoint(v, checkpoint->number,
                                     "the checkpoint lacks what the log before it holds");
     core_free(before);
@@ -343,12 +343,12 @@ static void check_number(struct verify *v, const struct block *block, const stru
         misnumber(v, block, op, response.total);
 }
 
-/* The first ops of the next counters' groups, at most COUNTERS_FETCH. *group: the last one's key, NULL before the first. */
+/* The first ops of the next counters' groups, at most COUNTERS_PREFETCH_MAX. *group: the last one's key, NULL before the first. */
 static size_t next_groups(struct block_cursor *cursor, const char **group, struct op *ops)
 {
     size_t count = 0;
 
-    while (count < COUNTERS_FETCH && block_next_op(cursor, &ops[count]))
+    while (count < COUNTERS_PREFETCH_MAX && block_next_op(cursor, &ops[count]))
         if (ops[count].component == COMPONENT_COUNTER && ops[count].key != *group)
             *group = ops[count++].key;
     return count;
@@ -361,14 +361,14 @@ static void check_numbers(struct verify *v, const struct block *block)
 {
     struct block_cursor cursor = block_ops(block);
     const char *group = NULL;
-    struct op ops[COUNTERS_FETCH];
+    struct op ops[COUNTERS_PREFETCH_MAX];
     size_t count;
 
     if (block->number == 1)
         see_stream(v, &block->origin.key, block->origin.provisional,
                    core_streams(v->core)->count == 0);
     while (!v->shared && (count = next_groups(&cursor, &group, ops)) > 0) {
-        core_fetch(v->core, ops, count);
+        core_prefetch(v->core, ops, count);
         for (size_t i = 0; i < count; i++)
             check_number(v, block, &ops[i]);
     }
@@ -398,7 +398,7 @@ static void count_block(struct verify_report *report, const struct block *block)
 
     report->blocks++;
     while (block_next_op(&cursor, &op))
-        report->counts += op_counts(&op);
+        report->counts += op_is_count(&op);
 }
 
 /* A block that contradicts the one held: it is kept as proof that its stream forks. */

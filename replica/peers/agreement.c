@@ -46,7 +46,7 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
          progress = progress->open_after) {
         const struct position *reported = &progress->said.position;
 
-        if (core_held(core, &reported->stream) >= reported->number ||
+        if (core_last_held(core, &reported->stream) >= reported->number ||
             core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
             continue;
         if (a->count == AGREEMENT_LACKS) {
@@ -68,7 +68,7 @@ static void remove_received(const struct core *core, struct agreement *a)
     size_t count = 0;
 
     for (size_t i = 0; i < a->count; i++)
-        if (core_held(core, &a->lacks[i].stream) < a->lacks[i].number)
+        if (core_last_held(core, &a->lacks[i].stream) < a->lacks[i].number)
             a->lacks[count++] = a->lacks[i];
     a->count = count;
     if (count == 0)
@@ -133,5 +133,5 @@ uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
             reachable = earlier(reachable, peer->agreement.agreed);
     }
     core_set_presence(core, silent, caught_up);
-    return core_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;
+    return core_set_agreed(core, reachable, all, in_sync) ? now_ms : UINT64_MAX;
 }

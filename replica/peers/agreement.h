@@ -1,5 +1,5 @@
 /* replica/peers/agreement.h: Tracks how far each peer agrees on this node's own blocks
- * (see core_agreed()). A peer agrees on a block once it holds that block, and this node
+ * (see core_set_agreed()). A peer agrees on a block once it holds that block, and this node
  * holds everything that the peer held at that moment. One HAVE message, the peer's
  * version vector, establishes both. */
 #ifndef REPLICA_PEERS_AGREEMENT_H

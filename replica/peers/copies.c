@@ -52,8 +52,8 @@ void copies_tell_of(struct peers *p, const struct stream *stream)
     struct core *core = node_core(p->config.node);
 
     if (stream->own > 0 && core_copies(core) > 1)
-        core_copied(core, &stream->end.position.stream,
-                    held_by(p, stream, core_copies(core)));
+        core_set_copied(core, &stream->end.position.stream,
+                        held_by(p, stream, core_copies(core)));
 }
 
 void copies_tell(struct peers *p)
@@ -72,15 +72,15 @@ void copies_tell(struct peers *p)
 /* Say when copies are not to be had, and when they are again; at the start it takes a moment until peers are here. */
 uint64_t copies_log(struct peers *p, uint64_t now_ms)
 {
-    bool lack = !core_copies_to_be_had(node_core(p->config.node));
-    struct core_figures figures;
+    bool lack = !core_copies_available(node_core(p->config.node));
+    struct core_stats figures;
 
     if (lack == p->copies_lack)
         return UINT64_MAX;
     if (lack && now_ms - p->begun_ms < PEERS_SILENT_MS)
         return p->begun_ms + PEERS_SILENT_MS;
     p->copies_lack = lack;
-    core_figures(node_core(p->config.node), &figures);
+    core_stats(node_core(p->config.node), &figures);
     if (!lack)
         log_info("copies = %u can be had: counting", figures.copies);
     else if (figures.nodes < figures.copies)

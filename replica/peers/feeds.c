@@ -192,7 +192,7 @@ static bool is_own(const struct peers *p, const struct wal_frame *frame)
     struct position position;
 
     return block_peek(frame->bytes, frame->len, &position) &&
-           core_bears_own_key(node_core(p->config.node), &position.stream);
+           core_is_signed_by_self(node_core(p->config.node), &position.stream);
 }
 
 /* True if callers here wait until others hold what is sent. */

@@ -61,7 +61,7 @@ static void report_lost_stream(struct peers *p, const struct id *stream, bool co
     if (!core_stream_lost(core) && p->renewed_ms != 0 &&
         now_ms - p->renewed_ms < PEERS_RENEW_MS)
         return;
-    core_heard_lost(core, stream, conflicts);
+    core_report_lost(core, stream, conflicts);
     if (core_stream_lost(core))
         p->renewed_ms = now_ms;
 }
@@ -74,8 +74,8 @@ static void compare_stream(struct peers *p, struct peer *peer, struct progress *
     struct core *core = node_core(p->config.node);
     const struct id *stream = &progress->said.position.stream;
     const uint64_t number = progress->said.position.number;
-    uint64_t held = core_held(core, stream);
-    bool contradicts = core_heard(core, &progress->said);
+    uint64_t held = core_last_held(core, stream);
+    bool contradicts = core_receive_have_item(core, &progress->said);
     bool frozen = core_is_frozen(core, stream);
 
     result->regressed = result->regressed || number < progress->have;
@@ -194,7 +194,7 @@ static bool is_accounted_for(const struct peer *peer, const struct progress *pro
 static enum err infer_predecessors(const struct core *core, struct peer *peer,
                                    const struct id *stream)
 {
-    const struct stream_end *before = core_before(core, stream);
+    const struct stream_end *before = core_predecessor(core, stream);
 
     while (before != NULL) {
         const struct progress *known = peer_find_progress(peer, &before->position.stream);
@@ -208,7 +208,7 @@ static enum err infer_predecessors(const struct core *core, struct peer *peer,
             return ERR_MEMORY;
         progress->said = *before;
         progress->concluded = true;
-        before = core_before(core, &before->position.stream);
+        before = core_predecessor(core, &before->position.stream);
     }
     return ERR_OK;
 }
@@ -297,7 +297,7 @@ static void compare_digests(struct peers *p, struct peer *peer, const uint8_t *t
 
     core_digest(node_core(p->config.node), &ours);
     differs = memcmp(ours.byte, theirs, HASH_BYTES) != 0 &&
-              core_digests_compare(node_core(p->config.node), peer->reads);
+              core_digests_comparable(node_core(p->config.node), peer->reads);
     if (differs && !peer->figures.differs)
         log_alarm(
             "peer %s holds the same blocks, and has another state: compare `tallyctl counters` of both, "
@@ -313,7 +313,7 @@ static bool is_next_block_gone(const struct peers *p, const struct peer *peer,
                                const struct stream *stream, struct progress *progress)
 {
     const struct core *core = node_core(p->config.node);
-    const struct feed *feed = core_bears_own_key(core, &stream->end.position.stream)
+    const struct feed *feed = core_is_signed_by_self(core, &stream->end.position.stream)
                                   ? &peer->own
                                   : &peer->relay;
     uint64_t read = feed_read(feed);
@@ -364,7 +364,7 @@ static void forget_unlisted(const struct peers *p, struct peer *peer,
         progress->have = 0;
         result->regressed = true;
     }
-    if (core_held(node_core(p->config.node), &progress->said.position.stream) == 0)
+    if (core_last_held(node_core(p->config.node), &progress->said.position.stream) == 0)
         peer_remove_progress(peer, progress);
 }
 
@@ -387,7 +387,7 @@ static void compare_streams(struct peers *p, struct peer *peer, struct compariso
 static bool is_predecessor_inferred(const struct core *core, struct peer *peer,
                                     const struct id *stream)
 {
-    const struct stream_end *before = core_before(core, stream);
+    const struct stream_end *before = core_predecessor(core, stream);
     const struct progress *progress =
         before != NULL ? peer_find_progress(peer, &before->position.stream) : NULL;
 
@@ -401,7 +401,7 @@ static bool is_settled(const struct core *core, struct peer *peer,
 {
     const struct id *id = &progress->said.position.stream;
 
-    return progress->concluded && progress->have == core_held(core, id) &&
+    return progress->concluded && progress->have == core_last_held(core, id) &&
            progress->sent == progress->have && progress->passed == 0 &&
            progress->losses == 0 && progress->proof_ms == 0 &&
            progress->missing_lsn == 0 && !progress->gone &&
@@ -503,7 +503,7 @@ static void put_ended(const struct core *core, struct peer *peer, bool held,
         const struct stream_end *end = NULL;
 
         if (progress->have == 0 && !peer_takes_no_more(peer, progress))
-            end = core_ended_before(core, &progress->said.position.stream);
+            end = core_ended_predecessor(core, &progress->said.position.stream);
         if (end == NULL || (peer_has(peer, &end->position.stream) > 0) != held)
             continue;
         if (!held && w->size - w->len < CORE_HAVE_ITEM)
@@ -532,7 +532,7 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     size_t space = sizeof p->payload - head, frozen;
     struct writer w = writer_of(p->payload, head), items;
     struct core *core = node_core(p->config.node);
-    const struct id pseudo_ids[] = {format_id(core_reads(core)),
+    const struct id pseudo_ids[] = {format_id(core_read_level(core)),
                                     epoch_id(core_epoch(core))};
     struct hash digest;
     bool more;
@@ -540,10 +540,10 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
 
     space -= sizeof pseudo_ids;
     /* This first call only measures the space that the frozen ids need. */
-    frozen = core_frozen(core, at, space, &more);
+    frozen = core_list_frozen(core, at, space, &more);
     items = writer_of(at, space - frozen);
     put_items(p, p->peer[i], &items);
-    core_frozen(core, at + items.len, frozen, &more);
+    core_list_frozen(core, at + items.len, frozen, &more);
     memcpy(at + items.len + frozen, pseudo_ids, sizeof pseudo_ids);
     if ((items.full || more) && log_limit_pass(&p->too_many, now_ms, &suppressed))
         log_alarm(

@@ -76,11 +76,11 @@ static void count_refused(struct peer *peer, uint64_t now_ms)
 
 /* What becomes of a block, for figures and people. */
 static void received(struct peers *p, struct peer *peer, const struct core_record *block,
-                     enum core_taken taken, uint64_t now_ms)
+                     enum core_receive_result taken, uint64_t now_ms)
 {
     char text[REFUSAL_SIZE];
 
-    peer->figures.received += taken == CORE_TAKEN;
+    peer->figures.received += taken == CORE_ACCEPTED;
     if (taken == CORE_FORKED)
         log_fork(p, peer, block->bytes, block->len, now_ms);
     if (taken == CORE_REFUSED) {
@@ -123,7 +123,7 @@ enum err intake_blocks(struct peers *p, struct peer *peer,
 {
     struct core_record list[PEERS_BLOCKS_MAX];
     unsigned count, covered = 0; /* from the one at hand on */
-    enum core_taken taken;
+    enum core_receive_result taken;
     enum err err = ERR_OK;
 
     note_arrival(p, peer, message);
@@ -133,7 +133,7 @@ enum err intake_blocks(struct peers *p, struct peer *peer,
     }
     for (unsigned i = 0; i < count && err == ERR_OK; i++) {
         if (covered == 0)
-            covered = core_covered(node_core(p->config.node), &list[i], count - i);
+            covered = core_verify_chain(node_core(p->config.node), &list[i], count - i);
         err =
             node_receive(p->config.node, list[i].bytes, list[i].len, covered > 0, &taken);
         received(p, peer, &list[i], taken, now_ms);
@@ -149,7 +149,7 @@ enum err intake_proof(struct peers *p, struct peer *peer,
     struct reader r = reader_of(message->payload, message->len);
     uint32_t len = read_u32(&r);
     const uint8_t *first = read_bytes(&r, len);
-    enum core_taken taken;
+    enum core_receive_result taken;
     enum err err =
         node_take_proof(p->config.node, message->payload, message->len, now_ms, &taken);
 

@@ -62,7 +62,7 @@ static void join_if_caught_up(struct peers *p, uint64_t now_ms)
     if (member != NULL) {
         join(p, member->config.name);
     } else if (all) {
-        core_found(node_core(p->config.node));
+        core_bootstrap_cluster(node_core(p->config.node));
         join(p, "all peers, which join, too");
     } else if (now_ms >= p->join_ms) {
         join_in_vain(p);

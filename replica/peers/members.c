@@ -56,7 +56,7 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
 void members_tell(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    uint64_t reads = core_reads(core);
+    uint64_t reads = core_read_level(core);
     uint8_t least = UINT8_MAX;
     bool older = false;
 
@@ -72,8 +72,8 @@ void members_tell(const struct peers *p, uint64_t now_ms)
                 (peer->reads < READS_SPELLINGS && (peer->reads > 0 || peer->heard_have));
     }
     core_set_members(core, p->count, (uint8_t)reads);
-    core_set_older(core, older);
-    core_set_least_read(core, least);
+    core_set_any_older(core, older);
+    core_set_min_read_level(core, least);
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 

@@ -130,7 +130,7 @@ uint64_t peer_lacks(const struct peers *p, struct peer *peer)
     peer_open_changed(p, peer);
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
-        uint64_t held = core_held(core, &progress->said.position.stream);
+        uint64_t held = core_last_held(core, &progress->said.position.stream);
 
         sum += held > progress->have && !peer_takes_no_more(peer, progress)
                    ? held - progress->have
@@ -147,7 +147,7 @@ uint64_t peer_is_ahead(const struct peers *p, const struct peer *peer)
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
         const struct id *stream = &progress->said.position.stream;
-        uint64_t held = core_held(core, stream);
+        uint64_t held = core_last_held(core, stream);
 
         if (progress->have > held && !core_is_frozen(core, stream))
             sum += progress->have - held;

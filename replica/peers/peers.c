@@ -130,7 +130,7 @@ static void name_cluster(struct peers *p, const struct public_key *peers, size_t
     qsort(keys, count, sizeof *keys, key_order);
     crypto_generichash(cluster.byte, sizeof cluster.byte, keys[0].byte,
                        count * sizeof *keys, NULL, 0);
-    core_name(node_core(p->config.node), &cluster);
+    core_propose_cluster_id(node_core(p->config.node), &cluster);
 }
 
 /* From here on numbers are PROVISIONAL, and the log says so: with the first block of another stream. */
@@ -412,7 +412,7 @@ static bool is_at_rest(const struct peers *p, const struct peer *peer)
 /* What waits for its sync is said behind it. */
 static uint64_t have_due(const struct peers *p, const struct peer *peer)
 {
-    if (core_unwritten(node_core(p->config.node)))
+    if (core_has_unwritten(node_core(p->config.node)))
         return UINT64_MAX;
     if (peer->wants_have_now)
         return 0;

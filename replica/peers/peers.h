@@ -17,7 +17,7 @@
  *   HAVE    digest of the state [32], u8: 1 while the sender has not caught up itself, u32 count; per stream: id [16], u64 number, hash [32] of that block. A stream that
  *           is not in it is held at 0, or up to where the one after it says (core_have()). Behind them the ids [16]
  *           of streams that fork, of which the sender takes no more; and "tally reads", zeros, and the newest format of
- *           blocks that it reads, or core_reads(), in as many bytes; and "tally at", u64: the epoch that it is in
+ *           blocks that it reads, or core_read_level(), in as many bytes; and "tally at", u64: the epoch that it is in
  *   BLOCKS  per block, at most PEERS_BLOCKS_MAX: u32 length, the block's bytes
  *   BLOCKS_AWAITED  likewise, and callers wait until the receiver holds them: it syncs them and says so at once
  *   CHECKPOINT, WANT  transfer.h
@@ -60,7 +60,7 @@ enum {
     PEERS_GATHER_MS = 8,
     PEERS_GATHER_BYTES = 64 * 1024,
     /* Blocks of one message, at most: they are taken in one go, while callers wait; at some 50 us each where they do not
-     * follow one another, so that each signature has to be verified (core_covered()). */
+     * follow one another, so that each signature has to be verified (core_verify_chain()). */
     PEERS_BLOCKS_MAX = 64,
     PEERS_PATIENCE_MS = 3000,
     PEERS_PROOF_MS =

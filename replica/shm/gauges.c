@@ -35,7 +35,7 @@ struct gauges_times *gauges_times(struct gauges *gauges)
 }
 
 static struct gauges_etcd etcd_of(const struct final_numbers *finals,
-                                  const struct core_figures *f)
+                                  const struct core_stats *f)
 {
     struct etcd_health health;
 

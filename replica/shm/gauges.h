@@ -50,7 +50,7 @@ struct gauges_view {
     uint64_t counters, streams, forks;
     uint64_t blocks, counts, commits; /* since the process began, recovery included */
     uint64_t log_first, log_end;      /* LSNs of what is kept */
-    uint64_t copies, nodes, waiting, late; /* as in core_figures */
+    uint64_t copies, nodes, waiting, late; /* as in core_stats */
     uint64_t disk,
         disk_free; /* bytes of the state directory's file system, and for this node; 0, 0: not known */
     uint64_t checkpoint;    /* number of the last; 0: none */

@@ -31,7 +31,7 @@ static void turn(void *arg);
  * there. And for MEMBERS_MS: a voter could be counted by another spelling of his number than at an older node. */
 static bool awaits_peers(const struct state *s, uint64_t now_ms)
 {
-    return (now_ms < s->peers_due_ms && !core_copies_to_be_had(node_core(s->node))) ||
+    return (now_ms < s->peers_due_ms && !core_copies_available(node_core(s->node))) ||
            (now_ms < s->members_due_ms && !core_knows_members(node_core(s->node)) &&
             s->network != NULL && network_awaits_peers(s->network));
 }

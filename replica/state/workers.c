@@ -51,7 +51,7 @@ static bool log_crowded(struct workers *w, uint8_t component, const char *what)
 {
     char text[LOG_MORE_SIZE];
     size_t count;
-    const char *name = core_crowded(node_core(w->node), component, &count);
+    const char *name = core_find_full_name(node_core(w->node), component, &count);
     uint64_t suppressed;
 
     if (name == NULL)

@@ -160,12 +160,12 @@ static struct counter *lookup(const struct counters *c, const char *name, size_t
 }
 
 /* Nothing is read here that may not have come yet, but for the heads of buckets, which were asked for first. */
-void counters_fetch(const struct counters *c, const struct op *ops, size_t count)
+void counters_prefetch(const struct counters *c, const struct op *ops, size_t count)
 {
     const UT_hash_table *table = c->table != NULL ? c->table->hh.tbl : NULL;
-    const UT_hash_bucket *bucket[COUNTERS_FETCH];
+    const UT_hash_bucket *bucket[COUNTERS_PREFETCH_MAX];
 
-    assert(count <= COUNTERS_FETCH);
+    assert(count <= COUNTERS_PREFETCH_MAX);
     for (size_t i = 0; i < count && table != NULL; i++) {
         unsigned hash;
 
@@ -281,12 +281,12 @@ static void put_in_order(struct counters *c)
     free(list);
 }
 
-void counters_put_off_order(struct counters *c)
+void counters_defer_sorting(struct counters *c)
 {
     c->puts_off = true;
 }
 
-void counters_put_in_order(struct counters *c)
+void counters_finish_sorting(struct counters *c)
 {
     put_in_order(c);
     c->puts_off = false;
@@ -299,12 +299,12 @@ static bool is_note(const struct op *op)
 
 static enum err check_note(const struct op *op)
 {
-    struct note note;
+    struct assignment note;
 
     if (!name_valid(op->key, op->key_len) ||
         (op->kind == OP_UNNUMBERED && op->value != 0))
         return ERR_MALFORMED;
-    return note_read(&op->id, op->value, op->text, op->text_len, &note);
+    return assignment_read(&op->id, op->value, op->text, op->text_len, &note);
 }
 
 static bool amount_valid(int64_t amount)
@@ -314,10 +314,10 @@ static bool amount_valid(int64_t amount)
 
 static enum err check_repeated(const struct op *op)
 {
-    struct first first;
+    struct first_number first;
 
     return name_valid(op->key, op->key_len) && amount_valid(op->value)
-               ? first_read(op->text, op->text_len, &first)
+               ? first_number_read(op->text, op->text_len, &first)
                : ERR_MALFORMED;
 }
 
@@ -327,7 +327,7 @@ static enum err check_void(const struct op *op)
     uint64_t epoch;
 
     return name_valid(op->key, op->key_len)
-               ? poll_text_read(op->text, op->text_len, &voter, &epoch)
+               ? void_text_read(op->text, op->text_len, &voter, &epoch)
                : ERR_MALFORMED;
 }
 
@@ -351,7 +351,7 @@ enum err counters_check(const struct op *op)
         return check_note(op);
     if (op->kind == OP_VOID && op->format >= FORMAT_VOTES)
         return check_void(op);
-    if (op_votes(op))
+    if (op_has_voter_id(op))
         return check_vote(op);
     if (op->kind == OP_REPEATED && op->epoch > 0)
         return check_repeated(op);
@@ -359,7 +359,7 @@ enum err counters_check(const struct op *op)
         (op->kind != OP_ADD_SHARED || op->epoch == 0))
         return ERR_VERSION;
     if (!name_valid(op->key, op->key_len) || !tag_valid(op->text, op->text_len) ||
-        !amount_valid(op->value) || (!op_counts(op) && op->value < 1))
+        !amount_valid(op->value) || (!op_is_count(op) && op->value < 1))
         return ERR_MALFORMED;
     return ERR_OK;
 }
@@ -383,7 +383,7 @@ enum status counters_admit(struct counters *c, const struct op *op, struct item 
 
     if (counters_check(op) != ERR_OK)
         return STATUS_ERROR;
-    if (!op_counts(op))
+    if (!op_is_count(op))
         return admit_remark(c, op, item);
     counter = lookup(c, op->key, op->key_len);
     after = op->value;
@@ -465,15 +465,15 @@ static void retire(struct retirement *retirement, const struct op *op)
 /* What an op changes beside the total. */
 static void remark(struct item *item, const struct op *op)
 {
-    struct note note;
+    struct assignment note;
 
-    if (op_counts(op) || op->kind == OP_REPEATED)
+    if (op_is_count(op) || op->kind == OP_REPEATED)
         numbering_count(&item->numbering, op->epoch, op_amount(op));
     else if (op->kind == OP_RETIRE || op->kind == OP_SHOW)
         retire(&item->retirement, op);
     else if (op->kind == OP_NUMBERED &&
-             note_read(&op->id, op->value, op->text, op->text_len, &note) == ERR_OK)
-        numbering_note(&item->numbering, op->epoch, &note);
+             assignment_read(&op->id, op->value, op->text, op->text_len, &note) == ERR_OK)
+        numbering_assign(&item->numbering, op->epoch, &note);
 }
 
 struct item *counters_apply(struct counters *c, const struct op *op, bool admitted)
@@ -504,7 +504,7 @@ const struct item *counters_find(const struct counters *c, const char *key,
     return counter != NULL && counter->item.applied ? &counter->item : NULL;
 }
 
-int64_t counters_admitted(const struct counters *c, const char *key, size_t key_len)
+int64_t counters_admitted_total(const struct counters *c, const char *key, size_t key_len)
 {
     const struct counter *counter = lookup(c, key, key_len);
 
@@ -518,8 +518,7 @@ size_t counters_count(const struct counters *c)
     return c->count;
 }
 
-struct item *counters_first_from(struct counters *c, const char *key, size_t key_len,
-                                 bool past)
+struct item *counters_seek(struct counters *c, const char *key, size_t key_len, bool past)
 {
     struct counter *at, *found = NULL;
 
@@ -795,7 +794,7 @@ static enum err counter_decode_step(void *state, struct reader *r, size_t items)
 
 const struct store counters_store = {
     .version = COUNTER_VERSION,
-    .encodes = counter_encodes,
+    .encoding_version = counter_encodes,
     .create = counter_create,
     .destroy = counter_destroy,
     .clear = counter_clear,
@@ -808,7 +807,7 @@ const struct store counters_store = {
     .decode_step = counter_decode_step,
 };
 
-bool item_hidden(const struct item *item)
+bool item_is_hidden(const struct item *item)
 {
     return item->retirement.hidden && item->retirement.total == item->total;
 }

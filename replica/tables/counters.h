@@ -37,7 +37,7 @@ struct item {
     struct claim *claim;
 };
 /* Returns true if the counter is retired and has not been counted since. */
-bool item_hidden(const struct item *item);
+bool item_is_hidden(const struct item *item);
 
 struct counters;
 extern const struct store counters_store;
@@ -54,8 +54,8 @@ enum status counters_admit(struct counters *c, const struct op *op, struct item 
 /* counters_prefetch() loads the counters of up to this many ops into the CPU cache in
  * parallel. With a million counters, sequential cache misses would dominate the time to
  * apply a block. */
-enum { COUNTERS_FETCH = 32 };
-void counters_fetch(const struct counters *c, const struct op *ops, size_t count);
+enum { COUNTERS_PREFETCH_MAX = 32 };
+void counters_prefetch(const struct counters *c, const struct op *ops, size_t count);
 /* Applies an op and returns its counter, or NULL if out of memory. Set `admitted` if the
  * op passed counters_admit() on this table, to release its reservation. */
 struct item *counters_apply(struct counters *c, const struct op *op, bool admitted);
@@ -66,20 +66,21 @@ const struct item *counters_find(const struct counters *c, const char *key,
                                  size_t key_len);
 /* Returns the counter's total including reservations, or 0 if there is no such
  * counter. */
-int64_t counters_admitted(const struct counters *c, const char *key, size_t key_len);
+int64_t counters_admitted_total(const struct counters *c, const char *key,
+                                size_t key_len);
 /* Returns the number of counters, including those that exist only for a reservation. */
 size_t counters_count(const struct counters *c);
 /* Iterate in byte order of names, including counters that exist only for a reservation.
  * counters_seek() returns the first counter >= key (> key if `past` is set). Both return
  * NULL at the end. */
-struct item *counters_first_from(struct counters *c, const char *key, size_t key_len,
-                                 bool past);
+struct item *counters_seek(struct counters *c, const char *key, size_t key_len,
+                           bool past);
 struct item *counters_next(const struct item *item);
 /* For bulk loading: after counters_defer_sorting(), new counters are sorted in one batch
  * when their order is next needed. counters_finish_sorting() sorts them and ends this
  * mode. */
-void counters_put_off_order(struct counters *c);
-void counters_put_in_order(struct counters *c);
+void counters_defer_sorting(struct counters *c);
+void counters_finish_sorting(struct counters *c);
 
 /* Folds changed counters into the digest until at most `left` remain to be hashed. */
 void counters_prepare_digest(struct counters *c,

@@ -15,18 +15,19 @@
 
 /* All zeros if the counter has never been counted in an epoch. */
 struct numbering {
-    uint64_t epoch; /* newest epoch in which the counter was counted; 0 if none */
-    int64_t since;  /* sum of the amounts counted in that epoch */
+    uint64_t epoch;      /* newest epoch in which the counter was counted; 0 if none */
+    int64_t epoch_total; /* sum of the amounts counted in that epoch */
     /* Epoch, etcd revision and last number of the newest assignment, ordered by epoch and
      * then by revision. All 0 if there is none. */
-    uint64_t noted_epoch, revision;
+    uint64_t assigned_epoch, revision;
     int64_t last;
 };
 
 /* Record a count or an assignment. Both are commutative, so the order in which blocks
  * arrive does not affect the result. */
 void numbering_count(struct numbering *n, uint64_t epoch, int64_t amount);
-void numbering_note(struct numbering *n, uint64_t epoch, const struct note *assignment);
+void numbering_assign(struct numbering *n, uint64_t epoch,
+                      const struct assignment *assignment);
 bool numbering_is_empty(const struct numbering *n);
 
 enum { NUMBERING_MAX = 5 * 10 };

@@ -31,7 +31,7 @@ void shared_requests_add(struct requests *table, const struct request *count)
 /* Applies an OP_REPEATED: marks the count from `origin` as reverted, and gives every
  * count of the request the same number. */
 static void apply_repeated(struct requests *table, const struct op *op, uint64_t origin,
-                           const struct first *first)
+                           const struct first_number *first)
 {
     struct request *count = requests_find(table, &op->id);
 
@@ -51,7 +51,7 @@ static void apply_repeated(struct requests *table, const struct op *op, uint64_t
 void shared_requests_apply(struct requests *table, const struct op *op, struct item *item,
                            uint64_t origin)
 {
-    struct first first;
+    struct first_number first;
 
     if (op->kind == OP_ADD_SHARED)
         shared_requests_add(table,
@@ -63,7 +63,7 @@ void shared_requests_apply(struct requests *table, const struct op *op, struct i
                                               .place = {origin, op->epoch},
                                               .state = NUMBER_OPEN,
                                               .shared = true});
-    else if (op->kind == OP_REPEATED && op_first(op, &first) == ERR_OK)
+    else if (op->kind == OP_REPEATED && op_first_number(op, &first) == ERR_OK)
         apply_repeated(table, op, origin, &first);
 }
 

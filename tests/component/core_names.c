@@ -11,7 +11,7 @@ enum { DROPS_MAX = CORE_MEMBERS_MAX + 1 }; /* every node may have enrolled the n
 
 static const struct ordered_map *names(const struct core *core)
 {
-    return core_held_by(core, COMPONENT_NAMES);
+    return core_component_state(core, COMPONENT_NAMES);
 }
 
 static bool is_member(const struct core *core, const char *key, uint8_t key_len)
@@ -23,22 +23,22 @@ static bool is_member(const struct core *core, const char *key, uint8_t key_len)
 }
 
 static bool next(const struct core *core, const char *key, uint8_t key_len,
-                 struct listed *item)
+                 struct listed_key *item)
 {
     struct ordered_map_cursor at;
 
     if (!ordered_map_next(names(core), key, key_len, &at))
         return false;
-    *item = (struct listed){.key = at.key,
-                            .key_len = at.key_len,
-                            .hidden = !is_member(core, at.key, at.key_len)};
+    *item = (struct listed_key){.key = at.key,
+                                .key_len = at.key_len,
+                                .hidden = !is_member(core, at.key, at.key_len)};
     return true;
 }
 
 /* A set's keys are contiguous in the map, and directly follow the set's name. */
 static int64_t count_members(const struct core *core, const struct msg_request *request)
 {
-    struct listed at = {.key = request->name, .key_len = request->name_len};
+    struct listed_key at = {.key = request->name, .key_len = request->name_len};
     int64_t count = 0;
 
     while (next(core, at.key, at.key_len, &at) && at.key_len > request->name_len &&
@@ -68,18 +68,18 @@ static enum core_verdict submit(struct core *core, const struct msg_request *req
 {
     char key[ENTRIES_KEY_MAX];
     const uint8_t key_len = entries_key(request, key);
-    const struct entry entry = {.id = request->id, .when_ms = 1, .text = ""};
-    const struct op put = entries_put(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
+    const struct entry entry = {.id = request->id, .rank = 1, .text = ""};
+    const struct op put = entries_put_op(COMPONENT_NAMES, OP_PUT, key, key_len, &entry);
     enum core_verdict verdict = CORE_RESPONDED;
 
     read_set(core, request, response);
     if (request->of.len == 0)
         response->status = STATUS_DENIED;
     if (!status_has_number(response->status) ||
-        entries_is_repeat(core, COMPONENT_NAMES, request, completion_id, response,
-                          &verdict) ||
+        entries_is_retry(core, COMPONENT_NAMES, request, completion_id, response,
+                         &verdict) ||
         is_member(core, key, key_len) == (request->verb == VERB_ENROL) ||
-        entries_lack_room(core, DROPS_MAX, space, response, &verdict))
+        entries_cannot_write(core, DROPS_MAX, space, response, &verdict))
         return verdict;
     if (request->verb == VERB_ENROL)
         core_write(core, &put);
@@ -104,7 +104,7 @@ static const struct verb_spec enrolled = {.number = VERB_ENROLLED,
 const struct component names_component = {.name = "names",
                                           .store = &entries_store,
                                           .verbs = {&enrol, &strike, &enrolled},
-                                          .reads = READS_LIMITS + 1,
+                                          .read_level = READS_LIMITS + 1,
                                           .read = read_set,
                                           .submit = submit,
                                           .settle = settle,

@@ -60,9 +60,9 @@ static bool count(struct node *node, const char *counter)
 static bool goes_on(struct node *node)
 {
     const struct position last = node_position(node);
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(node), &figures);
+    core_stats(node_core(node), &figures);
     return id_equal(&last.stream, &figures.stream) && last.number > 0;
 }
 

@@ -61,7 +61,7 @@ static size_t count_shares(const struct ordered_map *state)
             const struct lease_key key = lease_key(share);
 
             assert(share->above == NULL || share->above->rank >= share->rank);
-            assert(limit_index_find(limit_index_of(state), &key) == share &&
+            assert(limit_index_find_lease(limit_index_of(state), &key) == share &&
                    ordered_map_get(state, key.bytes, key.len).bytes != NULL);
         }
         assert(listed > 0 && listed == summed);
@@ -97,18 +97,18 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct core_config config = history_config(1, 101);
     struct core *core = ready ? core_new(&config) : NULL;
     struct reader r = reader_of(data, size);
-    struct listed at = {.key = "", .key_len = 0};
+    struct listed_key at = {.key = "", .key_len = 0};
     struct core_limit limits[4];
 
     if (core == NULL)
         abort();
     for (uint64_t number = 1; !r.bad && r.left > 0; number++)
         apply_one(core, &r, number);
-    count_shares(core_held_by(core, COMPONENT_LIMITS));
+    count_shares(core_component_state(core, COMPONENT_LIMITS));
     while (limits_component.next(core, at.key, at.key_len, &at))
         assert(at.amount >= 0 && at.max >= 0);
     core_limits(core, limits, sizeof limits / sizeof *limits);
-    check_checkpoint(core, core_held_by(core, COMPONENT_LIMITS));
+    check_checkpoint(core, core_component_state(core, COMPONENT_LIMITS));
     core_free(core);
     return 0;
 }

@@ -39,13 +39,13 @@ struct core *new_core(const struct node *node, uint64_t stream)
     core_set_members(core, 1, peer_reads);
     core_set_store(core, "/tally");
     core_set_number_wait(core, WAIT_MS, false);
-    core_time(core, now_ms);
+    core_set_time(core, now_ms);
     return core;
 }
 
 void commit(struct node *node)
 {
-    core_time(node->core, now_ms);
+    core_set_time(node->core, now_ms);
     if (core_gathered(node->core) || core_has_joined(node->core))
         core_gather_unasked(node->core, BLOCK_MAX);
     if (core_gathered(node->core) || core_must_seal(node->core)) {
@@ -62,7 +62,7 @@ void share(struct node *from, struct node *to)
     for (; from->shared < from->log.count; from->shared++)
         if (core_receive(to->core, from->log.blocks[from->shared].bytes,
                          from->log.blocks[from->shared].len, false,
-                         &record) == CORE_TAKEN) {
+                         &record) == CORE_ACCEPTED) {
             history_add(&to->log, record.bytes, record.len);
             cr_assert_eq(core_written(to->core, reply, NULL), ERR_OK);
         }
@@ -91,7 +91,7 @@ bool ask(struct node *node)
     if (core_etcd_request_due(node->core) > now_ms &&
         core_etcd_request_due(node->core) <= now_ms + FINAL_CROWD_MS)
         now_ms = core_etcd_request_due(node->core);
-    core_time(node->core, now_ms);
+    core_set_time(node->core, now_ms);
     if (!core_etcd_request(node->core, &request))
         return false;
     if (request.kind == KV_MEMBERS && !names_members)
@@ -183,11 +183,11 @@ void expect_heard(uint64_t caller, enum status status, int64_t number)
                  (int)heard[caller].number);
 }
 
-struct core_figures figures(const struct node *node)
+struct core_stats figures(const struct node *node)
 {
-    struct core_figures f;
+    struct core_stats f;
 
-    core_figures(node->core, &f);
+    core_stats(node->core, &f);
     return f;
 }
 

@@ -50,7 +50,7 @@ void tell(struct node *node, const struct kv_answer *answer);
 void tell_nothing(struct node *node);
 /* Both ask and share, again and again. */
 void pass(uint64_t ms);
-struct core_figures figures(const struct node *node);
+struct core_stats figures(const struct node *node);
 
 struct core *new_core(const struct node *node, uint64_t stream);
 /* From a checkpoint that is made now; or from its log. */

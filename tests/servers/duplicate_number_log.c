@@ -37,13 +37,13 @@ static struct wal *open_log(struct disk *disk)
 static void log_block(struct wal *wal, struct block *head, int64_t last)
 {
     const struct key_pair key = history_key(1);
-    const struct note note = {.until = {head->stream, head->number},
-                              .last = last,
-                              .amount = 1,
-                              .revision = 8 + head->number};
+    const struct assignment note = {.until = {head->stream, head->number},
+                                    .last = last,
+                                    .amount = 1,
+                                    .revision = 8 + head->number};
     const struct id id = history_id(head->number);
-    char text[NOTE_TEXT_MAX];
-    uint8_t text_len = note_write(&note, text), bytes[1024];
+    char text[ASSIGNMENT_TEXT_MAX];
+    uint8_t text_len = assignment_write(&note, text), bytes[1024];
     struct writer w = writer_of(bytes, sizeof bytes);
     enum err err;
 

@@ -19,9 +19,9 @@ static void encode(struct writer *w, const struct entry *e)
     write_bytes(w, e->at.stream.byte, ID_BYTES);
     write_varint(w, e->at.number);
     write_bytes(w, e->id.byte, ID_BYTES);
-    write_varint(w, e->when_ms);
+    write_varint(w, e->rank);
     if (e->kind == OP_CLAIM)
-        write_varint(w, e->asked_ms);
+        write_varint(w, e->requested_ms);
     write_varint(w, e->ends_ms);
     write_u8(w, e->text_len);
     write_bytes(w, e->text, e->text_len);
@@ -35,8 +35,8 @@ static bool decode(struct reader *r, struct entry *e)
     read_copy(r, e->at.stream.byte, ID_BYTES);
     e->at.number = read_varint(r);
     read_copy(r, e->id.byte, ID_BYTES);
-    e->when_ms = read_varint(r);
-    e->asked_ms = e->kind == OP_CLAIM ? read_varint(r) : e->when_ms;
+    e->rank = read_varint(r);
+    e->requested_ms = e->kind == OP_CLAIM ? read_varint(r) : e->rank;
     e->ends_ms = read_varint(r);
     e->text_len = read_u8(r);
     e->text = (const char *)read_bytes(r, e->text_len);
@@ -46,12 +46,12 @@ static bool decode(struct reader *r, struct entry *e)
 /* Returns a positive value if a ranks above b, and a negative one if it ranks below. */
 static int rank_order(const struct entry *a, const struct entry *b)
 {
-    int order = (a->when_ms > b->when_ms) - (a->when_ms < b->when_ms);
+    int order = (a->rank > b->rank) - (a->rank < b->rank);
 
     if (order == 0)
         order = (a->kind == OP_PUT) - (b->kind == OP_PUT);
     if (order == 0 && a->kind == OP_CLAIM && b->kind == OP_CLAIM)
-        order = (a->asked_ms < b->asked_ms) - (a->asked_ms > b->asked_ms);
+        order = (a->requested_ms < b->requested_ms) - (a->requested_ms > b->requested_ms);
     if (order == 0)
         order = memcmp(a->id.byte, b->id.byte, ID_BYTES);
     /* Entries with the same id come from different blocks. */
@@ -165,7 +165,7 @@ static bool change(struct ordered_map *state, const struct op *op, struct change
 static bool is_applied(const struct core *core, const struct position *at,
                        const struct origin *from)
 {
-    return core_held(core, &at->stream) >= at->number ||
+    return core_last_held(core, &at->stream) >= at->number ||
            (id_equal(&at->stream, &from->at.stream) && at->number <= from->at.number);
 }
 
@@ -188,12 +188,12 @@ static bool apply_drop(struct core *core, struct ordered_map *state, const struc
 
 bool entries_apply(struct core *core, const struct op *op, const struct origin *from)
 {
-    struct ordered_map *state = core_held_by(core, op->component);
+    struct ordered_map *state = core_component_state(core, op->component);
     const struct entry new = {.at = from->at,
                               .id = op->id,
-                              .when_ms = (uint64_t)op->before,
-                              .asked_ms = op->kind == OP_CLAIM ? from->stamp_ms
-                                                               : (uint64_t)op->before,
+                              .rank = (uint64_t)op->before,
+                              .requested_ms = op->kind == OP_CLAIM ? from->stamp_ms
+                                                                   : (uint64_t)op->before,
                               .ends_ms = (uint64_t)op->value,
                               .kind = op->kind,
                               .text_len = op->text_len,
@@ -222,8 +222,8 @@ enum err entries_check(const struct op *op)
                : ERR_MALFORMED;
 }
 
-struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
-                      uint8_t key_len, const struct entry *entry)
+struct op entries_put_op(uint8_t component, enum op_kind kind, const char *key,
+                         uint8_t key_len, const struct entry *entry)
 {
     assert(kind == OP_PUT || kind == OP_CLAIM);
     return (struct op){.component = component,
@@ -234,11 +234,11 @@ struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
                        .text_len = entry->text_len,
                        .id = entry->id,
                        .value = (int64_t)entry->ends_ms,
-                       .before = (int64_t)entry->when_ms};
+                       .before = (int64_t)entry->rank};
 }
 
-struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
-                       const struct entry *entry)
+struct op entries_drop_op(uint8_t component, const char *key, uint8_t key_len,
+                          const struct entry *entry)
 {
     assert(entry->kind != OP_DROP);
     return (struct op){.component = component,
@@ -270,17 +270,18 @@ enum status entries_status(const struct core *core, const struct msg_request *re
     return core_is_open(core) ? core_status(core) : STATUS_UNAVAILABLE;
 }
 
-bool entries_is_repeat(struct core *core, uint8_t component,
-                       const struct msg_request *request, uint64_t completion_id,
-                       struct msg_response *response, enum core_verdict *verdict)
+bool entries_is_retry(struct core *core, uint8_t component,
+                      const struct msg_request *request, uint64_t completion_id,
+                      struct msg_response *response, enum core_verdict *verdict)
 {
     char key[ENTRIES_KEY_MAX];
     const uint8_t key_len = entries_key(request, key);
     struct entry e;
 
-    if (entries_find(core_held_by(core, component), key, key_len, &request->id, &e) &&
+    if (entries_find(core_component_state(core, component), key, key_len, &request->id,
+                     &e) &&
         !MUTANT(write_twice))
-        *verdict = core_await_again(core, request, completion_id, &e.at, response);
+        *verdict = core_await_retry(core, request, completion_id, &e.at, response);
     else if (core_gathers(core, &request->id))
         *verdict = core_await(core, request, completion_id, response);
     else
@@ -296,29 +297,30 @@ static bool is_full(const struct core *core, const struct ordered_map *state,
     return ordered_map_count(state) + name_keys >= 2 * core_names_max(core);
 }
 
-bool entries_have_room(const struct core *core, uint8_t component, const char *key,
-                       uint8_t key_len)
+bool entries_may_add_key(const struct core *core, uint8_t component, const char *key,
+                         uint8_t key_len)
 {
-    const struct ordered_map *state = core_held_by(core, component);
+    const struct ordered_map *state = core_component_state(core, component);
 
     return ordered_map_get(state, key, key_len).bytes != NULL ||
-           !is_full(core, state, key_counts_of(ordered_map_names(state), key, key_len));
+           !is_full(core, state,
+                    key_counts_of(ordered_map_key_counts(state), key, key_len));
 }
 
-const char *core_crowded(const struct core *core, uint8_t component, size_t *count)
+const char *core_find_full_name(const struct core *core, uint8_t component, size_t *count)
 {
-    const struct ordered_map *state = core_held_by(core, component);
+    const struct ordered_map *state = core_component_state(core, component);
     const char *name;
 
     *count = 0;
     /* No name can be full, so skip the scan of all names. */
     if (!is_full(core, state, ordered_map_count(state)))
         return NULL;
-    name = key_counts_most(ordered_map_names(state), count);
+    name = key_counts_largest(ordered_map_key_counts(state), count);
     return is_full(core, state, *count) ? name : NULL;
 }
 
-bool entries_is_ours(const struct core *core, const struct position *at)
+bool entries_is_ours_to_drop(const struct core *core, const struct position *at)
 {
     const struct stream *stream = streams_find(core_streams(core), &at->stream);
 
@@ -340,10 +342,10 @@ bool entries_fit(const struct core *core, size_t ops, size_t space)
     return core_fits(core, COUNTS * ops, space);
 }
 
-bool entries_lack_room(const struct core *core, size_t ops, size_t space,
-                       struct msg_response *response, enum core_verdict *verdict)
+bool entries_cannot_write(const struct core *core, size_t ops, size_t space,
+                          struct msg_response *response, enum core_verdict *verdict)
 {
-    const bool can_replicate = core_copies_to_be_had(core);
+    const bool can_replicate = core_copies_available(core);
 
     if (can_replicate && entries_fit(core, ops, space))
         return false;
@@ -355,11 +357,12 @@ bool entries_lack_room(const struct core *core, size_t ops, size_t space,
 void entries_drop_seen(struct core *core, uint8_t component, const char *key,
                        uint8_t key_len, unsigned count)
 {
-    struct entries_cursor c = entries_of(core_held_by(core, component), key, key_len);
+    struct entries_cursor c =
+        entries_of(core_component_state(core, component), key, key_len);
     struct entry e;
 
     for (unsigned i = 0; i < count && entries_next(&c, &e); i++) {
-        const struct op op = entries_drop(component, key, key_len, &e);
+        const struct op op = entries_drop_op(component, key, key_len, &e);
 
         core_write(core, &op);
     }
@@ -374,7 +377,7 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
 
 const struct store entries_store = {
     .version = 1,
-    .encodes = ordered_map_encodes,
+    .encoding_version = ordered_map_encoding_version,
     .create = ordered_map_create,
     .destroy = ordered_map_destroy,
     .clear = ordered_map_clear,

@@ -26,9 +26,9 @@ struct entry {
      * had seen under the key: OP_PUT uses the node's wall clock in ms if that is higher,
      * while OP_CLAIM adds exactly 1, so that it ranks below anything put since. See
      * next_rank() in notes.c and in limits.c. */
-    uint64_t when_ms;
-    uint64_t asked_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
-    uint64_t ends_ms;  /* wall-clock expiry time; 0 if it never expires */
+    uint64_t rank;
+    uint64_t requested_ms; /* OP_CLAIM: the writer's wall clock; OP_PUT: equal to rank */
+    uint64_t ends_ms;      /* wall-clock expiry time; 0 if it never expires */
     /* An enum op_kind. OP_DROP marks a stored drop whose entry has not arrived yet. */
     uint8_t kind;
     uint8_t text_len;
@@ -53,10 +53,10 @@ bool entries_find(const struct ordered_map *state, const char *key, uint8_t key_
 /* Build the op that puts or drops an entry. `kind` is OP_PUT, or OP_CLAIM for an entry
  * that must supersede only what this node has seen. The op points into `key` and
  * *entry. */
-struct op entries_put(uint8_t component, enum op_kind kind, const char *key,
-                      uint8_t key_len, const struct entry *entry);
-struct op entries_drop(uint8_t component, const char *key, uint8_t key_len,
-                       const struct entry *entry);
+struct op entries_put_op(uint8_t component, enum op_kind kind, const char *key,
+                         uint8_t key_len, const struct entry *entry);
+struct op entries_drop_op(uint8_t component, const char *key, uint8_t key_len,
+                          const struct entry *entry);
 
 /* ---- helpers for a component's read() and submit() ---- */
 
@@ -67,25 +67,25 @@ uint8_t entries_key(const struct msg_request *request, char key[ENTRIES_KEY_MAX]
 enum status entries_status(const struct core *core, const struct msg_request *request);
 /* Returns true if the request is a retry that has already put an entry. The retry has
  * then been handled, and submit() must return *verdict. */
-bool entries_is_repeat(struct core *core, uint8_t component,
-                       const struct msg_request *request, uint64_t completion_id,
-                       struct msg_response *response, enum core_verdict *verdict);
+bool entries_is_retry(struct core *core, uint8_t component,
+                      const struct msg_request *request, uint64_t completion_id,
+                      struct msg_response *response, enum core_verdict *verdict);
 /* Returns true if the key exists or may be created. A name may have only as many keys as
  * remain free for other names. A badly chosen `of`, such as one that is unique per call,
  * thus exhausts only its own name and not the node. */
-bool entries_have_room(const struct core *core, uint8_t component, const char *key,
-                       uint8_t key_len);
+bool entries_may_add_key(const struct core *core, uint8_t component, const char *key,
+                         uint8_t key_len);
 /* Returns true if this node is responsible for dropping the entries that block `at` put:
  * it wrote the block, or the node that did has left the cluster. */
-bool entries_is_ours(const struct core *core, const struct position *at);
+bool entries_is_ours_to_drop(const struct core *core, const struct position *at);
 /* Returns true if the pending block can take `ops` more entry ops and stay within `space`
  * bytes. */
 bool entries_fit(const struct core *core, size_t ops, size_t space);
 /* Returns true if `ops` entry ops cannot be written now, because they do not fit in
  * `space` bytes or too few nodes are available for replication. submit() must then return
  * *verdict. */
-bool entries_lack_room(const struct core *core, size_t ops, size_t space,
-                       struct msg_response *response, enum core_verdict *verdict);
+bool entries_cannot_write(const struct core *core, size_t ops, size_t space,
+                          struct msg_response *response, enum core_verdict *verdict);
 /* Adds ops to the pending block that drop the key's `count` highest-ranking entries. */
 void entries_drop_seen(struct core *core, uint8_t component, const char *key,
                        uint8_t key_len, unsigned count);

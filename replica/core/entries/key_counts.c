@@ -45,8 +45,8 @@ void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, i
 
     assert(delta == 1 || delta == -1);
     if (nul == NULL) {
-        assert(delta > 0 || c->others > 0);
-        c->others += (size_t)delta;
+        assert(delta > 0 || c->plain_keys > 0);
+        c->plain_keys += (size_t)delta;
         return;
     }
     if (found == NULL && delta > 0)
@@ -66,11 +66,11 @@ size_t key_counts_of(const struct key_counts *c, const char *key, uint8_t key_le
     const struct key_count *found = find_name(c, key, nul);
 
     if (nul == NULL)
-        return c->others;
+        return c->plain_keys;
     return found != NULL ? found->count : 0;
 }
 
-const char *key_counts_most(const struct key_counts *c, size_t *count)
+const char *key_counts_largest(const struct key_counts *c, size_t *count)
 {
     const struct key_count *entry, *next, *largest = NULL;
 
@@ -92,5 +92,5 @@ void key_counts_clear(struct key_counts *c)
         HASH_DEL(c->names, entry);
         free(entry);
     }
-    c->others = 0;
+    c->plain_keys = 0;
 }

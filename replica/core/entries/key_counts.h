@@ -8,7 +8,7 @@
 /* A zero-initialised struct is empty. */
 struct key_counts {
     struct key_count *names;
-    size_t others;
+    size_t plain_keys;
 };
 
 /* Adds `delta` (1 or -1) to the count for the key's name. If out of memory, a new name is
@@ -17,7 +17,7 @@ void key_counts_change(struct key_counts *c, const char *key, uint8_t key_len, i
 size_t key_counts_of(const struct key_counts *c, const char *key, uint8_t key_len);
 /* Returns the name with the most keys and sets *count, or returns "" and 0 if there are
  * no names. The result is valid until the next change. */
-const char *key_counts_most(const struct key_counts *c, size_t *count);
+const char *key_counts_largest(const struct key_counts *c, size_t *count);
 void key_counts_clear(struct key_counts *c);
 
 #endif

@@ -54,9 +54,9 @@ uint8_t lease_text_write(const struct lease_text *text, char bytes[LEASE_TEXT_MA
     write_varint(&w, (uint64_t)text->amount);
     write_varint(&w, (uint64_t)text->max);
     write_varint(&w, text->since_s);
-    if (text->call.len > 0)
-        write_bytes(&w, text->call.bytes,
-                    text_cut(text->call.bytes, text->call.len, LEASE_CALL_MAX));
+    if (text->channel.len > 0)
+        write_bytes(&w, text->channel.bytes,
+                    text_cut(text->channel.bytes, text->channel.len, LEASE_CALL_MAX));
     assert(!w.full);
     return (uint8_t)w.len;
 }
@@ -68,8 +68,8 @@ bool lease_text_read(const char *bytes, uint8_t len, struct lease_text *text)
     text->amount = (int64_t)read_varint(&r);
     text->max = (int64_t)read_varint(&r);
     text->since_s = read_varint(&r);
-    text->call.len = (uint8_t)r.left;
-    text->call.bytes = (const char *)read_bytes(&r, r.left);
+    text->channel.len = (uint8_t)r.left;
+    text->channel.bytes = (const char *)read_bytes(&r, r.left);
     return !r.bad && text->amount > 0 && text->max >= 0;
 }
 
@@ -90,8 +90,8 @@ static struct limit *find_limit(const struct limit_index *index, const char *key
     return limit;
 }
 
-struct limit *limit_index_limit(const struct limit_index *index,
-                                const struct lease_key *key)
+struct limit *limit_index_find_limit(const struct limit_index *index,
+                                     const struct lease_key *key)
 {
     return find_limit(index, key->bytes, key->len);
 }
@@ -101,11 +101,12 @@ static struct lease *find_by_owner(const struct limit_index *index,
 {
     struct lease *lease;
 
-    HASH_FIND(hh, index->by_id, owner, sizeof *owner, lease);
+    HASH_FIND(hh, index->by_owner, owner, sizeof *owner, lease);
     return lease;
 }
 
-struct lease *limit_index_of_call(const struct limit_index *index, const struct id *id)
+struct lease *limit_index_call_leases(const struct limit_index *index,
+                                      const struct id *id)
 {
     return find_by_owner(index, &(struct lease_owner){.id = *id});
 }
@@ -131,20 +132,21 @@ static struct lease *find_lease(const struct limit_index *index, const char *key
     owner = owner_of(limit, key);
     lease = find_by_owner(index, &owner);
     while (lease != NULL && lease->limit != limit)
-        lease = lease->same_id;
+        lease = lease->next_of_call;
     return lease;
 }
 
-struct lease *limit_index_find(const struct limit_index *index,
-                               const struct lease_key *key)
+struct lease *limit_index_find_lease(const struct limit_index *index,
+                                     const struct lease_key *key)
 {
     return find_lease(index, key->bytes, key->len);
 }
 
 /* ---- names ---- */
 
-struct limit_name *limit_index_name(const struct limit_index *index, enum lease_kind kind,
-                                    const char *name, size_t len)
+struct limit_name *limit_index_find_name(const struct limit_index *index,
+                                         enum lease_kind kind, const char *name,
+                                         size_t len)
 {
     char key[1 + NAME_MAX_BYTES] = {(char)kind};
     struct limit_name *found;
@@ -180,7 +182,7 @@ static void enter_idle(struct limit_index *index, struct limit_name *name)
 struct limit_name *limit_index_add_name(struct limit_index *index, enum lease_kind kind,
                                         const char *name, size_t len)
 {
-    struct limit_name *new = limit_index_name(index, kind, name, len);
+    struct limit_name *new = limit_index_find_name(index, kind, name, len);
 
     if (new != NULL || (new = calloc(1, sizeof *new + 1 + len + 1)) == NULL)
         return new;
@@ -238,11 +240,11 @@ static void subtract_from_sum(struct lease_sum **sums, const struct lease *lease
 
 /* ---- adding and removing leases ---- */
 
-void limit_index_queue(struct limit_index *index, struct lease *lease,
-                       enum lease_queue queue)
+void limit_index_requeue(struct limit_index *index, struct lease *lease,
+                         enum lease_queue queue)
 {
     /* A lease never changes its kind, and a released one never comes back. */
-    assert(queue == lease->queue || queue >= QUEUE_GIVEN_UP);
+    assert(queue == lease->queue || queue >= QUEUE_RELEASED);
     DL_DELETE(index->queue[lease->queue], lease);
     DL_APPEND(index->queue[queue], lease);
     lease->queue = queue;
@@ -304,26 +306,27 @@ static bool link_call(struct limit_index *index, struct lease *lease)
     struct lease *first = find_by_owner(index, &lease->owner);
 
     if (first == NULL) {
-        HASH_ADD(hh, index->by_id, owner, sizeof lease->owner, lease);
+        HASH_ADD(hh, index->by_owner, owner, sizeof lease->owner, lease);
         return lease->hh.tbl != NULL;
     }
-    lease->same_id = first->same_id;
-    first->same_id = lease;
+    lease->next_of_call = first->next_of_call;
+    first->next_of_call = lease;
     return true;
 }
 
 static bool unlink_call(struct limit_index *index, struct lease *lease)
 {
-    struct lease *first = find_by_owner(index, &lease->owner), *next = lease->same_id;
+    struct lease *first = find_by_owner(index, &lease->owner),
+                 *next = lease->next_of_call;
 
     assert(first != NULL); /* link_call() entered the lease. */
     if (first != lease) {
-        LL_DELETE2(first, lease, same_id);
+        LL_DELETE2(first, lease, next_of_call);
         return true;
     }
-    HASH_DEL(index->by_id, lease);
+    HASH_DEL(index->by_owner, lease);
     if (next != NULL)
-        HASH_ADD(hh, index->by_id, owner, sizeof next->owner, next);
+        HASH_ADD(hh, index->by_owner, owner, sizeof next->owner, next);
     return next == NULL || next->hh.tbl != NULL;
 }
 
@@ -343,10 +346,10 @@ static bool add_lease(struct limit_index *index, const char *key, uint8_t key_le
     *new = (struct lease){.limit = limit,
                           .owner = owner_of(limit, key),
                           .at = entry->at,
-                          .rank = entry->when_ms,
+                          .rank = entry->rank,
                           .ends_ms = entry->ends_ms,
                           .amount = text.amount,
-                          .came_ms = index->awake_ms,
+                          .indexed_ms = index->awake_ms,
                           .queued_ms = index->awake_ms,
                           .queue = limit->name->key[0] == LEASE_SLOT ? QUEUE_SLOTS
                                                                      : QUEUE_COUNTS};
@@ -433,7 +436,7 @@ static void free_sums(struct lease_sum *sums)
 /* Frees up to `items` leases, limits and names. Returns true when the index is empty. */
 static bool free_index(struct limit_index *index, size_t items)
 {
-    HASH_CLEAR(hh, index->by_id);
+    HASH_CLEAR(hh, index->by_owner);
     for (; index->limits != NULL && items > 0; items--) {
         struct limit *limit = index->limits;
         struct lease *lease = limit->leases;
@@ -481,7 +484,7 @@ static enum err decode_step(void *state, struct reader *r, size_t items)
 
 const struct store limit_index_store = {
     .version = 1,
-    .encodes = ordered_map_encodes,
+    .encoding_version = ordered_map_encoding_version,
     .create = create,
     .destroy = destroy,
     .clear = clear,

@@ -24,10 +24,10 @@ struct lease_key lease_key_of(const struct msg_request *request, enum lease_kind
 
 /* The payload in the text of a lease's entry. */
 struct lease_text {
-    int64_t amount;       /* 1 for a slot */
-    int64_t max;          /* the max given in the request; 0 if none */
-    uint64_t since_s;     /* wall-clock creation time */
-    struct msg_text call; /* Asterisk channel name */
+    int64_t amount;          /* 1 for a slot */
+    int64_t max;             /* the max given in the request; 0 if none */
+    uint64_t since_s;        /* wall-clock creation time */
+    struct msg_text channel; /* Asterisk channel name */
 };
 enum { LEASE_CALL_MAX = 80, LEASE_TEXT_MAX = 3 * 10 + LEASE_CALL_MAX };
 /* Encodes *text, truncating the channel name if necessary, and returns the length. */
@@ -69,7 +69,7 @@ struct limit {
 
 /* Every lease is in one of these FIFO queues, which limits.c scans to expire, merge and
  * drop leases. */
-enum lease_queue { QUEUE_SLOTS, QUEUE_COUNTS, QUEUE_GIVEN_UP, QUEUE_DROPPED, QUEUES };
+enum lease_queue { QUEUE_SLOTS, QUEUE_COUNTS, QUEUE_RELEASED, QUEUE_DROPPED, QUEUES };
 
 /* The hash key for finding a lease. A call has few slots, so its id is enough. One
  * request id may be counted in thousands of quotas, so quota leases add their limit. */
@@ -85,31 +85,31 @@ struct lease {
     uint64_t rank, ends_ms;
     int64_t amount;
     /* When the lease entered the index and its current queue, on the awake_ms clock. */
-    uint64_t came_ms, queued_ms;
+    uint64_t indexed_ms, queued_ms;
     enum lease_queue queue;
     struct lease *below, *above; /* links in limit.leases */
     struct lease *prev, *next;   /* links in its queue */
-    struct lease *same_id;       /* next slot lease of the same call */
+    struct lease *next_of_call;  /* next slot lease of the same call */
     UT_hash_handle hh;           /* only a call's first lease is in by_owner */
 };
 
 struct limit_index {
     struct limit *limits;     /* hash table by key */
-    struct lease *by_id;      /* hash table by struct lease_owner */
+    struct lease *by_owner;   /* hash table by struct lease_owner */
     struct limit_name *names; /* hash table by key */
     struct limit_name *idle;  /* names without leases, oldest first */
     size_t idle_count;
     struct lease *queue[QUEUES];
-    bool marked; /* limits.c has made sure that its marker entry exists */
+    bool marker_checked; /* limits.c has made sure that its marker entry exists */
     /* First rank that this run assigned after catching up with all peers; 0 until
      * then. */
-    uint64_t sure_rank;
+    uint64_t caught_up_rank;
     uint64_t top_rank; /* highest rank seen or assigned */
     /* The clock for lease timeouts. It stops while this node is not running or cannot
      * receive renewals from its workers. */
     uint64_t awake_ms;
     /* Times of the last and the next scan of the queues, by core_now(). */
-    uint64_t looked_ms, due_ms;
+    uint64_t scanned_ms, due_ms;
 };
 
 /* A variant of entries_store that maintains the index. */
@@ -118,21 +118,23 @@ struct limit_index *limit_index_of(const struct ordered_map *state);
 
 /* The lookups below return NULL if nothing matches. Results are valid until the state
  * changes. */
-struct limit *limit_index_limit(const struct limit_index *index,
-                                const struct lease_key *key);
-struct lease *limit_index_find(const struct limit_index *index,
-                               const struct lease_key *key);
+struct limit *limit_index_find_limit(const struct limit_index *index,
+                                     const struct lease_key *key);
+struct lease *limit_index_find_lease(const struct limit_index *index,
+                                     const struct lease_key *key);
 /* Returns the first slot lease of call `id`. Follow next_of_call for the others. */
-struct lease *limit_index_of_call(const struct limit_index *index, const struct id *id);
-struct limit_name *limit_index_name(const struct limit_index *index, enum lease_kind kind,
-                                    const char *name, size_t len);
+struct lease *limit_index_call_leases(const struct limit_index *index,
+                                      const struct id *id);
+struct limit_name *limit_index_find_name(const struct limit_index *index,
+                                         enum lease_kind kind, const char *name,
+                                         size_t len);
 /* Finds a name, or adds it if it is missing. Returns NULL if out of memory. */
 struct limit_name *limit_index_add_name(struct limit_index *index, enum lease_kind kind,
                                         const char *name, size_t len);
 
 struct lease_key lease_key(const struct lease *lease);
 /* Moves the lease to the tail of `queue` and restarts its timer. */
-void limit_index_queue(struct limit_index *index, struct lease *lease,
-                       enum lease_queue queue);
+void limit_index_requeue(struct limit_index *index, struct lease *lease,
+                         enum lease_queue queue);
 
 #endif

@@ -31,7 +31,7 @@ static const char marker_key[] = "limits";
 
 static struct ordered_map *state_of(const struct core *core)
 {
-    return core_held_by(core, COMPONENT_LIMITS);
+    return core_component_state(core, COMPONENT_LIMITS);
 }
 
 static enum lease_kind kind_of(const struct msg_request *request)
@@ -119,12 +119,13 @@ static void read_usage(const struct core *core, const struct msg_request *reques
     *response =
         (struct msg_response){.id = request->id, .status = entries_status(core, request)};
     response->number = response->total =
-        usage_of(core, limit_index_limit(limit_index_of(state_of(core)), &key)).amount;
+        usage_of(core, limit_index_find_limit(limit_index_of(state_of(core)), &key))
+            .amount;
 }
 
 static bool is_released(const struct lease *lease)
 {
-    return lease->queue >= QUEUE_GIVEN_UP;
+    return lease->queue >= QUEUE_RELEASED;
 }
 
 /* Queues the lease for gather() to drop. It counts as used until then, because a crash
@@ -134,7 +135,7 @@ static void release(const struct core *core, struct lease *lease)
     struct limit_index *index = limit_index_of(state_of(core));
 
     if (!is_released(lease))
-        limit_index_queue(index, lease, QUEUE_GIVEN_UP);
+        limit_index_requeue(index, lease, QUEUE_RELEASED);
     index->due_ms = 0;
 }
 
@@ -162,7 +163,7 @@ static void put(struct core *core, const char *key, uint8_t key_len, struct entr
 
     entry.text = bytes;
     entry.text_len = lease_text_write(text, bytes);
-    op = entries_put(COMPONENT_LIMITS, OP_PUT, key, key_len, &entry);
+    op = entries_put_op(COMPONENT_LIMITS, OP_PUT, key, key_len, &entry);
     core_write(core, &op);
 }
 
@@ -171,7 +172,7 @@ static void drop(struct core *core, struct lease *lease)
     const struct lease_key key = lease_key(lease);
 
     entries_drop_seen(core, COMPONENT_LIMITS, key.bytes, key.len, DROPS_MAX);
-    limit_index_queue(limit_index_of(state_of(core)), lease, QUEUE_DROPPED);
+    limit_index_requeue(limit_index_of(state_of(core)), lease, QUEUE_DROPPED);
 }
 
 /* Returns a rank above all that this node has seen. It saturates at the largest value
@@ -190,20 +191,21 @@ static void put_lease(struct core *core, const struct msg_request *request,
     const struct lease_text text = {.amount = for_quota ? request->amount : 1,
                                     .max = request->max > 0 ? request->max : 0,
                                     .since_s = core_wall(core) / 1000,
-                                    .call = request->text};
+                                    .channel = request->text};
     const struct entry entry = {
         .id = request->id,
-        .when_ms = MUTANT(rank_first) ? 1 : next_rank(index),
-        .ends_ms =
-            for_quota ? quota_expiry(core, limit_index_limit(index, key), request) : 0};
+        .rank = MUTANT(rank_first) ? 1 : next_rank(index),
+        .ends_ms = for_quota
+                       ? quota_expiry(core, limit_index_find_limit(index, key), request)
+                       : 0};
 
-    if (!index->marked &&
+    if (!index->marker_checked &&
         ordered_map_get(state_of(core), marker_key, sizeof marker_key - 1).bytes == NULL)
         put(core, marker_key, sizeof marker_key - 1, (struct entry){.id = request->id},
             &(struct lease_text){.amount = 1});
-    index->marked = true;
-    if (index->sure_rank == 0 && core_has_met_all(core))
-        index->sure_rank = entry.when_ms;
+    index->marker_checked = true;
+    if (index->caught_up_rank == 0 && core_has_caught_up(core))
+        index->caught_up_rank = entry.rank;
     put(core, key->bytes, key->len, entry, &text);
 }
 
@@ -217,7 +219,7 @@ static enum core_verdict reuse_lease(struct core *core, const struct msg_request
 
     assert(!is_released(lease));
     again.held = !request->resent;
-    return core_await_again(core, &again, completion_id, &lease->at, response);
+    return core_await_retry(core, &again, completion_id, &lease->at, response);
 }
 
 static enum core_verdict acquire(struct core *core, const struct msg_request *request,
@@ -225,7 +227,7 @@ static enum core_verdict acquire(struct core *core, const struct msg_request *re
                                  struct msg_response *response)
 {
     const struct lease_key key = lease_key_of(request, kind_of(request));
-    struct lease *lease = limit_index_find(limit_index_of(state_of(core)), &key);
+    struct lease *lease = limit_index_find_lease(limit_index_of(state_of(core)), &key);
     const int64_t amount = request->verb == VERB_COUNT ? request->amount : 1;
     const int64_t max = request->max > 0 ? request->max : TOTAL_MAX;
     enum core_verdict verdict = CORE_RESPONDED;
@@ -238,9 +240,9 @@ static enum core_verdict acquire(struct core *core, const struct msg_request *re
     if (response->total > max - amount)
         deny(core, request, response);
     else if (request->verb == VERB_COUNT &&
-             !entries_have_room(core, COMPONENT_LIMITS, key.bytes, key.len))
+             !entries_may_add_key(core, COMPONENT_LIMITS, key.bytes, key.len))
         response->status = STATUS_DENIED;
-    else if (!entries_lack_room(core, DROPS_MAX + 2, space, response, &verdict)) {
+    else if (!entries_cannot_write(core, DROPS_MAX + 2, space, response, &verdict)) {
         if (lease != NULL && lease->queue != QUEUE_DROPPED)
             drop(core, lease);
         put_lease(core, request, &key);
@@ -255,10 +257,10 @@ static void release_slots(const struct core *core, const struct msg_request *req
 {
     const struct limit_index *index = limit_index_of(state_of(core));
     const struct lease_key key = lease_key_of(request, LEASE_SLOT);
-    const struct limit *limit = limit_index_limit(index, &key);
+    const struct limit *limit = limit_index_find_limit(index, &key);
 
-    for (struct lease *lease = limit_index_of_call(index, &request->id); lease != NULL;
-         lease = lease->same_id)
+    for (struct lease *lease = limit_index_call_leases(index, &request->id);
+         lease != NULL; lease = lease->next_of_call)
         if (request->name_len == 0 || lease->limit == limit)
             release(core, lease);
 }
@@ -290,10 +292,10 @@ static void renew_slots(const struct core *core, const struct msg_request *reque
 {
     struct limit_index *index = limit_index_of(state_of(core));
 
-    for (struct lease *lease = limit_index_of_call(index, &request->id); lease != NULL;
-         lease = lease->same_id)
+    for (struct lease *lease = limit_index_call_leases(index, &request->id);
+         lease != NULL; lease = lease->next_of_call)
         if (lease->queue == QUEUE_SLOTS && !MUTANT(forget_calls))
-            limit_index_queue(index, lease, QUEUE_SLOTS);
+            limit_index_requeue(index, lease, QUEUE_SLOTS);
 }
 
 static void read_or_renew(const struct core *core, const struct msg_request *request,
@@ -314,7 +316,7 @@ static void read_or_renew(const struct core *core, const struct msg_request *req
 static bool may_have_jumped_queue(const struct core *core, const struct lease *lease,
                                   int64_t max, int64_t used)
 {
-    const uint64_t sure_rank = limit_index_of(state_of(core))->sure_rank;
+    const uint64_t sure_rank = limit_index_of(state_of(core))->caught_up_rank;
 
     return max > 0 && used > max && core_trusted_count(core) > 0 &&
            (sure_rank == 0 || lease->rank < sure_rank) && !MUTANT(trust_rank);
@@ -324,7 +326,7 @@ static void settle(const struct core *core, const struct msg_request *request,
                    struct msg_response *response)
 {
     const struct lease_key key = lease_key_of(request, kind_of(request));
-    struct lease *lease = limit_index_find(limit_index_of(state_of(core)), &key);
+    struct lease *lease = limit_index_find_lease(limit_index_of(state_of(core)), &key);
     struct usage usage;
     bool fits;
 
@@ -366,7 +368,7 @@ static bool may_merge(const struct core *core, const struct lease *lease,
     /* Only the node that wrote a lease may merge it. If two nodes did, the sum would be
      * counted twice. */
     return lease->queue == QUEUE_COUNTS && lease->ends_ms == with->ends_ms &&
-           lease->came_ms + core_quota_ids_ms(core) <=
+           lease->indexed_ms + core_quota_ids_ms(core) <=
                limit_index_of(state_of(core))->awake_ms &&
            stream != NULL && (core_own_key(core, &stream->key) || MUTANT(fold_any));
 }
@@ -395,9 +397,8 @@ static void merge(struct core *core, struct lease *lease)
         drop(core, parts[i]);
     key = lease_key(parts[0]);
     put(core, key.bytes, key.len,
-        (struct entry){.id = parts[0]->owner.id,
-                       .when_ms = parts[0]->rank,
-                       .ends_ms = lease->ends_ms},
+        (struct entry){
+            .id = parts[0]->owner.id, .rank = parts[0]->rank, .ends_ms = lease->ends_ms},
         &sum);
 }
 
@@ -407,16 +408,16 @@ static void merge(struct core *core, struct lease *lease)
 static void handle_due(struct core *core, struct lease *lease)
 {
     const enum lease_queue queue = lease->queue;
-    const bool ours = entries_is_ours(core, &lease->at) || MUTANT(free_others);
+    const bool ours = entries_is_ours_to_drop(core, &lease->at) || MUTANT(free_others);
 
     assert(lease == limit_index_of(state_of(core))->queue[queue]);
-    if (queue >= QUEUE_GIVEN_UP ||
+    if (queue >= QUEUE_RELEASED ||
         (ours && (queue == QUEUE_SLOTS ? !MUTANT(keep_orphans)
                                        : has_expired(core, lease->ends_ms)))) {
         drop(core, lease);
         return;
     }
-    limit_index_queue(limit_index_of(state_of(core)), lease, queue);
+    limit_index_requeue(limit_index_of(state_of(core)), lease, queue);
     if (ours && queue == QUEUE_COUNTS)
         merge(core, lease);
 }
@@ -440,7 +441,7 @@ static void gather(struct core *core, size_t space)
 {
     struct limit_index *index = limit_index_of(state_of(core));
     const uint64_t now_ms = core_now(core),
-                   elapsed_ms = now_ms - least(index->looked_ms, now_ms);
+                   elapsed_ms = now_ms - least(index->scanned_ms, now_ms);
     struct lease *lease;
     size_t scanned = 0;
 
@@ -450,7 +451,7 @@ static void gather(struct core *core, size_t space)
         index->awake_ms += MUTANT(expire_asleep)
                                ? elapsed_ms
                                : least(elapsed_ms, 2 * (uint64_t)SCAN_INTERVAL_MS);
-    index->looked_ms = now_ms;
+    index->scanned_ms = now_ms;
     while ((lease = find_due(core, index)) != NULL && scanned < SCAN_LEASES_MAX &&
            entries_fit(
                core, lease->queue == QUEUE_COUNTS ? MERGE_MAX * DROPS_MAX + 1 : DROPS_MAX,
@@ -473,7 +474,7 @@ static uint64_t due(const struct core *core)
 /* ---- listings and statistics ---- */
 
 static bool next(const struct core *core, const char *key, uint8_t key_len,
-                 struct listed *item)
+                 struct listed_key *item)
 {
     struct lease_key found;
     struct ordered_map_cursor at;
@@ -485,12 +486,12 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
 
     if (!ordered_map_next(state_of(core), key, key_len, &at))
         return false;
-    *item = (struct listed){.key = at.key, .key_len = at.key_len, .hidden = true};
+    *item = (struct listed_key){.key = at.key, .key_len = at.key_len, .hidden = true};
     if (at.key_len <= ID_BYTES || at.key_len > sizeof found.bytes)
         return true;
     found.len = at.key_len;
     memcpy(found.bytes, at.key, at.key_len);
-    lease = limit_index_find(limit_index_of(state_of(core)), &found);
+    lease = limit_index_find_lease(limit_index_of(state_of(core)), &found);
     c = entries_of(state_of(core), at.key, at.key_len);
     if (lease == NULL || has_expired(core, lease->ends_ms) ||
         is_presumed_dead(core, lease->limit->name, &lease->at.stream) ||
@@ -498,7 +499,7 @@ static bool next(const struct core *core, const char *key, uint8_t key_len,
         return true;
     stream = streams_find(core_streams(core), &lease->at.stream);
     item->hidden = false;
-    item->value = text.call;
+    item->value = text.channel;
     item->ends_ms = lease->ends_ms;
     item->since_ms = text.since_s * 1000;
     item->max = text.max;
@@ -538,7 +539,7 @@ size_t core_limits(const struct core *core, struct core_limit *limits, size_t si
 int64_t core_slots_used(const struct core *core, const char *name, size_t len)
 {
     const struct limit_name *found =
-        limit_index_name(limit_index_of(state_of(core)), LEASE_SLOT, name, len);
+        limit_index_find_name(limit_index_of(state_of(core)), LEASE_SLOT, name, len);
 
     return found != NULL ? stats_of(core, found).slots_used : 0;
 }
@@ -549,8 +550,8 @@ static bool is_quota(const struct core *core, const struct msg_request *request)
     if (request->of.len > 0 || request->for_ms > 0)
         return request->verb == VERB_COUNT || request->verb == VERB_GET;
     return request->verb == VERB_GET && limit_index_of(state_of(core))->limits != NULL &&
-           limit_index_name(limit_index_of(state_of(core)), LEASE_QUOTA, request->name,
-                            request->name_len) != NULL &&
+           limit_index_find_name(limit_index_of(state_of(core)), LEASE_QUOTA,
+                                 request->name, request->name_len) != NULL &&
            counters_find(core_counters(core), request->name, request->name_len) == NULL;
 }
 
@@ -558,8 +559,8 @@ const struct component limits_component = {
     .name = "limits",
     .store = &limit_index_store,
     .verbs = {&verb_specs[VERB_LIMIT], &verb_specs[VERB_FREE], &verb_specs[VERB_RENEW]},
-    .reads = READS_LIMITS,
-    .takes = is_quota,
+    .read_level = READS_LIMITS,
+    .intercepts = is_quota,
     .read = read_or_renew,
     .submit = submit,
     .settle = settle,

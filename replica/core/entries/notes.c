@@ -25,7 +25,7 @@ enum {
 
 static const struct ordered_map *notes(const struct core *core)
 {
-    return core_held_by(core, COMPONENT_NOTES);
+    return core_component_state(core, COMPONENT_NOTES);
 }
 
 /* Finds the key's highest-ranking entry, which is the same on all nodes that have the
@@ -51,8 +51,8 @@ static bool is_collectable(const struct core *core, const struct entry *entry)
     const uint64_t now_ms = core_wall(core);
 
     return (has_expired(core, entry) && entry->ends_ms + EXPIRY_GRACE_MS <= now_ms) ||
-           (entry->text_len == 0 && entry->asked_ms + EXPIRY_GRACE_MS <= now_ms &&
-            core_all_alike(core));
+           (entry->text_len == 0 && entry->requested_ms + EXPIRY_GRACE_MS <= now_ms &&
+            core_all_in_sync(core));
 }
 
 static struct msg_text value_of(const struct core *core, const char *key, uint8_t key_len)
@@ -65,14 +65,14 @@ static struct msg_text value_of(const struct core *core, const char *key, uint8_
 }
 
 static bool next(const struct core *core, const char *key, uint8_t key_len,
-                 struct listed *note)
+                 struct listed_key *note)
 {
     struct ordered_map_cursor at;
     struct entry e;
 
     if (!ordered_map_next(notes(core), key, key_len, &at))
         return false;
-    *note = (struct listed){.key = at.key, .key_len = at.key_len};
+    *note = (struct listed_key){.key = at.key, .key_len = at.key_len};
     if (find_winner(core, at.key, at.key_len, &e) && !has_expired(core, &e)) {
         note->value = (struct msg_text){e.text, e.text_len};
         note->ends_ms = e.ends_ms;
@@ -132,7 +132,7 @@ static uint64_t next_rank(const struct core *core, const char *key, uint8_t key_
     if (MUTANT(rank_by_clock))
         return now_ms;
     if (find_winner(core, key, key_len, &first))
-        rank = first.when_ms + 1;
+        rank = first.rank + 1;
     else
         rank = base_rank(now_ms);
     return claims && !MUTANT(claim_by_clock) ? rank : most(rank, now_ms);
@@ -149,12 +149,11 @@ static void put(struct core *core, const struct msg_request *request, const char
     const bool forgets = writes_tombstone(request);
     const uint64_t for_ms = forgets ? TOMBSTONE_MS : request->for_ms;
     const struct entry entry = {.id = request->id,
-                                .when_ms =
-                                    next_rank(core, key, key_len, request->compares),
+                                .rank = next_rank(core, key, key_len, request->compares),
                                 .ends_ms = for_ms > 0 ? core_wall(core) + for_ms : 0,
                                 .text = forgets ? "" : request->text.bytes,
                                 .text_len = forgets ? 0 : request->text.len};
-    const struct op op = entries_put(
+    const struct op op = entries_put_op(
         COMPONENT_NOTES, request->compares ? OP_CLAIM : OP_PUT, key, key_len, &entry);
 
     entries_drop_seen(core, COMPONENT_NOTES, key, key_len, DROPS_MAX);
@@ -193,8 +192,8 @@ static enum core_verdict write_note(struct core *core, const struct msg_request 
     if (!status_has_number(response->status))
         return CORE_RESPONDED;
     key_len = entries_key(request, key);
-    if (entries_is_repeat(core, COMPONENT_NOTES, request, completion_id, response,
-                          &verdict))
+    if (entries_is_retry(core, COMPONENT_NOTES, request, completion_id, response,
+                         &verdict))
         return verdict;
     if (request->compares && !text_equal(&request->old, &response->text)) {
         response->status = STATUS_DENIED;
@@ -203,11 +202,11 @@ static enum core_verdict write_note(struct core *core, const struct msg_request 
     if (writes_tombstone(request) && !request->compares &&
         !find_winner(core, key, key_len, &e))
         return CORE_RESPONDED;
-    if (!entries_have_room(core, COMPONENT_NOTES, key, key_len)) {
+    if (!entries_may_add_key(core, COMPONENT_NOTES, key, key_len)) {
         response->status = STATUS_DENIED;
         return CORE_RESPONDED;
     }
-    if (entries_lack_room(core, DROPS_MAX + 1, space, response, &verdict))
+    if (entries_cannot_write(core, DROPS_MAX + 1, space, response, &verdict))
         return verdict;
     put(core, request, key, key_len);
     return core_await(core, request, completion_id, response);
@@ -228,20 +227,21 @@ static void collect_garbage(struct core *core, const struct ordered_map_cursor *
     if (!find_winner(core, at->key, at->key_len, &winner))
         return;
     while (entries_next(&c, &e) && entries_fit(core, 1, space)) {
-        const struct op op = entries_drop(COMPONENT_NOTES, at->key, at->key_len, &e);
+        const struct op op = entries_drop_op(COMPONENT_NOTES, at->key, at->key_len, &e);
         const bool wins = id_equal(&e.id, &winner.id) &&
                           e.at.number == winner.at.number &&
                           id_equal(&e.at.stream, &winner.at.stream);
 
         assert(wins || count > 0); /* The highest rank comes first. */
         count++;
-        if (!wins && (e.asked_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
-            entries_is_ours(core, &e.at))
+        if (!wins && (e.requested_ms + SETTLED_MS < now_ms || MUTANT(settle_at_once)) &&
+            entries_is_ours_to_drop(core, &e.at))
             core_write(core, &op);
     }
     if ((count == 1 || MUTANT(end_first)) && is_collectable(core, &winner) &&
-        entries_is_ours(core, &winner.at) && entries_fit(core, 1, space)) {
-        const struct op op = entries_drop(COMPONENT_NOTES, at->key, at->key_len, &winner);
+        entries_is_ours_to_drop(core, &winner.at) && entries_fit(core, 1, space)) {
+        const struct op op =
+            entries_drop_op(COMPONENT_NOTES, at->key, at->key_len, &winner);
 
         core_write(core, &op);
     }
@@ -249,7 +249,7 @@ static void collect_garbage(struct core *core, const struct ordered_map_cursor *
 
 static void gather(struct core *core, size_t space)
 {
-    struct ordered_map *state = core_held_by(core, COMPONENT_NOTES);
+    struct ordered_map *state = core_component_state(core, COMPONENT_NOTES);
     const size_t keys = ordered_map_count(state);
     struct ordered_map_cursor at;
 
@@ -262,7 +262,7 @@ const struct component notes_component = {.name = "notes",
                                           .verbs = {&verb_specs[VERB_RECALL],
                                                     &verb_specs[VERB_REMEMBER],
                                                     &verb_specs[VERB_FORGET]},
-                                          .reads = READS_ENTRIES,
+                                          .read_level = READS_ENTRIES,
                                           .read = read_note,
                                           .submit = write_note,
                                           .settle = settle,

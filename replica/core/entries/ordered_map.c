@@ -118,7 +118,7 @@ size_t ordered_map_count(const struct ordered_map *map)
     return map->count;
 }
 
-const struct key_counts *ordered_map_names(const struct ordered_map *map)
+const struct key_counts *ordered_map_key_counts(const struct ordered_map *map)
 {
     return &map->names;
 }
@@ -328,7 +328,7 @@ void ordered_map_digest(void *state, void (*hash)(struct hash *, const void *, s
     *digest = digest_bytes(&map->digest);
 }
 
-unsigned ordered_map_encodes(const void *state)
+unsigned ordered_map_encoding_version(const void *state)
 {
     return ordered_map_count(state) > 0 ? ORDERED_MAP_VERSION : 0;
 }
@@ -422,7 +422,7 @@ enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned versio
 }
 
 static enum err decode_one(struct ordered_map *map, struct reader *r,
-                           ordered_map_good_fn *is_valid)
+                           ordered_map_valid_fn *is_valid)
 {
     const uint8_t key_len = read_u8(r);
     const char *key = (const char *)read_bytes(r, key_len);
@@ -441,7 +441,7 @@ static enum err decode_one(struct ordered_map *map, struct reader *r,
 }
 
 enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,
-                                 ordered_map_good_fn *is_valid)
+                                 ordered_map_valid_fn *is_valid)
 {
     struct ordered_map *map = state;
     enum err err = ERR_OK;

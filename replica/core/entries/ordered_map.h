@@ -36,7 +36,7 @@ void *ordered_map_index(const struct ordered_map *map);
 
 size_t ordered_map_count(const struct ordered_map *map);
 /* Returns the number of keys per name (key_counts.h). */
-const struct key_counts *ordered_map_names(const struct ordered_map *map);
+const struct key_counts *ordered_map_key_counts(const struct ordered_map *map);
 
 /* A key and its value, valid until that key changes. ordered_map_next() finds the first
  * key after `key` in byte order, or returns false if there is none. `key` need not exist;
@@ -56,8 +56,8 @@ bool ordered_map_walk(struct ordered_map *map, struct ordered_map_cursor *next);
 
 /* The functions below implement struct store, with encoding version 1. Encoded maps may
  * come from peers, so the component supplies is_valid() to check each decoded value. */
-typedef bool ordered_map_good_fn(const uint8_t *bytes, uint32_t len);
-unsigned ordered_map_encodes(const void *state);
+typedef bool ordered_map_valid_fn(const uint8_t *bytes, uint32_t len);
+unsigned ordered_map_encoding_version(const void *state);
 void *ordered_map_create(size_t items_max,
                          void (*hash)(struct hash *, const void *, size_t));
 void ordered_map_destroy(void *state);
@@ -70,6 +70,6 @@ void ordered_map_snapshot_begin(void *state);
 bool ordered_map_snapshot_step(void *state, struct writer *w, size_t items);
 enum err ordered_map_decode_begin(void *state, struct reader *r, unsigned version);
 enum err ordered_map_decode_step(void *state, struct reader *r, size_t items,
-                                 ordered_map_good_fn *is_valid);
+                                 ordered_map_valid_fn *is_valid);
 
 #endif

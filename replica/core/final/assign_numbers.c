@@ -12,11 +12,11 @@
 static void log_assignment(struct core *core, struct claim *claim, const struct reg *reg,
                            uint64_t revision, bool final, int64_t last)
 {
-    const struct note assignment = {.until = reg->until,
-                                    .last = final ? last : 0,
-                                    .amount = reg->amount,
-                                    .revision = revision};
-    char text[NOTE_TEXT_MAX];
+    const struct assignment assignment = {.until = reg->until,
+                                          .last = final ? last : 0,
+                                          .amount = reg->amount,
+                                          .revision = revision};
+    char text[ASSIGNMENT_TEXT_MAX];
     struct op op = {.component = COMPONENT_COUNTER,
                     .kind = final ? OP_NUMBERED : OP_UNNUMBERED,
                     .key = claim->item->key,
@@ -26,7 +26,7 @@ static void log_assignment(struct core *core, struct claim *claim, const struct 
                     .value = assignment.last,
                     .before = claim->item->total + claim->item->reserved};
 
-    op.text_len = note_write(&assignment, text);
+    op.text_len = assignment_write(&assignment, text);
     core_gather(core, &op, claim->item);
 }
 
@@ -38,7 +38,7 @@ static struct own_position own_position_of(const struct core *core,
 {
     const struct stream *stream = streams_find(core_streams(core), &until->stream);
 
-    return stream != NULL && stream->own > 0 && !core_may_be_a_copys(core, stream) &&
+    return stream != NULL && stream->own > 0 && !core_may_be_from_clone(core, stream) &&
                    until->number <= stream->end.position.number
                ? (struct own_position){stream->own, until->number}
                : (struct own_position){0};
@@ -96,8 +96,9 @@ static void recover_unlogged_claim(struct core *core, struct claim *claim,
  * run's counts remain to be claimed. */
 static void abandon_earlier_runs(struct core *core, struct claim *claim)
 {
-    static const struct note empty;
-    const struct stream *run = streams_find(core_streams(core), core_run(core));
+    static const struct assignment empty;
+    const struct stream *run =
+        streams_find(core_streams(core), core_current_stream(core));
     size_t before = run != NULL ? run->own - 1 : core_streams(core)->own_count;
 
     if (before == 0)

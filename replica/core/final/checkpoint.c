@@ -130,7 +130,7 @@ enum err final_move_claims(struct core *core, const struct core *old)
         core_hear(core, HEARD_NUMBER);
     core_final(core)->seen = core_final(old)->seen;
     for (const struct claim *c = core_final(old)->claims.open; c != NULL; c = c->next) {
-        struct item *item = core_item_here(core, c->item);
+        struct item *item = core_translate_item(core, c->item);
 
         if (item == NULL)
             return ERR_NOT_FOUND;

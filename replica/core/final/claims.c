@@ -229,8 +229,8 @@ static int64_t amount_until(const struct claim *claim, struct own_position until
  * `amount`, plus at most some evicted requests that preceded them. After a disk was
  * restored or cloned, a claim may have covered fewer counts, or counts that a peer has
  * returned since. */
-static bool assignment_matches(const struct note *assignment, const struct claim *claim,
-                               int64_t amount)
+static bool assignment_matches(const struct assignment *assignment,
+                               const struct claim *claim, int64_t amount)
 {
     return amount == assignment->amount ||
            (amount < assignment->amount &&
@@ -242,8 +242,8 @@ static bool assignment_matches(const struct note *assignment, const struct claim
  * counted after it. If the assignment has no numbers or does not match, they keep their
  * provisional numbers. */
 static void settle_requests(struct claims *c, struct claim *claim,
-                            const struct note *assignment, struct own_position until,
-                            bool final)
+                            const struct assignment *assignment,
+                            struct own_position until, bool final)
 {
     const int64_t amount = amount_until(claim, until);
     int64_t number = (int64_t)((uint64_t)assignment->last - (uint64_t)amount);
@@ -268,7 +268,7 @@ static void settle_requests(struct claims *c, struct claim *claim,
  * which were never added to the claim and follow the added ones in their stream. So spans
  * that end by `until` are dropped whole, and the remainder is taken from the listed
  * requests if these are complete. Subtraction is the last resort. */
-static void settle_amount(struct claim *claim, const struct note *assignment,
+static void settle_amount(struct claim *claim, const struct assignment *assignment,
                           struct own_position until)
 {
     uint64_t rest = (uint64_t)assignment->amount;
@@ -292,8 +292,9 @@ static void settle_amount(struct claim *claim, const struct note *assignment,
         change_amount(claim, first, -rest);
 }
 
-void claims_settle(struct claims *c, struct item *item, const struct note *assignment,
-                   struct own_position until, bool final)
+void claims_settle(struct claims *c, struct item *item,
+                   const struct assignment *assignment, struct own_position until,
+                   bool final)
 {
     struct claim *claim = item->claim;
     bool open;
@@ -316,7 +317,7 @@ void claims_settle(struct claims *c, struct item *item, const struct note *assig
 }
 
 void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
-                      const struct first *first)
+                      const struct first_number *first)
 {
     struct claim *claim = request->item->claim;
 

@@ -91,7 +91,7 @@ void claims_forget(struct claims *c, struct request *request);
  * original's number, `first`. `elsewhere` is true if another node counted the original,
  * and false if a clone of this machine claimed the very same count. */
 void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
-                      const struct first *first);
+                      const struct first_number *first);
 /* Adds a count from this node's durable block at `position` to the counter's claim.
  * Returns false if out of memory. */
 bool claims_add(struct claims *c, struct item *item, int64_t amount,
@@ -105,7 +105,8 @@ size_t claims_count(const struct claims *c);
 /* Applies an assignment that settles all of this node's counts on `item` up to `until`.
  * If `final` is set, the requests get the assignment's numbers; otherwise they keep their
  * provisional ones. */
-void claims_settle(struct claims *c, struct item *item, const struct note *assignment,
-                   struct own_position until, bool final);
+void claims_settle(struct claims *c, struct item *item,
+                   const struct assignment *assignment, struct own_position until,
+                   bool final);
 
 #endif

@@ -359,7 +359,7 @@ static bool is_conflicting_reuse(const struct request *request,
 }
 
 static void log_duplicate(struct core *core, const struct shared_id *duplicate,
-                          const struct first *first)
+                          const struct first_number *first)
 {
     struct request *request = requests_find(core_requests(core), &duplicate->id);
     char text[VOTE_TEXT_MAX];
@@ -373,7 +373,7 @@ static void log_duplicate(struct core *core, const struct shared_id *duplicate,
     op.kind = is_voter_id(core, &duplicate->id) ? OP_OUTVOTED : OP_REPEATED;
     op.text_len =
         op.kind == OP_REPEATED
-            ? first_write(first, text)
+            ? first_number_write(first, text)
             : vote_text_write(&(struct vote_text){.origin = core_origin_of(core, request),
                                                   .first = *first},
                               text);
@@ -402,7 +402,7 @@ enum err core_number_repeats(struct core *core, const struct kv_answer *response
     for (size_t i = 0; i < d->asked; i++) {
         const struct shared_id *duplicate = &d->repeats[i];
         struct registers_sum sum;
-        struct first first;
+        struct first_number first;
 
         if (duplicate->known) {
             log_duplicate(core, duplicate, &duplicate->first);
@@ -424,7 +424,7 @@ enum err core_number_repeats(struct core *core, const struct kv_answer *response
  * one read at a time, and give up only on the numbers whose own read fails. */
 void core_lose_repeats(struct core *core)
 {
-    static const struct first gone = {.known = false};
+    static const struct first_number gone = {.known = false};
     struct shared *d = &core_final(core)->shared;
 
     if (!d->one_by_one) {
@@ -443,7 +443,7 @@ void core_lose_repeats(struct core *core)
 static void log_number(struct core *core, const struct request *request, int64_t number)
 {
     const struct vote_text vote = {.origin = core_origin_of(core, request)};
-    const struct first first = {.known = true, .number = number};
+    const struct first_number first = {.known = true, .number = number};
     bool is_voter = core_has_voted(core, &request->id);
     struct item *item = request->item;
     char text[VOTE_TEXT_MAX];
@@ -460,7 +460,8 @@ static void log_number(struct core *core, const struct request *request, int64_t
     /* The voter's vote has been forgotten, so there is no voter to number. */
     if (!is_voter && core_vote_is_over(core, &request->id))
         return;
-    op.text_len = is_voter ? vote_text_write(&vote, text) : first_write(&first, text);
+    op.text_len =
+        is_voter ? vote_text_write(&vote, text) : first_number_write(&first, text);
     core_gather(core, &op, item);
 }
 

@@ -63,7 +63,8 @@ bool core_find_known(struct core *core)
         *duplicate = d->told[i];
         duplicate->where = (struct reg_id){.behind = 0};
         duplicate->known = true;
-        duplicate->first = (struct first){first->state == NUMBER_FINAL, first->number};
+        duplicate->first =
+            (struct first_number){first->state == NUMBER_FINAL, first->number};
         core_set_name(&duplicate->where, duplicate->item);
         d->repeat_count++;
     }

@@ -18,7 +18,7 @@ static void claim_pending_requests(struct core *core)
     assert(core_final(core)->epoch > 0 && core_final(core)->claims.open == NULL);
     for (size_t i = 0; (id = core_gathered_op(core, i, &op.kind)) != NULL; i++) {
         struct request *request =
-            op_counts(&op) ? requests_find(core_requests(core), id) : NULL;
+            op_is_count(&op) ? requests_find(core_requests(core), id) : NULL;
 
         if (request == NULL)
             continue;
@@ -124,10 +124,11 @@ bool core_must_seal(const struct core *core)
 void core_hear_note(struct core *core, const struct op *op)
 {
     struct final *f = core_final(core);
-    struct note assignment;
+    struct assignment assignment;
 
     if (op->kind != OP_NUMBERED || op->epoch != f->epoch ||
-        note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
+        assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+            ERR_OK)
         return;
     core_hear(core, HEARD_NUMBER);
     if (assignment.revision > f->seen)
@@ -143,9 +144,10 @@ static void apply_assignment(struct core *core, const struct op *op, struct item
 {
     struct final *f = core_final(core);
     const struct stream *stream = streams_find(core_streams(core), &op->id);
-    struct note assignment;
+    struct assignment assignment;
 
-    if (note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK ||
+    if (assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+            ERR_OK ||
         stream == NULL || stream->own == 0)
         return;
     claims_settle(&core_final(core)->claims, item, &assignment,
@@ -160,9 +162,9 @@ static void apply_assignment(struct core *core, const struct op *op, struct item
 static void apply_duplicate(struct core *core, const struct op *op)
 {
     struct request *request = requests_find(core_requests(core), &op->id);
-    struct first first;
+    struct first_number first;
 
-    if (request == NULL || op_first(op, &first) != ERR_OK)
+    if (request == NULL || op_first_number(op, &first) != ERR_OK)
         return;
     claims_take_back(&core_final(core)->claims, request, op->value != 0, &first);
     core_final(core)->changed = true;
@@ -171,8 +173,8 @@ static void apply_duplicate(struct core *core, const struct op *op)
 bool core_claim_op(struct core *core, const struct op *op, struct item *item,
                    struct own_position position)
 {
-    assert(!op_counts(op) || position.stream > 0);
-    if (op_counts(op))
+    assert(!op_is_count(op) || position.stream > 0);
+    if (op_is_count(op))
         return claims_add(&core_final(core)->claims, item, op->value, position);
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
         apply_assignment(core, op, item);
@@ -198,7 +200,7 @@ bool core_all_have_entered(const struct core *core)
 
 void core_draw_epoch_after(struct core *core, uint64_t epoch)
 {
-    const uint8_t *random = core_run(core)->byte;
+    const uint8_t *random = core_current_stream(core)->byte;
     uint64_t generation = (epoch >> EPOCH_GENERATION_SHIFT) + 1,
              tiebreak = (uint64_t)random[0] << 8 | random[1],
              name = core_final(core)->epoch & UINT32_MAX;

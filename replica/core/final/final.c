@@ -110,7 +110,7 @@ bool core_knows_members(const struct core *core)
     return core_trusted_count(core) == 0 || core_final(core)->reads > 0;
 }
 
-void core_set_older(struct core *core, bool any)
+void core_set_any_older(struct core *core, bool any)
 {
     set_member_versions(core, core_final(core)->reads, any);
 }

@@ -106,7 +106,7 @@ struct shared_id {
     /* True if the original's number, `first`, is known from other nodes' blocks of an
      * earlier epoch. etcd may have no record of the id. */
     bool known;
-    struct first first;
+    struct first_number first;
 };
 
 /* A voter has two ids while nodes may disagree on whether some member runs an older

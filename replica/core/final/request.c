@@ -72,8 +72,8 @@ static int64_t start_value_for(const struct core *core, const struct claim *clai
 
     assert(!claim->started);
     if (n->epoch == core_final(core)->epoch)
-        start = (int64_t)((uint64_t)start - (uint64_t)n->since);
-    if (n->noted_epoch > 0 && n->last > start && !MUTANT(start_unnoted))
+        start = (int64_t)((uint64_t)start - (uint64_t)n->epoch_total);
+    if (n->assigned_epoch > 0 && n->last > start && !MUTANT(start_unnoted))
         start = n->last;
     return claim->taken > start && !MUTANT(start_untaken) ? claim->taken : start;
 }
@@ -117,7 +117,7 @@ static void build_claim(struct core *core, struct kv_txn *txn)
     struct kv_bytes heartbeat_key;
 
     assert(final_is_open(f) && f->here_known && f->shared.repeat_count == 0);
-    assert(core_own_are_written(core)); /* A claim covers only durable counts. */
+    assert(core_own_blocks_written(core)); /* A claim covers only durable counts. */
     f->asked = ASKED_CLAIM;
     txn->compares = f->compares;
     txn->then = f->then;
@@ -177,7 +177,7 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
         return false;
     *entry = (struct asked){.claim = claim,
                             .changed = claim->changed,
-                            .noted = claim->item->numbering.noted_epoch == f->epoch
+                            .noted = claim->item->numbering.assigned_epoch == f->epoch
                                          ? claim->item->numbering.revision
                                          : 0};
     if (claiming && !core_cover(core, entry,
@@ -228,7 +228,7 @@ static bool may_send(const struct core *core)
     const struct final *f = core_final(core);
 
     return should_use_etcd(core) && f->asked == ASKED_NOTHING && core_has_joined(core) &&
-           core_own_are_written(core) && !core_must_seal(core) &&
+           core_own_blocks_written(core) && !core_must_seal(core) &&
            core_now(core) >= f->not_before_ms;
 }
 

@@ -24,13 +24,13 @@ static void add_close_ops(struct core *core, const struct core_closing *wanted,
     core_write(core, &close);
     for (size_t i = 0; i < sums->void_count; i++) {
         const struct poll_void *amount = &sums->voids[i];
-        char text[POLL_TEXT_MAX];
+        char text[VOID_TEXT_MAX];
         struct op op = {.component = COMPONENT_COUNTER,
                         .kind = OP_VOID,
                         .key = amount->counter,
                         .key_len = amount->len,
                         .text = text,
-                        .text_len = poll_text_write(sums->vote, amount->epoch, text),
+                        .text_len = void_text_write(sums->vote, amount->epoch, text),
                         .id = wanted->id,
                         .value = amount->amount};
         /* The counter exists because it has votes. Cast away the const that

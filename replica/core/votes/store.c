@@ -180,7 +180,7 @@ static enum err voting_decode_step(void *state, struct reader *r, size_t items)
 
 const struct store voting_store = {
     .version = VOTING_VERSION,
-    .encodes = voting_encodes,
+    .encoding_version = voting_encodes,
     .create = voting_create,
     .destroy = voting_destroy,
     .clear = voting_clear,

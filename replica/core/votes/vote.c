@@ -10,7 +10,7 @@
 
 struct voting *core_voting(const struct core *core)
 {
-    return core_held_by(core, COMPONENT_VOTING);
+    return core_component_state(core, COMPONENT_VOTING);
 }
 
 struct voters *core_voters(const struct core *core)
@@ -182,7 +182,7 @@ static bool apply_void(struct core *core, const struct op *op)
 
     memcpy(amount.counter, op->key, op->key_len);
     /* Not reached: the text was validated when the block was decoded. */
-    if (poll_text_read(op->text, op->text_len, &voter, &amount.epoch) != ERR_OK)
+    if (void_text_read(op->text, op->text_len, &voter, &amount.epoch) != ERR_OK)
         return true;
     closed = polls_of(&v->polls, &voter);
     if (closed == NULL || !id_equal(&closed->forgotten, &op->id))

@@ -73,7 +73,7 @@ void core_make_secret(struct core *core)
 
     assert(core_voting(core)->own_count == 0);
     memcpy(bytes, core_keys(core)->secret, SECRET_KEY_BYTES);
-    memcpy(bytes + SECRET_KEY_BYTES, core_run(core)->byte, ID_BYTES);
+    memcpy(bytes + SECRET_KEY_BYTES, core_current_stream(core)->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);
     secret = secret_of(core_crypto(core), hash.byte);
     add_own_secret(core, &secret);

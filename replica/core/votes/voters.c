@@ -566,7 +566,7 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
 }
 
 bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
-                const struct first *first, struct vote_change *change)
+                const struct first_number *first, struct vote_change *change)
 {
     const struct vote before = valid_vote(v, voter);
     struct packed_vote *entry = get_or_add_entry(v, voter, origin);

@@ -64,7 +64,7 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
 /* Marks the voter's vote from `origin` as invalid, because etcd recorded an earlier one,
  * whose number is `first`. Returns false if out of memory. */
 bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
-                const struct first *first, struct vote_change *change);
+                const struct first_number *first, struct vote_change *change);
 /* Records the number that etcd assigned to the voter's vote from `origin`. Returns false
  * if out of memory. */
 bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,

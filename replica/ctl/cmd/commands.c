@@ -71,7 +71,8 @@ bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
            (command->asks && verb_option != VERB_OPTIONS &&
-            verb_accepts(component_verb_named(command->name), VERB_IN_CTL, verb_option));
+            verb_accepts(component_verb_by_name(command->name), VERB_IN_CTL,
+                         verb_option));
 }
 
 /* ---- help ---- */
@@ -142,7 +143,7 @@ void ctl_help(const struct ctl_command *command)
            command->args != NULL ? " " : "", command->args != NULL ? command->args : "");
     printf("%c%s.\n\n", toupper(command->line[0]), command->line + 1);
     if (command->asks)
-        print_verb_options(component_verb_named(command->name));
+        print_verb_options(component_verb_by_name(command->name));
     print_options(command->option, command->value);
     if (command->asks || command->option[0].help != NULL)
         puts("and those of every command, which tallyctl --help tells.\n");

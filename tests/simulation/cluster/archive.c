@@ -245,7 +245,7 @@ static void push_op(struct archive *a, struct archived *block, const struct bloc
         ballots_judge(&a->ballots, &about);
     if (op->kind == OP_VOID)
         ballots_end(&a->ballots, &about);
-    if (!op_counts(op) || op->kind == OP_VOTE)
+    if (!op_is_count(op) || op->kind == OP_VOTE)
         return;
     a->counts = room(a->counts, a->count_count, &a->count_size, sizeof *a->counts);
     a->counts[a->count_count] = (struct archived_count){.block = block,
@@ -263,7 +263,7 @@ static void push_ops(struct archive *a, struct archived *block, const struct blo
     struct op op;
 
     while (block_next_op(&cursor, &op)) {
-        block->votes = block->votes || op_votes(&op) || op.kind == OP_CLOSE;
+        block->votes = block->votes || op_has_voter_id(&op) || op.kind == OP_CLOSE;
         if (op.kind == OP_SECRET)
             ballots_hide(&a->ballots, &op.id);
     }

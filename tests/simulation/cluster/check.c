@@ -77,11 +77,11 @@ static void check_joined(const struct member *m)
 /* Not a number that was said before, and is known again. A snapshot that is resumed goes on with the stream of another run. */
 static bool is_of_this_run(const struct member *m, const struct archived_count *counted)
 {
-    struct core_figures figures;
+    struct core_stats figures;
 
     if (m->cluster->resumed[m->node])
         return false;
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     return id_equal(&archive_stream(m->cluster->archive, counted->block->stream)->id,
                     &figures.stream);
 }
@@ -262,7 +262,7 @@ static void check_unavailable(struct member *m)
 {
     absent_refused(m);
     if (core_is_open(node_core(m->process)) &&
-        core_copies_to_be_had(node_core(m->process)) &&
+        core_copies_available(node_core(m->process)) &&
         wal_room(node_wal(m->process)) >= BLOCK_MAX)
         broken("UNAVAILABLE is answered, and the log has room");
 }
@@ -347,7 +347,7 @@ void check_got(struct member *m, const struct msg_request *req,
 
 static void check_items(struct member *m)
 {
-    const struct item *item = core_counter_from(node_core(m->process), "", 0, false);
+    const struct item *item = core_seek_counter(node_core(m->process), "", 0, false);
 
     for (; item != NULL; item = counters_next(item))
         check_total(m, history_counter(item->key, item->key_len), item->total);
@@ -676,7 +676,7 @@ static bool is_settled(const struct cluster *c, const struct member *m)
     if (!member_runs(m) || m->stopping ||
         (!core_is_open(node_core(m->process)) && !is_stuck(m)) ||
         m->queue.count + m->taken.count + m->lost.count > 0 ||
-        core_unwritten(node_core(m->process)))
+        core_has_unwritten(node_core(m->process)))
         return false;
     return is_stuck(m) || c->equal_ms > 0 || holds_reference(c, &m->ledger.held);
 }
@@ -725,7 +725,7 @@ static void check_copies_again(const struct cluster *c)
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         const struct member *m = c->member[i];
 
-        if (!is_stuck(m) && !core_copies_to_be_had(node_core(m->process)))
+        if (!is_stuck(m) && !core_copies_available(node_core(m->process)))
             broken("node %u refuses counts for want of copies, and all are equal", i);
     }
 }

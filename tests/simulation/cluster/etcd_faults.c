@@ -158,14 +158,14 @@ uint64_t sim_etcd_ask(struct member *m)
 {
     struct sim_etcd *e = m->cluster->etcd;
     struct node_time now = member_time(m);
-    struct core_figures figures;
+    struct core_stats figures;
     struct kv_request request;
     uint64_t due;
 
     if (e == NULL)
         return UINT64_MAX;
     if (node_etcd_request(m->process, now, &request)) {
-        core_figures(node_core(m->process), &figures);
+        core_stats(node_core(m->process), &figures);
         trace(TRACE_ASKS, request.txn.compare_count, figures.epoch);
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
         store_net_ask(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
@@ -280,12 +280,12 @@ static void operate(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
     struct member *m = c->member[rng_below(&e->rng, c->plan.nodes)];
-    struct core_figures figures;
+    struct core_stats figures;
     bool doubts;
 
     if (!member_runs(m) || m->paused_until_ms > c->now_ms)
         return;
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     doubts = giver_row(figures.giver)->doubts;
     if (doubts && !e->lost && !e->members.differed)
         broken("%s doubts an etcd that has lost nothing (%s)", m->name,
@@ -389,12 +389,12 @@ static void of_members(struct sim_etcd *e, uint64_t kind)
 /* What `tallyctl status` has to say of each node before a member is replaced. Else it may be that no node notes the members. */
 static bool all_well(const struct cluster *c)
 {
-    struct core_figures figures = {.giver = GIVER_ETCD};
+    struct core_stats figures = {.giver = GIVER_ETCD};
 
     for (unsigned i = 0; i < c->plan.nodes && figures.giver == GIVER_ETCD; i++) {
         if (!member_runs(c->member[i]))
             return false;
-        core_figures(node_core(c->member[i]->process), &figures);
+        core_stats(node_core(c->member[i]->process), &figures);
     }
     return figures.giver == GIVER_ETCD;
 }

@@ -268,7 +268,7 @@ enum err load_take(struct member *m, size_t most)
         err = node_count(m->process, &ask->req, (uint64_t)(uintptr_t)ask, member_time(m));
         /* It may have written a full block, and applied it, though nobody is answered: copies are waited for. A record of joining
          * only makes durable what was put off. */
-        if (err == ERR_OK && !core_unwritten(node_core(m->process)))
+        if (err == ERR_OK && !core_has_unwritten(node_core(m->process)))
             ledger_applied(&m->ledger);
     }
     return err;
@@ -278,11 +278,11 @@ enum err load_take(struct member *m, size_t most)
 static void check_retired(struct member *m, const struct core_retirement *wanted)
 {
     const struct item *item =
-        core_counter_from(node_core(m->process), wanted->name, wanted->name_len, false);
+        core_seek_counter(node_core(m->process), wanted->name, wanted->name_len, false);
 
     if (item == NULL || item->key_len != wanted->name_len ||
         memcmp(item->key, wanted->name, wanted->name_len) != 0 ||
-        item_hidden(item) == wanted->show)
+        item_is_hidden(item) == wanted->show)
         broken("a counter that was %s is not", wanted->show ? "shown" : "retired");
 }
 

@@ -262,9 +262,9 @@ static void open_peers(struct member *m)
 static bool goes_on(const struct member *m)
 {
     const struct position last = node_position(m->process);
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     return id_equal(&last.stream, &figures.stream);
 }
 
@@ -276,7 +276,7 @@ static void know(const struct member *m)
 
     if (own->end.position.number == m->knew.number &&
         id_equal(&own->end.position.stream, &m->knew.stream))
-        core_heard(core, &own->end);
+        core_receive_have_item(core, &own->end);
 }
 
 static enum err open_resumed(struct member *m, const struct node_config *config)
@@ -298,7 +298,7 @@ static enum err open_resumed(struct member *m, const struct node_config *config)
 
 static enum err open_node(struct member *m, const struct node_config *config)
 {
-    struct core_figures figures;
+    struct core_stats figures;
     enum err err = m->resume ? open_resumed(m, config)
                              : node_open(config, member_time(m), &m->process);
 
@@ -306,7 +306,7 @@ static enum err open_node(struct member *m, const struct node_config *config)
         m->process = NULL;
         return err;
     }
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     m->stream = figures.stream;
     if (m->resume)
         archive_may_fork(m->cluster->archive, &m->stream);

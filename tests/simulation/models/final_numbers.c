@@ -243,14 +243,14 @@ static void on_note(void *arg, const struct archived *block, uint32_t counter,
 {
     struct numbers *n = arg;
     struct given *list = n->given[counter], new;
-    struct note note;
+    struct assignment note;
     size_t at;
 
     if (op->kind == OP_REPEATED) {
         check_taken_back(n, op);
         return;
     }
-    if (note_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
+    if (assignment_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
         broken("a note is written that cannot be read");
     trace(TRACE_NUMBERED, (uint64_t)note.amount, (uint64_t)note.last);
     look_for_left_out(n, op->epoch);
@@ -399,11 +399,11 @@ bool numbers_complete(const struct cluster *c)
     if (c->numbers == NULL || numbers_may_lack(c))
         return true;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
-        struct core_figures figures;
+        struct core_stats figures;
 
         if (!member_runs(c->member[i]))
             return false;
-        core_figures(node_core(c->member[i]->process), &figures);
+        core_stats(node_core(c->member[i]->process), &figures);
         if (figures.unnumbered > 0 || figures.giver != GIVER_ETCD)
             return false;
     }

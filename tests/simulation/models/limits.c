@@ -160,7 +160,7 @@ static void check_final(const struct sim_limits *l, const struct member *m,
 static void check_silent(const struct sim_limits *l, const struct member *m,
                          unsigned dead)
 {
-    struct listed at = {.key = "", .key_len = 0};
+    struct listed_key at = {.key = "", .key_len = 0};
     char name[16];
     const int len = snprintf(name, sizeof name, "node-%u", dead);
 
@@ -498,7 +498,7 @@ static void check_crowd(struct sim_limits *l)
 static void check_same_end(const struct sim_limits *l)
 {
     const struct member *m = l->cluster->member[0];
-    struct listed at = {.key = "", .key_len = 0};
+    struct listed_key at = {.key = "", .key_len = 0};
     uint64_t ends_ms = 0;
 
     while (!l->cluster->plan.has[CLUSTER_clock] &&

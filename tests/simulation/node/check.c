@@ -19,7 +19,7 @@ static void check_totals(struct sim *s)
 {
     const struct history_total *totals = history_totals(s->history);
     size_t count = 0, known = 0;
-    const struct item *item = core_counter_from(node_core(s->process.node), "", 0, false);
+    const struct item *item = core_seek_counter(node_core(s->process.node), "", 0, false);
 
     for (; item != NULL; item = counters_next(item), count++) {
         uint32_t counter = history_counter(item->key, item->key_len);

@@ -83,7 +83,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     struct sum_key key;
     struct sum *sum;
 
-    if (!op_counts(op) && op->kind != OP_REPEATED)
+    if (!op_is_count(op) && op->kind != OP_REPEATED)
         return true;
     memset(&key, 0, sizeof key); /* The hash table compares padding bytes too. */
     if (groups_by(sums, SUMS_HOUR) || groups_by(sums, SUMS_DAY))
@@ -101,7 +101,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     if (history_is_correction(op)) {
         sum->corrections += op_amount(op);
     } else {
-        sum->counts += op_counts(op) ? 1 : -1;
+        sum->counts += op_is_count(op) ? 1 : -1;
         sum->amount += op_amount(op);
     }
     return true;

@@ -91,10 +91,10 @@ static enum err maintain(struct writing *s, bool (*again)(const struct node *nod
 static enum err list_names(struct writing *s, const char *pattern)
 {
     struct core *core = node_core(s->node);
-    const struct item *item = core_counter_from(core, "", 0, false);
-    struct core_figures figures;
+    const struct item *item = core_seek_counter(core, "", 0, false);
+    struct core_stats figures;
 
-    core_figures(core, &figures);
+    core_stats(core, &figures);
     s->names = calloc(figures.items + 1, sizeof *s->names);
     if (s->names == NULL)
         return ERR_MEMORY;

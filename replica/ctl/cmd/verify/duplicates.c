@@ -96,10 +96,11 @@ static int64_t saturating_sub(int64_t a, int64_t b)
  * equals `to`. */
 static struct move move_of(const struct op *op)
 {
-    struct note assignment;
+    struct assignment assignment;
 
     if ((op->kind != OP_NUMBERED && op->kind != OP_UNNUMBERED) ||
-        note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
+        assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+            ERR_OK)
         return (struct move){0};
     if (op->kind == OP_NUMBERED)
         return (struct move){saturating_sub(assignment.last, assignment.amount),
@@ -138,7 +139,7 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
     const struct counter *counter;
 
     (void)block;
-    if (op_counts(op) && op->value < 0)
+    if (op_is_count(op) && op->value < 0)
         scan->report->taken_back += (uint64_t)-op->value;
     if (move.from == move.to)
         return true;

@@ -21,7 +21,7 @@ static struct voter_text text_of(const char *text)
 enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
                             struct question *parsed)
 {
-    const struct verb_spec *row = component_verb_named(verb);
+    const struct verb_spec *row = component_verb_by_name(verb);
     const char *equals = row->has_value ? strchr(arg, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
     char error[VERB_ERROR_SIZE];
@@ -75,7 +75,7 @@ static json_t *make_request(const struct verb_spec *row, const struct verb_args 
 enum ctl_exit question_ask(struct ctl *ctl, const char *verb,
                            const struct question *parsed, json_t **response)
 {
-    json_t *request = make_request(component_verb_named(verb), &parsed->given);
+    json_t *request = make_request(component_verb_by_name(verb), &parsed->given);
 
     *response = NULL;
     return request != NULL ? ctl_request(ctl, request, response)

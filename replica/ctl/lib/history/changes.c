@@ -93,10 +93,10 @@ static bool take(void *arg, const struct history_count *count)
     struct change *change = NULL;
 
     t->memory = true;
-    if (op_counts(count->op) || count->op->kind == OP_REPEATED)
+    if (op_is_count(count->op) || count->op->kind == OP_REPEATED)
         change = change_of(t->changes, count->op, &t->memory);
     if (change != NULL) {
-        change->counts += op_counts(count->op);
+        change->counts += op_is_count(count->op);
         change->amount += op_amount(count->op);
         change->known = false;
     }

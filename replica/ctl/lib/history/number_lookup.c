@@ -140,9 +140,10 @@ static void apply_assignment(struct numbered *n, const struct op *op,
 {
     const struct stream *stream;
     struct assignment_walk walk = {.final = op->kind == OP_NUMBERED};
-    struct note assignment;
+    struct assignment assignment;
 
-    if (note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
+    if (assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+        ERR_OK)
         return;
     walk.number = assignment.last;
     walk.remaining = assignment.amount;
@@ -176,13 +177,13 @@ static void apply_duplicate(struct numbered *n, const struct op *op,
 {
     struct numbered_count *count = find_count(n, stream, op);
     const struct stream *later = streams_find(streams, stream);
-    struct first first;
+    struct first_number first;
 
     for (int i = 1; i < STREAMS_MAX && count == NULL && later != NULL; i++) {
         count = find_count(n, &later->before.position.stream, op);
         later = streams_find(streams, &later->before.position.stream);
     }
-    if (count == NULL || op_first(op, &first) != ERR_OK)
+    if (count == NULL || op_first_number(op, &first) != ERR_OK)
         return;
     count->known = first.known;
     count->number = first.number;
@@ -247,7 +248,7 @@ bool numbered_read(struct numbered *n, struct numbered_block *block,
             apply_assignment(n, &op, streams);
         else if (op.kind == OP_REPEATED || op.kind == OP_OUTVOTED)
             apply_duplicate(n, &op, &block->block.stream, streams);
-        else if (op_counts(&op) && !add_unresolved(n, block, &op, &block->numbers[i]))
+        else if (op_is_count(&op) && !add_unresolved(n, block, &op, &block->numbers[i]))
             return false;
     }
     return true;

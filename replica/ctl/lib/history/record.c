@@ -88,7 +88,7 @@ json_t *history_json(const struct history_count *count)
         set_tag(json, op);
     if (json != NULL && history_is_correction(op))
         json_object_set_new(json, "correction", json_true());
-    if (json != NULL && block->epoch > 0 && op_counts(op))
+    if (json != NULL && block->epoch > 0 && op_is_count(op))
         json_object_set_new(json, "final",
                             count->final != NULL ? json_integer(*count->final)
                                                  : json_null());

@@ -180,10 +180,10 @@ static void keep(struct history *h, struct writer *w, struct block *head)
  * of two of them, and has one more count. */
 static void put_epoch(struct history *h)
 {
-    const struct note note = {.until = {history_id(3), 1},
-                              .last = 1000,
-                              .amount = 2,
-                              .revision = EPOCH_REVISION};
+    const struct assignment note = {.until = {history_id(3), 1},
+                                    .last = 1000,
+                                    .amount = 2,
+                                    .revision = EPOCH_REVISION};
     struct block before, head = {.stream = history_id(3),
                                  .number = 1,
                                  .stamp_ms = 1700000003000,
@@ -195,8 +195,8 @@ static void put_epoch(struct history *h)
                                             .provisional = true},
                                  .groups = 2};
     struct writer w = writer_of(bytes, sizeof bytes);
-    char text[NOTE_TEXT_MAX];
-    uint8_t text_len = note_write(&note, text);
+    char text[ASSIGNMENT_TEXT_MAX];
+    uint8_t text_len = assignment_write(&note, text);
 
     free(golden_block(2, "second-stream", &before));
     head.origin.before = (struct stream_end){{history_id(2), 1}, before.hash};
@@ -235,7 +235,7 @@ Test(block, one_of_an_epoch_has_counts_and_notes_of_numbers)
     uint8_t *golden_first = golden_block(3, "first", &first),
             *golden = golden_block(3, "next", &block);
     struct block_cursor cursor = block_ops(&block);
-    struct note note;
+    struct assignment note;
     struct op op;
 
     cr_expect_eq(first.epoch, epoch);
@@ -244,7 +244,7 @@ Test(block, one_of_an_epoch_has_counts_and_notes_of_numbers)
     cr_assert(block_next_op(&cursor, &op));
     cr_expect_eq(op.kind, OP_NUMBERED);
     cr_expect_eq(op.epoch, epoch);
-    cr_assert_eq(note_read(&op.id, op.value, op.text, op.text_len, &note), ERR_OK);
+    cr_assert_eq(assignment_read(&op.id, op.value, op.text, op.text_len, &note), ERR_OK);
     cr_expect(id_equal(&note.until.stream, &first.stream));
     cr_expect_eq(note.until.number, 1);
     cr_expect_eq(note.last, 1000);

@@ -63,7 +63,8 @@ static void tear_down(void)
 
 TestSuite(forks, .init = set_up, .fini = tear_down);
 
-static enum core_taken receive(struct core *to, const struct history *h, size_t i)
+static enum core_receive_result receive(struct core *to, const struct history *h,
+                                        size_t i)
 {
     struct core_record record;
 
@@ -79,7 +80,7 @@ static void written(struct core *of)
 static void hold(struct core *to, const struct history *h, size_t n)
 {
     for (size_t i = 0; i < n; i++)
-        cr_assert_eq(receive(to, h, i), CORE_TAKEN);
+        cr_assert_eq(receive(to, h, i), CORE_ACCEPTED);
     written(to);
 }
 
@@ -98,10 +99,11 @@ static struct fork_proof pair(size_t i, size_t j)
     return proof;
 }
 
-static enum core_taken take(struct core *to, const struct fork_proof *proof)
+static enum core_receive_result take(struct core *to, const struct fork_proof *proof)
 {
     struct core_record record[2];
-    enum core_taken taken = core_take_proof(to, proof->bytes, proof->len, record);
+    enum core_receive_result taken =
+        core_receive_proof(to, proof->bytes, proof->len, record);
 
     if (taken == CORE_FORKED)
         written(to);
@@ -182,7 +184,7 @@ Test(forks, a_proof_convinces_whatever_is_held_once_no_more_comes_in)
     cr_expect_eq(take(core, &proof), CORE_GAP, "nothing is held");
     hold(core, &one, 4);
     cr_expect_eq(take(core, &proof), CORE_GAP, "more may come in");
-    cr_assert_eq(receive(core, &one, 4), CORE_TAKEN, "and goes on from what is held");
+    cr_assert_eq(receive(core, &one, 4), CORE_ACCEPTED, "and goes on from what is held");
     written(core);
     cr_expect_eq(take(core, &proof), CORE_GAP);
     cr_expect_not(core_is_frozen(core, &stream(core)->end.position.stream));
@@ -232,11 +234,11 @@ Test(forks, the_proof_outlives_the_log)
     cr_assert_eq(receive(core, &other, 3), CORE_FORKED);
     written(core);
     cr_assert_eq(stream(core)->proof.blocks, 1);
-    cr_expect(core_lacks_proof(core));
+    cr_expect(core_has_partial_proof(core));
     for (size_t i = 0; i < 3; i++)
-        cr_assert_eq(core_find_proof(core, one.blocks[i].bytes, one.blocks[i].len),
+        cr_assert_eq(core_complete_proof(core, one.blocks[i].bytes, one.blocks[i].len),
                      ERR_OK);
-    cr_expect_not(core_lacks_proof(core), "the log has what was held");
+    cr_expect_not(core_has_partial_proof(core), "the log has what was held");
     later = restarted(core);
     cr_expect(stream(later)->frozen);
     cr_assert_eq(stream(later)->proof.len, stream(core)->proof.len);
@@ -254,14 +256,14 @@ Test(forks, a_doubt_outlives_a_restart_and_ends_with_a_block_that_goes_on)
 
     next_id = 1;
     history_write(&own, writer, next_id++);
-    core_heard_lost(writer, &id, false);
+    core_report_lost(writer, &id, false);
     cr_expect_not(core_stream_doubted(writer), "another stream");
-    core_heard_lost(writer, &config.stream, false);
+    core_report_lost(writer, &config.stream, false);
     cr_expect(core_stream_doubted(writer));
     cr_expect(core_stream_lost(writer));
     later = restarted(writer);
     cr_expect(stream(later)->doubted);
-    cr_assert_eq(receive(later, &one, 1), CORE_TAKEN);
+    cr_assert_eq(receive(later, &one, 1), CORE_ACCEPTED);
     written(later);
     cr_expect_not(stream(later)->doubted);
     core_free(later);
@@ -279,12 +281,12 @@ Test(forks, what_a_peer_has_said_to_hold_just_so_is_not_in_doubt_until_more_is_w
     next_id = 1;
     history_write(&own, writer, next_id++);
     theirs = stream(writer)->end;
-    cr_expect_not(core_heard(writer, &theirs));
-    core_heard_lost(writer, &config.stream, false);
+    cr_expect_not(core_receive_have_item(writer, &theirs));
+    core_report_lost(writer, &config.stream, false);
     cr_expect(core_stream_lost(writer));
     cr_expect_not(core_stream_doubted(writer));
     history_write(&own, writer, next_id++);
-    core_heard_lost(writer, &config.stream, false);
+    core_report_lost(writer, &config.stream, false);
     cr_expect(core_stream_doubted(writer));
     core_free(writer);
     history_free(&own);
@@ -300,10 +302,10 @@ Test(forks, what_a_peer_holds_otherwise_is_in_doubt_whoever_has_it_too)
     next_id = 1;
     history_write(&own, writer, next_id++);
     theirs = stream(writer)->end;
-    cr_expect_not(core_heard(writer, &theirs));
+    cr_expect_not(core_receive_have_item(writer, &theirs));
     theirs.hash.byte[0] ^= 1;
-    cr_expect(core_heard(writer, &theirs));
-    core_heard_lost(writer, &config.stream, true);
+    cr_expect(core_receive_have_item(writer, &theirs));
+    core_report_lost(writer, &config.stream, true);
     cr_expect(core_stream_doubted(writer));
     core_free(writer);
     history_free(&own);

@@ -551,7 +551,7 @@ Test(core, a_repeat_of_a_FINAL_number_that_waits_for_copies_stays_FINAL)
     have_peers(1);
     core_set_copies(core, 2, 1000);
     cr_assert_eq(ask(&req, 5, &rep), CORE_WAITS);
-    core_copied(core, &first, 1);
+    core_set_copied(core, &first, 1);
     reply_count = 0;
     core_respond(core, reply, NULL);
     cr_assert_eq(reply_count, 1);
@@ -632,10 +632,10 @@ Test(core, the_one_before_a_stream_is_told_of_by_itself_only_where_it_ended)
     count(1, "a", 1);
     restart();
     second = config.stream;
-    cr_expect_null(core_ended_before(core, &first));
-    cr_expect_null(core_ended_before(core, &second), "it has no block yet");
+    cr_expect_null(core_ended_predecessor(core, &first));
+    cr_expect_null(core_ended_predecessor(core, &second), "it has no block yet");
     count(2, "a", 1);
-    end = core_ended_before(core, &second);
+    end = core_ended_predecessor(core, &second);
     cr_assert_not_null(end);
     cr_expect(id_equal(&end->position.stream, &first));
     cr_expect_eq(end->position.number, 1);
@@ -684,7 +684,7 @@ Test(core, totals_stop_at_2_to_the_62_on_both_sides)
     block_put_op(&w, OP_ADD, &id, -1, "", 0);
     block_seal(&w, &crypto_real, &afar.key, &hash);
     cr_assert_eq(core_replay(core, bytes, w.len), ERR_OK);
-    item = core_counter_from(core, "", 0, false);
+    item = core_seek_counter(core, "", 0, false);
     item->total = -total_max + 1; /* "down" */
     item = counters_next(item);
     item->total = total_max - 1;
@@ -963,13 +963,13 @@ Test(core, blocks_of_another_cluster_are_refused)
 Test(core, the_cluster_is_the_one_that_the_log_names)
 {
     const struct id founded = config.cluster;
-    struct core_figures figures;
+    struct core_stats figures;
 
     count(1, "a", 1);
     config.cluster = history_id(3000); /* what a new run would found */
     restart();
     count(2, "a", 1);
-    core_figures(core, &figures);
+    core_stats(core, &figures);
     cr_expect(id_equal(&figures.cluster, &founded));
     restart();
     cr_expect_eq(get("a").total, 2);
@@ -977,12 +977,12 @@ Test(core, the_cluster_is_the_one_that_the_log_names)
 
 Test(core, each_run_s_first_block_names_the_end_of_the_run_before)
 {
-    struct core_figures figures;
+    struct core_stats figures;
     struct block block;
 
     count(1, "a", 1);
     count(2, "a", 1);
-    core_figures(core, &figures);
+    core_stats(core, &figures);
     restart();
     count(3, "a", 1);
     cr_assert_eq(block_decode(history.blocks[2].bytes, history.blocks[2].len,
@@ -1263,7 +1263,7 @@ Test(core, a_lost_stream_of_ours_that_comes_back_makes_no_count_durable_that_is_
     for (size_t i = 0; i < lost.count; i++)
         cr_assert_eq(
             core_receive(core, lost.blocks[i].bytes, lost.blocks[i].len, false, &record),
-            CORE_TAKEN);
+            CORE_ACCEPTED);
     cr_assert_eq(core_written(core, reply, NULL), ERR_OK);
     req = req_now(2, "hits", 1);
     cr_assert_eq(ask(&req, 2, &rep), CORE_WAITS);
@@ -1280,20 +1280,20 @@ enum { WAIT_MS = 1000 };
 
 static void want_copies(unsigned copies, unsigned nodes)
 {
-    core_time(core, 5000);
+    core_set_time(core, 5000);
     core_set_copies(core, copies, WAIT_MS);
     core_set_nodes(core, nodes);
 }
 
 static void copied(uint64_t number)
 {
-    core_copied(core, &config.stream, number);
+    core_set_copied(core, &config.stream, number);
     core_respond(core, reply, NULL);
 }
 
 static void at(uint64_t ms)
 {
-    core_time(core, ms);
+    core_set_time(core, ms);
     core_respond(core, reply, NULL);
 }
 
@@ -1330,7 +1330,7 @@ Test(core, a_peer_that_holds_less_again_is_believed_until_the_answer)
     want_copies(2, 2);
     gather(1, "a", 1);
     commit();
-    core_copied(core, &config.stream, 1);
+    core_set_copied(core, &config.stream, 1);
     copied(0);
     cr_expect_eq(reply_count, 0);
     copied(1);
@@ -1369,7 +1369,7 @@ Test(core, a_count_waits_for_copies_from_when_its_block_is_durable)
 {
     want_copies(2, 2);
     gather(1, "a", 1);
-    core_time(core, 9000);
+    core_set_time(core, 9000);
     commit();
     cr_expect_eq(core_due(core), 9000 + WAIT_MS);
 }
@@ -1411,7 +1411,7 @@ Test(core, only_so_many_counts_and_repeats_wait_for_copies)
 }
 
 /* The first block of a stream that the peer writes; *before: the stream's before it, and then the end of this one. */
-static enum core_taken receive_stream(uint64_t number, struct stream_end *before)
+static enum core_receive_result receive_stream(uint64_t number, struct stream_end *before)
 {
     struct key_pair key = history_key(2);
     struct block head = {
@@ -1420,7 +1420,7 @@ static enum core_taken receive_stream(uint64_t number, struct stream_end *before
     uint8_t bytes[1024];
     struct writer w = writer_of(bytes, sizeof bytes);
     struct core_record record;
-    enum core_taken taken;
+    enum core_receive_result taken;
 
     head.origin.cluster = history_id(1000);
     head.origin.key = key.public;
@@ -1444,7 +1444,7 @@ Test(core, streams_that_follow_one_another_are_taken_without_end)
 
     have_peers(1);
     for (uint64_t i = 0; i < CORE_OPEN_STREAMS + 10; i++)
-        cr_assert_eq(receive_stream(100000 + i, &before), CORE_TAKEN);
+        cr_assert_eq(receive_stream(100000 + i, &before), CORE_ACCEPTED);
 }
 
 Test(core, a_node_that_begins_one_stream_beside_the_other_is_refused_at_some_point)
@@ -1455,7 +1455,7 @@ Test(core, a_node_that_begins_one_stream_beside_the_other_is_refused_at_some_poi
         if (i == 0)
             have_peers(1);
         cr_assert_eq(receive_stream(100000 + i, &before),
-                     i < CORE_OPEN_STREAMS ? CORE_TAKEN : CORE_REFUSED);
+                     i < CORE_OPEN_STREAMS ? CORE_ACCEPTED : CORE_REFUSED);
     }
 }
 

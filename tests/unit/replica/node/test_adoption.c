@@ -320,8 +320,8 @@ Test(adoption, a_counter_retired_between_two_slices_is_so_in_the_new_state)
     cr_assert_eq(status, STATUS_PROVISIONAL);
     settle();
     expect_all();
-    item = core_counter_from(node_core(node), "hits", 4, false);
-    cr_expect(item_hidden(item));
+    item = core_seek_counter(node_core(node), "hits", 4, false);
+    cr_expect(item_is_hidden(item));
 }
 
 /* ---- crashes ---- */
@@ -394,7 +394,7 @@ Test(adoption, a_stop_waits_until_it_has_gone_over)
 Test(adoption,
      a_block_from_a_peer_is_taken_until_the_new_state_has_all_and_not_before_it_took_over)
 {
-    enum core_taken taken, last = CORE_TAKEN;
+    enum core_receive_result taken, last = CORE_ACCEPTED;
     size_t next = 0, held;
     bool closed = false;
 
@@ -406,10 +406,10 @@ Test(adoption,
         cr_assert_eq(node_receive(node, thirds.blocks[next].bytes,
                                   thirds.blocks[next].len, false, &taken),
                      ERR_OK);
-        cr_assert(taken == CORE_TAKEN || taken == CORE_GAP);
+        cr_assert(taken == CORE_ACCEPTED || taken == CORE_GAP);
         cr_assert(!closed || taken == CORE_GAP, "once it is closed it stays so");
         closed = closed || taken == CORE_GAP;
-        next += taken == CORE_TAKEN;
+        next += taken == CORE_ACCEPTED;
         cr_assert_eq(node_commit(node, now), ERR_OK);
         slice();
         last = taken;
@@ -423,7 +423,7 @@ Test(adoption,
     cr_assert_eq(node_receive(node, thirds.blocks[next].bytes, thirds.blocks[next].len,
                               false, &taken),
                  ERR_OK);
-    cr_expect_eq(taken, CORE_TAKEN, "what comes next fits");
+    cr_expect_eq(taken, CORE_ACCEPTED, "what comes next fits");
     cr_assert_eq(node_flush(node, now), ERR_OK);
     settle();
     crash();
@@ -436,7 +436,7 @@ Test(adoption,
 /* What the log would say of it has to come before the place that the checkpoint is of. */
 Test(adoption, a_block_that_the_checkpoint_holds_too_is_there_once)
 {
-    enum core_taken taken;
+    enum core_receive_result taken;
 
     cr_assert_eq(offer(), ERR_OK);
     cr_assert(slice());
@@ -444,7 +444,7 @@ Test(adoption, a_block_that_the_checkpoint_holds_too_is_there_once)
         cr_assert_eq(node_receive(node, theirs.blocks[i].bytes, theirs.blocks[i].len,
                                   false, &taken),
                      ERR_OK);
-        cr_assert_eq(taken, CORE_TAKEN);
+        cr_assert_eq(taken, CORE_ACCEPTED);
     }
     cr_assert_eq(node_commit(node, now), ERR_OK);
     settle();

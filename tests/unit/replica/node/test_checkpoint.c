@@ -98,12 +98,12 @@ static int64_t total(const struct core *of, const char *name)
 static void expect_golden_state(struct core *of)
 {
     struct msg_request repeat = history_req(0x16, "hits", -300);
-    struct core_figures figures;
+    struct core_stats figures;
     struct msg_response rep;
 
     cr_expect_eq(total(of, "hits"), (int64_t)INT32_MAX + 2 - 300);
     cr_expect_eq(total(of, "votes-7.a_b"), (int64_t)INT32_MIN + 5);
-    core_figures(of, &figures);
+    core_stats(of, &figures);
     cr_expect_eq(figures.streams, 2);
     cr_expect_eq(figures.end.position.number, 1);
     cr_expect_eq(figures.requests, 6);
@@ -196,7 +196,7 @@ Test(checkpoint, one_with_numbers_knows_them_and_what_still_has_none)
 {
     size_t len;
     uint8_t *golden = golden_read(TESTS_DIR, "checkpoint-1-counter-3", &len);
-    struct core_figures figures;
+    struct core_stats figures;
     const struct item *item;
     struct checkpoint c;
     struct core *into;
@@ -204,12 +204,12 @@ Test(checkpoint, one_with_numbers_knows_them_and_what_still_has_none)
     memory_disk_put(disk, FIRST, golden, len);
     free(golden);
     cr_assert_eq(load(1, &into, &c), ERR_OK);
-    core_figures(into, &figures);
+    core_stats(into, &figures);
     cr_expect_eq(figures.epoch, 0x0001234589abcdef);
     cr_expect_eq(figures.unnumbered, 2);
-    item = core_counter_from(into, "hits", 4, false);
+    item = core_seek_counter(into, "hits", 4, false);
     cr_expect_eq(item->numbering.epoch, figures.epoch);
-    cr_expect_eq(item->numbering.since, 3);
+    cr_expect_eq(item->numbering.epoch_total, 3);
     cr_expect_eq(item->numbering.revision, 300);
     cr_expect_eq(item->numbering.last, 1000);
     expect_repeat(into, 0x17, "hits", 1, STATUS_FINAL, 999);
@@ -315,9 +315,9 @@ Test(checkpoint, that_the_node_joins_is_said_and_read_again)
     memory_disk_bytes(disk, FIRST, &len);
     cr_expect_eq(len, len_before + 1);
     cr_assert_eq(load(1, &into, &c), ERR_OK);
-    cr_expect(core_joins(into));
+    cr_expect(core_was_joining(into));
     cr_assert_eq(core_replay(into, joined, sizeof joined), ERR_OK);
-    cr_expect_not(core_joins(into));
+    cr_expect_not(core_was_joining(into));
     core_free(into);
 }
 
@@ -328,7 +328,7 @@ Test(checkpoint, a_record_of_joining_that_is_neither_is_malformed)
     cr_expect_eq(core_replay(core, neither, sizeof neither), ERR_MALFORMED);
     cr_expect_eq(core_replay(core, longer, sizeof longer), ERR_MALFORMED);
     cr_expect_eq(core_replay(core, longer, 1), ERR_MALFORMED);
-    cr_expect_not(core_joins(core));
+    cr_expect_not(core_was_joining(core));
 }
 
 /* As where a backup was restored and the node's key was lost: what was asked of the old node was not asked of this
@@ -337,12 +337,12 @@ Test(checkpoint, under_another_key_it_is_the_same_state_and_nobody_s_memory)
 {
     struct core_config config = history_config(2, 77);
     struct core *into = core_new(&config);
-    struct core_figures figures;
+    struct core_stats figures;
     struct checkpoint c;
 
     make(1);
     cr_assert_eq(checkpoint_load(disk, 1, &crypto_real, into, &c), ERR_OK);
-    core_figures(into, &figures);
+    core_stats(into, &figures);
     cr_expect_eq(total(into, "hits"), (int64_t)INT32_MAX + 2 - 300);
     cr_expect_eq(figures.streams, 2);
     cr_expect_eq(figures.end.position.number, 0);

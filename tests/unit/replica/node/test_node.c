@@ -456,7 +456,7 @@ Test(node, blocks_of_peers_leave_the_log_s_last_room_to_the_counts_it_was_promis
 {
     const struct public_key peer = history_key(2).public;
     struct history theirs = {0};
-    enum core_taken taken = CORE_TAKEN;
+    enum core_receive_result taken = CORE_ACCEPTED;
     size_t taken_count = 0;
 
     write_blocks(&theirs, 2600, 30);
@@ -469,11 +469,11 @@ Test(node, blocks_of_peers_leave_the_log_s_last_room_to_the_counts_it_was_promis
 
         gather(&req);
     }
-    for (size_t i = 0; i < theirs.count && taken == CORE_TAKEN; i++) {
+    for (size_t i = 0; i < theirs.count && taken == CORE_ACCEPTED; i++) {
         cr_assert_eq(node_receive(node, theirs.blocks[i].bytes, theirs.blocks[i].len,
                                   false, &taken),
                      ERR_OK);
-        taken_count += taken == CORE_TAKEN;
+        taken_count += taken == CORE_ACCEPTED;
     }
     cr_assert_eq(taken, CORE_GAP, "the log is full");
     cr_assert_gt(taken_count, 100);
@@ -506,11 +506,11 @@ static int64_t theirs_held(void)
 
 static void receive(const struct history *h, size_t i)
 {
-    enum core_taken taken;
+    enum core_receive_result taken;
 
     cr_assert_eq(node_receive(node, h->blocks[i].bytes, h->blocks[i].len, false, &taken),
                  ERR_OK);
-    cr_assert_eq(taken, CORE_TAKEN);
+    cr_assert_eq(taken, CORE_ACCEPTED);
 }
 
 /* A node that has just synced a count, and blocks of a peer's. */
@@ -628,7 +628,7 @@ Test(node,
 {
     const struct public_key peer = history_key(2).public, other = history_key(3).public;
     struct history theirs = {0};
-    enum core_taken taken;
+    enum core_receive_result taken;
 
     stop();
     config.core.cluster = history_id(2000);
@@ -650,11 +650,11 @@ Test(node,
 
 /* ---- what a peer says is one half of a fork's proof ---- */
 
-static enum core_taken hear_half(const uint8_t *block, size_t len)
+static enum core_receive_result hear_half(const uint8_t *block, size_t len)
 {
     uint8_t proof[4 + BLOCK_MAX];
     struct writer w = writer_of(proof, sizeof proof);
-    enum core_taken taken;
+    enum core_receive_result taken;
 
     now.mono_ms += 60000;
     write_u32(&w, (uint32_t)len);
@@ -664,9 +664,9 @@ static enum core_taken hear_half(const uint8_t *block, size_t len)
 }
 
 /* What is in the log is found until it is said again. */
-static enum core_taken take_half(const uint8_t *block, size_t len)
+static enum core_receive_result take_half(const uint8_t *block, size_t len)
 {
-    enum core_taken taken = hear_half(block, len);
+    enum core_receive_result taken = hear_half(block, len);
 
     settle();
     return taken;
@@ -763,7 +763,7 @@ Test(node, the_log_is_not_read_for_a_half_that_nobody_has_signed)
 static uint64_t fork_stream(uint64_t stream)
 {
     const uint64_t before = memory_disk_read(disk);
-    enum core_taken taken = CORE_TAKEN;
+    enum core_receive_result taken = CORE_ACCEPTED;
 
     for (uint64_t id = 1; id <= 2; id++) {
         struct core_config of_peer = history_config(2, stream);
@@ -793,10 +793,10 @@ Test(node, the_log_is_read_once_for_forks_that_follow_one_another_closely)
     cr_expect_gt(fork_stream(101), 0);
     cr_expect_eq(fork_stream(102), 0);
     cr_expect_eq(fork_stream(103), 0);
-    cr_expect(core_lacks_proof(node_core(node)));
+    cr_expect(core_has_partial_proof(node_core(node)));
     now.mono_ms += 60000;
     settle();
-    cr_expect_not(core_lacks_proof(node_core(node)));
+    cr_expect_not(core_has_partial_proof(node_core(node)));
     history_free(&theirs);
 }
 
@@ -1668,9 +1668,9 @@ Test(node, what_is_retired_between_two_slices_is_so_behind_the_checkpoint_and_no
     crash();
     start();
     cr_expect_eq(figures().recovered_blocks, 2);
-    for (item = core_counter_from(node_core(node), "", 0, false); item != NULL;
+    for (item = core_seek_counter(node_core(node), "", 0, false); item != NULL;
          item = counters_next(item))
-        cr_expect_eq(item_hidden(item), item->key[0] == 'a' || item->key[0] == 'h');
+        cr_expect_eq(item_is_hidden(item), item->key[0] == 'a' || item->key[0] == 'h');
 }
 
 Test(node, a_crash_between_two_slices_leaves_the_state_of_before_and_the_log)

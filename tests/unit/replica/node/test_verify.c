@@ -573,11 +573,11 @@ Test(verify, a_second_checkpoint_that_the_log_does_not_lead_to_is_found)
 /* A first block of the stream that the node of the folder writes, of so many blocks before it. */
 static void forge_half(struct forgery *f, uint64_t number, struct fork_proof *proof)
 {
-    struct core_figures figures;
+    struct core_stats figures;
 
     memset(f, 0, sizeof *f);
     f->key = folder.config.core.key;
-    core_figures(node_core(folder.node), &figures);
+    core_stats(node_core(folder.node), &figures);
     f->stream = figures.stream;
     f->cluster = figures.cluster;
     forge(f, number, 0);

@@ -458,9 +458,9 @@ Test(catchup, nor_of_one_of_its_own_of_which_others_hold_more_than_it_wrote)
 
 static struct id present_stream(struct cluster *c, size_t node)
 {
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(cluster_node(c, node)), &figures);
+    core_stats(node_core(cluster_node(c, node)), &figures);
     return figures.stream;
 }
 
@@ -535,7 +535,7 @@ Test(catchup,
     }
     cluster_cut(c, 2, 1, true);
     end = node_position(cluster_node(c, 0));
-    for (unsigned i = 0; core_held(node_core(cluster_node(c, 2)), &end.stream) == 0;
+    for (unsigned i = 0; core_last_held(node_core(cluster_node(c, 2)), &end.stream) == 0;
          i++) {
         cr_assert_lt(i, 20000, "it goes over to no checkpoint");
         cluster_run(c, 1);
@@ -710,11 +710,12 @@ Test(catchup,
     cluster_list(c, 0, 2, true);
     cluster_start(c, 2);
     for (unsigned i = 0;
-         core_held(node_core(cluster_node(c, 2)), &stream) + 1 < first_kept(c, 0); i++) {
+         core_last_held(node_core(cluster_node(c, 2)), &stream) + 1 < first_kept(c, 0);
+         i++) {
         cr_assert_lt(i, 20000, "it gets no blocks");
         cluster_run(c, 1);
     }
-    cr_assert_lt(core_held(node_core(cluster_node(c, 2)), &stream), MANY);
+    cr_assert_lt(core_last_held(node_core(cluster_node(c, 2)), &stream), MANY);
     cluster_cut(c, 1, 2, true);
     cluster_cut(c, 2, 1, true);
     for (unsigned i = 0; i < 80; i++) {

@@ -37,11 +37,11 @@ static struct cluster *cluster(size_t nodes, unsigned copies)
     return c;
 }
 
-static struct core_figures figures(struct cluster *c, size_t node)
+static struct core_stats figures(struct cluster *c, size_t node)
 {
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(cluster_node(c, node)), &figures);
+    core_stats(node_core(cluster_node(c, node)), &figures);
     return figures;
 }
 
@@ -148,10 +148,10 @@ Test(copies, after_a_count_without_copies_new_ones_are_refused_until_all_is_copi
     cr_assert_eq(figures(c, 0).nodes, 2, "it is not known to be away yet");
     ticket = cluster_ask(c, 0, "hits", &id);
     cr_expect_eq(status(c, 0, ticket), STATUS_UNAVAILABLE);
-    cr_expect_not(core_copies_to_be_had(node_core(cluster_node(c, 0))));
+    cr_expect_not(core_copies_available(node_core(cluster_node(c, 0))));
     cut_both(c, 0, 1, false);
     cluster_run(c, 3000);
-    cr_expect(core_copies_to_be_had(node_core(cluster_node(c, 0))));
+    cr_expect(core_copies_available(node_core(cluster_node(c, 0))));
     ticket = cluster_ask(c, 0, "hits", &id);
     cluster_run(c, 100);
     cr_expect_eq(answer(c, 0, ticket).number, 2, "what was refused was not counted");

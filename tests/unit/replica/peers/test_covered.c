@@ -62,12 +62,12 @@ static unsigned covered(const size_t *order, unsigned count)
     for (unsigned i = 0; i < count; i++)
         list[i] = (struct core_record){history.blocks[order[i]].bytes,
                                        history.blocks[order[i]].len};
-    return core_covered(core, list, count);
+    return core_verify_chain(core, list, count);
 }
 
 static const size_t in_order[] = {0, 1, 2, 3};
 
-static enum core_taken take(size_t i, bool is_covered)
+static enum core_receive_result take(size_t i, bool is_covered)
 {
     struct core_record record;
 
@@ -80,7 +80,7 @@ Test(covered, a_run_of_blocks_costs_one_look_at_a_signature)
     cr_assert_eq(covered(in_order, BLOCKS), BLOCKS);
     cr_expect_eq(looked_at, 1);
     for (size_t i = 0; i < BLOCKS; i++)
-        cr_expect_eq(take(i, true), CORE_TAKEN);
+        cr_expect_eq(take(i, true), CORE_ACCEPTED);
     cr_expect_eq(looked_at, 1);
     cr_assert_eq(core_written(core, history_no_reply, NULL), ERR_OK);
 }
@@ -89,7 +89,7 @@ Test(covered, a_run_goes_on_from_what_is_held)
 {
     static const size_t rest[] = {1, 2, 3};
 
-    cr_assert_eq(take(0, false), CORE_TAKEN);
+    cr_assert_eq(take(0, false), CORE_ACCEPTED);
     cr_expect_eq(covered(rest, 3), 3);
 }
 
@@ -98,7 +98,7 @@ Test(covered, what_does_not_follow_is_not_covered)
     static const size_t gap[] = {0, 1, 3}, back[] = {1, 0}, twice[] = {0, 0};
 
     cr_expect_eq(covered(gap, 3), 2);
-    cr_assert_eq(take(0, false), CORE_TAKEN);
+    cr_assert_eq(take(0, false), CORE_ACCEPTED);
     cr_expect_eq(covered(back, 2), 0);
     cr_expect_eq(covered(twice, 2), 0);
 }
@@ -169,7 +169,7 @@ Test(covered, a_block_that_would_prove_a_fork_has_to_be_signed_itself)
     struct history other = {0};
 
     for (size_t i = 0; i < 2; i++)
-        cr_assert_eq(take(i, false), CORE_TAKEN);
+        cr_assert_eq(take(i, false), CORE_ACCEPTED);
     write_other_way(&other);
     for (size_t i = 0; i < 2; i++)
         history_add(&history, other.blocks[i].bytes, other.blocks[i].len);

@@ -470,11 +470,12 @@ static struct cluster *in_the_middle_of_joining(unsigned blocks)
     cluster_crash(c, 1);
     cluster_wipe(c, 1);
     cluster_start(c, 1);
-    for (unsigned i = 0; core_held(node_core(cluster_node(c, 1)), &stream) == 0; i++) {
+    for (unsigned i = 0; core_last_held(node_core(cluster_node(c, 1)), &stream) == 0;
+         i++) {
         cr_assert_lt(i, 2000, "it gets no blocks");
         cluster_run(c, 1);
     }
-    cr_assert_lt(core_held(node_core(cluster_node(c, 1)), &stream), blocks);
+    cr_assert_lt(core_last_held(node_core(cluster_node(c, 1)), &stream), blocks);
     return c;
 }
 
@@ -532,7 +533,7 @@ Test(peers, a_node_that_has_caught_up_counts_at_once_after_a_restart)
 
 static uint64_t held(struct cluster *c, size_t node, const struct id *stream)
 {
-    return core_held(node_core(cluster_node(c, node)), stream);
+    return core_last_held(node_core(cluster_node(c, node)), stream);
 }
 
 /* Node 0 has what was counted. The others have lost their disks; node 1 has got a part of it back, node 2 that from node 1,
@@ -725,9 +726,9 @@ Test(peers, all_that_a_node_and_its_copy_have_counted_stands_once_each_was_reach
 
 static uint64_t forks(struct cluster *c, size_t node)
 {
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(cluster_node(c, node)), &figures);
+    core_stats(node_core(cluster_node(c, node)), &figures);
     return figures.forks;
 }
 
@@ -861,7 +862,7 @@ static void freeze_all(struct cluster *c, size_t node)
 Test(peers, a_peer_that_says_of_each_stream_that_it_forks_brings_about_few_new_ones)
 {
     struct cluster *c = cluster_new(2, 1);
-    struct core_figures figures;
+    struct core_stats figures;
 
     for (unsigned i = 0; i < 40; i++) {
         count_many(c, 0, "hits", 1);
@@ -869,7 +870,7 @@ Test(peers, a_peer_that_says_of_each_stream_that_it_forks_brings_about_few_new_o
         freeze_all(c, 1);
         cluster_run(c, 100);
     }
-    core_figures(node_core(cluster_node(c, 0)), &figures);
+    core_stats(node_core(cluster_node(c, 0)), &figures);
     cr_assert_geq(figures.streams, 2);
     cr_assert_leq(figures.streams, 2 + 20000 / PEERS_RENEW_MS);
     cluster_free(c);
@@ -983,7 +984,7 @@ Test(peers, a_node_whose_state_differs_though_it_holds_the_same_blocks_is_an_ala
     cluster_run(c, 3000);
     peers_figures(cluster_peers(c, 0), 0, &figures);
     cr_assert_not(figures.differs);
-    item = core_counter_from(node_core(cluster_node(c, 1)), "", 0, false);
+    item = core_seek_counter(node_core(cluster_node(c, 1)), "", 0, false);
     item->total++; /* Memory that went wrong. */
     count_many(c, 0, "hits", 1);
     cluster_run(c, 3000);

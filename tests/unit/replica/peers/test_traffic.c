@@ -140,7 +140,7 @@ static struct member *member_new(void)
     struct key_pair other = history_key(1);
     struct core_config config = history_config(2, 77);
     struct id run = history_id(50), challenge = history_id(51);
-    struct core_figures figures;
+    struct core_stats figures;
 
     cr_assert_not_null(m);
     m->cluster = cluster_new(2, 1);
@@ -149,7 +149,7 @@ static struct member *member_new(void)
     cr_assert_not_null(m->link);
     cluster_listen(m->cluster, on_message, m);
     greet(m);
-    core_figures(node_core(cluster_node(m->cluster, 0)), &figures);
+    core_stats(node_core(cluster_node(m->cluster, 0)), &figures);
     config.cluster = figures.cluster;
     config.requests = 1024;
     m->core = core_new(&config);

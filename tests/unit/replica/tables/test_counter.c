@@ -187,7 +187,7 @@ static const char *names_from(const char *from, bool past)
 {
     static char text[256];
     size_t len = 0;
-    const struct item *item = counters_first_from(state, from, strlen(from), past);
+    const struct item *item = counters_seek(state, from, strlen(from), past);
 
     for (; item != NULL; item = counters_next(item))
         len += (size_t)snprintf(text + len, sizeof text - len, "%.*s ", item->key_len,
@@ -237,7 +237,7 @@ Test(counter, what_was_encoded_is_decoded_and_reservations_are_not_part_of_it)
     admit("waits", 1, &item);
     admit("a", 1, &item);
     len = encode(state);
-    cr_assert_eq(decode(len, counter->encodes(state)), ERR_OK);
+    cr_assert_eq(decode(len, counter->encoding_version(state)), ERR_OK);
     cr_expect_eq(total(other, "a"), 300);
     cr_expect_eq(total(other, "b"), INT64_MIN);
     cr_expect_eq(total(other, "zero"), 0);
@@ -303,7 +303,7 @@ static bool hidden(const void *of, const char *name)
     const struct item *item = counters_find(of, name, strlen(name));
 
     cr_assert_not_null(item);
-    return item_hidden(item);
+    return item_is_hidden(item);
 }
 
 Test(counter, one_that_is_retired_is_hidden_until_it_is_counted_again_and_keeps_its_total)
@@ -392,7 +392,7 @@ Test(counter, a_retirement_is_in_the_encoding_and_in_the_digest)
     put(state, "a", OP_RETIRE, 1, 7);
     counter->digest(state, crypto_real.hash, &after);
     cr_expect_not(hash_equal(&before, &after));
-    cr_assert_eq(decode(encode(state), counter->encodes(state)), ERR_OK);
+    cr_assert_eq(decode(encode(state), counter->encoding_version(state)), ERR_OK);
     cr_expect(hidden(other, "a"));
     cr_expect_not(hidden(other, "b"));
     counter->digest(other, crypto_real.hash, &before);
@@ -428,7 +428,7 @@ Test(counter, a_newer_version_is_told_as_such_and_version_0_is_none)
 {
     size_t len = encode(state);
 
-    cr_expect_eq(decode(len, counter->encodes(state)), ERR_OK);
+    cr_expect_eq(decode(len, counter->encoding_version(state)), ERR_OK);
     cr_expect_eq(decode(len, counter->version + 1), ERR_VERSION);
     cr_expect_eq(decode(len, 0), ERR_MALFORMED);
 }
@@ -472,7 +472,7 @@ Test(counter, what_is_loaded_has_the_digest_of_what_was_saved)
     apply(state, "b", -2);
     first = digest(state);
     len = encode(state);
-    cr_assert_eq(decode(len, counter->encodes(state)), ERR_OK);
+    cr_assert_eq(decode(len, counter->encoding_version(state)), ERR_OK);
     second = digest(other);
     cr_expect(hash_equal(&first, &second));
 }
@@ -663,7 +663,8 @@ Test(counter, what_is_decoded_in_pieces_is_what_is_decoded_at_once)
 
     fill(NAMES);
     r = reader_of(bytes, encode(state));
-    cr_assert_eq(counter->decode_begin(other, &r, counter->encodes(state)), ERR_OK);
+    cr_assert_eq(counter->decode_begin(other, &r, counter->encoding_version(state)),
+                 ERR_OK);
     cr_expect_eq(counters_count(other), 0);
     while ((err = counter->decode_step(other, &r, 7)) == ERR_AGAIN)
         cr_assert_eq(counters_count(other), 7 * ++steps);
@@ -722,7 +723,7 @@ static void expect_the_same_order(unsigned already, const char *prefix)
 
     for (unsigned i = 0; i < UNSORTED; i++) {
         if (i == already)
-            counters_put_off_order(other);
+            counters_defer_sorting(other);
         snprintf(name, sizeof name, "%s%s", prefix, unsorted[i]);
         apply(state, name, i + 1);
         apply(other, name, i + 1);
@@ -754,13 +755,13 @@ Test(counter, after_put_in_order_each_new_name_has_its_place_at_once)
     char last[64] = "";
     unsigned count = 0;
 
-    counters_put_off_order(state);
+    counters_defer_sorting(state);
     for (unsigned i = 0; i < UNSORTED / 2; i++)
         apply(state, unsorted[i], 1);
-    counters_put_in_order(state);
+    counters_finish_sorting(state);
     for (unsigned i = UNSORTED / 2; i < UNSORTED; i++)
         apply(state, unsorted[i], 1);
-    for (item = counters_first_from(state, "", 0, false); item != NULL;
+    for (item = counters_seek(state, "", 0, false); item != NULL;
          item = counters_next(item), count++) {
         char name[64];
 

@@ -8,20 +8,21 @@
 
 /* ---- a note ---- */
 
-static struct note a_note(uint64_t revision, int64_t last)
+static struct assignment a_note(uint64_t revision, int64_t last)
 {
-    return (struct note){
+    return (struct assignment){
         .until = {history_id(1), 7}, .last = last, .amount = 1, .revision = revision};
 }
 
-static void expect_read_again(const struct note *note)
+static void expect_read_again(const struct assignment *note)
 {
-    char text[NOTE_TEXT_MAX];
-    uint8_t len = note_write(note, text);
-    struct note read;
+    char text[ASSIGNMENT_TEXT_MAX];
+    uint8_t len = assignment_write(note, text);
+    struct assignment read;
 
-    cr_assert_leq(len, NOTE_TEXT_MAX);
-    cr_assert_eq(note_read(&note->until.stream, note->last, text, len, &read), ERR_OK);
+    cr_assert_leq(len, ASSIGNMENT_TEXT_MAX);
+    cr_assert_eq(assignment_read(&note->until.stream, note->last, text, len, &read),
+                 ERR_OK);
     cr_expect(id_equal(&read.until.stream, &note->until.stream));
     cr_expect_eq(read.until.number, note->until.number);
     cr_expect_eq(read.last, note->last);
@@ -31,13 +32,13 @@ static void expect_read_again(const struct note *note)
 
 Test(numbering, a_note_is_read_as_it_was_written)
 {
-    struct note note = a_note(300, -5);
+    struct assignment note = a_note(300, -5);
 
     expect_read_again(&note);
-    note = (struct note){.until = {history_id(2), UINT64_MAX},
-                         .last = INT64_MIN,
-                         .amount = INT64_MIN,
-                         .revision = UINT64_MAX};
+    note = (struct assignment){.until = {history_id(2), UINT64_MAX},
+                               .last = INT64_MIN,
+                               .amount = INT64_MIN,
+                               .revision = UINT64_MAX};
     expect_read_again(&note);
 }
 
@@ -45,9 +46,9 @@ Test(numbering, a_note_is_read_as_it_was_written)
 static enum err read_text(const char *text, uint8_t len)
 {
     const struct id stream = history_id(1);
-    struct note note;
+    struct assignment note;
 
-    return note_read(&stream, 1, text, len, &note);
+    return assignment_read(&stream, 1, text, len, &note);
 }
 
 Test(numbering, a_note_has_one_encoding)
@@ -71,13 +72,13 @@ Test(numbering, a_note_is_of_a_block_and_of_a_revision)
 struct step {
     uint64_t epoch;
     int64_t amount;
-    struct note note; /* revision 0: there is none */
+    struct assignment note; /* revision 0: there is none */
 };
 
 static void take(struct numbering *n, const struct step *step)
 {
     if (step->note.revision > 0)
-        numbering_note(n, step->epoch, &step->note);
+        numbering_assign(n, step->epoch, &step->note);
     else
         numbering_count(n, step->epoch, step->amount);
 }
@@ -85,8 +86,8 @@ static void take(struct numbering *n, const struct step *step)
 static void expect_same(const struct numbering *a, const struct numbering *b)
 {
     cr_expect_eq(a->epoch, b->epoch);
-    cr_expect_eq(a->since, b->since);
-    cr_expect_eq(a->noted_epoch, b->noted_epoch);
+    cr_expect_eq(a->epoch_total, b->epoch_total);
+    cr_expect_eq(a->assigned_epoch, b->assigned_epoch);
     cr_expect_eq(a->revision, b->revision);
     cr_expect_eq(a->last, b->last);
 }
@@ -124,7 +125,7 @@ Test(numbering, the_order_of_arrival_makes_no_difference)
                                       {.epoch = 2, .note = a_note(20, 105)},
                                       {.epoch = 2, .note = a_note(30, 103)}};
     const struct numbering expected = {
-        .epoch = 2, .since = 3, .noted_epoch = 2, .revision = 30, .last = 103};
+        .epoch = 2, .epoch_total = 3, .assigned_epoch = 2, .revision = 30, .last = 103};
     size_t order[STEPS];
 
     try_orders(steps, order, 0, &expected);
@@ -133,13 +134,13 @@ Test(numbering, the_order_of_arrival_makes_no_difference)
 /* An etcd that went back comes to the same revision again. */
 Test(numbering, nor_does_it_for_two_notes_of_one_revision)
 {
-    const struct note notes[] = {a_note(20, 11), a_note(20, 15)};
+    const struct assignment notes[] = {a_note(20, 11), a_note(20, 15)};
     struct numbering one = {0}, other = {0};
 
-    numbering_note(&one, 1, &notes[0]);
-    numbering_note(&one, 1, &notes[1]);
-    numbering_note(&other, 1, &notes[1]);
-    numbering_note(&other, 1, &notes[0]);
+    numbering_assign(&one, 1, &notes[0]);
+    numbering_assign(&one, 1, &notes[1]);
+    numbering_assign(&other, 1, &notes[1]);
+    numbering_assign(&other, 1, &notes[0]);
     expect_same(&one, &other);
 }
 
@@ -155,10 +156,10 @@ Test(numbering, counts_without_an_epoch_leave_it_empty)
 
 Test(numbering, a_note_alone_is_kept_too)
 {
-    const struct note note = a_note(4, 12);
+    const struct assignment note = a_note(4, 12);
     struct numbering n = {0};
 
-    numbering_note(&n, 3, &note);
+    numbering_assign(&n, 3, &note);
     cr_expect_not(numbering_is_empty(&n));
     cr_expect_eq(n.last, 12);
 }
@@ -189,9 +190,9 @@ static void expect_decoded_again(const struct numbering *n, size_t len)
 Test(numbering, it_is_decoded_as_it_was_encoded)
 {
     expect_decoded_again(&(struct numbering){0}, 2);
-    expect_decoded_again(&(struct numbering){.epoch = 1, .since = -1}, 3);
-    expect_decoded_again(&(struct numbering){.noted_epoch = 1, .revision = 2, .last = 3},
-                         4);
+    expect_decoded_again(&(struct numbering){.epoch = 1, .epoch_total = -1}, 3);
+    expect_decoded_again(
+        &(struct numbering){.assigned_epoch = 1, .revision = 2, .last = 3}, 4);
     expect_decoded_again(
         &(struct numbering){UINT64_MAX, INT64_MIN, UINT64_MAX, UINT64_MAX, INT64_MIN},
         NUMBERING_MAX);

@@ -60,21 +60,22 @@ static void put(struct node *at, const char *key, uint64_t id, uint64_t when_ms,
                 const char *text)
 {
     const struct entry entry = {.id = history_id(id),
-                                .when_ms = when_ms,
+                                .rank = when_ms,
                                 .text = text,
                                 .text_len = (uint8_t)strlen(text)};
 
-    write_op(at, entries_put(COMPONENT_NOTES, OP_PUT, key, (uint8_t)strlen(key), &entry));
+    write_op(at,
+             entries_put_op(COMPONENT_NOTES, OP_PUT, key, (uint8_t)strlen(key), &entry));
 }
 
 static void drop(struct node *at, const char *key, const struct entry *entry)
 {
-    write_op(at, entries_drop(COMPONENT_NOTES, key, (uint8_t)strlen(key), entry));
+    write_op(at, entries_drop_op(COMPONENT_NOTES, key, (uint8_t)strlen(key), entry));
 }
 
 static const struct ordered_map *notes(const struct core *core)
 {
-    return core_held_by(core, COMPONENT_NOTES);
+    return core_component_state(core, COMPONENT_NOTES);
 }
 
 static bool find(const struct core *core, const char *key, uint64_t id,
@@ -257,7 +258,7 @@ Test(entries, what_no_node_would_have_written_is_refused)
 {
     const struct entry entry = {
         .at = {history_id(1), 1}, .id = history_id(2), .text = ""};
-    struct op good = entries_put(COMPONENT_NOTES, OP_PUT, "color\0of", 8, &entry), op;
+    struct op good = entries_put_op(COMPONENT_NOTES, OP_PUT, "color\0of", 8, &entry), op;
 
     good.format = BLOCK_FORMAT;
     cr_expect_eq(entries_check(&good), ERR_OK);
@@ -273,7 +274,7 @@ Test(entries, what_no_node_would_have_written_is_refused)
     op = good;
     op.value = -1;
     cr_expect_eq(entries_check(&op), ERR_MALFORMED);
-    op = entries_drop(COMPONENT_NOTES, "color", 5, &entry);
+    op = entries_drop_op(COMPONENT_NOTES, "color", 5, &entry);
     op.format = BLOCK_FORMAT;
     cr_expect_eq(entries_check(&op), ERR_OK);
     op.text_len--;
@@ -284,7 +285,7 @@ Test(entries, what_no_node_would_have_written_is_refused)
 Test(entries, the_same_entries_make_the_same_bytes_as_ever_and_are_read_for_ever)
 {
     const struct entry claim = {.id = history_id(2),
-                                .when_ms = 1700000000123,
+                                .rank = 1700000000123,
                                 .ends_ms = 1700000060123,
                                 .text = "paid",
                                 .text_len = 4};
@@ -295,7 +296,8 @@ Test(entries, the_same_entries_make_the_same_bytes_as_ever_and_are_read_for_ever
     size_t len;
 
     put(&node[0], "color", 1, 1700000000000, "red");
-    write_op(&node[0], entries_put(COMPONENT_NOTES, OP_CLAIM, "order\0A-17", 10, &claim));
+    write_op(&node[0],
+             entries_put_op(COMPONENT_NOTES, OP_CLAIM, "order\0A-17", 10, &claim));
     cr_assert(find(node[0].core, "color", 1, &e));
     drop(&node[0], "color", &e);
     for (size_t i = 0; i < 3; i++) {

@@ -119,7 +119,8 @@ Test(limits, of_callers_who_come_at_all_nodes_at_once_just_so_many_get_a_place)
 Test(limits, a_peer_that_has_written_the_highest_rank_stops_no_node)
 {
     begin(NODES, 1);
-    limit_index_of(core_held_by(core_at(1), COMPONENT_LIMITS))->top_rank = INT64_MAX - 1;
+    limit_index_of(core_component_state(core_at(1), COMPONENT_LIMITS))->top_rank =
+        INT64_MAX - 1;
     cr_assert_eq(take(1, 1, 2), STATUS_FINAL);
     cr_expect_eq(take(0, 2, 2), STATUS_FINAL);
     cr_expect_eq(take(2, 3, 2), STATUS_DENIED);
@@ -213,7 +214,7 @@ Test(limits, old_counts_of_a_quota_become_one_for_each_node_and_its_total_stays)
         cr_assert_eq(count(id % 2, id, "sim").number, 2 * (int64_t)id);
     cr_expect(count(0, 7, "sim").repeat, "at whichever node");
     cluster_run(c, 3 * (uint64_t)CORE_QUOTA_IDS_MS);
-    state = core_held_by(core_at(0), COMPONENT_LIMITS);
+    state = core_component_state(core_at(0), COMPONENT_LIMITS);
     cr_expect_eq(ordered_map_count(state), 2 + 1, "and the mark that limits are used");
     cr_expect_eq(count(1, 101, "sim").number, 202);
     cluster_run(c, 200);
@@ -245,8 +246,8 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
     cluster_crash(c, 0);
     cluster_start(c, 0);
     key = lease_key_of(&request, LEASE_SLOT);
-    limit = limit_index_limit(limit_index_of(core_held_by(core_at(0), COMPONENT_LIMITS)),
-                              &key);
+    limit = limit_index_find_limit(
+        limit_index_of(core_component_state(core_at(0), COMPONENT_LIMITS)), &key);
     cr_assert_not_null(limit);
     for (const struct lease *share = limit->leases; share != NULL; share = share->above)
         cr_expect_eq(share->rank, ++rank);
@@ -256,7 +257,8 @@ Test(limits, places_keep_their_order_through_a_checkpoint_and_the_longest_keys_f
 Test(limits, a_share_is_written_as_FORMAT_md_says)
 {
     struct msg_request request = question(VERB_LIMIT, 1, 30);
-    struct lease_text text = {.amount = 1, .max = 300, .since_s = 5, .call = {"A/b", 3}};
+    struct lease_text text = {
+        .amount = 1, .max = 300, .since_s = 5, .channel = {"A/b", 3}};
     char bytes[LEASE_TEXT_MAX];
     struct lease_key key;
 

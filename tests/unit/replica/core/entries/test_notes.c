@@ -124,7 +124,7 @@ static void pass(struct node *at, uint64_t ms)
 
 static size_t keys(const struct node *at)
 {
-    return ordered_map_count(core_held_by(at->core, COMPONENT_NOTES));
+    return ordered_map_count(core_component_state(at->core, COMPONENT_NOTES));
 }
 
 Test(notes, what_was_written_last_is_read)
@@ -288,12 +288,12 @@ Test(notes, a_key_of_each_calls_own_fills_the_share_of_its_name_and_not_the_node
     unsigned count = 0;
     size_t crowd;
 
-    cr_expect_null(core_crowded(a.core, COMPONENT_NOTES, &crowd));
+    cr_expect_null(core_find_full_name(a.core, COMPONENT_NOTES, &crowd));
     while (count < most && remember_of("wrong", count) == STATUS_FINAL)
         count++;
     cr_expect_eq(count, most / 2);
     cr_expect_eq(heard.status, STATUS_DENIED);
-    cr_expect_str_eq(core_crowded(a.core, COMPONENT_NOTES, &crowd), "wrong");
+    cr_expect_str_eq(core_find_full_name(a.core, COMPONENT_NOTES, &crowd), "wrong");
     cr_expect_eq(crowd, count);
     cr_expect_eq(remember_of("wrong", 0), STATUS_FINAL, "what is there can be changed");
     for (unsigned i = 0; i < most / 4; i++)
@@ -317,7 +317,7 @@ Test(notes, what_is_forgotten_takes_no_room_for_long_unless_a_member_is_away)
     ask(&a, question(VERB_FORGET, ""));
     pass(&a, UINT64_C(2) * MINUTE_MS);
     cr_expect_eq(keys(&a), 1);
-    core_agreed(a.core, (struct own_position){0}, (struct own_position){0}, true);
+    core_set_agreed(a.core, (struct own_position){0}, (struct own_position){0}, true);
     pass(&a, 0);
     cr_expect_eq(keys(&a), 0);
 }

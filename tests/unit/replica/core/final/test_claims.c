@@ -33,7 +33,7 @@ static void count(struct item *item, uint64_t number, int64_t amount)
 /* Counts of this amount, up to that block, have their numbers; the greatest is `last`. */
 static void settle(struct item *item, uint64_t until, int64_t amount, int64_t last)
 {
-    const struct note note = {.last = last, .amount = amount, .revision = 1};
+    const struct assignment note = {.last = last, .amount = amount, .revision = 1};
 
     claims_settle(&claims, item, &note, block(until), true);
 }
@@ -93,8 +93,8 @@ Test(claims,
  * run that the disk has lost. */
 Test(claims, notes_of_a_lost_run_take_nothing_from_what_this_run_has_to_claim)
 {
-    const struct note one = {.last = 10, .amount = 1, .revision = 1},
-                      more = {.last = 545, .amount = 535, .revision = 2};
+    const struct assignment one = {.last = 10, .amount = 1, .revision = 1},
+                            more = {.last = 545, .amount = 535, .revision = 2};
 
     cr_assert(claims_add(&claims, &hits, 1, (struct own_position){1, 1}));
     cr_assert(claims_add(&claims, &hits, 5, (struct own_position){2, 2}));
@@ -109,8 +109,8 @@ Test(claims, notes_of_a_lost_run_take_nothing_from_what_this_run_has_to_claim)
  * was left of stream 1, the second nothing that is here. */
 Test(claims, nor_from_what_was_counted_in_several_runs_since)
 {
-    const struct note first = {.last = 1776, .amount = 1678, .revision = 1},
-                      second = {.last = 2430, .amount = 653, .revision = 2};
+    const struct assignment first = {.last = 1776, .amount = 1678, .revision = 1},
+                            second = {.last = 2430, .amount = 653, .revision = 2};
 
     cr_assert(claims_add(&claims, &hits, 2, (struct own_position){1, 65}));
     cr_assert(claims_add(&claims, &hits, 3, (struct own_position){2, 2}));
@@ -124,8 +124,8 @@ Test(claims, nor_from_what_was_counted_in_several_runs_since)
 
 Test(claims, more_runs_than_are_told_apart_lose_no_count)
 {
-    const struct note one = {.last = 4, .amount = 4, .revision = 1},
-                      rest = {.last = 40, .amount = 36, .revision = 2};
+    const struct assignment one = {.last = 4, .amount = 4, .revision = 1},
+                            rest = {.last = 40, .amount = 36, .revision = 2};
 
     for (uint64_t stream = 1; stream <= 10; stream++)
         cr_assert(claims_add(&claims, &hits, 4, (struct own_position){stream, 1}));
@@ -183,7 +183,7 @@ Test(claims, a_counter_of_which_all_requests_are_forgotten_can_be_counted_again)
 
 Test(claims, a_note_that_gives_no_numbers_leaves_the_provisional_ones)
 {
-    const struct note note = {.amount = 1, .revision = 1};
+    const struct assignment note = {.amount = 1, .revision = 1};
 
     count(&hits, 1, 1);
     claims_settle(&claims, &hits, &note, block(1), false);

@@ -435,7 +435,7 @@ static void ask_without_members(bool by_store)
     pass(STEP_MS);
     restart_from_log(&b, 21);
     for (int i = 0; i < 20; i++, now_ms += 1000) {
-        core_time(b.core, now_ms);
+        core_set_time(b.core, now_ms);
         if (core_etcd_request(b.core, &request))
             tell(&b, request.kind == KV_MEMBERS ? &refused : store_ask(store, &request));
     }
@@ -459,7 +459,7 @@ Test(final, nobody_waits_while_etcd_is_known_to_be_away)
 
     cr_expect_eq(core_etcd_status_response(a.core), STATUS_FINAL);
     for (uint64_t end_ms = now_ms + 10000; now_ms < end_ms; now_ms += STEP_MS) {
-        core_time(a.core, now_ms);
+        core_set_time(a.core, now_ms);
         if (core_etcd_request(a.core, &request))
             tell_nothing(&a);
     }

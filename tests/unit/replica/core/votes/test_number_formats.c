@@ -141,7 +141,7 @@ Test(spellings, and_also_if_it_has_heard_one_of_an_earlier_version)
     vote(&a, 1, spellings[0]);
     share_all();
     restart(&b, 21);
-    core_set_older(b.core, true);
+    core_set_any_older(b.core, true);
     vote_name[4] = '1';
     vote(&b, 2, spellings[1]);
     vote_before(&a, 3, spellings[1]);

@@ -48,7 +48,7 @@ static void settle(const struct vote_change *change)
 static void take(struct voters *v, const struct step *step)
 {
     const struct vote *vote = &step->vote;
-    const struct first first = {.known = true, .number = 7};
+    const struct first_number first = {.known = true, .number = 7};
     struct vote_change change;
 
     if (step->what == COUNTED) {

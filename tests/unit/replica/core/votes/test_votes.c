@@ -304,7 +304,7 @@ static void ask_but_claim_nothing(struct node *node)
 {
     struct kv_request request;
 
-    core_time(node->core, now_ms);
+    core_set_time(node->core, now_ms);
     if (!core_etcd_request(node->core, &request))
         return;
     if (request.txn.compare_count > 0)

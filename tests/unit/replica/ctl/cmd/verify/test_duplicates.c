@@ -71,16 +71,16 @@ static void log_op(uint64_t stream, uint64_t number, uint64_t epoch, const char 
 static void log_note(uint64_t stream, uint64_t number, uint64_t epoch, const char *name,
                      int64_t last, int64_t amount)
 {
-    const struct note note = {.until = {history_id(stream), 1},
-                              .last = last,
-                              .amount = amount,
-                              .revision = 100 + number};
-    char text[NOTE_TEXT_MAX];
+    const struct assignment note = {.until = {history_id(stream), 1},
+                                    .last = last,
+                                    .amount = amount,
+                                    .revision = 100 + number};
+    char text[ASSIGNMENT_TEXT_MAX];
     const struct op op = {.kind = last != 0 ? OP_NUMBERED : OP_UNNUMBERED,
                           .id = note.until.stream,
                           .value = last,
                           .text = text,
-                          .text_len = note_write(&note, text)};
+                          .text_len = assignment_write(&note, text)};
 
     log_op(stream, number, epoch, name, &op);
 }
