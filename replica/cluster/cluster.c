@@ -330,7 +330,7 @@ static size_t live_nodes_before_self(const struct cluster *c)
  * operator has nothing to repair first. Returns true if an epoch was started. */
 static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
 {
-    if (!giver_row(core_giver(c->core))->doubts ||
+    if (!giver_row(core_giver(c->core))->needs_new_epoch ||
         !etcd_bootstrap_all_use_etcd(&c->council, now_ms)) {
         c->doubt_ms = 0;
         return false;
@@ -341,7 +341,7 @@ static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
         (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_BACKOFF_MS))
         return false;
     log_info("%s: FINAL numbers begin anew, above all that the nodes know",
-             giver_row(core_giver(c->core))->why);
+             giver_row(core_giver(c->core))->reason);
     c->epoch_ms = now_ms;
     core_new_epoch(c->core);
     return true;
@@ -372,7 +372,7 @@ uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
         warden_status_read(c->board, &c->news);
         report = c->news.report;
     }
-    report.final = core_etcd_status_response(c->core) == STATUS_FINAL;
+    report.final = core_number_status(c->core) == STATUS_FINAL;
     check_peer_connections(c, &report, now_ms);
     due_ms = membership_turn(&c->council, &report, now_ms);
     /* A failure has been logged, and a later call retries. */

@@ -83,7 +83,7 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
 
     core_set_number_wait(core, settings->wait_ms, settings->late == CONF_LATE_FAIL);
     if (f->etcd != NULL) {
-        const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+        const struct kv_response unknown = {.outcome = KV_UNKNOWN};
 
         etcd_free(f->etcd);
         f->etcd = NULL;
@@ -92,22 +92,22 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
     /* A new era is a different etcd cluster, so discard what the core has learned from
      * the old one. */
     if (settings->era != f->settings.era)
-        core_set_store(core, NULL);
+        core_set_etcd_prefix(core, NULL);
     f->settings = *settings;
     if (settings->endpoint_count > 0 && open_etcd(f) != ERR_OK)
         f->etcd = NULL;
-    core_set_store(core, f->etcd != NULL ? f->settings.prefix : NULL);
+    core_set_etcd_prefix(core, f->etcd != NULL ? f->settings.prefix : NULL);
 }
 
 static void record_outcome(struct final_numbers *f, enum kv_outcome outcome)
 {
-    if (outcome == KV_ANSWERED || outcome == KV_COMPACTED)
+    if (outcome == KV_OK || outcome == KV_COMPACTED)
         times_add(f->config.answers, clock_mono_us() - f->sent_us);
     else
         f->failed++;
 }
 
-static void on_response(void *arg, const struct kv_answer *response)
+static void on_response(void *arg, const struct kv_response *response)
 {
     struct final_numbers *f = arg;
 
@@ -119,7 +119,7 @@ static void on_response(void *arg, const struct kv_answer *response)
 
 static void log_status_change(struct final_numbers *f)
 {
-    bool is_final = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
+    bool is_final = core_number_status(node_core(f->config.node)) == STATUS_FINAL;
 
     if (is_final == f->logged_final)
         return;
@@ -132,7 +132,7 @@ static void log_status_change(struct final_numbers *f)
 
 void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
 {
-    const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+    const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(f->config.node);
     struct kv_request request;
 

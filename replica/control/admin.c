@@ -48,8 +48,7 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
     if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
         return control_error("this node uses no etcd: see [etcd] in tally.conf");
     core_new_epoch(view->core);
-    return json_pack("{s:s}", "numbers",
-                     status_name(core_etcd_status_response(view->core)));
+    return json_pack("{s:s}", "numbers", status_name(core_number_status(view->core)));
 }
 
 const struct control_request control_close_request = {

@@ -120,7 +120,7 @@ static json_t *json_doubt(enum giver giver)
 {
     const struct giver_row *row = giver_row(giver);
 
-    return row->doubts ? json_string(row->name) : json_null();
+    return row->needs_new_epoch ? json_string(row->name) : json_null();
 }
 
 /* Returns etcd's health and statistics, or JSON null if the node uses no etcd. */
@@ -173,10 +173,9 @@ static int status_cluster(json_t *status, const struct control_view *view)
         return 0;
     more = json_pack(
         "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}", "digest",
-        json_digest(view->core), "numbers",
-        status_name(core_etcd_status_response(view->core)), "giver",
-        giver_row(core_giver(view->core))->name, "joining", !core_is_open(view->core),
-        "peer_listen",
+        json_digest(view->core), "numbers", status_name(core_number_status(view->core)),
+        "giver", giver_row(core_giver(view->core))->name, "joining",
+        !core_is_open(view->core), "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",
@@ -302,7 +301,7 @@ static json_t *do_short_status(const struct control_view *view, const json_t *js
     (void)json;
     return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
                      view->about.node_name, "numbers",
-                     status_name(core_etcd_status_response(view->core)), "joining",
+                     status_name(core_number_status(view->core)), "joining",
                      !core_is_open(view->core), "full", view->figures.full);
 }
 

@@ -39,7 +39,7 @@ static bool is_agreed(const struct core *core, struct own_position position,
 
 bool core_has_left(const struct core *core, const struct public_key *key)
 {
-    const size_t members = core_members(core);
+    const size_t members = core_member_count(core);
 
     for (size_t i = 0; i < members; i++)
         if (memcmp(&core->trusted[i], key, sizeof *key) == 0)
@@ -63,7 +63,7 @@ bool core_is_silent(const struct core *core, const struct id *stream)
     const struct stream *held =
         core->silent != 0 ? streams_find(&core->streams, stream) : NULL;
 
-    for (size_t i = 0; held != NULL && i < core_members(core); i++)
+    for (size_t i = 0; held != NULL && i < core_member_count(core); i++)
         if (memcmp(&core->trusted[i], &held->key, sizeof held->key) == 0)
             return (core->silent >> i & 1) != 0;
     return false;

@@ -135,7 +135,7 @@ enum err core_apply_block(struct core *core, const struct block *block, bool her
     stream->end.hash = block->hash;
     stream->epoch = block->epoch;
     if (stream->own > 0)
-        core_keep_block(core, &stream->end);
+        core_remember_own_block(core, &stream->end);
     stream->doubted = false; /* What others hold of it goes on from what is held here. */
     streams_changed(&core->streams, stream);
     if (stream->taken.position.number < block->number)

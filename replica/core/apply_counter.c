@@ -19,8 +19,8 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
                                         (op->kind == OP_VOTE && op->epoch > 0)};
 
     assert(op_is_count(op));
-    core_forget_claim(core, requests_leaving(core->requests));
-    core_remember_claim(core, requests_add(core->requests, &request), op->epoch);
+    core_untrack_request(core, requests_leaving(core->requests));
+    core_track_request(core, requests_add(core->requests, &request), op->epoch);
 }
 
 /* Returns the block's position in this node's own history. A stream that this disk lost
@@ -69,11 +69,11 @@ bool core_apply_to_counter(struct core *core, const struct op *op,
 
     if (item == NULL || (op_format(op) > 0 && !core_apply_vote(core, op, from)))
         return false;
-    core_hear_note(core, op);
+    core_observe_assignment(core, op);
     if (!core->adopting)
         shared_requests_apply(core->known, op, item, vote_origin(&from->at.stream));
     if ((from->claimed || reverts_remembered_count(core, from->stream, op)) &&
-        !core_claim_op(core, op, item, own_position_of(from)))
+        !core_apply_to_claims(core, op, item, own_position_of(from)))
         return false;
     if (!op_is_count(op))
         return true;

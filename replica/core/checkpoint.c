@@ -16,7 +16,7 @@ size_t core_encoded_max(const struct core *core)
     for (size_t i = 1; i < COMPONENT_END; i++)
         bytes += 32 + components[i]->store->encoded_max(core->state[i]);
     return bytes + 65 + requests_count(core->requests) * (ID_BYTES + 1 + 5 * 10 + 1) +
-           final_unnumbered(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
+           final_unnumbered_count(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
            requests_count(core->known) * SHARED_REQUESTS_BYTES_MAX;
 }
 
@@ -195,7 +195,7 @@ static uint8_t tail_of(const struct core_snapshot *s)
 {
     const struct core *core = s->core;
     /* Members that have said nothing since the start are away, and most likely of this version. */
-    const bool saves = core->saves_known || core_members_are_silent(core),
+    const bool saves = core->saves_known || core_member_formats_unknown(core),
                known = saves && !core_goes_back(core) && requests_count(core->known) > 0;
 
     return (uint8_t)((core->joins ? TAIL_JOINS : 0) |
@@ -389,7 +389,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
         request.item = list[item];
         requests_add(core->requests, &request);
     }
-    core_enter_epochs(core);
+    core_enter_newest_epoch(core);
     core->joins = false;
     if (err == ERR_OK && r->left > 0)
         err = decode_tail(core, r, list, items, count);

@@ -143,7 +143,7 @@ static const struct request *numbered_request(const struct core *core,
 
 bool core_takes_final_only(const struct core *core, const struct wait *wait)
 {
-    return wait->late_fails && giver_row(core_giver(core))->etcd;
+    return wait->late_fails && giver_row(core_giver(core))->uses_etcd;
 }
 
 /* True if its id was used for another count before. */
@@ -247,10 +247,10 @@ static bool awaits_number(const struct core *core, const struct wait *wait)
 {
     const struct request *request;
 
-    if (!giver_row(core_giver(core))->waits || wait->number_ms == 0)
+    if (!giver_row(core_giver(core))->callers_wait || wait->number_ms == 0)
         return false;
     if (wait->elsewhere)
-        return core_awaits_vote(core, &wait->id);
+        return core_vote_awaits_number(core, &wait->id);
     request = numbered_request(core, wait);
     return request != NULL && request->state == NUMBER_OPEN;
 }
@@ -422,7 +422,7 @@ static bool waits_for_number(void *arg, const struct wait *wait)
         return true;
     }
     if (awaits && MUTANT(wait_for_all))
-        core_hear(core, HEARD_NOTHING);
+        core_giver_event(core, GIVER_ON_TIMEOUT);
     give(core, wait, !awaits || !wait->late_fails, a->reply, a->arg);
     return false;
 }

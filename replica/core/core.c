@@ -180,8 +180,8 @@ void core_stats(const struct core *core, struct core_stats *stats)
                                  .late = core->late,
                                  .giver = core_giver(core),
                                  .epoch = core_epoch(core),
-                                 .unnumbered = final_unnumbered(core->final),
-                                 .etcd_fails = final_fails(core->final)};
+                                 .unnumbered = final_unnumbered_count(core->final),
+                                 .etcd_fails = final_etcd_failing(core->final)};
     if (own != NULL)
         stats->end = own->end;
     for (const struct stream *s = core->streams.open; s != NULL; s = s->open_after) {

@@ -179,7 +179,7 @@ static enum core_verdict handle_duplicate_vote(struct core *core, struct wait *w
 static bool awaits_etcd(const struct core *core, const struct request *first)
 {
     return first->state == NUMBER_OPEN && first->place.number == core_epoch(core) &&
-           giver_row(core_giver(core))->waits;
+           giver_row(core_giver(core))->callers_wait;
 }
 
 static struct group *add_group(struct core *core, const struct op *op, const char *key)
@@ -274,7 +274,7 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
                                    struct msg_response *response)
 {
     const size_t ids =
-        request->shared || request->votes ? core_ids_of(core, &wait->id) : 0;
+        request->shared || request->votes ? core_id_key_count(core, &wait->id) : 0;
     const bool shared = ids > 0 && core_epoch(core) > 0;
     struct op op = {.component = COMPONENT_COUNTER,
                     .kind = request->votes ? OP_VOTE
@@ -297,7 +297,7 @@ static enum core_verdict count_new(struct core *core, const struct msg_request *
     /* A vote reserves a second op, for this node's copy of the secret that pseudonymises
      * voters. */
     if (!core_fits(core, request->votes ? 2 : 1, space) ||
-        (shared && core->gathered_shared + ids > FINAL_IDS) ||
+        (shared && core->gathered_shared + ids > FINAL_IDS_MAX) ||
         core->unwritten + core->fresh.count >= CORE_UNWRITTEN_MAX)
         return core->unwritten > 0 ? CORE_SEAL_FIRST
                                    : respond_with(response, STATUS_UNAVAILABLE);
@@ -332,7 +332,7 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
     *response = (struct msg_response){.id = request->id};
     set_number_wait(core, request, &wait);
     if ((request->votes && !core_may_vote(core)) ||
-        !core_find_asked(core, request, &wait.id))
+        !core_resolve_request_id(core, request, &wait.id))
         return respond_with(response, STATUS_UNAVAILABLE);
     known = requests_find(core->requests, &wait.id);
     if (known != NULL && MUTANT(count_again) &&
@@ -353,7 +353,7 @@ static enum core_verdict count(struct core *core, const struct msg_request *requ
         return respond_with(response, STATUS_ERROR);
     if (first != NULL && !awaits_etcd(core, first))
         return respond_with_first(core, first, &wait, response);
-    response->closed = request->votes && core_vote_is_over(core, &wait.id);
+    response->closed = request->votes && core_vote_is_closed(core, &wait.id);
     if (response->closed)
         return respond_with(response, STATUS_DENIED);
     if (!is_provably_new(core, request))

@@ -9,7 +9,7 @@ enum {
     /* Maximum number of shared request ids (ids that may reach several nodes) in one etcd
      * transaction. It also limits the ids in one block, because a claim covers whole
      * blocks. */
-    FINAL_IDS = 120,
+    FINAL_IDS_MAX = 120,
 };
 
 struct final;
@@ -19,42 +19,42 @@ void final_free(struct final *f);
 /* Drops all claims, so that no count waits for a FINAL number any longer. */
 void final_clear(struct final *f);
 /* Returns how many counters have durable counts that still wait for FINAL numbers. */
-size_t final_unnumbered(const struct final *f);
+size_t final_unnumbered_count(const struct final *f);
 /* Returns true from a failed etcd request until the next success of a request that needs
  * etcd's quorum. */
-bool final_fails(const struct final *f);
+bool final_etcd_failing(const struct final *f);
 
 /* ---- events ---- */
 
 /* Feeds an event to the state machine of giver.h, which tracks the source of numbers. */
-void core_hear(struct core *core, enum giver_event event);
+void core_giver_event(struct core *core, enum giver_event event);
 /* Enters `epoch` if it is later than the current one. Counts that still wait for a FINAL
  * number of the old epoch keep their provisional numbers. */
 void core_enter_epoch(struct core *core, uint64_t epoch);
 /* Enters the newest epoch named by any stream that this node holds. */
-void core_enter_epochs(struct core *core);
+void core_enter_newest_epoch(struct core *core);
 /* Inspects an applied op from any node. An assignment of the current epoch proves that
  * the epoch was opened and that etcd reached the assignment's revision. */
-void core_hear_note(struct core *core, const struct op *op);
+void core_observe_assignment(struct core *core, const struct op *op);
 /* Remembers the hash of a durable block of this node, for comparison with its registers
  * in etcd. */
-void core_keep_block(struct core *core, const struct stream_end *end);
+void core_remember_own_block(struct core *core, const struct stream_end *end);
 /* Updates the claims for an op that this node logged at `position` in the current epoch.
  * Returns false if out of memory. */
-bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_position position);
+bool core_apply_to_claims(struct core *core, const struct op *op, struct item *item,
+                          struct own_position position);
 /* Unlinks a request from its claim before the request table evicts it. Does nothing if
  * `evicted` is NULL. */
-void core_forget_claim(struct core *core, struct request *evicted);
+void core_untrack_request(struct core *core, struct request *evicted);
 /* Links a newly remembered request to its counter's claim, if it was counted in the
  * current epoch. Pass 0 as `epoch` if it was counted outside any epoch or will never get
  * a FINAL number. */
-void core_remember_claim(struct core *core, struct request *added, uint64_t epoch);
+void core_track_request(struct core *core, struct request *added, uint64_t epoch);
 /* Restarts the purge of voter ids from etcd. Call it when a vote has been forgotten. */
-void core_forget_voters(struct core *core);
+void core_restart_voter_purge(struct core *core);
 /* Flags that a FINAL number has arrived or never will, so that waiting callers are
  * checked again. */
-void core_change_numbers(struct core *core);
+void core_mark_numbers_changed(struct core *core);
 
 /* ---- queries ---- */
 
@@ -66,28 +66,28 @@ bool core_numbers_changed(struct core *core);
 bool core_late_fails(const struct core *core);
 /* Return how many of the trusted keys belong to current members, and the newest block
  * format that all members can read (0 if unknown). */
-size_t core_members(const struct core *core);
-uint8_t core_members_read(const struct core *core);
+size_t core_member_count(const struct core *core);
+uint8_t core_members_format(const struct core *core);
 /* Returns true while the format that all members can read is unknown and no member has
  * reported an older version. */
-bool core_members_are_silent(const struct core *core);
+bool core_member_formats_unknown(const struct core *core);
 /* Returns true if a member has reported a version older than READS_SPELLINGS. */
-bool core_is_any_older(const struct core *core);
+bool core_has_older_member(const struct core *core);
 /* Returns true if nodes may currently disagree about core_has_older_member(), and so may
  * use different ids for one caller. */
-bool core_may_disagree(const struct core *core);
+bool core_versions_may_disagree(const struct core *core);
 /* Records that another node may count the request or voter `id` under the id `alias`. */
-void core_note_other(struct core *core, const struct id *id, const struct id *alias);
+void core_add_alias(struct core *core, const struct id *id, const struct id *alias);
 /* Returns how many id keys this request needs in etcd: 2 if it has an alias
  * (core_add_alias()), otherwise 1. */
-size_t core_ids_of(const struct core *core, const struct id *id);
+size_t core_id_key_count(const struct core *core, const struct id *id);
 
 /* ---- checkpoints and snapshot install ---- */
 
 /* This node's progress in the current epoch, as saved in a checkpoint. */
 struct final_saved {
     bool opened;
-    uint64_t seen;
+    uint64_t max_revision;
     struct saved_claim *claims; /* the caller must free this array */
     size_t count;
 };

@@ -50,7 +50,7 @@ bool core_may_write(const struct core *core, const struct component *component)
 
     if (core_read_level(core) < component->read_level)
         return false;
-    if (core->trusted_count == 0 || core_members_read(core) >= component->read_level)
+    if (core->trusted_count == 0 || core_members_format(core) >= component->read_level)
         return true;
     while (components[number] != component)
         number++;

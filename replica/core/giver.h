@@ -14,47 +14,47 @@ enum giver {
 
     /* In the remaining states etcd is configured. They differ in what is known about the
      * current epoch (final/internal.h). */
-    GIVER_BEGINS, /* the epoch is not known to have been opened yet */
-    GIVER_LOOKS,  /* the epoch was opened; etcd must confirm that it still has it */
-    GIVER_ETCD,   /* etcd assigns FINAL numbers */
-    GIVER_AWAY,   /* etcd has not responded for some time */
+    GIVER_OPENING,     /* the epoch is not known to have been opened yet */
+    GIVER_VERIFYING,   /* the epoch was opened; etcd must confirm that it still has it */
+    GIVER_ETCD,        /* etcd assigns FINAL numbers */
+    GIVER_UNREACHABLE, /* etcd has not responded for some time */
 
     /* In the next three states there are no FINAL numbers until the operator starts a new
      * epoch. */
-    GIVER_LOST,    /* etcd no longer has the epoch */
-    GIVER_OLDER,   /* etcd has lost acknowledged writes: it runs on an old copy */
-    GIVER_STRANGE, /* etcd holds data that no node of this cluster would write */
+    GIVER_LOST,        /* etcd no longer has the epoch */
+    GIVER_ROLLED_BACK, /* etcd has lost acknowledged writes: it runs on an old copy */
+    GIVER_BAD_DATA,    /* etcd holds data that no node of this cluster would write */
     GIVER_COUNT
 };
 
 /* Events that cause transitions between the states in which etcd is configured. */
 enum giver_event {
-    HEARD_EPOCH,   /* this node entered a new epoch */
-    HEARD_NUMBER,  /* an assignment in the log proves that the epoch was opened */
-    HEARD_OPEN,    /* etcd has this node's epoch */
-    HEARD_LATER,   /* etcd has an epoch that this node has yet to enter */
-    HEARD_NOTHING, /* etcd has been failing for longer than callers wait */
-    HEARD_LOST,    /* this and the next two lead to the states that need a new epoch */
-    HEARD_OLDER,
-    HEARD_STRANGE,
-    HEARD_COUNT
+    GIVER_ON_NEW_EPOCH,   /* this node entered a new epoch */
+    GIVER_ON_ASSIGNMENT,  /* an assignment in the log proves that the epoch was opened */
+    GIVER_ON_EPOCH_OPEN,  /* etcd has this node's epoch */
+    GIVER_ON_LATER_EPOCH, /* etcd has an epoch that this node has yet to enter */
+    GIVER_ON_TIMEOUT,     /* etcd has been failing for longer than callers wait */
+    GIVER_ON_EPOCH_LOST, /* this and the next two lead to the states that need a new epoch */
+    GIVER_ON_ROLLBACK,
+    GIVER_ON_BAD_DATA,
+    GIVER_EVENT_COUNT
 };
 
 struct giver_row {
     const char *name; /* identifier for API clients; stable across versions */
     /* Status that callers normally get with a new number in this state. */
-    enum status told;
+    enum status status;
     /* True if callers wait for a FINAL number, each up to their own timeout. */
-    bool waits;
+    bool callers_wait;
     /* True if numbers are supposed to come from etcd. A caller who accepts only FINAL
      * numbers is then never given a provisional one. */
-    bool etcd;
+    bool uses_etcd;
     /* True if the state lasts until the operator starts a new epoch. */
-    bool doubts;
+    bool needs_new_epoch;
     /* Messages for the operator: why numbers are PROVISIONAL although etcd is configured,
      * and what to do about it. Both are "" if nothing is wrong. */
-    const char *why, *cure;
-    enum giver next[HEARD_COUNT];
+    const char *reason, *remedy;
+    enum giver next[GIVER_EVENT_COUNT];
 };
 
 /* Returns the state's row, which has static lifetime. */

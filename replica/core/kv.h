@@ -42,9 +42,9 @@ struct kv_compare {
 struct kv_op {
     enum kv_kind {
         KV_PUT,
-        KV_GET,        /* reads one key */
-        KV_GET_ALL,    /* reads all keys with the prefix `key`, in byte order */
-        KV_DELETE_ALL, /* deletes all keys with the prefix `key` */
+        KV_GET,           /* reads one key */
+        KV_GET_PREFIX,    /* reads all keys with the prefix `key`, in byte order */
+        KV_DELETE_PREFIX, /* deletes all keys with the prefix `key` */
     } kind;
     struct kv_bytes key;
     struct kv_bytes value; /* KV_PUT only */
@@ -77,19 +77,19 @@ struct kv_request {
 };
 
 enum kv_outcome {
-    KV_ANSWERED,
+    KV_OK,
     /* The next four mean that the request was not applied and never will be. */
-    KV_COMPACTED,  /* it reads at a revision that has been compacted */
-    KV_TOO_MANY,   /* it exceeds the store's limit on ops or bytes */
-    KV_LEASE_GONE, /* it puts a key under an expired lease */
-    KV_REFUSED,    /* any other reason; the etcd client reports it to the operator */
+    KV_COMPACTED,     /* it reads at a revision that has been compacted */
+    KV_TOO_LARGE,     /* it exceeds the store's limit on ops or bytes */
+    KV_LEASE_EXPIRED, /* it puts a key under an expired lease */
+    KV_REFUSED,       /* any other reason; the etcd client reports it to the operator */
     /* The request may have been applied, may be applied later, or may never be. */
     KV_UNKNOWN,
 };
 
 struct kv_pair {
     struct kv_bytes key, value;
-    uint64_t created, changed;
+    uint64_t create_revision, mod_revision;
     uint64_t version; /* Number of puts since the key was created, starting at 1. */
 };
 
@@ -100,16 +100,16 @@ struct kv_result {
     bool more; /* more keys matched than `limit` allowed */
 };
 
-struct kv_answer {
+struct kv_response {
     enum kv_outcome outcome;
     /* For KV_REFUSED: true if the store rejected the request, false if it was not
      * reached. */
-    bool by_store;
+    bool from_store;
     /* The remaining members are set only for KV_OK. */
-    uint64_t cluster;
+    uint64_t cluster_id;
     uint64_t revision; /* the store's revision after this request; 0 for KV_MEMBERS */
     uint64_t term;     /* the current Raft term */
-    bool held;         /* all comparisons were true, so the results are those of `then` */
+    bool succeeded;    /* all comparisons were true, so the results are those of `then` */
     const struct kv_result *results;
     size_t result_count;
     uint64_t lease; /* KV_GRANT: id of the new lease */

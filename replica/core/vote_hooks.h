@@ -9,12 +9,13 @@
  * every spelling of the caller's number, or to the id that a new one should get. Returns
  * false for a vote if this node is still waiting to receive a voter secret from another
  * node. */
-bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id);
+bool core_resolve_request_id(struct core *core, const struct msg_request *request,
+                             struct id *id);
 /* Updates the voters for a vote-related op that has just been applied to its counter.
  * Returns false if out of memory. */
 bool core_apply_vote(struct core *core, const struct op *op, const struct origin *from);
 /* Returns true if the vote that this voter id belongs to is closed. */
-bool core_vote_is_over(const struct core *core, const struct id *voter);
+bool core_vote_is_closed(const struct core *core, const struct id *voter);
 /* Returns true if the vote that this voter id belongs to is closed and its voters have
  * been forgotten. */
 bool core_vote_is_forgotten(const struct core *core, const struct id *voter);
@@ -27,7 +28,7 @@ const struct item *core_find_vote(const struct core *core, const struct id *vote
                                   struct msg_response *response);
 /* Returns true if the node that counted this voter may still get a FINAL number for the
  * vote. */
-bool core_awaits_vote(const struct core *core, const struct id *voter);
+bool core_vote_awaits_number(const struct core *core, const struct id *voter);
 /* Returns the total to report with the request's FINAL number. For a voter, that is the
  * total of the counter that their valid vote went to, or the number itself if that vote
  * has not arrived here yet. */
@@ -40,6 +41,6 @@ bool core_has_voted(const struct core *core, const struct id *voter);
 bool core_has_number_elsewhere(const struct core *core, const struct id *voter,
                                uint64_t origin);
 /* Returns a fingerprint of the set of forgotten votes; all zeros if there are none. */
-struct id core_forgotten_votes(const struct core *core);
+struct id core_forgotten_fingerprint(const struct core *core);
 
 #endif

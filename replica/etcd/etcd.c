@@ -62,7 +62,7 @@ static void free_request(struct request *request)
     free(request);
 }
 
-static void complete(struct request *request, const struct kv_answer *response)
+static void complete(struct request *request, const struct kv_response *response)
 {
     request->done(request->arg, response);
     free_request(request);
@@ -70,7 +70,7 @@ static void complete(struct request *request, const struct kv_answer *response)
 
 static void complete_with(struct request *request, enum kv_outcome outcome)
 {
-    complete(request, &(struct kv_answer){.outcome = outcome});
+    complete(request, &(struct kv_response){.outcome = outcome});
 }
 
 static void on_fail_timer(uv_timer_t *timer)
@@ -319,7 +319,7 @@ enum err etcd_ask(struct etcd *etcd, const struct kv_request *kv, uint64_t timeo
     request->arg = arg;
     DL_APPEND(etcd->requests, request);
     if (!etcd_text_fits(kv))
-        fail_async(request, KV_TOO_MANY);
+        fail_async(request, KV_TOO_LARGE);
     else if (!start_request(request, kv))
         fail_async(request, KV_REFUSED);
     return ERR_OK;

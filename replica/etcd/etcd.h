@@ -48,12 +48,12 @@ enum err etcd_new(const struct etcd_config *config, struct etcd **etcd);
 
 /* Completion callback. The response is valid only until it returns. It may call
  * etcd_send(), but not etcd_free(). */
-typedef void etcd_done(void *arg, const struct kv_answer *response);
+typedef void etcd_done(void *arg, const struct kv_response *response);
 
 /* Sends a request; the caller may free it as soon as this returns. `done` is called
  * exactly once, from the loop and never from within this call: with the response, or with
  * KV_UNKNOWN or KV_REFUSED after timeout_ms. A request that exceeds KV_OPS_MAX or
- * KV_BYTES_MAX is not sent, and completes with KV_TOO_MANY.
+ * KV_BYTES_MAX is not sent, and completes with KV_TOO_LARGE.
  * Errors: ERR_MEMORY  `done` will not be called */
 enum err etcd_ask(struct etcd *etcd, const struct kv_request *request,
                   uint64_t timeout_ms, etcd_done *done, void *arg);

@@ -74,8 +74,8 @@ static void read_pair(struct decoder *d, const json_t *object)
     d->malformed |= !json_is_object(object);
     pair->key = read_bytes_member(d, object, "key");
     pair->value = read_bytes_member(d, object, "value");
-    pair->created = read_number(d, object, "create_revision");
-    pair->changed = read_number(d, object, "mod_revision");
+    pair->create_revision = read_number(d, object, "create_revision");
+    pair->mod_revision = read_number(d, object, "mod_revision");
     pair->version = read_number(d, object, "version");
 }
 
@@ -89,8 +89,8 @@ static void read_result(struct decoder *d, const json_t *response, enum kv_kind 
     static const char *const names[] = {
         [KV_PUT] = "response_put",
         [KV_GET] = "response_range",
-        [KV_GET_ALL] = "response_range",
-        [KV_DELETE_ALL] = "response_delete_range",
+        [KV_GET_PREFIX] = "response_range",
+        [KV_DELETE_PREFIX] = "response_delete_range",
     };
     const json_t *object = json_object_get(response, names[kind]);
     struct kv_result *result = d->results++;
@@ -98,7 +98,7 @@ static void read_result(struct decoder *d, const json_t *response, enum kv_kind 
     *result = (struct kv_result){.pairs = d->pairs};
     if (!json_is_object(object)) {
         d->malformed = true;
-    } else if (kind == KV_GET || kind == KV_GET_ALL) {
+    } else if (kind == KV_GET || kind == KV_GET_PREFIX) {
         const json_t *pairs = range_pairs(response);
 
         d->malformed |= pairs != NULL && !json_is_array(pairs);
@@ -140,7 +140,7 @@ static bool read_txn(struct decoder *d, const struct etcd_shape *shape,
     if (json_array_size(responses) != count ||
         !allocate_results(d, responses, body_len, &response->memory))
         return false;
-    response->answer.held = succeeded;
+    response->answer.succeeded = succeeded;
     response->answer.results = d->results;
     response->answer.result_count = count;
     for (size_t i = 0; i < count; i++)
@@ -172,9 +172,9 @@ static bool read_response(const struct etcd_shape *shape, const json_t *object,
 {
     const json_t *header = json_object_get(object, "header");
     struct decoder d = {.malformed = false};
-    struct kv_answer *kv = &response->answer;
+    struct kv_response *kv = &response->answer;
 
-    kv->cluster = read_number(&d, header, "cluster_id");
+    kv->cluster_id = read_number(&d, header, "cluster_id");
     kv->revision = read_number(&d, header, "revision");
     kv->term = read_number(&d, header, "raft_term");
     if (shape->kind == KV_MEMBERS)
@@ -201,14 +201,14 @@ static const struct {
     bool token; /* logging in again may help */
 } known_errors[] = {
     {2, "deadline exceeded", KV_UNKNOWN, TROUBLE_LEADER, false},
-    {3, "too many operations in txn request", KV_TOO_MANY, TROUBLE_NONE, false},
-    {3, "request is too large", KV_TOO_MANY, TROUBLE_NONE, false},
+    {3, "too many operations in txn request", KV_TOO_LARGE, TROUBLE_NONE, false},
+    {3, "request is too large", KV_TOO_LARGE, TROUBLE_NONE, false},
     {3, "authentication failed", KV_REFUSED, TROUBLE_PASSWORD, false},
     {3, "user name is empty", KV_REFUSED, TROUBLE_NO_USER, true},
     {3, "revision of auth store is old", KV_REFUSED, TROUBLE_OTHER, true},
     {3, "", KV_REFUSED, TROUBLE_OTHER, false},
     {4, "", KV_UNKNOWN, TROUBLE_LEADER, false},
-    {5, "lease not found", KV_LEASE_GONE, TROUBLE_NONE, false},
+    {5, "lease not found", KV_LEASE_EXPIRED, TROUBLE_NONE, false},
     {7, "", KV_REFUSED, TROUBLE_PERMISSION, false},
     {8, "database space exceeded", KV_UNKNOWN, TROUBLE_FULL, false},
     /* the code that etcd 3.6 and later use */
@@ -267,7 +267,7 @@ static void read_plain_error(unsigned status, const char *body, size_t len,
 static json_t *parse(const char *body, size_t len, struct etcd_text_answer *response)
 {
     *response = (struct etcd_text_answer){
-        .answer = {.outcome = KV_UNKNOWN, .by_store = true}, .trouble = TROUBLE_BROKEN};
+        .answer = {.outcome = KV_UNKNOWN, .from_store = true}, .trouble = TROUBLE_BROKEN};
     return len == 0 ? NULL : json_loadb(body, len, 0, NULL);
 }
 
@@ -281,7 +281,7 @@ void etcd_text_read(const struct etcd_shape *shape, unsigned status, const char 
     } else if (status != HTTP_OK) {
         read_error(json, response);
     } else if (read_response(shape, json, len, response)) {
-        response->answer.outcome = KV_ANSWERED;
+        response->answer.outcome = KV_OK;
         response->trouble = TROUBLE_NONE;
     } else {
         snprintf(response->error, sizeof response->error,

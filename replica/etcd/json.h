@@ -34,10 +34,10 @@ const char *etcd_text_path(const struct etcd_shape *shape);
 enum { ETCD_ERROR_MAX = 256 };
 
 struct etcd_text_answer {
-    struct kv_answer answer; /* points into `memory` */
+    struct kv_response answer; /* points into `memory` */
     enum trouble trouble;
     bool token_refused; /* the auth token was rejected: log in again, then retry */
-    /* etcd's error message, possibly truncated; "" with KV_ANSWERED */
+    /* etcd's error message, possibly truncated; "" with KV_OK */
     char error[ETCD_ERROR_MAX];
     void *memory;
 };

@@ -121,12 +121,12 @@ static json_t *op_json(const struct kv_op *op)
     case KV_GET:
         return json_pack("{s:{s:o,s:o}}", "request_range", "key", bytes_json(op->key),
                          "revision", number_json(op->revision));
-    case KV_GET_ALL:
+    case KV_GET_PREFIX:
         return json_pack("{s:{s:o,s:o,s:o,s:o}}", "request_range", "key",
                          range_start_json(op->key, op->after), "range_end",
                          range_end_json(op->key), "revision", number_json(op->revision),
                          "limit", number_json(op->limit));
-    case KV_DELETE_ALL:
+    case KV_DELETE_PREFIX:
         return json_pack("{s:{s:o,s:o}}", "request_delete_range", "key",
                          range_start_json(op->key, (struct kv_bytes){"", 0}), "range_end",
                          range_end_json(op->key));

@@ -247,7 +247,7 @@ static const struct giver_row *giver_of(const json_t *status)
         return row;
     if (json_get_number(json_object_get(status, "peers"), "count") == 0)
         return giver_row(GIVER_SELF);
-    return giver_row(json_get_true(etcd, "numbers") ? GIVER_ETCD : GIVER_BEGINS);
+    return giver_row(json_get_true(etcd, "numbers") ? GIVER_ETCD : GIVER_OPENING);
 }
 
 /* Checks an etcd that Tally does not run itself. While etcd fails, callers get
@@ -258,12 +258,12 @@ static void check_etcd(struct verdict *v, const json_t *status)
     const struct giver_row *giver = giver_of(status);
     const char *message = json_get_text(etcd, "says", "");
 
-    if (!json_is_object(etcd) || !giver->etcd ||
+    if (!json_is_object(etcd) || !giver->uses_etcd ||
         json_get_true(json_object_get(status, "nodes"), "runs_etcd"))
         return;
-    if (giver->doubts)
-        add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->why,
-                    giver->cure);
+    if (giver->needs_new_epoch)
+        add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->reason,
+                    giver->remedy);
     else if (!json_get_true(etcd, "reached"))
         add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: etcd does not answer\n%s",
                     message[0] != '\0' ? message
@@ -272,9 +272,9 @@ static void check_etcd(struct verdict *v, const json_t *status)
         add_problem(v, VERDICT_NOT_OK,
                     "numbers are not FINAL: etcd refuses what this node asks\n%s",
                     message);
-    else if (giver->told != STATUS_FINAL)
-        add_problem(v, VERDICT_ATTENTION, "numbers are not FINAL yet: %s\n%s", giver->why,
-                    giver->cure);
+    else if (giver->status != STATUS_FINAL)
+        add_problem(v, VERDICT_ATTENTION, "numbers are not FINAL yet: %s\n%s",
+                    giver->reason, giver->remedy);
     else if (message[0] != '\0')
         add_problem(v, VERDICT_ATTENTION, "etcd works, but\n%s", message);
 }

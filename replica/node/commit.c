@@ -260,7 +260,7 @@ static enum err commit(struct node *node, struct node_time now)
         /* Not where it merely has no peers for a moment: it joins on when they are back, also after a crash. */
         err = core_has_joined(node->core) ? log_joins(node, false) : ERR_OK;
     } else {
-        core_unite_epochs(node->core);
+        core_merge_epochs(node->core);
         err = core_seal(node->core, now.wall_ms, &bytes, &len);
         if (err == ERR_OK)
             err = wal_append(node->wal, bytes, len);
@@ -356,10 +356,10 @@ bool node_etcd_request(struct node *node, struct node_time now,
 }
 
 /* What the log has no room for is not taken down: the core reads it again later. */
-enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
+enum err node_etcd_response(struct node *node, const struct kv_response *answer,
                             struct node_time now)
 {
-    static const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+    static const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     /* Blocks of others that wait for a sync share that of the notes. */
     enum err err = core_gathered(node->core) ? node_flush(node, now) : ERR_OK;
 
@@ -369,6 +369,6 @@ enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
         return err;
     assert(!core_gathered(node->core));
     core_etcd_response(node->core,
-                       wal_room(node->wal) >= CORE_NOTES_BYTES ? answer : &unknown);
+                       wal_room(node->wal) >= CORE_ASSIGNMENTS_BYTES ? answer : &unknown);
     return node_flush(node, now);
 }

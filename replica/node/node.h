@@ -85,7 +85,7 @@ bool node_etcd_request(struct node *node, struct node_time now,
                        struct kv_request *request);
 /* As core_etcd_response(); what follows from the answer is durable when this returns. Commits what was gathered before.
  * Errors: as node_commit(). */
-enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
+enum err node_etcd_response(struct node *node, const struct kv_response *answer,
                             struct node_time now);
 
 /* A block from a peer: taken into the log where it continues what is held. It counts as held once

@@ -150,7 +150,7 @@ static bool parse_epoch_id(struct core *core, struct peer *peer, const struct id
     if (memcmp(id->byte, epoch_prefix, EPOCH_PREFIX_LEN) != 0)
         return false;
     peer->epoch = read_u64(&r);
-    core_heard_epoch(core, peer->epoch);
+    core_observe_epoch(core, peer->epoch);
     return true;
 }
 

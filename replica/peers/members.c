@@ -46,11 +46,11 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
                                  uint64_t now_ms)
 {
     if (is_caught_up_with(p, peer))
-        return MEMBER_TOLD;
+        return MEMBER_CAUGHT_UP;
     /* Just after startup, do not count a peer as unreachable: it takes a moment to
      * connect. */
     return peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS ? MEMBER_AHEAD
-                                                                : MEMBER_AWAY;
+                                                                : MEMBER_UNREACHABLE;
 }
 
 void members_tell(const struct peers *p, uint64_t now_ms)
@@ -77,7 +77,7 @@ void members_tell(const struct peers *p, uint64_t now_ms)
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 
-        core_set_member(core, i, state_of(p, peer, now_ms));
+        core_set_member_state(core, i, state_of(p, peer, now_ms));
         /* Announce a new epoch at once: the peer is waiting for it, and callers are
          * waiting for the epoch to open. */
         if (peer->said_epoch != core_epoch(core) && !core_must_seal(core))

@@ -39,7 +39,7 @@ static struct gauges_etcd etcd_of(const struct final_numbers *finals,
 {
     struct etcd_health health;
 
-    if (finals == NULL || !giver_row(f->giver)->etcd ||
+    if (finals == NULL || !giver_row(f->giver)->uses_etcd ||
         !final_numbers_health(finals, &health))
         return (struct gauges_etcd){.used = false};
     return (struct gauges_etcd){.used = true,
@@ -48,7 +48,7 @@ static struct gauges_etcd etcd_of(const struct final_numbers *finals,
                                 .advised = health.trouble == TROUBLE_NONE &&
                                            health.text[0] != '\0',
                                 .open = f->giver == GIVER_ETCD,
-                                .doubted = giver_row(f->giver)->doubts,
+                                .doubted = giver_row(f->giver)->needs_new_epoch,
                                 .epoch = f->epoch,
                                 .failed = final_numbers_failed(finals),
                                 .waiting = f->unnumbered};
@@ -63,7 +63,7 @@ static void view_of(struct node *node, const struct network *network,
 
     node_figures(node, &f);
     *v = (struct gauges_view){.joining = !core_is_open(node_core(node)),
-                              .provisional = core_etcd_status_response(node_core(node)) ==
+                              .provisional = core_number_status(node_core(node)) ==
                                              STATUS_PROVISIONAL,
                               .full = f.full,
                               .counters = f.core.items,

@@ -42,7 +42,8 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
 {
     enum giver giver = core_giver(node_core(s->node));
 
-    return now_ms < s->etcd_due_ms && (giver == GIVER_LOOKS || giver == GIVER_BEGINS) &&
+    return now_ms < s->etcd_due_ms &&
+           (giver == GIVER_VERIFYING || giver == GIVER_OPENING) &&
            final_numbers_failed(s->finals) == 0;
 }
 

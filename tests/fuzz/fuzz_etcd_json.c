@@ -15,9 +15,9 @@ static void read_bytes_of(struct kv_bytes bytes)
         sum = (uint8_t)(sum + ((const uint8_t *)bytes.bytes)[i]);
 }
 
-static void check(const struct etcd_shape *shape, const struct kv_answer *answer)
+static void check(const struct etcd_shape *shape, const struct kv_response *answer)
 {
-    size_t count = answer->held ? shape->then_count : shape->otherwise_count;
+    size_t count = answer->succeeded ? shape->then_count : shape->otherwise_count;
 
     if ((shape->kind == KV_MEMBERS) != (answer->member_count != 0) ||
         (shape->kind == KV_MEMBERS) != (answer->revision == 0) ||
@@ -36,7 +36,7 @@ static void check(const struct etcd_shape *shape, const struct kv_answer *answer
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct etcd_shape shape = {.then = {KV_PUT, KV_GET_ALL}, .otherwise = {KV_GET}};
+    struct etcd_shape shape = {.then = {KV_PUT, KV_GET_PREFIX}, .otherwise = {KV_GET}};
     struct etcd_text_answer answer;
     struct etcd_text_status said;
     char version[ETCD_VERSION_MAX];
@@ -54,7 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     shape.then_count = shape.kind == KV_TXN ? data[0] >> 2 & 3 : 0;
     shape.otherwise_count = shape.kind == KV_TXN ? data[0] >> 4 & 1 : 0;
     etcd_text_read(&shape, status, body, size, &answer);
-    if (answer.answer.outcome == KV_ANSWERED)
+    if (answer.answer.outcome == KV_OK)
         check(&shape, &answer.answer);
     etcd_text_free(&answer);
     free(etcd_text_token(status, body, size, &answer));

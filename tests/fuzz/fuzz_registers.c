@@ -9,7 +9,7 @@
 #include "replica/core/final/registers.h"
 
 enum { PAIRS_MAX = 8 };
-static_assert((int)KV_MEMBERS_VALUE_MAX >= (int)REGISTER_VALUE_MAX, "each value fits");
+static_assert((int)ETCD_MEMBERS_VALUE_MAX >= (int)REGISTER_VALUE_MAX, "each value fits");
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -24,39 +24,41 @@ static void check_id(const struct kv_bytes *value)
 {
     uint8_t bytes[REGISTER_ID_VALUE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct reg_id id, again;
+    struct id_record id, again;
 
-    if (registers_get_id(value, &id) != ERR_OK)
+    if (registers_decode_id(value, &id) != ERR_OK)
         return;
-    registers_put_id(&id, &w);
-    if (w.full || registers_get_id(&(struct kv_bytes){bytes, w.len}, &again) != ERR_OK ||
-        memcmp(&id.place.stream, &again.place.stream, sizeof id.place.stream) != 0 ||
-        id.place.number != again.place.number || id.behind != again.behind ||
-        id.amount != again.amount || id.name_len != again.name_len ||
-        memcmp(id.name, again.name, id.name_len) != 0)
+    registers_encode_id(&id, &w);
+    if (w.full ||
+        registers_decode_id(&(struct kv_bytes){bytes, w.len}, &again) != ERR_OK ||
+        memcmp(&id.position.stream, &again.position.stream, sizeof id.position.stream) !=
+            0 ||
+        id.position.number != again.position.number ||
+        id.amount_after != again.amount_after || id.amount != again.amount ||
+        id.name_len != again.name_len || memcmp(id.name, again.name, id.name_len) != 0)
         abort();
 }
 
 static void check_value(const struct kv_bytes *value)
 {
-    uint8_t again[KV_MEMBERS_VALUE_MAX];
-    struct kv_members members;
+    uint8_t again[ETCD_MEMBERS_VALUE_MAX];
+    struct etcd_member_list members;
     struct writer w = writer_of(again, sizeof again);
-    struct reg_start start;
-    struct reg reg;
+    struct start_value start;
+    struct register_value reg;
 
-    if (registers_get(value, &reg) == ERR_OK) {
-        registers_put(&reg, &w);
+    if (registers_decode(value, &reg) == ERR_OK) {
+        registers_encode(&reg, &w);
         expect_same(&w, value);
     }
     w = writer_of(again, sizeof again);
-    if (registers_get_start(value, &start) == ERR_OK) {
-        registers_put_start(&start, &w);
+    if (registers_decode_start(value, &start) == ERR_OK) {
+        registers_encode_start(&start, &w);
         expect_same(&w, value);
     }
     w = writer_of(again, sizeof again);
-    if (kv_members_get(value, &members) == ERR_OK) {
-        kv_members_put(&members, &w);
+    if (etcd_members_decode(value, &members) == ERR_OK) {
+        etcd_members_encode(&members, &w);
         expect_same(&w, value);
     }
     check_id(value);
@@ -69,7 +71,7 @@ static size_t read_pairs(struct reader *r, struct kv_pair pairs[PAIRS_MAX])
     while (r->left > 0 && count < PAIRS_MAX) {
         struct kv_pair *pair = &pairs[count];
 
-        pair->changed = read_u8(r);
+        pair->mod_revision = read_u8(r);
         pair->key.len = read_u8(r);
         pair->key.bytes = read_bytes(r, pair->key.len);
         pair->value.len = read_u8(r);
@@ -108,8 +110,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         turn_round(pairs, found.count);
     if (registers_sum(&found, &node, &again) != err)
         abort();
-    if (err == ERR_OK && (again.started != sum.started || again.total != sum.total ||
-                          again.newest != sum.newest || again.known != sum.known))
+    if (err == ERR_OK &&
+        (again.has_start != sum.has_start || again.total != sum.total ||
+         again.max_revision != sum.max_revision || again.has_own != sum.has_own))
         abort();
     return 0;
 }

@@ -93,12 +93,12 @@ static bool read_op(const struct kv_lines *lines, struct words *words, const cha
         op->kind = KV_GET;
         op->revision = next_number(words);
     } else if (strcmp(word, "all") == 0) {
-        op->kind = KV_GET_ALL;
+        op->kind = KV_GET_PREFIX;
         op->revision = next_number(words);
         op->after = next_bytes(words);
         op->limit = (uint32_t)next_number(words);
     } else if (strcmp(word, "del") == 0) {
-        op->kind = KV_DELETE_ALL;
+        op->kind = KV_DELETE_PREFIX;
     } else {
         return false;
     }
@@ -172,14 +172,15 @@ static void write_result(const struct kv_result *result, FILE *out)
 
         write_bytes_of(pair->key, out);
         write_bytes_of(pair->value, out);
-        fprintf(out, " %ju %ju %ju", (uintmax_t)pair->created, (uintmax_t)pair->changed,
-                (uintmax_t)pair->version);
+        fprintf(out, " %ju %ju %ju", (uintmax_t)pair->create_revision,
+                (uintmax_t)pair->mod_revision, (uintmax_t)pair->version);
     }
     if (result->more)
         fputs(" more", out);
 }
 
-static void write_lease(struct kv_lines *lines, const struct kv_answer *answer, FILE *out)
+static void write_lease(struct kv_lines *lines, const struct kv_response *answer,
+                        FILE *out)
 {
     if (lines->lease_count == KV_LINES_LEASES)
         abort();
@@ -195,7 +196,7 @@ static bool has_id(const uint64_t *ids, size_t count, uint64_t id)
     return false;
 }
 
-static void write_members(struct kv_lines *lines, const struct kv_answer *answer,
+static void write_members(struct kv_lines *lines, const struct kv_response *answer,
                           FILE *out)
 {
     for (size_t i = 0; i < answer->member_count; i++) {
@@ -211,22 +212,22 @@ static void write_members(struct kv_lines *lines, const struct kv_answer *answer
             fprintf(out, " %zu", i + 1);
 }
 
-void kv_lines_write(struct kv_lines *lines, const struct kv_answer *answer, FILE *out)
+void kv_lines_write(struct kv_lines *lines, const struct kv_response *answer, FILE *out)
 {
     static const char *const outcomes[] = {
-        [KV_COMPACTED] = "compacted",   [KV_TOO_MANY] = "too-many",
-        [KV_LEASE_GONE] = "lease-gone", [KV_REFUSED] = "refused",
+        [KV_COMPACTED] = "compacted",      [KV_TOO_LARGE] = "too-many",
+        [KV_LEASE_EXPIRED] = "lease-gone", [KV_REFUSED] = "refused",
         [KV_UNKNOWN] = "unknown",
     };
 
-    if (answer->outcome != KV_ANSWERED) {
+    if (answer->outcome != KV_OK) {
         fputs(outcomes[answer->outcome], out);
     } else if (lines->request.kind == KV_GRANT) {
         write_lease(lines, answer, out);
     } else if (lines->request.kind == KV_MEMBERS) {
         write_members(lines, answer, out);
     } else {
-        fprintf(out, "%s %ju", answer->held ? "then" : "else",
+        fprintf(out, "%s %ju", answer->succeeded ? "then" : "else",
                 (uintmax_t)answer->revision);
         for (size_t i = 0; i < answer->result_count; i++)
             write_result(&answer->results[i], out);

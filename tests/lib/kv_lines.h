@@ -54,6 +54,6 @@ struct kv_lines {
 bool kv_lines_read(struct kv_lines *lines, char *line);
 
 /* Write the answer to the last request as a line. */
-void kv_lines_write(struct kv_lines *lines, const struct kv_answer *answer, FILE *out);
+void kv_lines_write(struct kv_lines *lines, const struct kv_response *answer, FILE *out);
 
 #endif

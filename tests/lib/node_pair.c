@@ -37,7 +37,7 @@ struct core *new_core(const struct node *node, uint64_t stream)
     cr_assert_not_null(core);
     cr_assert_eq(core_trust(core, &peer, 1), ERR_OK);
     core_set_members(core, 1, peer_reads);
-    core_set_store(core, "/tally");
+    core_set_etcd_prefix(core, "/tally");
     core_set_number_wait(core, WAIT_MS, false);
     core_set_time(core, now_ms);
     return core;
@@ -49,7 +49,7 @@ void commit(struct node *node)
     if (core_gathered(node->core) || core_has_joined(node->core))
         core_gather_unasked(node->core, BLOCK_MAX);
     if (core_gathered(node->core) || core_must_seal(node->core)) {
-        core_unite_epochs(node->core);
+        core_merge_epochs(node->core);
         history_commit(&node->log, node->core, now_ms, reply, NULL);
     }
     core_respond(node->core, reply, NULL);
@@ -70,7 +70,7 @@ void share(struct node *from, struct node *to)
 
 /* ---- what they ask of etcd ---- */
 
-void tell(struct node *node, const struct kv_answer *answer)
+void tell(struct node *node, const struct kv_response *answer)
 {
     core_etcd_response(node->core, answer);
     commit(node);
@@ -78,7 +78,7 @@ void tell(struct node *node, const struct kv_answer *answer)
 
 void tell_nothing(struct node *node)
 {
-    tell(node, &(struct kv_answer){.outcome = KV_UNKNOWN});
+    tell(node, &(struct kv_response){.outcome = KV_UNKNOWN});
 }
 
 /* Returns false if the node has nothing to ask now. */
@@ -89,13 +89,13 @@ bool ask(struct node *node)
     commit(node);
     /* It may wait a moment for more callers. */
     if (core_etcd_request_due(node->core) > now_ms &&
-        core_etcd_request_due(node->core) <= now_ms + FINAL_CROWD_MS)
+        core_etcd_request_due(node->core) <= now_ms + FINAL_BATCH_MS)
         now_ms = core_etcd_request_due(node->core);
     core_set_time(node->core, now_ms);
     if (!core_etcd_request(node->core, &request))
         return false;
     if (request.kind == KV_MEMBERS && !names_members)
-        tell(node, &(struct kv_answer){.outcome = KV_ANSWERED, .term = STORE_FIRST_TERM});
+        tell(node, &(struct kv_response){.outcome = KV_OK, .term = STORE_FIRST_TERM});
     else
         tell(node, store_ask(store, &request));
     /* Which members etcd has is asked beside what the tests are about. */
@@ -115,7 +115,7 @@ void claim_unheard(struct node *node)
 
     cr_assert(core_etcd_request(node->core, &request));
     cr_assert_gt(request.txn.compare_count, 0);
-    cr_assert(store_ask(store, &request)->held);
+    cr_assert(store_ask(store, &request)->succeeded);
     tell_nothing(node);
 }
 

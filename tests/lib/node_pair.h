@@ -46,7 +46,7 @@ bool ask(struct node *node);
 void ask_all(struct node *node);
 /* The node's next request is a claim. etcd does it, and the answer gets lost. */
 void claim_unheard(struct node *node);
-void tell(struct node *node, const struct kv_answer *answer);
+void tell(struct node *node, const struct kv_response *answer);
 void tell_nothing(struct node *node);
 /* Both ask and share, again and again. */
 void pass(uint64_t ms);

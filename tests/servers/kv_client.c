@@ -31,11 +31,11 @@ static int usage(void)
     return 2;
 }
 
-static void on_answer(void *arg, const struct kv_answer *answer)
+static void on_answer(void *arg, const struct kv_response *answer)
 {
     (void)arg;
-    if (answer->outcome == KV_ANSWERED) {
-        cluster = answer->cluster;
+    if (answer->outcome == KV_OK) {
+        cluster = answer->cluster_id;
         term = answer->term;
     }
     kv_lines_write(&lines, answer, stdout);

@@ -9,8 +9,9 @@
 /* Adds the assignment for the claim recorded in `reg` to the pending block. If `final` is
  * set, `last` is the number of its last count; otherwise the counts never get FINAL
  * numbers. */
-static void log_assignment(struct core *core, struct claim *claim, const struct reg *reg,
-                           uint64_t revision, bool final, int64_t last)
+static void log_assignment(struct core *core, struct claim *claim,
+                           const struct register_value *reg, uint64_t revision,
+                           bool final, int64_t last)
 {
     const struct assignment assignment = {.until = reg->until,
                                           .last = final ? last : 0,
@@ -50,10 +51,10 @@ static enum {
     BLOCK_SAME,
     BLOCK_DIFFERENT,
     BLOCK_UNKNOWN
-} compare_block(const struct core *core, const struct reg *reg)
+} compare_block(const struct core *core, const struct register_value *reg)
 {
     const struct stream_end *block =
-        &core_final(core)->blocks[reg->until.number % FINAL_BLOCKS];
+        &core_final(core)->recent_blocks[reg->until.number % FINAL_RECENT_BLOCKS];
 
     if (block->position.number != reg->until.number ||
         !id_equal(&block->position.stream, &reg->until.stream))
@@ -68,25 +69,25 @@ static enum {
 static void recover_unlogged_claim(struct core *core, struct claim *claim,
                                    const struct registers_sum *sum)
 {
-    assert(sum->known && sum->own.epoch == core_final(core)->epoch);
+    assert(sum->has_own && sum->own.epoch == core_final(core)->epoch);
     switch (compare_block(core, &sum->own)) {
     case BLOCK_DIFFERENT:
         return; /* A clone of this machine made the claim and owns its numbers. */
     case BLOCK_UNKNOWN:
-        log_assignment(core, claim, &sum->own, sum->own_changed, false, 0);
+        log_assignment(core, claim, &sum->own, sum->own_revision, false, 0);
         return;
     case BLOCK_SAME:
         break;
     }
-    if (sum->newest == sum->own_changed || MUTANT(number_later)) {
-        log_assignment(core, claim, &sum->own, sum->own_changed, true, sum->total);
-        core_tell_numbers(core, claim, &sum->own, sum->total);
-        claim->look_back = 0;
+    if (sum->max_revision == sum->own_revision || MUTANT(number_later)) {
+        log_assignment(core, claim, &sum->own, sum->own_revision, true, sum->total);
+        core_log_shared_numbers(core, claim, &sum->own, sum->total);
+        claim->reread_revision = 0;
     } else if (claim->compacted) {
-        log_assignment(core, claim, &sum->own, sum->own_changed, false, 0);
+        log_assignment(core, claim, &sum->own, sum->own_revision, false, 0);
     } else {
-        claim->look_back = sum->own_changed;
-        claim->known = false;
+        claim->reread_revision = sum->own_revision;
+        claim->cached = false;
     }
 }
 
@@ -109,23 +110,23 @@ static void abandon_earlier_runs(struct core *core, struct claim *claim)
                   false);
 }
 
-void core_take_keys(struct core *core, struct asked *entry,
-                    const struct registers_sum *sum)
+void core_handle_counter_read(struct core *core, struct txn_counter *entry,
+                              const struct registers_sum *sum)
 {
     struct claim *claim = entry->claim;
-    bool in_epoch = sum->known && sum->own.epoch == core_final(core)->epoch;
+    bool in_epoch = sum->has_own && sum->own.epoch == core_final(core)->epoch;
     struct own_position until;
 
-    assert(core_final(core)->asked_epoch == core_final(core)->epoch);
+    assert(core_final(core)->sent_epoch == core_final(core)->epoch);
     /* A read at an old revision may be out of date, so it does not validate the cache. */
-    claim->known = claim->look_back == 0;
-    claim->look_back = 0;
-    claim->changed = sum->own_changed;
-    claim->version = sum->own_version;
+    claim->cached = claim->reread_revision == 0;
+    claim->reread_revision = 0;
+    claim->register_revision = sum->own_revision;
+    claim->register_version = sum->own_version;
     claim->start_version = sum->start_version;
-    claim->sum = in_epoch ? sum->own.sum : 0;
-    claim->started = sum->started && sum->start.epoch == core_final(core)->epoch;
-    claim->taken = sum->started ? sum->total : INT64_MIN;
+    claim->register_sum = in_epoch ? sum->own.sum : 0;
+    claim->has_start = sum->has_start && sum->start.epoch == core_final(core)->epoch;
+    claim->previous_total = sum->has_start ? sum->total : INT64_MIN;
     if (!in_epoch)
         return;
     until = own_position_of(core, &sum->own.until);
@@ -135,16 +136,16 @@ void core_take_keys(struct core *core, struct asked *entry,
         recover_unlogged_claim(core, claim, sum);
 }
 
-void core_take_numbers(struct core *core, struct asked *entry,
-                       const struct registers_sum *sum)
+void core_handle_counter_claimed(struct core *core, struct txn_counter *entry,
+                                 const struct registers_sum *sum)
 {
     struct claim *claim = entry->claim;
 
-    assert(core_final(core)->asked_epoch == core_final(core)->epoch);
-    claim->changed = sum->own_changed;
-    claim->version = sum->own_version;
-    claim->sum = sum->own.sum;
-    claim->started = true;
-    log_assignment(core, claim, &sum->own, sum->own_changed, true, sum->total);
-    core_tell_numbers(core, claim, &sum->own, sum->total);
+    assert(core_final(core)->sent_epoch == core_final(core)->epoch);
+    claim->register_revision = sum->own_revision;
+    claim->register_version = sum->own_version;
+    claim->register_sum = sum->own.sum;
+    claim->has_start = true;
+    log_assignment(core, claim, &sum->own, sum->own_revision, true, sum->total);
+    core_log_shared_numbers(core, claim, &sum->own, sum->total);
 }

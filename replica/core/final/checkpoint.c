@@ -23,15 +23,15 @@ struct saved_claim {
 enum err final_save(const struct core *core, struct final_saved *saved)
 {
     struct saved_claim *to =
-        calloc(claims_count(&core_final(core)->claims) + 1, sizeof *to);
+        calloc(claims_open_count(&core_final(core)->claims) + 1, sizeof *to);
 
-    *saved = (struct final_saved){core_final(core)->giver != GIVER_BEGINS,
-                                  core_final(core)->seen, to, 0};
+    *saved = (struct final_saved){core_final(core)->giver != GIVER_OPENING,
+                                  core_final(core)->max_revision, to, 0};
     if (to == NULL)
         return ERR_MEMORY;
     for (const struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
         to[saved->count++] = (struct saved_claim){c->item, c->amount, c->settled};
-    assert(saved->count == claims_count(&core_final(core)->claims));
+    assert(saved->count == claims_open_count(&core_final(core)->claims));
     return ERR_OK;
 }
 
@@ -39,7 +39,7 @@ void final_encode(const struct final_saved *saved, const struct request *request
                   size_t count, struct writer *w)
 {
     write_u8(w, saved->opened);
-    write_varint(w, saved->seen);
+    write_varint(w, saved->max_revision);
     write_varint(w, saved->count);
     for (size_t i = 0; i < saved->count; i++) {
         const struct saved_claim *claim = &saved->claims[i];
@@ -95,7 +95,8 @@ static enum err decode_states(struct core *core, struct reader *r, uint64_t coun
             continue;
         request->state = (enum request_number)state;
         request->shared = byte >= SHARED_BIT;
-        if (state == NUMBER_OPEN && !claims_remember(&core_final(core)->claims, request))
+        if (state == NUMBER_OPEN &&
+            !claims_add_request(&core_final(core)->claims, request))
             return ERR_MEMORY;
     }
     return ERR_OK;
@@ -109,8 +110,8 @@ enum err final_decode(struct core *core, struct reader *r, struct item **list,
     enum err err;
 
     if (read_bool(r))
-        core_hear(core, HEARD_NUMBER);
-    core_final(core)->seen = read_varint(r);
+        core_giver_event(core, GIVER_ON_ASSIGNMENT);
+    core_final(core)->max_revision = read_varint(r);
     err = decode_claims(core, r, list, items);
     return err == ERR_OK ? decode_states(core, r, requests) : err;
 }
@@ -121,14 +122,14 @@ enum err final_decode(struct core *core, struct reader *r, struct item **list,
  * counts never get FINAL numbers. */
 enum err final_move_claims(struct core *core, const struct core *old)
 {
-    core_enter_epochs(core);
+    core_enter_newest_epoch(core);
     core_enter_epoch(core, core_final(old)->epoch);
     if (core_final(core)->epoch > core_final(old)->epoch)
         return ERR_OK;
     assert(core_epoch(core) == core_epoch(old));
-    if (core_final(old)->giver != GIVER_BEGINS)
-        core_hear(core, HEARD_NUMBER);
-    core_final(core)->seen = core_final(old)->seen;
+    if (core_final(old)->giver != GIVER_OPENING)
+        core_giver_event(core, GIVER_ON_ASSIGNMENT);
+    core_final(core)->max_revision = core_final(old)->max_revision;
     for (const struct claim *c = core_final(old)->claims.open; c != NULL; c = c->next) {
         struct item *item = core_translate_item(core, c->item);
 
@@ -148,7 +149,7 @@ void final_move_request(struct core *core, const struct core *old, struct reques
         return;
     added->state = NUMBER_OF_STREAM;
     if (core_epoch(core) == core_epoch(old))
-        claims_remember(&core_final(core)->claims, added);
+        claims_add_request(&core_final(core)->claims, added);
 }
 
 void final_take_over(struct core *core, const struct core *old)
@@ -156,7 +157,8 @@ void final_take_over(struct core *core, const struct core *old)
     struct final *to = core_final(core);
     const struct final *from = core_final(old);
     const struct claims claims = to->claims;
-    const uint64_t epoch = to->epoch, entered_ms = to->entered_ms, seen = to->seen;
+    const uint64_t epoch = to->epoch, entered_ms = to->entered_ms,
+                   seen = to->max_revision;
     const enum giver giver = to->giver;
 
     *to = *from;
@@ -165,18 +167,18 @@ void final_take_over(struct core *core, const struct core *old)
     if (from->epoch != epoch) {
         to->entered_ms = entered_ms;
         to->giver = giver;
-        to->seen = seen;
-        to->looked = false;
-        to->drawn = 0;
+        to->max_revision = seen;
+        to->epoch_key_read = false;
+        to->proposed_epoch = 0;
     }
     /* The installed snapshot may have forgotten a vote whose voters this node put into
      * etcd, so restart the purge. */
     if (!MUTANT(keep_told))
-        to->forget = (struct forget){.step = FORGET_LOOK};
+        to->purge = (struct voter_purge){.step = PURGE_CHECK};
     /* Abandon the in-flight request, which refers to the old core's claims. Its response
      * is ignored, and the next READ shows whether it was applied. */
-    to->asked = ASKED_NOTHING;
-    to->count = 0;
-    to->shared.told_count = to->shared.repeat_count = to->shared.asked = 0;
-    to->changed = true;
+    to->in_flight = FINAL_REQ_NONE;
+    to->entry_count = 0;
+    to->dedupe.id_count = to->dedupe.duplicate_count = to->dedupe.queried_count = 0;
+    to->numbers_changed = true;
 }

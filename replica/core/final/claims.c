@@ -11,10 +11,11 @@
 static void close_request(struct claims *c, struct claim *claim,
                           const struct request *request)
 {
-    assert(claim->requests > 0 && c->requests >= claim->requests);
-    claim->remembered = (int64_t)((uint64_t)claim->remembered - (uint64_t)request->value);
-    claim->requests--;
-    c->requests--;
+    assert(claim->open_requests > 0 && c->open_requests >= claim->open_requests);
+    claim->requests_amount =
+        (int64_t)((uint64_t)claim->requests_amount - (uint64_t)request->value);
+    claim->open_requests--;
+    c->open_requests--;
 }
 
 static void free_claim(struct claims *c, struct claim **list, struct claim *claim)
@@ -23,7 +24,7 @@ static void free_claim(struct claims *c, struct claim **list, struct claim *clai
     for (struct request *r = claim->first; r != NULL; r = r->next)
         if (r->state == NUMBER_OPEN)
             r->state = NUMBER_OF_STREAM;
-    c->requests -= claim->requests;
+    c->open_requests -= claim->open_requests;
     DL_DELETE(*list, claim);
     claim->item->claim = NULL;
     free(claim);
@@ -35,7 +36,7 @@ void claims_clear(struct claims *c)
         free_claim(c, &c->open, c->open);
     while (c->idle != NULL)
         free_claim(c, &c->idle, c->idle);
-    assert(c->requests == 0);
+    assert(c->open_requests == 0);
     c->open_count = c->idle_count = 0;
 }
 
@@ -51,7 +52,7 @@ static void drop_oldest_idle(struct claims *c)
     c->idle_count--;
 }
 
-struct claim *claims_of(struct claims *c, struct item *item)
+struct claim *claims_get(struct claims *c, struct item *item)
 {
     struct claim *claim = item->claim;
 
@@ -68,9 +69,9 @@ struct claim *claims_of(struct claims *c, struct item *item)
     return claim;
 }
 
-bool claims_remember(struct claims *c, struct request *request)
+bool claims_add_request(struct claims *c, struct request *request)
 {
-    struct claim *claim = claims_of(c, request->item);
+    struct claim *claim = claims_get(c, request->item);
 
     if (claim == NULL)
         return false;
@@ -82,13 +83,14 @@ bool claims_remember(struct claims *c, struct request *request)
     else
         claim->last->next = request;
     claim->last = request;
-    claim->remembered = (int64_t)((uint64_t)claim->remembered + (uint64_t)request->value);
-    claim->requests++;
-    c->requests++;
+    claim->requests_amount =
+        (int64_t)((uint64_t)claim->requests_amount + (uint64_t)request->value);
+    claim->open_requests++;
+    c->open_requests++;
     return true;
 }
 
-bool claims_too_late(const struct item *item, struct own_position position)
+bool claims_is_late(const struct item *item, struct own_position position)
 {
     const struct claim *claim = item->claim;
 
@@ -108,13 +110,13 @@ static void unlink_first_request(struct claims *c, struct claim *claim)
 
 /* The request table evicts in insertion order, so the request is either first in its
  * claim's list or not in the list at all. */
-void claims_forget(struct claims *c, struct request *request)
+void claims_evict_request(struct claims *c, struct request *request)
 {
     struct claim *claim = request->item->claim;
 
     if (claim != NULL && claim->first == request) {
         if (request->state == NUMBER_OPEN)
-            claim->forgotten = request->place;
+            claim->last_evicted = request->place;
         unlink_first_request(c, claim);
     }
     assert(request->state != NUMBER_OPEN || claim != NULL);
@@ -172,11 +174,11 @@ static struct span *span_at(struct claim *claim, struct own_position position)
     return add_span(claim, position.stream);
 }
 
-bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_position position)
+bool claims_add_count(struct claims *c, struct item *item, int64_t amount,
+                      struct own_position position)
 {
     struct span *span;
-    struct claim *claim = claims_of(c, item);
+    struct claim *claim = claims_get(c, item);
 
     if (claim == NULL)
         return false;
@@ -196,7 +198,7 @@ bool claims_add(struct claims *c, struct item *item, int64_t amount,
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted)
 {
-    struct claim *claim = claims_of(c, item);
+    struct claim *claim = claims_get(c, item);
 
     if (claim == NULL)
         return false;
@@ -209,7 +211,7 @@ bool claims_restore(struct claims *c, struct item *item, int64_t amount,
     return true;
 }
 
-size_t claims_count(const struct claims *c)
+size_t claims_open_count(const struct claims *c)
 {
     return c->open_count;
 }
@@ -234,7 +236,7 @@ static bool assignment_matches(const struct assignment *assignment,
 {
     return amount == assignment->amount ||
            (amount < assignment->amount &&
-            own_position_before(claim->settled, claim->forgotten));
+            own_position_before(claim->settled, claim->last_evicted));
 }
 
 /* Removes the requests up to `until` from the claim and numbers them. The last one gets
@@ -285,9 +287,9 @@ static void settle_amount(struct claim *claim, const struct assignment *assignme
     memmove(first, first + whole, claim->span_count * sizeof *first);
     if (claim->span_count == 0)
         return;
-    if (!own_position_before(until, claim->forgotten))
+    if (!own_position_before(until, claim->last_evicted))
         change_amount(claim, first,
-                      (uint64_t)claim->remembered - (uint64_t)claim->amount);
+                      (uint64_t)claim->requests_amount - (uint64_t)claim->amount);
     else if (first->from <= until.stream)
         change_amount(claim, first, -rest);
 }
@@ -329,7 +331,7 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
     request->elsewhere = elsewhere;
     close_request(c, claim, request);
     change_amount(claim, span_at(claim, request->place), -(uint64_t)request->value);
-    if (claim->amount != 0 || claim->requests > 0 || !claim->open)
+    if (claim->amount != 0 || claim->open_requests > 0 || !claim->open)
         return;
     claim->settled = claim->counted; /* Nothing is left to claim. */
     claim->span_count = 0;

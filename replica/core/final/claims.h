@@ -38,25 +38,26 @@ struct claim {
      * durable or not, oldest first. Each was NUMBER_OPEN when added. A duplicate that was
      * taken back stays listed until the requests before it are gone. */
     struct request *first, *last;
-    size_t requests;    /* listed requests that are still NUMBER_OPEN */
-    int64_t remembered; /* total amount of the NUMBER_OPEN requests */
+    size_t open_requests;    /* listed requests that are still NUMBER_OPEN */
+    int64_t requests_amount; /* total amount of the NUMBER_OPEN requests */
     /* Position of the last request that was evicted from the request table while still
      * NUMBER_OPEN. */
-    struct own_position forgotten;
+    struct own_position last_evicted;
 
     /* Cache of the counter's keys in etcd, as last read or written. */
-    bool known; /* the cache is believed to be current; if not, read before claiming */
-    uint64_t changed; /* mod revision of this node's register; 0 if it has none */
-    uint64_t version; /* number of puts to this node's register */
-    int64_t sum;      /* amount that this node has claimed in this epoch */
-    bool started;     /* the counter has a start value for this epoch */
+    bool cached; /* the cache is believed to be current; if not, read before claiming */
+    uint64_t
+        register_revision; /* mod revision of this node's register; 0 if it has none */
+    uint64_t register_version; /* number of puts to this node's register */
+    int64_t register_sum;      /* amount that this node has claimed in this epoch */
+    bool has_start;            /* the counter has a start value for this epoch */
     uint64_t start_version;
     /* If !has_start: the total that an earlier epoch left in etcd, or INT64_MIN if there
      * is none. */
-    int64_t taken;
+    int64_t previous_total;
     /* Revision of a claim that etcd applied but whose assignment was never logged, or 0.
      * The next READ fetches the counter as of this revision to recover the numbers. */
-    uint64_t look_back;
+    uint64_t reread_revision;
     /* A read at reread_revision failed because etcd had compacted its history, so those
      * numbers cannot be recovered. */
     bool compacted;
@@ -68,25 +69,25 @@ struct claim {
 struct claims {
     struct claim *open, *idle; /* lists, oldest first */
     size_t open_count, idle_count;
-    size_t requests; /* NUMBER_OPEN requests across all claims */
+    size_t open_requests; /* NUMBER_OPEN requests across all claims */
 };
 
 /* Frees all claims. Their NUMBER_OPEN requests keep their provisional numbers. */
 void claims_clear(struct claims *c);
 /* Returns the counter's claim, creating an idle one if necessary, or NULL if out of
  * memory. */
-struct claim *claims_of(struct claims *c, struct item *item);
+struct claim *claims_get(struct claims *c, struct item *item);
 /* Returns true if a count at `position` arrives after later counts of the same counter,
  * which happens when a peer returns blocks that this disk had lost. Such a count must not
  * be claimed: the run that wrote it was responsible for that. claims_add_count() does its own
  * check. */
-bool claims_too_late(const struct item *item, struct own_position position);
+bool claims_is_late(const struct item *item, struct own_position position);
 /* Appends an admitted request to its counter's claim and marks it NUMBER_OPEN. Returns
  * false if out of memory. */
-bool claims_remember(struct claims *c, struct request *request);
+bool claims_add_request(struct claims *c, struct request *request);
 /* Unlinks the oldest request of the request table from its claim, before it is
  * evicted. */
-void claims_forget(struct claims *c, struct request *request);
+void claims_evict_request(struct claims *c, struct request *request);
 /* Removes the amount of a duplicate request from its claim, and gives the request the
  * original's number, `first`. `elsewhere` is true if another node counted the original,
  * and false if a clone of this machine claimed the very same count. */
@@ -94,14 +95,14 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
                       const struct first_number *first);
 /* Adds a count from this node's durable block at `position` to the counter's claim.
  * Returns false if out of memory. */
-bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_position position);
+bool claims_add_count(struct claims *c, struct item *item, int64_t amount,
+                      struct own_position position);
 /* Restores an open claim from a checkpoint. Its last count is at or before `counted`.
  * Returns false if out of memory. */
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted);
 /* Returns the number of open claims. */
-size_t claims_count(const struct claims *c);
+size_t claims_open_count(const struct claims *c);
 /* Applies an assignment that settles all of this node's counts on `item` up to `until`.
  * If `final` is set, the requests get the assignment's numbers; otherwise they keep their
  * provisional ones. */

@@ -37,7 +37,7 @@ static struct extent claim_extent(const struct core *core, const struct claim *c
             block = r->place;
             ids_before = ids;
         }
-        ids += r->shared ? core_ids_of(core, &r->id) : 0;
+        ids += r->shared ? core_id_key_count(core, &r->id) : 0;
         if (ids > max_ids && (previous.stream > 0 || !alone))
             return (struct extent){previous, ids_before, previous.stream > 0};
     }
@@ -70,7 +70,7 @@ static struct stream_end own_block_end(const struct core *core,
 {
     const struct stream *stream = core_streams(core)->own[position.stream - 1];
     const struct stream_end *block =
-        &core_final(core)->blocks[position.number % FINAL_BLOCKS];
+        &core_final(core)->recent_blocks[position.number % FINAL_RECENT_BLOCKS];
     struct stream_end end = {.position = {stream->end.position.stream, position.number}};
 
     if (block->position.number == position.number &&
@@ -85,10 +85,10 @@ static bool is_voter_id(const struct core *core, const struct id *id)
 {
     /* A forgotten vote has no voters left, so also check whether the id belongs to a
      * closed vote. */
-    return core_has_voted(core, id) || core_vote_is_over(core, id);
+    return core_has_voted(core, id) || core_vote_is_closed(core, id);
 }
 
-void core_set_name(struct reg_id *record, const struct item *item)
+void final_set_record_name(struct id_record *record, const struct item *item)
 {
     record->name_len = item->key_len;
     memcpy(record->name, item->key, item->key_len);
@@ -109,7 +109,8 @@ static enum priority id_priority(const struct core *core, const struct request *
 {
     if (!is_voter_id(core, &request->id))
         return PRIORITY_REQUESTS;
-    return core_has_number_elsewhere(core, &request->id, core_origin_of(core, request))
+    return core_has_number_elsewhere(core, &request->id,
+                                     core_request_origin(core, request))
                ? PRIORITY_DUPLICATES
                : PRIORITY_OTHERS;
 }
@@ -117,27 +118,27 @@ static enum priority id_priority(const struct core *core, const struct request *
 static void select_id(struct core *core, const struct request *request,
                       uint64_t amount_after)
 {
-    struct shared *d = &core_final(core)->shared;
-    struct shared_id *selected = &d->told[d->told_count++];
-    const struct id *alias = core_other_id(core, &request->id);
+    struct dedupe *d = &core_final(core)->dedupe;
+    struct dedupe_id *selected = &d->ids[d->id_count++];
+    const struct id *alias = core_find_alias(core, &request->id);
     bool is_voter = is_voter_id(core, &request->id);
 
-    assert(d->told_count <= FINAL_IDS);
+    assert(d->id_count <= FINAL_IDS_MAX);
     assert(request->shared && request->state == NUMBER_OPEN);
-    *selected = (struct shared_id){
+    *selected = (struct dedupe_id){
         .id = request->id,
-        .known_by = request->id,
+        .key_id = request->id,
         .item = request->item,
-        .where = {.place = own_block_end(core, request->place).position,
-                  .behind = (int64_t)amount_after}};
-    if (is_voter || core_final(core)->reads >= READS_SPELLINGS)
-        core_set_name(&selected->where, request->item);
-    if (!is_voter && core_final(core)->reads >= READS_SPELLINGS)
-        selected->where.amount = request->value;
-    if (alias == NULL || d->told_count == FINAL_IDS)
+        .record = {.position = own_block_end(core, request->place).position,
+                   .amount_after = (int64_t)amount_after}};
+    if (is_voter || core_final(core)->members_format >= READS_SPELLINGS)
+        final_set_record_name(&selected->record, request->item);
+    if (!is_voter && core_final(core)->members_format >= READS_SPELLINGS)
+        selected->record.amount = request->value;
+    if (alias == NULL || d->id_count == FINAL_IDS_MAX)
         return;
-    d->told[d->told_count] = *selected;
-    d->told[d->told_count++].known_by = *alias;
+    d->ids[d->id_count] = *selected;
+    d->ids[d->id_count++].key_id = *alias;
 }
 
 /* Selects the ids of the covered requests that have this priority, or of all of them for
@@ -148,7 +149,7 @@ static void select_ids(struct core *core, const struct claim *claim,
 {
     for (const struct request *r = claim->first;
          r != NULL && is_covered(extent, r) &&
-         core_final(core)->shared.told_count < FINAL_IDS;
+         core_final(core)->dedupe.id_count < FINAL_IDS_MAX;
          r = r->next) {
         if (r->state != NUMBER_OPEN)
             continue;
@@ -161,23 +162,23 @@ static void select_ids(struct core *core, const struct claim *claim,
     }
 }
 
-bool core_cover(struct core *core, struct asked *entry, size_t max_ids)
+bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_ids)
 {
     const struct final *f = core_final(core);
     const struct claim *claim = entry->claim;
-    const struct extent extent =
-        claim_extent(core, claim, max_ids, f->count == 0 && f->shared.told_count == 0);
-    uint64_t covered = (uint64_t)claim->remembered;
+    const struct extent extent = claim_extent(
+        core, claim, max_ids, f->entry_count == 0 && f->dedupe.id_count == 0);
+    uint64_t covered = (uint64_t)claim->requests_amount;
 
-    assert(claim->open && f->shared.told_count + max_ids <= FINAL_IDS);
+    assert(claim->open && f->dedupe.id_count + max_ids <= FINAL_IDS_MAX);
     if (!extent.any)
         return false;
     entry->amount = claim->amount;
     if (extent.until.stream > 0) {
         covered = covered_amount(claim, &extent);
         /* Include the amounts of evicted requests, which precede all listed ones. */
-        entry->amount =
-            (int64_t)((uint64_t)claim->amount - (uint64_t)claim->remembered + covered);
+        entry->amount = (int64_t)((uint64_t)claim->amount -
+                                  (uint64_t)claim->requests_amount + covered);
     }
     entry->until = extent.until.stream > 0 ? own_block_end(core, extent.until)
                                            : streams_last_own(core_streams(core))->end;
@@ -193,13 +194,13 @@ bool core_cover(struct core *core, struct asked *entry, size_t max_ids)
  * is purged. Two kinds of voter keys do get the lease: those of an already forgotten
  * vote, because a purge may have scanned past them, and aliases, which matter only
  * briefly. */
-static uint64_t lease_for_id(const struct core *core, const struct shared_id *selected)
+static uint64_t lease_for_id(const struct core *core, const struct dedupe_id *selected)
 {
     return is_voter_id(core, &selected->id) &&
                    !core_vote_is_forgotten(core, &selected->id) &&
-                   id_equal(&selected->id, &selected->known_by)
+                   id_equal(&selected->id, &selected->key_id)
                ? 0
-               : core_final(core)->shared.lease;
+               : core_final(core)->dedupe.lease;
 }
 
 /* Returns true if etcd may hold a purge marker (purge_voters.c) of this node that the
@@ -207,32 +208,32 @@ static uint64_t lease_for_id(const struct core *core, const struct shared_id *se
  * was then lost or restored from an older copy. */
 static bool may_have_purge_marker(const struct core *core)
 {
-    const struct id forgotten = core_forgotten_votes(core);
+    const struct id forgotten = core_forgotten_fingerprint(core);
 
-    return (id_is_zero(&forgotten) || core_final(core)->forget.step != FORGET_DONE) &&
+    return (id_is_zero(&forgotten) || core_final(core)->purge.step != PURGE_DONE) &&
            !MUTANT(keep_mark);
 }
 
-void core_tell_ids(struct core *core, struct kv_txn *txn)
+void core_add_id_ops(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct shared *d = &f->shared;
+    struct dedupe *d = &f->dedupe;
     bool any_unleased = false;
 
-    assert(d->told_count == 0 || (d->lease != 0 && d->lease_left >= d->told_count));
-    for (size_t i = 0; i < d->told_count; i++) {
-        struct kv_bytes key = core_id_key(core, &d->told[i].known_by);
-        struct writer w = final_room(f);
+    assert(d->id_count == 0 || (d->lease != 0 && d->lease_ids_left >= d->id_count));
+    for (size_t i = 0; i < d->id_count; i++) {
+        struct kv_bytes key = core_id_key(core, &d->ids[i].key_id);
+        struct writer w = final_writer(f);
 
         if (!MUTANT(count_everywhere))
             f->compares[txn->compare_count++] =
                 (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = 0};
-        registers_put_id(&d->told[i].where, &w);
+        registers_encode_id(&d->ids[i].record, &w);
         f->then[txn->then_count++] =
             (struct kv_op){.kind = KV_PUT,
                            .key = key,
-                           .value = final_written(f, &w),
-                           .lease = lease_for_id(core, &d->told[i])};
+                           .value = final_keep_bytes(f, &w),
+                           .lease = lease_for_id(core, &d->ids[i])};
         f->otherwise[txn->otherwise_count++] = (struct kv_op){.kind = KV_GET, .key = key};
         any_unleased = any_unleased || f->then[txn->then_count - 1].lease == 0;
     }
@@ -240,91 +241,93 @@ void core_tell_ids(struct core *core, struct kv_txn *txn)
      * marker, so that this node purges them again when it learns of that. */
     if (any_unleased && may_have_purge_marker(core))
         f->then[txn->then_count++] =
-            (struct kv_op){.kind = KV_DELETE_ALL, .key = core_forgot_key(core)};
+            (struct kv_op){.kind = KV_DELETE_PREFIX, .key = core_purge_marker_key(core)};
 }
 
 /* ---- the lease for id keys ---- */
 
-bool core_needs_lease(const struct core *core)
+bool core_needs_id_lease(const struct core *core)
 {
-    const struct shared *d = &core_final(core)->shared;
+    const struct dedupe *d = &core_final(core)->dedupe;
 
-    return d->told_count > 0 && (d->lease == 0 || d->lease_left < d->told_count ||
-                                 core_now(core) - d->lease_ms >= SHARED_LEASE_MS);
+    return d->id_count > 0 && (d->lease == 0 || d->lease_ids_left < d->id_count ||
+                               core_now(core) - d->lease_ms >= ID_LEASE_USE_MS);
 }
 
-void core_take_lease(struct core *core, uint64_t lease)
+void core_set_id_lease(struct core *core, uint64_t lease)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
     d->lease = lease;
     d->lease_ms = core_now(core);
-    d->lease_left = SHARED_LEASE_IDS;
+    d->lease_ids_left = ID_LEASE_IDS_MAX;
 }
 
 /* ---- requests that another node counted first ---- */
 
-enum err core_find_repeats(struct core *core, const struct kv_result *results)
+enum err core_collect_duplicates(struct core *core, const struct kv_result *results)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
-    d->repeat_count = 0;
-    for (size_t i = 0; i < d->told_count; i++) {
-        struct shared_id *duplicate = &d->repeats[d->repeat_count];
+    d->duplicate_count = 0;
+    for (size_t i = 0; i < d->id_count; i++) {
+        struct dedupe_id *duplicate = &d->duplicates[d->duplicate_count];
 
         /* Skip ids that etcd did not have, and list a request only once even if both its
          * id and its alias exist. */
         if (results[i].count == 0 ||
-            (d->repeat_count > 0 && id_equal(&duplicate[-1].id, &d->told[i].id)))
+            (d->duplicate_count > 0 && id_equal(&duplicate[-1].id, &d->ids[i].id)))
             continue;
-        *duplicate = d->told[i];
-        duplicate->revision = results[i].pairs[0].changed;
-        if (registers_get_id(&results[i].pairs[0].value, &duplicate->where) != ERR_OK)
+        *duplicate = d->ids[i];
+        duplicate->revision = results[i].pairs[0].mod_revision;
+        if (registers_decode_id(&results[i].pairs[0].value, &duplicate->record) != ERR_OK)
             return ERR_MALFORMED;
-        if (duplicate->where.name_len == 0)
-            core_set_name(&duplicate->where, duplicate->item);
-        d->repeat_count++;
+        if (duplicate->record.name_len == 0)
+            final_set_record_name(&duplicate->record, duplicate->item);
+        d->duplicate_count++;
     }
     return ERR_OK;
 }
 
-static bool same_name(const struct reg_id *a, const struct reg_id *b)
+static bool same_name(const struct id_record *a, const struct id_record *b)
 {
     return a->name_len == b->name_len && memcmp(a->name, b->name, a->name_len) == 0;
 }
 
 /* Returns the index of the read that yields this duplicate's number: that of an earlier
  * duplicate with the same counter and revision, or else `reads`, the next free index. */
-static size_t read_index_for(const struct shared *d, size_t duplicate, size_t reads)
+static size_t read_index_for(const struct dedupe *d, size_t duplicate, size_t reads)
 {
-    assert(duplicate < d->repeat_count && reads <= duplicate);
+    assert(duplicate < d->duplicate_count && reads <= duplicate);
     for (size_t i = 0; i < duplicate; i++)
-        if (d->repeats[i].revision == d->repeats[duplicate].revision &&
-            same_name(&d->repeats[i].where, &d->repeats[duplicate].where))
-            return d->repeats[i].read;
+        if (d->duplicates[i].revision == d->duplicates[duplicate].revision &&
+            same_name(&d->duplicates[i].record, &d->duplicates[duplicate].record))
+            return d->duplicates[i].read_index;
     return reads;
 }
 
-bool core_ask_repeats(struct core *core, struct kv_txn *txn)
+bool core_build_duplicates_txn(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
-    struct shared *d = &f->shared;
+    struct dedupe *d = &f->dedupe;
 
     txn->then = f->then;
-    for (d->asked = 0; d->asked < d->repeat_count; d->asked++) {
-        struct shared_id *duplicate = &d->repeats[d->asked];
+    for (d->queried_count = 0; d->queried_count < d->duplicate_count;
+         d->queried_count++) {
+        struct dedupe_id *duplicate = &d->duplicates[d->queried_count];
 
-        duplicate->read = read_index_for(d, d->asked, txn->then_count);
-        if (duplicate->read < txn->then_count)
+        duplicate->read_index = read_index_for(d, d->queried_count, txn->then_count);
+        if (duplicate->read_index < txn->then_count)
             continue;
         if (d->one_by_one && txn->then_count > 0)
             break;
         f->then[txn->then_count++] = (struct kv_op){
-            .kind = KV_GET_ALL,
-            .key = core_name_key(core, duplicate->where.name, duplicate->where.name_len),
+            .kind = KV_GET_PREFIX,
+            .key =
+                core_start_key(core, duplicate->record.name, duplicate->record.name_len),
             .revision = MUTANT(number_repeats_later) ? 0 : duplicate->revision};
     }
-    return d->asked > 0;
+    return d->queried_count > 0;
 }
 
 /* Returns true if the "original" at `position` is this very count, which a clone of this
@@ -338,7 +341,7 @@ static bool is_same_count(const struct core *core, const struct request *request
            position->number == request->place.number && !MUTANT(take_back_same);
 }
 
-uint64_t core_origin_of(const struct core *core, const struct request *request)
+uint64_t core_request_origin(const struct core *core, const struct request *request)
 {
     const uint64_t own = request->place.stream;
 
@@ -349,16 +352,16 @@ uint64_t core_origin_of(const struct core *core, const struct request *request)
 /* Returns true if etcd's record shows that the id was first used with a different amount
  * or counter. */
 static bool is_conflicting_reuse(const struct request *request,
-                                 const struct reg_id *first)
+                                 const struct id_record *first)
 {
-    struct reg_id own;
+    struct id_record own;
 
-    core_set_name(&own, request->item);
+    final_set_record_name(&own, request->item);
     return first->amount != 0 &&
            (first->amount != request->value || !same_name(first, &own));
 }
 
-static void log_duplicate(struct core *core, const struct shared_id *duplicate,
+static void log_duplicate(struct core *core, const struct dedupe_id *duplicate,
                           const struct first_number *first)
 {
     struct request *request = requests_find(core_requests(core), &duplicate->id);
@@ -369,51 +372,56 @@ static void log_duplicate(struct core *core, const struct shared_id *duplicate,
     /* The same etcd response may already have given the request its number. */
     if (request == NULL || request->state != NUMBER_OPEN)
         return;
-    request->other = is_conflicting_reuse(request, &duplicate->where);
+    request->other = is_conflicting_reuse(request, &duplicate->record);
     op.kind = is_voter_id(core, &duplicate->id) ? OP_OUTVOTED : OP_REPEATED;
     op.text_len =
         op.kind == OP_REPEATED
             ? first_number_write(first, text)
-            : vote_text_write(&(struct vote_text){.origin = core_origin_of(core, request),
-                                                  .first = *first},
-                              text);
+            : vote_text_write(
+                  &(struct vote_text){.origin = core_request_origin(core, request),
+                                      .first = *first},
+                  text);
     item = request->item;
     op.key = item->key;
     op.key_len = item->key_len;
-    op.value = is_same_count(core, request, &duplicate->where.place) ? 0 : request->value;
+    op.value =
+        is_same_count(core, request, &duplicate->record.position) ? 0 : request->value;
     op.before = item->total + item->reserved;
     core_gather(core, &op, item);
     item->reserved += op_amount(&op);
 }
 
-static void drop_queried(struct shared *d)
+static void drop_queried(struct dedupe *d)
 {
-    assert(d->asked <= d->repeat_count);
-    d->repeat_count -= d->asked;
-    memmove(d->repeats, d->repeats + d->asked, d->repeat_count * sizeof *d->repeats);
-    d->asked = 0;
-    d->one_by_one = d->one_by_one && d->repeat_count > 0;
+    assert(d->queried_count <= d->duplicate_count);
+    d->duplicate_count -= d->queried_count;
+    memmove(d->duplicates, d->duplicates + d->queried_count,
+            d->duplicate_count * sizeof *d->duplicates);
+    d->queried_count = 0;
+    d->one_by_one = d->one_by_one && d->duplicate_count > 0;
 }
 
-enum err core_number_repeats(struct core *core, const struct kv_answer *response)
+enum err core_handle_duplicates(struct core *core, const struct kv_response *response)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
-    for (size_t i = 0; i < d->asked; i++) {
-        const struct shared_id *duplicate = &d->repeats[i];
+    for (size_t i = 0; i < d->queried_count; i++) {
+        const struct dedupe_id *duplicate = &d->duplicates[i];
         struct registers_sum sum;
         struct first_number first;
 
-        if (duplicate->known) {
+        if (duplicate->known_from_log) {
             log_duplicate(core, duplicate, &duplicate->first);
             continue;
         }
-        if (duplicate->read >= response->result_count ||
-            registers_sum(&response->results[duplicate->read], &core_keys(core)->public,
-                          &sum) != ERR_OK)
+        if (duplicate->read_index >= response->result_count ||
+            registers_sum(&response->results[duplicate->read_index],
+                          &core_keys(core)->public, &sum) != ERR_OK)
             return ERR_MALFORMED;
-        first.known = sum.newest == duplicate->revision || MUTANT(number_repeats_later);
-        first.number = (int64_t)((uint64_t)sum.total - (uint64_t)duplicate->where.behind);
+        first.known =
+            sum.max_revision == duplicate->revision || MUTANT(number_repeats_later);
+        first.number =
+            (int64_t)((uint64_t)sum.total - (uint64_t)duplicate->record.amount_after);
         log_duplicate(core, duplicate, &first);
     }
     drop_queried(d);
@@ -422,17 +430,17 @@ enum err core_number_repeats(struct core *core, const struct kv_answer *response
 
 /* etcd does not say which read of a transaction hit a compacted revision. So first retry
  * one read at a time, and give up only on the numbers whose own read fails. */
-void core_lose_repeats(struct core *core)
+void core_handle_duplicates_compacted(struct core *core)
 {
     static const struct first_number gone = {.known = false};
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
     if (!d->one_by_one) {
         d->one_by_one = true;
         return;
     }
-    for (size_t i = 0; i < d->asked; i++)
-        log_duplicate(core, &d->repeats[i], &gone);
+    for (size_t i = 0; i < d->queried_count; i++)
+        log_duplicate(core, &d->duplicates[i], &gone);
     drop_queried(d);
 }
 
@@ -442,7 +450,7 @@ void core_lose_repeats(struct core *core)
  * OP_REPEATED with value 0, which takes nothing back. */
 static void log_number(struct core *core, const struct request *request, int64_t number)
 {
-    const struct vote_text vote = {.origin = core_origin_of(core, request)};
+    const struct vote_text vote = {.origin = core_request_origin(core, request)};
     const struct first_number first = {.known = true, .number = number};
     bool is_voter = core_has_voted(core, &request->id);
     struct item *item = request->item;
@@ -458,7 +466,7 @@ static void log_number(struct core *core, const struct request *request, int64_t
 
     assert(request->shared && request->state == NUMBER_OPEN);
     /* The voter's vote has been forgotten, so there is no voter to number. */
-    if (!is_voter && core_vote_is_over(core, &request->id))
+    if (!is_voter && core_vote_is_closed(core, &request->id))
         return;
     op.text_len =
         is_voter ? vote_text_write(&vote, text) : first_number_write(&first, text);
@@ -469,12 +477,12 @@ static void log_number(struct core *core, const struct request *request, int64_t
  * to have free. All ops fit unless a block had more than FINAL_IDS_MAX ids. */
 static bool has_log_space(const struct core *core)
 {
-    return core_gathered_bytes(core) + BLOCK_OP_MAX <= CORE_NOTES_BYTES;
+    return core_gathered_bytes(core) + BLOCK_OP_MAX <= CORE_ASSIGNMENTS_BYTES;
 }
 
 /* If space runs out, other nodes do not learn the numbers of the last requests. */
-void core_tell_numbers(struct core *core, const struct claim *claim,
-                       const struct reg *reg, int64_t total)
+void core_log_shared_numbers(struct core *core, const struct claim *claim,
+                             const struct register_value *reg, int64_t total)
 {
     const struct stream *stream = streams_find(core_streams(core), &reg->until.stream);
     const struct extent extent = {

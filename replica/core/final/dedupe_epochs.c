@@ -16,17 +16,17 @@ static bool has_streams(const struct core *core, const struct public_key *key)
     return false;
 }
 
-bool core_may_tell_ids(struct core *core)
+bool core_may_put_ids(struct core *core)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
     bool caught_up = true;
 
-    if (d->told_count == 0 || d->knows_older)
+    if (d->id_count == 0 || d->holds_older_epochs)
         return true;
-    for (size_t i = 0; i < core_final(core)->members && caught_up; i++)
+    for (size_t i = 0; i < core_final(core)->member_count && caught_up; i++)
         caught_up =
-            core_holds_all_of(core, i) || !has_streams(core, &core_trusted(core)[i]);
-    d->knows_older = caught_up;
+            core_caught_up_with(core, i) || !has_streams(core, &core_trusted(core)[i]);
+    d->holds_older_epochs = caught_up;
     return caught_up;
 }
 
@@ -34,39 +34,39 @@ bool core_may_tell_ids(struct core *core)
  * there is none. etcd may have no record of it, and its block arrived only after the
  * request had been counted here. */
 static const struct request *find_earlier_count(const struct core *core,
-                                                const struct shared_id *selected)
+                                                const struct dedupe_id *selected)
 {
     const struct request *first = shared_requests_first(core_shared_requests(core),
                                                         &selected->id),
                          *own = requests_find(core_requests(core), &selected->id);
 
     return first != NULL && own != NULL &&
-                   first->place.stream != core_origin_of(core, own) &&
+                   first->place.stream != core_request_origin(core, own) &&
                    !first->elsewhere && first->place.number < core_final(core)->epoch &&
                    !MUTANT(forget_known)
                ? first
                : NULL;
 }
 
-bool core_find_known(struct core *core)
+bool core_collect_logged_duplicates(struct core *core)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
-    assert(d->repeat_count == 0); /* Earlier duplicates are taken back first. */
-    d->repeat_count = 0;
-    for (size_t i = 0; i < d->told_count; i++) {
-        const struct request *first = find_earlier_count(core, &d->told[i]);
-        struct shared_id *duplicate = &d->repeats[d->repeat_count];
+    assert(d->duplicate_count == 0); /* Earlier duplicates are taken back first. */
+    d->duplicate_count = 0;
+    for (size_t i = 0; i < d->id_count; i++) {
+        const struct request *first = find_earlier_count(core, &d->ids[i]);
+        struct dedupe_id *duplicate = &d->duplicates[d->duplicate_count];
 
-        if (first == NULL || (i > 0 && id_equal(&d->told[i].id, &d->told[i - 1].id)))
+        if (first == NULL || (i > 0 && id_equal(&d->ids[i].id, &d->ids[i - 1].id)))
             continue;
-        *duplicate = d->told[i];
-        duplicate->where = (struct reg_id){.behind = 0};
-        duplicate->known = true;
+        *duplicate = d->ids[i];
+        duplicate->record = (struct id_record){.amount_after = 0};
+        duplicate->known_from_log = true;
         duplicate->first =
             (struct first_number){first->state == NUMBER_FINAL, first->number};
-        core_set_name(&duplicate->where, duplicate->item);
-        d->repeat_count++;
+        final_set_record_name(&duplicate->record, duplicate->item);
+        d->duplicate_count++;
     }
-    return d->repeat_count > 0;
+    return d->duplicate_count > 0;
 }

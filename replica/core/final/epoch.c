@@ -25,16 +25,17 @@ static void claim_pending_requests(struct core *core)
         /* A voter may call any node, so a vote counted in an epoch is always a shared
          * request. */
         request->shared = request->shared || op.kind == OP_VOTE;
-        claims_remember(&core_final(core)->claims, request);
+        claims_add_request(&core_final(core)->claims, request);
     }
 }
 
-void core_hear(struct core *core, enum giver_event event)
+void core_giver_event(struct core *core, enum giver_event event)
 {
     enum giver *giver = &core_final(core)->giver, next = giver_row(*giver)->next[event];
 
-    assert(*giver >= GIVER_BEGINS && next >= GIVER_BEGINS); /* Only states with etcd. */
-    core_final(core)->changed = core_final(core)->changed || next != *giver;
+    assert(*giver >= GIVER_OPENING && next >= GIVER_OPENING); /* Only states with etcd. */
+    core_final(core)->numbers_changed =
+        core_final(core)->numbers_changed || next != *giver;
     *giver = next;
 }
 
@@ -47,17 +48,19 @@ void core_enter_epoch(struct core *core, uint64_t epoch)
     claims_clear(&core_final(core)->claims);
     f->epoch = epoch;
     f->entered_ms = core_now(core);
-    f->drawn = f->seen = 0;
-    f->looked = f->here_known = f->store_noted = f->store_doubted = false;
+    f->proposed_epoch = f->max_revision = 0;
+    f->epoch_key_read = f->heartbeat_cached = f->members_recorded = f->members_conflict =
+        false;
     /* Fetch etcd's members again: the last epoch may have ended because etcd was
      * replaced. */
-    f->store_term = 0;
-    f->here = f->here_ms = f->later_ms = 0;
-    core_hear(core, HEARD_EPOCH);
-    f->changed = true; /* Release callers who wait for a number of the last epoch. */
-    f->shared.repeat_count = f->shared.asked = 0;
-    f->shared.knows_older = false;
-    f->forget = (struct forget){.step = FORGET_LOOK};
+    f->etcd_term = 0;
+    f->heartbeat_version = f->heartbeat_ms = f->later_epoch_ms = 0;
+    core_giver_event(core, GIVER_ON_NEW_EPOCH);
+    f->numbers_changed =
+        true; /* Release callers who wait for a number of the last epoch. */
+    f->dedupe.duplicate_count = f->dedupe.queried_count = 0;
+    f->dedupe.holds_older_epochs = false;
+    f->purge = (struct voter_purge){.step = PURGE_CHECK};
     claim_pending_requests(core);
 }
 
@@ -66,16 +69,16 @@ uint64_t core_epoch(const struct core *core)
     return core_final(core)->epoch;
 }
 
-void core_heard_epoch(struct core *core, uint64_t epoch)
+void core_observe_epoch(struct core *core, uint64_t epoch)
 {
     /* A claim covers whole blocks and holds at most FINAL_IDS_MAX ids of voters and
      * shared requests. A pending block that was started outside any epoch may have more.
      * In that case, put off entering the epoch until the peer's next message. */
-    if (core_gathered_ids(core) <= FINAL_IDS)
+    if (core_gathered_ids(core) <= FINAL_IDS_MAX)
         core_enter_epoch(core, epoch);
 }
 
-void core_enter_epochs(struct core *core)
+void core_enter_newest_epoch(struct core *core)
 {
     for (const struct stream *s = core_streams(core)->newest; s != NULL; s = s->older)
         core_enter_epoch(core, s->epoch);
@@ -95,21 +98,21 @@ static const struct stream *find_epoch_stream(const struct core *core,
     return NULL;
 }
 
-bool core_has_entered(const struct core *core, const struct public_key *key)
+bool core_has_entered_epoch(const struct core *core, const struct public_key *key)
 {
     return find_epoch_stream(core, key) != NULL;
 }
 
-bool core_holds_all_of(const struct core *core, size_t member)
+bool core_caught_up_with(const struct core *core, size_t member)
 {
     const struct stream *stream = find_epoch_stream(core, &core_trusted(core)[member]);
     const enum core_member state = core_final(core)->member[member];
 
-    assert(member < core_final(core)->members);
+    assert(member < core_final(core)->member_count);
     return MUTANT(trust_members) ||
-           (stream != NULL &&
-            (state == MEMBER_TOLD ||
-             (state == MEMBER_AWAY && streams_hold_before(core_streams(core), stream))));
+           (stream != NULL && (state == MEMBER_CAUGHT_UP ||
+                               (state == MEMBER_UNREACHABLE &&
+                                streams_hold_before(core_streams(core), stream))));
 }
 
 bool core_must_seal(const struct core *core)
@@ -118,10 +121,10 @@ bool core_must_seal(const struct core *core)
      * stream announces the epoch. */
     return core_final(core)->epoch > 0 && core_has_joined(core) &&
            core_status(core) == STATUS_PROVISIONAL && !core_stream_lost(core) &&
-           !core_has_entered(core, &core_keys(core)->public);
+           !core_has_entered_epoch(core, &core_keys(core)->public);
 }
 
-void core_hear_note(struct core *core, const struct op *op)
+void core_observe_assignment(struct core *core, const struct op *op)
 {
     struct final *f = core_final(core);
     struct assignment assignment;
@@ -130,14 +133,14 @@ void core_hear_note(struct core *core, const struct op *op)
         assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
             ERR_OK)
         return;
-    core_hear(core, HEARD_NUMBER);
-    if (assignment.revision > f->seen)
-        f->seen = assignment.revision;
+    core_giver_event(core, GIVER_ON_ASSIGNMENT);
+    if (assignment.revision > f->max_revision)
+        f->max_revision = assignment.revision;
 }
 
-void core_keep_block(struct core *core, const struct stream_end *end)
+void core_remember_own_block(struct core *core, const struct stream_end *end)
 {
-    core_final(core)->blocks[end->position.number % FINAL_BLOCKS] = *end;
+    core_final(core)->recent_blocks[end->position.number % FINAL_RECENT_BLOCKS] = *end;
 }
 
 static void apply_assignment(struct core *core, const struct op *op, struct item *item)
@@ -153,7 +156,7 @@ static void apply_assignment(struct core *core, const struct op *op, struct item
     claims_settle(&core_final(core)->claims, item, &assignment,
                   (struct own_position){stream->own, assignment.until.number},
                   op->kind == OP_NUMBERED);
-    f->changed = true;
+    f->numbers_changed = true;
 }
 
 /* Applies an op that takes back a duplicate count. A request stays in the request table
@@ -167,15 +170,15 @@ static void apply_duplicate(struct core *core, const struct op *op)
     if (request == NULL || op_first_number(op, &first) != ERR_OK)
         return;
     claims_take_back(&core_final(core)->claims, request, op->value != 0, &first);
-    core_final(core)->changed = true;
+    core_final(core)->numbers_changed = true;
 }
 
-bool core_claim_op(struct core *core, const struct op *op, struct item *item,
-                   struct own_position position)
+bool core_apply_to_claims(struct core *core, const struct op *op, struct item *item,
+                          struct own_position position)
 {
     assert(!op_is_count(op) || position.stream > 0);
     if (op_is_count(op))
-        return claims_add(&core_final(core)->claims, item, op->value, position);
+        return claims_add_count(&core_final(core)->claims, item, op->value, position);
     if (op->kind == OP_NUMBERED || op->kind == OP_UNNUMBERED)
         apply_assignment(core, op, item);
     if (op->kind == OP_REPEATED || op->kind == OP_OUTVOTED)
@@ -192,13 +195,13 @@ enum { EPOCH_GENERATION_SHIFT = 48, EPOCH_TIEBREAK_SHIFT = 32 };
 
 bool core_all_have_entered(const struct core *core)
 {
-    for (size_t i = 0; i < core_final(core)->members; i++)
-        if (!core_holds_all_of(core, i))
+    for (size_t i = 0; i < core_final(core)->member_count; i++)
+        if (!core_caught_up_with(core, i))
             return false;
-    return core_has_entered(core, &core_keys(core)->public);
+    return core_has_entered_epoch(core, &core_keys(core)->public);
 }
 
-void core_draw_epoch_after(struct core *core, uint64_t epoch)
+void core_propose_epoch_after(struct core *core, uint64_t epoch)
 {
     const uint8_t *random = core_current_stream(core)->byte;
     uint64_t generation = (epoch >> EPOCH_GENERATION_SHIFT) + 1,
@@ -213,18 +216,18 @@ void core_draw_epoch_after(struct core *core, uint64_t epoch)
     core_enter_epoch(core, generation << EPOCH_GENERATION_SHIFT |
                                tiebreak << EPOCH_TIEBREAK_SHIFT | name);
     assert(core_final(core)->epoch > epoch);
-    core_final(core)->drawn = core_final(core)->epoch;
+    core_final(core)->proposed_epoch = core_final(core)->epoch;
 }
 
 void core_new_epoch(struct core *core)
 {
-    core_draw_epoch_after(core, core_final(core)->epoch);
+    core_propose_epoch_after(core, core_final(core)->epoch);
 }
 
 /* When two clusters merge, all nodes enter the higher of their two epochs. But only one
  * cluster's nodes opened that epoch, so its start values ignore the numbers that the
  * other cluster gave out. A new epoch starts above both. */
-void core_unite_epochs(struct core *core)
+void core_merge_epochs(struct core *core)
 {
     const struct stream *own = streams_last_own(core_streams(core));
 

@@ -4,7 +4,7 @@
 
 #include <assert.h>
 
-struct kv_bytes final_written(struct final *f, const struct writer *w)
+struct kv_bytes final_keep_bytes(struct final *f, const struct writer *w)
 {
     assert(!w->full);
     assert(w->start == f->bytes + f->used); /* One writer at a time. */
@@ -12,87 +12,87 @@ struct kv_bytes final_written(struct final *f, const struct writer *w)
     return (struct kv_bytes){w->start, w->len};
 }
 
-struct writer final_room(struct final *f)
+struct writer final_writer(struct final *f)
 {
     assert(f->used <= sizeof f->bytes);
     return writer_of(f->bytes + f->used, sizeof f->bytes - f->used);
 }
 
-static struct registers_place cluster_prefix(const struct core *core)
+static struct registers_prefix cluster_prefix(const struct core *core)
 {
-    return registers_place(core_final(core)->prefix, (uint32_t)core_final(core)->epoch);
+    return registers_prefix(core_final(core)->prefix, (uint32_t)core_final(core)->epoch);
 }
 
 struct kv_bytes core_epoch_key(struct core *core)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
     registers_epoch_key(&prefix, &w);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
 struct kv_bytes core_members_key(struct core *core)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
     registers_members_key(&prefix, &w);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
-struct kv_bytes core_here_key(struct core *core)
+struct kv_bytes core_heartbeat_key(struct core *core)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
-    registers_here_key(&prefix, &core_keys(core)->public, &w);
-    return final_written(core_final(core), &w);
+    registers_heartbeat_key(&prefix, &core_keys(core)->public, &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
 struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
     registers_key(&prefix, item->key, item->key_len,
                   own ? &core_keys(core)->public : NULL, &w);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
-struct kv_bytes core_name_key(struct core *core, const char *name, uint8_t len)
+struct kv_bytes core_start_key(struct core *core, const char *name, uint8_t len)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
     registers_key(&prefix, name, len, NULL, &w);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
 /* The value is the epoch number, which is unique. A revision would not identify an epoch,
  * because an etcd that was rolled back reaches the same revision again. */
 struct kv_bytes core_epoch_value(struct core *core)
 {
-    struct writer w = final_room(core_final(core));
+    struct writer w = final_writer(core_final(core));
 
     write_varint(&w, core_final(core)->epoch);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
-struct kv_bytes core_forgot_key(struct core *core)
+struct kv_bytes core_purge_marker_key(struct core *core)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
-    registers_forgot_key(&prefix, &core_keys(core)->public, &w);
-    return final_written(core_final(core), &w);
+    registers_purge_marker_key(&prefix, &core_keys(core)->public, &w);
+    return final_keep_bytes(core_final(core), &w);
 }
 
 struct kv_bytes core_id_key(struct core *core, const struct id *request)
 {
-    struct registers_place prefix = cluster_prefix(core);
-    struct writer w = final_room(core_final(core));
+    struct registers_prefix prefix = cluster_prefix(core);
+    struct writer w = final_writer(core_final(core));
 
     registers_id_key(&prefix, request, &w);
-    return final_written(core_final(core), &w);
+    return final_keep_bytes(core_final(core), &w);
 }

@@ -5,16 +5,17 @@
 
 enum { VALUE_VERSION = 1 };
 
-void kv_members_take(struct kv_members *m, const struct kv_answer *response)
+void etcd_members_from_response(struct etcd_member_list *m,
+                                const struct kv_response *response)
 {
-    m->count = response->member_count <= KV_MEMBERS_MAX ? response->member_count : 0;
+    m->count = response->member_count <= ETCD_MEMBERS_MAX ? response->member_count : 0;
     if (m->count > 0)
         memcpy(m->id, response->members, m->count * sizeof *m->id);
 }
 
-void kv_members_put(const struct kv_members *m, struct writer *w)
+void etcd_members_encode(const struct etcd_member_list *m, struct writer *w)
 {
-    assert(m->count <= KV_MEMBERS_MAX);
+    assert(m->count <= ETCD_MEMBERS_MAX);
     write_u8(w, VALUE_VERSION);
     write_varint(w, m->epoch);
     write_u8(w, (uint8_t)m->count);
@@ -22,14 +23,14 @@ void kv_members_put(const struct kv_members *m, struct writer *w)
         write_u64(w, m->id[i]);
 }
 
-enum err kv_members_get(const struct kv_bytes *value, struct kv_members *m)
+enum err etcd_members_decode(const struct kv_bytes *value, struct etcd_member_list *m)
 {
     struct reader r = reader_of(value->bytes, value->len);
     uint8_t version = read_u8(&r);
 
     m->epoch = read_varint(&r);
     m->count = read_u8(&r);
-    if (m->count > KV_MEMBERS_MAX)
+    if (m->count > ETCD_MEMBERS_MAX)
         return ERR_MALFORMED;
     for (size_t i = 0; i < m->count; i++)
         m->id[i] = read_u64(&r);
@@ -37,7 +38,8 @@ enum err kv_members_get(const struct kv_bytes *value, struct kv_members *m)
 }
 
 /* Returns the number of members that are in both lists. */
-static size_t count_common(const struct kv_members *old, const struct kv_members *now)
+static size_t count_common(const struct etcd_member_list *old,
+                           const struct etcd_member_list *now)
 {
     size_t count = 0;
 
@@ -47,12 +49,14 @@ static size_t count_common(const struct kv_members *old, const struct kv_members
     return count;
 }
 
-bool kv_members_equal(const struct kv_members *a, const struct kv_members *b)
+bool etcd_members_equal(const struct etcd_member_list *a,
+                        const struct etcd_member_list *b)
 {
     return a->count == b->count && count_common(a, b) == a->count;
 }
 
-bool kv_members_follow(const struct kv_members *old, const struct kv_members *now)
+bool etcd_members_can_follow(const struct etcd_member_list *old,
+                             const struct etcd_member_list *now)
 {
     return old->count == 0 || now->count == 0 || 2 * count_common(old, now) > old->count;
 }

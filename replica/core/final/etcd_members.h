@@ -17,26 +17,29 @@
 #include "replica/core/kv.h"
 
 enum {
-    KV_MEMBERS_MAX = 32,
-    KV_MEMBERS_VALUE_MAX = 1 + 10 + 1 + 8 * KV_MEMBERS_MAX,
+    ETCD_MEMBERS_MAX = 32,
+    ETCD_MEMBERS_VALUE_MAX = 1 + 10 + 1 + 8 * ETCD_MEMBERS_MAX,
 };
 
-struct kv_members {
+struct etcd_member_list {
     uint64_t epoch; /* epoch in which the list was recorded; 0 if never */
     size_t count;   /* 0 if the members are unknown */
-    uint64_t id[KV_MEMBERS_MAX];
+    uint64_t id[ETCD_MEMBERS_MAX];
 };
 
 /* Copies the member ids from a KV_MEMBERS response. A list longer than ETCD_MEMBERS_MAX
  * is treated as unknown. */
-void kv_members_take(struct kv_members *m, const struct kv_answer *response);
-void kv_members_put(const struct kv_members *m, struct writer *w);
+void etcd_members_from_response(struct etcd_member_list *m,
+                                const struct kv_response *response);
+void etcd_members_encode(const struct etcd_member_list *m, struct writer *w);
 /* Errors: ERR_MALFORMED. */
-enum err kv_members_get(const struct kv_bytes *value, struct kv_members *m);
+enum err etcd_members_decode(const struct kv_bytes *value, struct etcd_member_list *m);
 /* Returns true if both lists have the same members, in any order. */
-bool kv_members_equal(const struct kv_members *a, const struct kv_members *b);
+bool etcd_members_equal(const struct etcd_member_list *a,
+                        const struct etcd_member_list *b);
 /* Returns true if `now` can have evolved from `old` by normal membership changes: it
  * keeps a majority of `old`, or either list is unknown. */
-bool kv_members_follow(const struct kv_members *old, const struct kv_members *now);
+bool etcd_members_can_follow(const struct etcd_member_list *old,
+                             const struct etcd_member_list *now);
 
 #endif

@@ -15,7 +15,7 @@ struct final *final_new(void)
     struct final *f = calloc(1, sizeof *f);
 
     if (f != NULL)
-        f->giver = GIVER_BEGINS;
+        f->giver = GIVER_OPENING;
     return f;
 }
 
@@ -31,12 +31,12 @@ void final_clear(struct final *f)
     claims_clear(&f->claims);
 }
 
-size_t final_unnumbered(const struct final *f)
+size_t final_unnumbered_count(const struct final *f)
 {
-    return claims_count(&f->claims);
+    return claims_open_count(&f->claims);
 }
 
-bool final_fails(const struct final *f)
+bool final_etcd_failing(const struct final *f)
 {
     return f->failures > 0;
 }
@@ -48,7 +48,8 @@ bool final_fails(const struct final *f)
  * blocks. */
 static bool members_support_epochs(const struct final *f)
 {
-    return f->reads >= BLOCK_FORMAT_EPOCH || f->epoch > 0 || f->members == 0;
+    return f->members_format >= BLOCK_FORMAT_EPOCH || f->epoch > 0 ||
+           f->member_count == 0;
 }
 
 enum giver core_giver(const struct core *core)
@@ -61,14 +62,14 @@ enum giver core_giver(const struct core *core)
                                                     : GIVER_UPGRADE;
 }
 
-enum status core_etcd_status_response(const struct core *core)
+enum status core_number_status(const struct core *core)
 {
-    return giver_row(core_giver(core))->told;
+    return giver_row(core_giver(core))->status;
 }
 
 /* ---- settings and member versions ---- */
 
-void core_set_store(struct core *core, const char *prefix)
+void core_set_etcd_prefix(struct core *core, const char *prefix)
 {
     struct final *f = core_final(core);
 
@@ -78,11 +79,11 @@ void core_set_store(struct core *core, const char *prefix)
     if (strcmp(f->prefix, prefix) == 0)
         return;
     memcpy(f->prefix, prefix, strlen(prefix) + 1);
-    f->looked = false;
+    f->epoch_key_read = false;
     /* Wake callers who wait for an etcd that may no longer be used. */
-    f->changed = true;
+    f->numbers_changed = true;
     if (final_is_open(f))
-        core_hear(core, HEARD_LATER);
+        core_giver_event(core, GIVER_ON_LATER_EPOCH);
 }
 
 /* Stores what is known about member versions, and the time of the last change for
@@ -91,31 +92,32 @@ static void set_member_versions(struct core *core, uint8_t format, bool older)
 {
     struct final *f = core_final(core);
 
-    if (f->members_ms == 0 || f->reads != format || f->older != older)
-        f->members_ms = core_now(core);
-    f->reads = format;
-    f->older = older;
+    if (f->versions_changed_ms == 0 || f->members_format != format ||
+        f->has_older_member != older)
+        f->versions_changed_ms = core_now(core);
+    f->members_format = format;
+    f->has_older_member = older;
 }
 
 void core_set_members(struct core *core, size_t members, uint8_t reads)
 {
-    core_final(core)->members = members;
-    set_member_versions(core, reads, core_final(core)->older);
+    core_final(core)->member_count = members;
+    set_member_versions(core, reads, core_final(core)->has_older_member);
     if (reads >= READS_SPELLINGS)
         core_save_shared_requests(core);
 }
 
 bool core_knows_members(const struct core *core)
 {
-    return core_trusted_count(core) == 0 || core_final(core)->reads > 0;
+    return core_trusted_count(core) == 0 || core_final(core)->members_format > 0;
 }
 
 void core_set_any_older(struct core *core, bool any)
 {
-    set_member_versions(core, core_final(core)->reads, any);
+    set_member_versions(core, core_final(core)->members_format, any);
 }
 
-void core_set_member(struct core *core, size_t member, enum core_member state)
+void core_set_member_state(struct core *core, size_t member, enum core_member state)
 {
     assert(member < CORE_MEMBERS_MAX);
     core_final(core)->member[member] = state;
@@ -125,7 +127,7 @@ void core_set_number_wait(struct core *core, uint32_t wait_ms, bool late_fails)
 {
     core_final(core)->wait_ms = wait_ms;
     core_final(core)->late_fails = late_fails;
-    core_final(core)->changed = true;
+    core_final(core)->numbers_changed = true;
 }
 
 uint32_t core_number_wait(const struct core *core)
@@ -138,100 +140,100 @@ bool core_late_fails(const struct core *core)
     return core_final(core)->late_fails;
 }
 
-size_t core_members(const struct core *core)
+size_t core_member_count(const struct core *core)
 {
-    return core_final(core)->members;
+    return core_final(core)->member_count;
 }
 
-uint8_t core_members_read(const struct core *core)
+uint8_t core_members_format(const struct core *core)
 {
-    return core_final(core)->reads;
+    return core_final(core)->members_format;
 }
 
-bool core_members_are_silent(const struct core *core)
+bool core_member_formats_unknown(const struct core *core)
 {
-    return core_final(core)->reads == 0 && !core_final(core)->older;
+    return core_final(core)->members_format == 0 && !core_final(core)->has_older_member;
 }
 
 /* Members that have not reported since this node started are not assumed to be older.
  * They may stay down for a long time, other nodes may know their version, and two nodes
  * that disagree would count a caller twice. */
-bool core_is_any_older(const struct core *core)
+bool core_has_older_member(const struct core *core)
 {
     const struct final *f = core_final(core);
 
-    if (f->reads == 0 && !MUTANT(expect_older))
-        return f->older;
-    return core_trusted_count(core) > 0 && f->reads < READS_SPELLINGS;
+    if (f->members_format == 0 && !MUTANT(expect_older))
+        return f->has_older_member;
+    return core_trusted_count(core) > 0 && f->members_format < READS_SPELLINGS;
 }
 
 /* Nodes can disagree shortly after this node starts or a member is upgraded, because they
  * do not all learn of it at once. */
-bool core_may_disagree(const struct core *core)
+bool core_versions_may_disagree(const struct core *core)
 {
     return core_trusted_count(core) > 0 && core_final(core)->prefix[0] != '\0' &&
-           core_now(core) - core_final(core)->members_ms < VERSIONS_SETTLE_MS;
+           core_now(core) - core_final(core)->versions_changed_ms < VERSIONS_SETTLE_MS;
 }
 
 /* ---- shared requests ---- */
 
-void core_note_other(struct core *core, const struct id *id, const struct id *alias)
+void core_add_alias(struct core *core, const struct id *id, const struct id *alias)
 {
-    struct shared *d = &core_final(core)->shared;
+    struct dedupe *d = &core_final(core)->dedupe;
 
     if (!id_equal(alias, id)) /* etcd rejects a transaction that puts one key twice. */
-        d->others[d->other_count++ % FINAL_OTHERS] =
-            (struct other_id){.id = *id, .other = *alias};
+        d->aliases[d->alias_count++ % FINAL_ALIASES_MAX] =
+            (struct id_alias){.id = *id, .alias = *alias};
 }
 
-const struct id *core_other_id(const struct core *core, const struct id *id)
+const struct id *core_find_alias(const struct core *core, const struct id *id)
 {
-    const struct shared *d = &core_final(core)->shared;
+    const struct dedupe *d = &core_final(core)->dedupe;
 
-    for (size_t i = least(d->other_count, FINAL_OTHERS); i-- > 0;)
-        if (id_equal(&d->others[i].id, id))
-            return &d->others[i].other;
+    for (size_t i = least(d->alias_count, FINAL_ALIASES_MAX); i-- > 0;)
+        if (id_equal(&d->aliases[i].id, id))
+            return &d->aliases[i].alias;
     return NULL;
 }
 
-size_t core_ids_of(const struct core *core, const struct id *id)
+size_t core_id_key_count(const struct core *core, const struct id *id)
 {
-    return core_other_id(core, id) != NULL && !MUTANT(crowd_ids) ? 2 : 1;
+    return core_find_alias(core, id) != NULL && !MUTANT(crowd_ids) ? 2 : 1;
 }
 
-void core_forget_voters(struct core *core)
+void core_restart_voter_purge(struct core *core)
 {
-    core_final(core)->forget = (struct forget){.step = FORGET_LOOK};
+    core_final(core)->purge = (struct voter_purge){.step = PURGE_CHECK};
 }
 
 /* ---- waiting callers ---- */
 
-void core_change_numbers(struct core *core)
+void core_mark_numbers_changed(struct core *core)
 {
-    core_final(core)->changed = true;
+    core_final(core)->numbers_changed = true;
 }
 
 bool core_numbers_changed(struct core *core)
 {
     struct final *f = core_final(core);
-    const bool changed = f->changed;
+    const bool changed = f->numbers_changed;
 
-    f->changed = false;
+    f->numbers_changed = false;
     return changed;
 }
 
-void core_forget_claim(struct core *core, struct request *evicted)
+void core_untrack_request(struct core *core, struct request *evicted)
 {
     if (evicted != NULL)
-        claims_forget(&core_final(core)->claims, evicted);
+        claims_evict_request(&core_final(core)->claims, evicted);
 }
 
-void core_remember_claim(struct core *core, struct request *added, uint64_t epoch)
+void core_track_request(struct core *core, struct request *added, uint64_t epoch)
 {
     struct final *f = core_final(core);
 
     /* If there is no memory for the claim, the count keeps its provisional number. */
     if (epoch > 0 && epoch == f->epoch && added->place.stream > 0 &&
-        !claims_too_late(added->item, added->place))
-        claims_remember(&f->claims, added);
+        !claims_is_late(added->item, added->place))
+        claims_add_request(&f->claims, added);
 }

@@ -64,194 +64,203 @@
 
 enum {
     /* Maximum counters per request. Each takes up to three ops of the transaction. */
-    FINAL_COUNTERS = 40,
+    FINAL_COUNTERS_MAX = 40,
     /* The etcd lease for request ids has a TTL of 25 hours and takes new ids for at most
      * one hour, so every id is kept for at least a day. */
-    SHARED_LEASE_S = 25 * 3600,
-    SHARED_LEASE_MS = 3600 * 1000,
-    SHARED_LEASE_IDS = 4096,
-    FINAL_LOOK_MS = 500, /* polling interval while the epoch is not open */
-    FINAL_CROWD_MS = 5,  /* maximum delay of a CLAIM to batch more callers */
+    ID_LEASE_TTL_S = 25 * 3600,
+    ID_LEASE_USE_MS = 3600 * 1000,
+    ID_LEASE_IDS_MAX = 4096,
+    FINAL_POLL_MS = 500, /* polling interval while the epoch is not open */
+    FINAL_BATCH_MS = 5,  /* maximum delay of a CLAIM to batch more callers */
     /* Backoff after a failed request. It doubles with each failure, up to
      * FINAL_RETRY_MAX_MS. */
     FINAL_RETRY_MS = 50,
     FINAL_RETRY_MAX_MS = 1000,
     /* etcd is considered unreachable after failing for this long, or for the callers'
      * timeout if that is longer. A leader election takes less. */
-    FINAL_AWAY_MS = 3000,
+    FINAL_UNREACHABLE_MS = 3000,
     /* If the proposer has not opened its epoch after this long, a new epoch is
      * proposed. */
-    FINAL_DRAW_MS = 10000,
+    FINAL_OPEN_TIMEOUT_MS = 10000,
     /* Interval between heartbeats, and between checks of etcd's members. Restoring an
      * etcd takes longer than this. */
-    FINAL_HERE_MS = 5000,
+    FINAL_HEARTBEAT_MS = 5000,
     /* Pause between batches of the voter purge; the longer one applies while counts wait
      * for numbers. etcd handles a batch within a few milliseconds. */
-    FINAL_FORGET_MS = 20,
-    FINAL_FORGET_BUSY_MS = 200,
-    FINAL_OTHERS = 256,
-    FINAL_BLOCKS = 256, /* number of this node's recent blocks whose hashes are kept */
+    FINAL_PURGE_MS = 20,
+    FINAL_PURGE_BUSY_MS = 200,
+    FINAL_ALIASES_MAX = 256,
+    FINAL_RECENT_BLOCKS =
+        256, /* number of this node's recent blocks whose hashes are kept */
 };
 
 /* A shared request (one whose id may reach several nodes) that a CLAIM records in
  * etcd. */
-struct shared_id {
+struct dedupe_id {
     struct id id;
-    struct id known_by; /* the id in the etcd key: `id` or its alias */
+    struct id key_id; /* the id in the etcd key: `id` or its alias */
     struct item *item;
-    struct reg_id where; /* where the request was counted */
+    struct id_record record; /* where the request was counted */
     /* The remaining members are set only for a duplicate. */
     uint64_t revision; /* revision of the claim that counted the original */
-    size_t read;       /* which read of the DUPLICATES request yields its number */
+    size_t read_index; /* which read of the DUPLICATES request yields its number */
     /* True if the original's number, `first`, is known from other nodes' blocks of an
      * earlier epoch. etcd may have no record of the id. */
-    bool known;
+    bool known_from_log;
     struct first_number first;
 };
 
 /* A voter has two ids while nodes may disagree on whether some member runs an older
  * version (votes/voter_hash.c): the id used here, and the alias under which another node
  * may count the same voter concurrently. */
-struct other_id {
-    struct id id, other;
+struct id_alias {
+    struct id id, alias;
 };
 
 /* Deduplication of shared requests across nodes. The CLAIM that covers a request also
  * puts its id key, and fails if that key exists. The local count is then taken back, and
  * the request gets the original's number. */
-struct shared {
-    struct shared_id told[FINAL_IDS]; /* ids that the in-flight CLAIM puts */
-    size_t told_count;
-    struct shared_id repeats[FINAL_IDS]; /* requests that were counted elsewhere first */
-    size_t repeat_count;
-    size_t asked;      /* how many leading `duplicates` the in-flight request covers */
-    bool one_by_one;   /* read one revision per request, to find the compacted one */
-    bool knows_older;  /* this node holds all that members counted before this epoch */
-    uint64_t lease;    /* etcd lease that expires the id keys; 0 if there is none */
-    uint64_t lease_ms; /* when the lease was granted */
-    struct other_id others[FINAL_OTHERS]; /* ring buffer of the most recent aliases */
-    size_t other_count; /* aliases added; reset whenever no claim is open */
+struct dedupe {
+    struct dedupe_id ids[FINAL_IDS_MAX]; /* ids that the in-flight CLAIM puts */
+    size_t id_count;
+    struct dedupe_id
+        duplicates[FINAL_IDS_MAX]; /* requests that were counted elsewhere first */
+    size_t duplicate_count;
+    size_t queried_count; /* how many leading `duplicates` the in-flight request covers */
+    bool one_by_one;      /* read one revision per request, to find the compacted one */
+    bool
+        holds_older_epochs; /* this node holds all that members counted before this epoch */
+    uint64_t lease;         /* etcd lease that expires the id keys; 0 if there is none */
+    uint64_t lease_ms;      /* when the lease was granted */
+    struct id_alias
+        aliases[FINAL_ALIASES_MAX]; /* ring buffer of the most recent aliases */
+    size_t alias_count;             /* aliases added; reset whenever no claim is open */
     /* How many more ids may be attached to the lease. Limited because etcd deletes all
      * keys of a lease at once. */
-    size_t lease_left;
+    size_t lease_ids_left;
 };
 
 /* Progress of deleting the voter ids of forgotten votes from etcd. Every node does this,
  * because its own claims may have added ids before it learned that the vote was
  * forgotten. It scans the id keys in batches, then puts a marker that says which votes it
  * has purged. */
-struct forget {
+struct voter_purge {
     enum {
-        FORGET_LOOK, /* read the marker to see whether the purge is already done */
-        FORGET_READ, /* delete the last batch's matches and read the next batch */
-        FORGET_MARK, /* delete the final batch's matches and put the marker */
-        FORGET_DONE,
+        PURGE_CHECK, /* read the marker to see whether the purge is already done */
+        PURGE_SCAN,  /* delete the last batch's matches and read the next batch */
+        PURGE_MARK,  /* delete the final batch's matches and put the marker */
+        PURGE_DONE,
     } step;
     uint64_t due_ms; /* earliest time for the next batch */
-    bool began;
-    struct id last;             /* last id scanned; valid if has_cursor */
-    struct id found[FINAL_IDS]; /* ids to delete in the next request */
+    bool has_cursor;
+    struct id cursor;               /* last id scanned; valid if has_cursor */
+    struct id found[FINAL_IDS_MAX]; /* ids to delete in the next request */
     size_t found_count;
 };
 
 /* One counter in the in-flight request. */
-struct asked {
+struct txn_counter {
     struct claim *claim;
     /* Revision of the counter's newest assignment in this epoch when the request was
      * sent; 0 if there was none. */
-    uint64_t noted;
-    int64_t start;           /* unused: add_claim_ops() computes the start value */
-    int64_t amount;          /* amount that the CLAIM adds */
-    struct stream_end until; /* last block that the CLAIM covers */
-    int64_t sum;             /* the register's sum after the CLAIM */
-    uint64_t changed;        /* the register's mod revision before the request */
-    bool starts;             /* the CLAIM also puts the counter's start value */
+    uint64_t assigned_revision;
+    int64_t start;              /* unused: add_claim_ops() computes the start value */
+    int64_t amount;             /* amount that the CLAIM adds */
+    struct stream_end until;    /* last block that the CLAIM covers */
+    int64_t sum;                /* the register's sum after the CLAIM */
+    uint64_t register_revision; /* the register's mod revision before the request */
+    bool puts_start;            /* the CLAIM also puts the counter's start value */
 };
 
 struct final {
     char prefix[REGISTER_PREFIX_MAX + 1]; /* key prefix; "" if etcd is not configured */
     /* Number of peers that are current members. Their keys come first in
      * core_trusted(). */
-    size_t members;
-    uint8_t reads;       /* newest block format that all members can read; 0 if unknown */
-    bool older;          /* a member has reported a format below READS_SPELLINGS */
-    uint64_t members_ms; /* when members_format or has_older_member last changed */
+    size_t member_count;
+    uint8_t
+        members_format; /* newest block format that all members can read; 0 if unknown */
+    bool has_older_member; /* a member has reported a format below READS_SPELLINGS */
+    uint64_t
+        versions_changed_ms; /* when members_format or has_older_member last changed */
     enum core_member member[CORE_MEMBERS_MAX];
 
     uint64_t epoch;      /* this node's current epoch; 0 if none */
     uint64_t entered_ms; /* when this node entered the epoch */
     /* When etcd was first seen to have a later epoch than this node; 0 if never. */
-    uint64_t later_ms;
-    uint64_t drawn; /* epoch that this run proposed and may still open; 0 if none */
+    uint64_t later_epoch_ms;
+    uint64_t
+        proposed_epoch; /* epoch that this run proposed and may still open; 0 if none */
     /* The epoch key has been read since this node entered the epoch and since its last
      * completed OPEN. */
-    bool looked;
+    bool epoch_key_read;
     /* Version of the epoch key when it was last read; 0 if it was missing. */
     uint64_t epoch_version;
     /* etcd's member list (etcd_members.h), and the Raft term and time at which it was
      * fetched. An etcd_term of 0 means that the list must be fetched again. */
-    struct kv_members store;
-    uint64_t store_term, store_ms;
+    struct etcd_member_list etcd_members;
+    uint64_t etcd_term, etcd_members_ms;
     /* Counts etcd's refusals to list its members, and the successful READs in between.
      * See check_term(). */
-    unsigned store_refusals;
-    bool store_noted; /* the members key in etcd matches etcd_members */
+    unsigned members_refusals;
+    bool members_recorded; /* the members key in etcd matches etcd_members */
     /* The members key conflicted with etcd_members once. The list is fetched again before
      * this counts as a rollback. */
-    bool store_doubted;
-    uint64_t noted_version; /* version of the members key */
-    bool here_known;        /* heartbeat_version is believed to be current */
-    uint64_t here;          /* version of this node's heartbeat key */
-    uint64_t here_ms;       /* when the last heartbeat was acknowledged */
+    bool members_conflict;
+    uint64_t members_key_version; /* version of the members key */
+    bool heartbeat_cached;        /* heartbeat_version is believed to be current */
+    uint64_t heartbeat_version;   /* version of this node's heartbeat key */
+    uint64_t heartbeat_ms;        /* when the last heartbeat was acknowledged */
     /* Highest revision that etcd is known to have reached in this epoch. */
-    uint64_t seen;
+    uint64_t max_revision;
     /* The source of numbers, provided that etcd is configured and all members support
      * epochs. core_giver() covers the other cases. */
     enum giver giver;
 
-    enum asking {
-        ASKED_NOTHING,
-        ASKED_MEMBERS,
-        ASKED_NOTE,
-        ASKED_READ,
-        ASKED_CLAIM,
-        ASKED_OPEN,
-        ASKED_LEASE,
-        ASKED_REPEATS,
-        ASKED_FORGET
-    } asked;
-    uint64_t asked_epoch; /* epoch in which the in-flight request was sent */
+    enum final_request {
+        FINAL_REQ_NONE,
+        FINAL_REQ_MEMBERS,
+        FINAL_REQ_PUT_MEMBERS,
+        FINAL_REQ_READ,
+        FINAL_REQ_CLAIM,
+        FINAL_REQ_OPEN,
+        FINAL_REQ_LEASE,
+        FINAL_REQ_DUPLICATES,
+        FINAL_REQ_PURGE
+    } in_flight;
+    uint64_t sent_epoch; /* epoch in which the in-flight request was sent */
     uint64_t not_before_ms;
-    unsigned failures;   /* consecutive failed requests */
-    uint64_t failing_ms; /* when the first of those failed requests was sent */
+    unsigned failures;         /* consecutive failed requests */
+    uint64_t failing_since_ms; /* when the first of those failed requests was sent */
     /* Batching: the next CLAIM is delayed until as many requests wait as at the end of
      * the last one, or until batch_deadline_ms. Callers who get their numbers are soon
      * followed by new ones; without the delay these would miss the next CLAIM, and each
      * CLAIM would serve only half of the callers. */
-    size_t crowd;
-    uint64_t asked_ms, crowd_until_ms;
+    size_t batch_target;
+    uint64_t sent_ms, batch_deadline_ms;
     /* Values of max_revision and giver when the in-flight request was sent. */
-    uint64_t seen_before;
-    enum giver giver_before;
-    struct asked list[FINAL_COUNTERS];
-    size_t count;
+    uint64_t sent_max_revision;
+    enum giver sent_giver;
+    struct txn_counter entries[FINAL_COUNTERS_MAX];
+    size_t entry_count;
     struct claims claims;
-    struct shared shared;
-    struct forget forget;
+    struct dedupe dedupe;
+    struct voter_purge purge;
 
     /* Storage for the request: its three lists, and the bytes of its keys and values. */
     struct kv_compare compares[KV_OPS_MAX];
     struct kv_op then[KV_OPS_MAX], otherwise[KV_OPS_MAX];
-    uint8_t bytes[(FINAL_COUNTERS + 1) * (3 * REGISTER_KEY_MAX + 2 * REGISTER_VALUE_MAX) +
-                  FINAL_IDS * (REGISTER_KEY_MAX + REGISTER_ID_VALUE_MAX) +
-                  2 * REGISTER_KEY_MAX + KV_MEMBERS_VALUE_MAX];
+    uint8_t
+        bytes[(FINAL_COUNTERS_MAX + 1) * (3 * REGISTER_KEY_MAX + 2 * REGISTER_VALUE_MAX) +
+              FINAL_IDS_MAX * (REGISTER_KEY_MAX + REGISTER_ID_VALUE_MAX) +
+              2 * REGISTER_KEY_MAX + ETCD_MEMBERS_VALUE_MAX];
     size_t used;
 
     /* Positions and hashes of this node's recent blocks, indexed by block number modulo
      * FINAL_RECENT_BLOCKS. */
-    struct stream_end blocks[FINAL_BLOCKS];
+    struct stream_end recent_blocks[FINAL_RECENT_BLOCKS];
 
-    bool changed; /* waiting callers must be checked again: see core_numbers_changed() */
+    bool
+        numbers_changed; /* waiting callers must be checked again: see core_numbers_changed() */
     /* How long a caller waits for a FINAL number by default, and whether they then get
      * UNKNOWN instead of the provisional number. */
     uint32_t wait_ms;
@@ -260,31 +269,34 @@ struct final {
 
 /* Indexes of the fixed results of a READ or a failed CLAIM. The counters' keys follow
  * them. */
-enum { READ_EPOCH, READ_MEMBERS, READ_HERE, READS };
+enum { READ_EPOCH, READ_MEMBERS, READ_HEARTBEAT, READ_FIXED_COUNT };
 
 /* Transaction ops available for counters (three each) and ids (one each). The rest is
  * reserved for fixed ops, such as the heartbeat and the deletion of this node's purge
  * marker. */
-enum { FINAL_OPS = KV_OPS_MAX - 3 };
-static_assert(3 * FINAL_COUNTERS <= FINAL_OPS && 3 + FINAL_IDS <= FINAL_OPS, "they fit");
-static_assert(CORE_NOTES_BYTES == BLOCK_FIXED_MAX + FINAL_COUNTERS * BLOCK_GROUP_MAX +
-                                      FINAL_IDS * BLOCK_OP_MAX,
+enum { FINAL_OPS_MAX = KV_OPS_MAX - 3 };
+static_assert(3 * FINAL_COUNTERS_MAX <= FINAL_OPS_MAX &&
+                  3 + FINAL_IDS_MAX <= FINAL_OPS_MAX,
+              "they fit");
+static_assert(CORE_ASSIGNMENTS_BYTES == BLOCK_FIXED_MAX +
+                                            FINAL_COUNTERS_MAX * BLOCK_GROUP_MAX +
+                                            FINAL_IDS_MAX * BLOCK_OP_MAX,
               "a note for each counter, or for each repeat");
 
 /* Returns true if etcd has the current epoch, as far as this node knows. */
 static inline bool final_is_open(const struct final *f)
 {
-    return f->giver == GIVER_ETCD || f->giver == GIVER_AWAY;
+    return f->giver == GIVER_ETCD || f->giver == GIVER_UNREACHABLE;
 }
 
 /* ---- epoch.c ---- */
 
 /* Returns true if this node holds a block of the current epoch written by the node with
  * this key. */
-bool core_has_entered(const struct core *core, const struct public_key *key);
+bool core_has_entered_epoch(const struct core *core, const struct public_key *key);
 /* Returns true if the member has entered the current epoch, and this node holds
  * everything that the member had written or received before then. */
-bool core_holds_all_of(const struct core *core, size_t member);
+bool core_caught_up_with(const struct core *core, size_t member);
 
 /* Returns true if all members have entered the current epoch and this node has caught up
  * with them. No number of an older epoch can then be given out, and this node holds all
@@ -292,95 +304,95 @@ bool core_holds_all_of(const struct core *core, size_t member);
 bool core_all_have_entered(const struct core *core);
 /* Proposes and enters an epoch of the generation after `epoch`, which must be at least
  * this node's own. Does nothing if the generations are exhausted. */
-void core_draw_epoch_after(struct core *core, uint64_t epoch);
+void core_propose_epoch_after(struct core *core, uint64_t epoch);
 
 /* ---- etcd_keys.c: keys and values, stored in the request buffer ---- */
 
-struct writer final_room(struct final *f);
+struct writer final_writer(struct final *f);
 /* Keeps the bytes written to `w`, which came from final_writer(), as part of the request,
  * and returns them. */
-struct kv_bytes final_written(struct final *f, const struct writer *w);
+struct kv_bytes final_keep_bytes(struct final *f, const struct writer *w);
 struct kv_bytes core_epoch_key(struct core *core);
 struct kv_bytes core_epoch_value(struct core *core);
 struct kv_bytes core_members_key(struct core *core);
-struct kv_bytes core_here_key(struct core *core);
+struct kv_bytes core_heartbeat_key(struct core *core);
 /* Returns the key of this node's register if `own` is set. Otherwise returns the key of
  * the counter's start value, which is also the prefix of all the counter's keys. */
 struct kv_bytes core_counter_key(struct core *core, const struct item *item, bool own);
 /* Returns the key of the start value of the counter with this name. */
-struct kv_bytes core_name_key(struct core *core, const char *name, uint8_t len);
+struct kv_bytes core_start_key(struct core *core, const char *name, uint8_t len);
 /* Returns the key for a request id, or the prefix of all id keys if `request` is NULL. */
 struct kv_bytes core_id_key(struct core *core, const struct id *request);
-struct kv_bytes core_forgot_key(struct core *core);
+struct kv_bytes core_purge_marker_key(struct core *core);
 
 /* ---- dedupe.c ---- */
 
 /* Returns the alias under which another node may count the caller `id` concurrently, or
  * NULL if there is none. */
-const struct id *core_other_id(const struct core *core, const struct id *id);
+const struct id *core_find_alias(const struct core *core, const struct id *id);
 /* Stores the counter's name in an id record. */
-void core_set_name(struct reg_id *record, const struct item *item);
+void final_set_record_name(struct id_record *record, const struct item *item);
 /* Returns vote_origin() of this node's stream that holds the request's count, or 0 if the
  * stream is unknown. */
-uint64_t core_origin_of(const struct core *core, const struct request *request);
+uint64_t core_request_origin(const struct core *core, const struct request *request);
 
 /* Decides how much of entry->claim the CLAIM covers, given capacity for `max_ids` more
  * ids. Sets entry->amount and entry->until, and selects the ids to put. Returns false if
  * not even the oldest block fits. */
-bool core_cover(struct core *core, struct asked *entry, size_t max_ids);
+bool core_plan_claim(struct core *core, struct txn_counter *entry, size_t max_ids);
 /* Appends the ops for the selected ids to a CLAIM. The CLAIM puts each id key; if one
  * already exists, it fails and reads them all instead. */
-void core_tell_ids(struct core *core, struct kv_txn *txn);
+void core_add_id_ops(struct core *core, struct kv_txn *txn);
 /* Returns true if the next CLAIM needs a new etcd lease for its ids. */
-bool core_needs_lease(const struct core *core);
+bool core_needs_id_lease(const struct core *core);
 /* Stores a lease that etcd has just granted. */
-void core_take_lease(struct core *core, uint64_t lease);
+void core_set_id_lease(struct core *core, uint64_t lease);
 /* Logs the number of each voter and shared request that a successful claim covered, so
  * that all nodes learn them. `reg` is the register that the claim wrote, and `total` the
  * counter's total after it. */
-void core_tell_numbers(struct core *core, const struct claim *claim,
-                       const struct reg *reg, int64_t total);
+void core_log_shared_numbers(struct core *core, const struct claim *claim,
+                             const struct register_value *reg, int64_t total);
 /* Collects the duplicates from the id keys that a failed CLAIM read. Errors:
  * ERR_MALFORMED. */
-enum err core_find_repeats(struct core *core, const struct kv_result *results);
+enum err core_collect_duplicates(struct core *core, const struct kv_result *results);
 /* Builds a request that reads the original numbers of the duplicates. Returns false if
  * there are no duplicates. */
-bool core_ask_repeats(struct core *core, struct kv_txn *txn);
+bool core_build_duplicates_txn(struct core *core, struct kv_txn *txn);
 /* Handles the response to a DUPLICATES request, adding ops that take the duplicates back
  * to the pending block. Errors: ERR_MALFORMED. */
-enum err core_number_repeats(struct core *core, const struct kv_answer *response);
+enum err core_handle_duplicates(struct core *core, const struct kv_response *response);
 /* Handles KV_COMPACTED for a DUPLICATES request. May add ops to the pending block that
  * take duplicates back without giving them a number. */
-void core_lose_repeats(struct core *core);
+void core_handle_duplicates_compacted(struct core *core);
 
 /* ---- dedupe_epochs.c ---- */
 
 /* Returns true if the CLAIM may put the selected ids. This node must first hold the
  * counts of earlier epochs, because etcd may have lost their ids. */
-bool core_may_tell_ids(struct core *core);
+bool core_may_put_ids(struct core *core);
 /* Collects the selected ids that, according to the log, another node counted in an
  * earlier epoch. Returns true if there are such duplicates. */
-bool core_find_known(struct core *core);
+bool core_collect_logged_duplicates(struct core *core);
 
 /* ---- purge_voters.c ---- */
 
 /* Builds the next request of the voter purge. Returns false if the purge is done or not
  * yet due. */
-bool core_ask_to_forget(struct core *core, struct kv_txn *txn);
+bool core_build_purge_txn(struct core *core, struct kv_txn *txn);
 /* Handles the response to a PURGE request. Errors: ERR_MALFORMED. */
-enum err core_take_forgotten(struct core *core, const struct kv_answer *response);
+enum err core_handle_purge(struct core *core, const struct kv_response *response);
 /* Returns when the next PURGE request is due, or UINT64_MAX if the purge is done. */
-uint64_t core_forget_due(const struct core *core);
+uint64_t core_purge_due(const struct core *core);
 
 /* ---- assign_numbers.c ---- */
 
 /* Caches a counter's keys from a READ or a failed CLAIM. If they reveal an applied claim
  * whose assignment was never logged, this may add the assignment to the pending block. */
-void core_take_keys(struct core *core, struct asked *entry,
-                    const struct registers_sum *sum);
+void core_handle_counter_read(struct core *core, struct txn_counter *entry,
+                              const struct registers_sum *sum);
 /* Caches a counter's keys from a successful CLAIM, and adds the assignment to the pending
  * block. */
-void core_take_numbers(struct core *core, struct asked *entry,
-                       const struct registers_sum *sum);
+void core_handle_counter_claimed(struct core *core, struct txn_counter *entry,
+                                 const struct registers_sum *sum);
 
 #endif

@@ -9,43 +9,43 @@
  * formats. */
 enum { VALUE_VERSION = 1, ID_VERSION_NAMED = 2, ID_VERSION_AMOUNT = 3 };
 
-struct registers_place registers_place(const char *prefix, uint32_t name)
+struct registers_prefix registers_prefix(const char *prefix, uint32_t name)
 {
-    struct registers_place result;
+    struct registers_prefix result;
 
     snprintf(result.text, sizeof result.text, "%s/%08" PRIx32, prefix, name);
     return result;
 }
 
-void registers_epoch_key(const struct registers_place *prefix, struct writer *w)
+void registers_epoch_key(const struct registers_prefix *prefix, struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/epoch", strlen("/epoch"));
 }
 
-void registers_members_key(const struct registers_place *prefix, struct writer *w)
+void registers_members_key(const struct registers_prefix *prefix, struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/members", strlen("/members"));
 }
 
-void registers_here_key(const struct registers_place *prefix,
-                        const struct public_key *node, struct writer *w)
+void registers_heartbeat_key(const struct registers_prefix *prefix,
+                             const struct public_key *node, struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/here/", strlen("/here/"));
     write_bytes(w, node->byte, REGISTER_NODE_BYTES);
 }
 
-void registers_forgot_key(const struct registers_place *prefix,
-                          const struct public_key *node, struct writer *w)
+void registers_purge_marker_key(const struct registers_prefix *prefix,
+                                const struct public_key *node, struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
     write_bytes(w, "/forgot/", strlen("/forgot/"));
     write_bytes(w, node->byte, REGISTER_NODE_BYTES);
 }
 
-void registers_key(const struct registers_place *prefix, const char *counter,
+void registers_key(const struct registers_prefix *prefix, const char *counter,
                    uint8_t counter_len, const struct public_key *node, struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
@@ -56,7 +56,7 @@ void registers_key(const struct registers_place *prefix, const char *counter,
         write_bytes(w, node->byte, REGISTER_NODE_BYTES);
 }
 
-void registers_put(const struct reg *reg, struct writer *w)
+void registers_encode(const struct register_value *reg, struct writer *w)
 {
     write_u8(w, VALUE_VERSION);
     write_varint(w, reg->epoch);
@@ -67,7 +67,7 @@ void registers_put(const struct reg *reg, struct writer *w)
     write_bytes(w, reg->hash.byte, HASH_BYTES);
 }
 
-enum err registers_get(const struct kv_bytes *value, struct reg *reg)
+enum err registers_decode(const struct kv_bytes *value, struct register_value *reg)
 {
     struct reader r = reader_of(value->bytes, value->len);
     uint8_t version = read_u8(&r);
@@ -81,14 +81,14 @@ enum err registers_get(const struct kv_bytes *value, struct reg *reg)
     return reader_done(&r) && version == VALUE_VERSION ? ERR_OK : ERR_MALFORMED;
 }
 
-void registers_put_start(const struct reg_start *start, struct writer *w)
+void registers_encode_start(const struct start_value *start, struct writer *w)
 {
     write_u8(w, VALUE_VERSION);
     write_varint(w, start->epoch);
     write_svarint(w, start->start);
 }
 
-enum err registers_get_start(const struct kv_bytes *value, struct reg_start *start)
+enum err registers_decode_start(const struct kv_bytes *value, struct start_value *start)
 {
     struct reader r = reader_of(value->bytes, value->len);
     uint8_t version = read_u8(&r);
@@ -98,7 +98,7 @@ enum err registers_get_start(const struct kv_bytes *value, struct reg_start *sta
     return reader_done(&r) && version == VALUE_VERSION ? ERR_OK : ERR_MALFORMED;
 }
 
-void registers_id_key(const struct registers_place *prefix, const struct id *request,
+void registers_id_key(const struct registers_prefix *prefix, const struct id *request,
                       struct writer *w)
 {
     write_bytes(w, prefix->text, strlen(prefix->text));
@@ -107,7 +107,7 @@ void registers_id_key(const struct registers_place *prefix, const struct id *req
         write_bytes(w, request->byte, ID_BYTES);
 }
 
-enum err registers_id_of(const struct kv_bytes *key, struct id *request)
+enum err registers_parse_id_key(const struct kv_bytes *key, struct id *request)
 {
     if (key->len < ID_BYTES)
         return ERR_MALFORMED;
@@ -115,16 +115,16 @@ enum err registers_id_of(const struct kv_bytes *key, struct id *request)
     return ERR_OK;
 }
 
-void registers_put_id(const struct reg_id *record, struct writer *w)
+void registers_encode_id(const struct id_record *record, struct writer *w)
 {
     /* The amount follows the name. */
     assert(record->amount == 0 || record->name_len > 0);
     write_u8(w, record->amount != 0    ? ID_VERSION_AMOUNT
                 : record->name_len > 0 ? ID_VERSION_NAMED
                                        : VALUE_VERSION);
-    write_bytes(w, record->place.stream.byte, ID_BYTES);
-    write_varint(w, record->place.number);
-    write_svarint(w, record->behind);
+    write_bytes(w, record->position.stream.byte, ID_BYTES);
+    write_varint(w, record->position.number);
+    write_svarint(w, record->amount_after);
     if (record->name_len == 0)
         return;
     write_u8(w, record->name_len);
@@ -133,14 +133,14 @@ void registers_put_id(const struct reg_id *record, struct writer *w)
         write_svarint(w, record->amount);
 }
 
-enum err registers_get_id(const struct kv_bytes *value, struct reg_id *record)
+enum err registers_decode_id(const struct kv_bytes *value, struct id_record *record)
 {
     struct reader r = reader_of(value->bytes, value->len);
     uint8_t version = read_u8(&r);
 
-    read_copy(&r, record->place.stream.byte, ID_BYTES);
-    record->place.number = read_varint(&r);
-    record->behind = read_svarint(&r);
+    read_copy(&r, record->position.stream.byte, ID_BYTES);
+    record->position.number = read_varint(&r);
+    record->amount_after = read_svarint(&r);
     record->name_len = version > VALUE_VERSION ? read_u8(&r) : 0;
     if (record->name_len > NAME_MAX_BYTES)
         return ERR_MALFORMED;
@@ -166,9 +166,9 @@ static bool is_register_of(const struct kv_bytes *key, const struct public_key *
 
 static enum err add_start(const struct kv_pair *pair, struct registers_sum *sum)
 {
-    sum->started = true;
+    sum->has_start = true;
     sum->start_version = pair->version;
-    if (registers_get_start(&pair->value, &sum->start) != ERR_OK)
+    if (registers_decode_start(&pair->value, &sum->start) != ERR_OK)
         return ERR_MALFORMED;
     sum->total = sum->start.start;
     return ERR_OK;
@@ -177,17 +177,17 @@ static enum err add_start(const struct kv_pair *pair, struct registers_sum *sum)
 static enum err add_register(const struct kv_pair *pair, const struct public_key *node,
                              struct registers_sum *sum)
 {
-    struct reg reg;
+    struct register_value reg;
 
-    if (registers_get(&pair->value, &reg) != ERR_OK)
+    if (registers_decode(&pair->value, &reg) != ERR_OK)
         return ERR_MALFORMED;
-    if (sum->started && reg.epoch == sum->start.epoch)
+    if (sum->has_start && reg.epoch == sum->start.epoch)
         sum->total = (int64_t)((uint64_t)sum->total + (uint64_t)reg.sum);
     if (!is_register_of(&pair->key, node))
         return ERR_OK;
-    sum->known = true;
+    sum->has_own = true;
     sum->own = reg;
-    sum->own_changed = pair->changed;
+    sum->own_revision = pair->mod_revision;
     sum->own_version = pair->version;
     return ERR_OK;
 }
@@ -209,10 +209,11 @@ enum err registers_sum(const struct kv_result *found, const struct public_key *n
                       memchr(key, 0, pair->key.len - 1) == NULL
                   ? add_start(pair, sum)
                   : add_register(pair, node, sum);
-        if (pair->changed > sum->newest)
-            sum->newest = pair->changed;
-        if (pair->changed > sum->newest_other && pair->changed != sum->own_changed)
-            sum->newest_other = pair->changed;
+        if (pair->mod_revision > sum->max_revision)
+            sum->max_revision = pair->mod_revision;
+        if (pair->mod_revision > sum->max_other_revision &&
+            pair->mod_revision != sum->own_revision)
+            sum->max_other_revision = pair->mod_revision;
     }
     return err;
 }

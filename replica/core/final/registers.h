@@ -48,23 +48,23 @@ enum {
 };
 
 /* The common prefix of all of a cluster's keys. */
-struct registers_place {
+struct registers_prefix {
     char text[REGISTER_PREFIX_MAX + 1 + REGISTER_NAME_HEX + 1]; /* "PREFIX/NAME" */
 };
 /* `prefix` has at most REGISTER_PREFIX_MAX bytes and no trailing slash. */
-struct registers_place registers_place(const char *prefix, uint32_t name);
+struct registers_prefix registers_prefix(const char *prefix, uint32_t name);
 
 /* Each of these writes a key to `w`. If `node` is NULL, registers_key() writes the key of
  * the counter's start value, which is the prefix of all its registers. */
-void registers_epoch_key(const struct registers_place *prefix, struct writer *w);
-void registers_members_key(const struct registers_place *prefix, struct writer *w);
-void registers_here_key(const struct registers_place *prefix,
-                        const struct public_key *node, struct writer *w);
-void registers_key(const struct registers_place *prefix, const char *counter,
+void registers_epoch_key(const struct registers_prefix *prefix, struct writer *w);
+void registers_members_key(const struct registers_prefix *prefix, struct writer *w);
+void registers_heartbeat_key(const struct registers_prefix *prefix,
+                             const struct public_key *node, struct writer *w);
+void registers_key(const struct registers_prefix *prefix, const char *counter,
                    uint8_t counter_len, const struct public_key *node, struct writer *w);
 
 /* The value of a register: a node's last claim on a counter, and its running sum. */
-struct reg {
+struct register_value {
     uint64_t epoch;
     int64_t sum;    /* total amount that the node has claimed in this epoch */
     int64_t amount; /* amount of the last claim, included in `sum` */
@@ -72,24 +72,24 @@ struct reg {
     struct position until;
     struct hash hash; /* hash of that block, to tell it from a cloned machine's block */
 };
-void registers_put(const struct reg *reg, struct writer *w);
+void registers_encode(const struct register_value *reg, struct writer *w);
 /* Errors: ERR_MALFORMED. */
-enum err registers_get(const struct kv_bytes *value, struct reg *reg);
+enum err registers_decode(const struct kv_bytes *value, struct register_value *reg);
 
 /* A counter's start value and the epoch to which it applies. */
-struct reg_start {
+struct start_value {
     uint64_t epoch;
     int64_t start;
 };
-void registers_put_start(const struct reg_start *start, struct writer *w);
-enum err registers_get_start(const struct kv_bytes *value, struct reg_start *start);
+void registers_encode_start(const struct start_value *start, struct writer *w);
+enum err registers_decode_start(const struct kv_bytes *value, struct start_value *start);
 
 /* The value of an id key: where a shared request was counted. The claim that counted the
  * request also put the key, so the request's number is the counter's total at the key's
  * mod revision, minus amount_after. */
-struct reg_id {
-    struct position place; /* block that contains the count */
-    int64_t behind;        /* amount that the same claim counted after this request */
+struct id_record {
+    struct position position; /* block that contains the count */
+    int64_t amount_after;     /* amount that the same claim counted after this request */
     /* Name of the counter on which the request was counted. Empty if an older version
      * wrote the record. */
     uint8_t name_len;
@@ -97,28 +97,29 @@ struct reg_id {
     int64_t amount; /* the request's amount; 0 if unknown, or for a voter */
 };
 /* Writes the key for a request id, or the prefix of all id keys if `request` is NULL. */
-void registers_id_key(const struct registers_place *prefix, const struct id *request,
+void registers_id_key(const struct registers_prefix *prefix, const struct id *request,
                       struct writer *w);
 /* Extracts the request id from an id key. Errors: ERR_MALFORMED. */
-enum err registers_id_of(const struct kv_bytes *key, struct id *request);
-void registers_forgot_key(const struct registers_place *prefix,
-                          const struct public_key *node, struct writer *w);
-void registers_put_id(const struct reg_id *record, struct writer *w);
-enum err registers_get_id(const struct kv_bytes *value, struct reg_id *record);
+enum err registers_parse_id_key(const struct kv_bytes *key, struct id *request);
+void registers_purge_marker_key(const struct registers_prefix *prefix,
+                                const struct public_key *node, struct writer *w);
+void registers_encode_id(const struct id_record *record, struct writer *w);
+enum err registers_decode_id(const struct kv_bytes *value, struct id_record *record);
 
 /* Summary of all keys of one counter, as returned by one KV_GET_PREFIX. */
 struct registers_sum {
-    bool started; /* the start key exists */
+    bool has_start; /* the start key exists */
     /* The start value. Only registers of the same epoch count towards `total`. */
-    struct reg_start start;
+    struct start_value start;
     uint64_t start_version; /* version of the start key; 0 if it is missing */
     int64_t total;
-    uint64_t newest;       /* highest mod revision of any of the keys */
-    uint64_t newest_other; /* highest mod revision, ignoring this node's last claim */
-    bool known;            /* this node has a register, whose value is `own` */
-    struct reg own;
-    uint64_t own_changed; /* mod revision of this node's register; 0 if it has none */
-    uint64_t own_version; /* version of this node's register */
+    uint64_t max_revision; /* highest mod revision of any of the keys */
+    uint64_t
+        max_other_revision; /* highest mod revision, ignoring this node's last claim */
+    bool has_own;           /* this node has a register, whose value is `own` */
+    struct register_value own;
+    uint64_t own_revision; /* mod revision of this node's register; 0 if it has none */
+    uint64_t own_version;  /* version of this node's register */
 };
 /* Sums up a counter's keys. `node` selects the register that is reported as `own`.
  * Returns ERR_MALFORMED for a key or value that no node of this cluster would write. */

@@ -15,20 +15,20 @@ static size_t add_read_ops(struct core *core, struct kv_op *ops)
 
     ops[READ_EPOCH] = (struct kv_op){.kind = KV_GET, .key = core_epoch_key(core)};
     ops[READ_MEMBERS] = (struct kv_op){.kind = KV_GET, .key = core_members_key(core)};
-    ops[READ_HERE] = (struct kv_op){.kind = KV_GET, .key = core_here_key(core)};
-    for (size_t i = 0; i < f->count; i++)
-        ops[i + READS] =
-            (struct kv_op){.kind = KV_GET_ALL,
-                           .key = core_counter_key(core, f->list[i].claim->item, false),
-                           .revision = f->list[i].claim->look_back};
-    return f->count + READS;
+    ops[READ_HEARTBEAT] = (struct kv_op){.kind = KV_GET, .key = core_heartbeat_key(core)};
+    for (size_t i = 0; i < f->entry_count; i++)
+        ops[i + READ_FIXED_COUNT] = (struct kv_op){
+            .kind = KV_GET_PREFIX,
+            .key = core_counter_key(core, f->entries[i].claim->item, false),
+            .revision = f->entries[i].claim->reread_revision};
+    return f->entry_count + READ_FIXED_COUNT;
 }
 
 static void build_read(struct core *core, struct kv_txn *txn)
 {
     /* handle_reads() expects no id results. */
-    assert(core_final(core)->shared.told_count == 0);
-    core_final(core)->asked = ASKED_READ;
+    assert(core_final(core)->dedupe.id_count == 0);
+    core_final(core)->in_flight = FINAL_REQ_READ;
     txn->then = core_final(core)->then;
     txn->then_count = add_read_ops(core, core_final(core)->then);
 }
@@ -38,12 +38,12 @@ static struct kv_op put_members_op(struct core *core)
 {
     struct final *f = core_final(core);
     struct kv_bytes key = core_members_key(core);
-    struct writer w = final_room(f);
+    struct writer w = final_writer(f);
 
-    assert(f->store_term > 0);
-    f->store.epoch = f->epoch;
-    kv_members_put(&f->store, &w);
-    return (struct kv_op){.kind = KV_PUT, .key = key, .value = final_written(f, &w)};
+    assert(f->etcd_term > 0);
+    f->etcd_members.epoch = f->epoch;
+    etcd_members_encode(&f->etcd_members, &w);
+    return (struct kv_op){.kind = KV_PUT, .key = key, .value = final_keep_bytes(f, &w)};
 }
 
 /* Updates the members key, unless another node has changed it since it was read. Either
@@ -52,15 +52,15 @@ static void build_put_members(struct core *core, struct kv_txn *txn)
 {
     struct final *f = core_final(core);
 
-    assert(final_is_open(f) && f->here_known);
-    f->asked = ASKED_NOTE;
+    assert(final_is_open(f) && f->heartbeat_cached);
+    f->in_flight = FINAL_REQ_PUT_MEMBERS;
     f->then[0] = put_members_op(core);
     f->compares[0] = (struct kv_compare){
-        .key = f->then[0].key, .test = KV_VERSION_IS, .version = f->noted_version};
+        .key = f->then[0].key, .test = KV_VERSION_IS, .version = f->members_key_version};
     txn->compares = f->compares;
     txn->then = f->then;
     txn->compare_count = txn->then_count = 1;
-    f->here_known = false;
+    f->heartbeat_cached = false;
 }
 
 /* Returns the counter's start value for this epoch: the highest of its total before the
@@ -70,45 +70,47 @@ static int64_t start_value_for(const struct core *core, const struct claim *clai
     const struct numbering *n = &claim->item->numbering;
     int64_t start = claim->item->total;
 
-    assert(!claim->started);
+    assert(!claim->has_start);
     if (n->epoch == core_final(core)->epoch)
         start = (int64_t)((uint64_t)start - (uint64_t)n->epoch_total);
     if (n->assigned_epoch > 0 && n->last > start && !MUTANT(start_unnoted))
         start = n->last;
-    return claim->taken > start && !MUTANT(start_untaken) ? claim->taken : start;
+    return claim->previous_total > start && !MUTANT(start_untaken) ? claim->previous_total
+                                                                   : start;
 }
 
-static void add_claim_ops(struct core *core, struct asked *entry, struct kv_txn *txn)
+static void add_claim_ops(struct core *core, struct txn_counter *entry,
+                          struct kv_txn *txn)
 {
     struct final *f = core_final(core);
     struct claim *claim = entry->claim;
     struct kv_bytes start_key = core_counter_key(core, claim->item, false),
                     register_key = core_counter_key(core, claim->item, true);
-    const struct reg reg = {.epoch = f->epoch,
-                            .sum = entry->sum,
-                            .amount = entry->amount,
-                            .until = entry->until.position,
-                            .hash = entry->until.hash};
+    const struct register_value reg = {.epoch = f->epoch,
+                                       .sum = entry->sum,
+                                       .amount = entry->amount,
+                                       .until = entry->until.position,
+                                       .hash = entry->until.hash};
     struct writer w;
 
-    assert(claim->open && claim->known && claim->look_back == 0);
+    assert(claim->open && claim->cached && claim->reread_revision == 0);
     f->compares[txn->compare_count++] = (struct kv_compare){
-        .key = register_key, .test = KV_VERSION_IS, .version = claim->version};
-    if (!claim->started) {
-        const struct reg_start start = {f->epoch, start_value_for(core, claim)};
+        .key = register_key, .test = KV_VERSION_IS, .version = claim->register_version};
+    if (!claim->has_start) {
+        const struct start_value start = {f->epoch, start_value_for(core, claim)};
 
         f->compares[txn->compare_count++] = (struct kv_compare){
             .key = start_key, .test = KV_VERSION_IS, .version = claim->start_version};
-        w = final_room(f);
-        registers_put_start(&start, &w);
+        w = final_writer(f);
+        registers_encode_start(&start, &w);
         f->then[txn->then_count++] = (struct kv_op){
-            .kind = KV_PUT, .key = start_key, .value = final_written(f, &w)};
+            .kind = KV_PUT, .key = start_key, .value = final_keep_bytes(f, &w)};
     }
-    w = final_room(f);
-    registers_put(&reg, &w);
+    w = final_writer(f);
+    registers_encode(&reg, &w);
     f->then[txn->then_count++] = (struct kv_op){
-        .kind = KV_PUT, .key = register_key, .value = final_written(f, &w)};
-    f->then[txn->then_count++] = (struct kv_op){.kind = KV_GET_ALL, .key = start_key};
+        .kind = KV_PUT, .key = register_key, .value = final_keep_bytes(f, &w)};
+    f->then[txn->then_count++] = (struct kv_op){.kind = KV_GET_PREFIX, .key = start_key};
 }
 
 static void build_claim(struct core *core, struct kv_txn *txn)
@@ -116,9 +118,9 @@ static void build_claim(struct core *core, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes heartbeat_key;
 
-    assert(final_is_open(f) && f->here_known && f->shared.repeat_count == 0);
+    assert(final_is_open(f) && f->heartbeat_cached && f->dedupe.duplicate_count == 0);
     assert(core_own_blocks_written(core)); /* A claim covers only durable counts. */
-    f->asked = ASKED_CLAIM;
+    f->in_flight = FINAL_REQ_CLAIM;
     txn->compares = f->compares;
     txn->then = f->then;
     txn->otherwise = f->otherwise;
@@ -126,20 +128,21 @@ static void build_claim(struct core *core, struct kv_txn *txn)
         (struct kv_compare){.key = core_epoch_key(core),
                             .test = KV_VALUE_IS,
                             .value = core_epoch_value(core)};
-    heartbeat_key = core_here_key(core);
+    heartbeat_key = core_heartbeat_key(core);
     f->compares[txn->compare_count++] = (struct kv_compare){
-        .key = heartbeat_key, .test = KV_VERSION_IS, .version = f->here};
+        .key = heartbeat_key, .test = KV_VERSION_IS, .version = f->heartbeat_version};
     f->then[txn->then_count++] = (struct kv_op){
         .kind = KV_PUT, .key = heartbeat_key, .value = core_epoch_value(core)};
-    for (size_t i = 0; i < f->count; i++) {
-        struct asked *entry = &f->list[i];
+    for (size_t i = 0; i < f->entry_count; i++) {
+        struct txn_counter *entry = &f->entries[i];
 
-        entry->starts = !entry->claim->started;
-        entry->sum = (int64_t)((uint64_t)entry->claim->sum + (uint64_t)entry->amount);
+        entry->puts_start = !entry->claim->has_start;
+        entry->sum =
+            (int64_t)((uint64_t)entry->claim->register_sum + (uint64_t)entry->amount);
         add_claim_ops(core, entry, txn);
     }
     txn->otherwise_count = add_read_ops(core, f->otherwise);
-    core_tell_ids(core, txn);
+    core_add_id_ops(core, txn);
     assert(txn->compare_count <= KV_OPS_MAX && txn->then_count <= KV_OPS_MAX &&
            txn->otherwise_count <= KV_OPS_MAX);
 }
@@ -149,8 +152,9 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     struct final *f = core_final(core);
     struct kv_bytes key = core_epoch_key(core);
 
-    assert(f->drawn != 0 && f->drawn == f->epoch); /* Only the proposer opens. */
-    f->asked = ASKED_OPEN;
+    assert(f->proposed_epoch != 0 &&
+           f->proposed_epoch == f->epoch); /* Only the proposer opens. */
+    f->in_flight = FINAL_REQ_OPEN;
     f->compares[0] =
         (struct kv_compare){.key = key, .test = KV_VERSION_IS, .version = version};
     f->then[0] =
@@ -162,28 +166,30 @@ static void build_open(struct core *core, uint64_t version, struct kv_txn *txn)
     txn->then = f->then;
     txn->compare_count = 1;
     txn->then_count = MUTANT(note_later) ? 1 : 2;
-    f->drawn = 0; /* Never try to open an epoch twice, whatever the outcome. */
+    f->proposed_epoch = 0; /* Never try to open an epoch twice, whatever the outcome. */
 }
 
 /* Adds a counter to the request. Returns false if it does not fit. */
 static bool add_entry(struct core *core, struct claim *claim, bool claiming)
 {
     struct final *f = core_final(core);
-    struct asked *entry = &f->list[f->count];
-    size_t ops = 3 * (f->count + 1) + f->shared.told_count;
+    struct txn_counter *entry = &f->entries[f->entry_count];
+    size_t ops = 3 * (f->entry_count + 1) + f->dedupe.id_count;
 
-    assert(f->count <= FINAL_COUNTERS && f->shared.told_count <= FINAL_IDS);
-    if (f->count == FINAL_COUNTERS || (claiming && ops > FINAL_OPS))
+    assert(f->entry_count <= FINAL_COUNTERS_MAX && f->dedupe.id_count <= FINAL_IDS_MAX);
+    if (f->entry_count == FINAL_COUNTERS_MAX || (claiming && ops > FINAL_OPS_MAX))
         return false;
-    *entry = (struct asked){.claim = claim,
-                            .changed = claim->changed,
-                            .noted = claim->item->numbering.assigned_epoch == f->epoch
-                                         ? claim->item->numbering.revision
-                                         : 0};
-    if (claiming && !core_cover(core, entry,
-                                least(FINAL_OPS - ops, FINAL_IDS - f->shared.told_count)))
+    *entry = (struct txn_counter){.claim = claim,
+                                  .register_revision = claim->register_revision,
+                                  .assigned_revision =
+                                      claim->item->numbering.assigned_epoch == f->epoch
+                                          ? claim->item->numbering.revision
+                                          : 0};
+    if (claiming &&
+        !core_plan_claim(core, entry,
+                         least(FINAL_OPS_MAX - ops, FINAL_IDS_MAX - f->dedupe.id_count)))
         return false;
-    f->count++;
+    f->entry_count++;
     return true;
 }
 
@@ -193,9 +199,9 @@ static void select_claims(struct core *core, bool cached)
 {
     struct final *f = core_final(core);
 
-    f->count = f->shared.told_count = 0;
+    f->entry_count = f->dedupe.id_count = 0;
     for (struct claim *c = core_final(core)->claims.open; c != NULL; c = c->next)
-        if (c->known == cached && !add_entry(core, c, cached))
+        if (c->cached == cached && !add_entry(core, c, cached))
             return;
 }
 
@@ -205,8 +211,8 @@ static bool may_put_starts(const struct core *core)
 {
     const struct final *f = core_final(core);
 
-    for (size_t i = 0; i < f->count; i++)
-        if (!f->list[i].claim->started)
+    for (size_t i = 0; i < f->entry_count; i++)
+        if (!f->entries[i].claim->has_start)
             return core_all_have_entered(core);
     return true;
 }
@@ -216,7 +222,7 @@ static bool should_use_etcd(const struct core *core)
 {
     const enum giver giver = core_giver(core);
 
-    return giver >= GIVER_BEGINS && !giver_row(giver)->doubts &&
+    return giver >= GIVER_OPENING && !giver_row(giver)->needs_new_epoch &&
            (core_trusted_count(core) > 0 || !MUTANT(leave_last));
 }
 
@@ -227,9 +233,9 @@ static bool may_send(const struct core *core)
 {
     const struct final *f = core_final(core);
 
-    return should_use_etcd(core) && f->asked == ASKED_NOTHING && core_has_joined(core) &&
-           core_own_blocks_written(core) && !core_must_seal(core) &&
-           core_now(core) >= f->not_before_ms;
+    return should_use_etcd(core) && f->in_flight == FINAL_REQ_NONE &&
+           core_has_joined(core) && core_own_blocks_written(core) &&
+           !core_must_seal(core) && core_now(core) >= f->not_before_ms;
 }
 
 /* Returns true if etcd's member list is missing or stale. After etcd refuses to list its
@@ -238,13 +244,13 @@ static bool must_list_members(const struct core *core)
 {
     const struct final *f = core_final(core);
 
-    return f->store_term == 0 ? f->store_refusals % 2 == 0
-                              : core_now(core) - f->store_ms >= FINAL_HERE_MS;
+    return f->etcd_term == 0 ? f->members_refusals % 2 == 0
+                             : core_now(core) - f->etcd_members_ms >= FINAL_HEARTBEAT_MS;
 }
 
 static bool may_open(const struct core *core)
 {
-    return core_final(core)->drawn != 0 && core_final(core)->looked &&
+    return core_final(core)->proposed_epoch != 0 && core_final(core)->epoch_key_read &&
            core_all_have_entered(core);
 }
 
@@ -255,67 +261,68 @@ bool core_etcd_request(struct core *core, struct kv_request *request)
     if (!may_send(core))
         return false;
     if (core_final(core)->claims.open == NULL)
-        f->shared.other_count = 0;
+        f->dedupe.alias_count = 0;
     *request = (struct kv_request){.kind = KV_TXN};
-    f->used = f->count = f->shared.told_count = 0;
-    f->asked_ms = core_now(core);
-    f->asked_epoch = f->epoch;
-    f->seen_before = f->seen;
-    f->giver_before = f->giver;
+    f->used = f->entry_count = f->dedupe.id_count = 0;
+    f->sent_ms = core_now(core);
+    f->sent_epoch = f->epoch;
+    f->sent_max_revision = f->max_revision;
+    f->sent_giver = f->giver;
     /* The first step that applies wins. Establish that etcd can be trusted before
      * claiming anything: its members, the epoch, then the recorded member list. */
     if (must_list_members(core)) {
-        f->asked = ASKED_MEMBERS;
+        f->in_flight = FINAL_REQ_MEMBERS;
         *request = (struct kv_request){.kind = KV_MEMBERS};
         return true;
     }
-    if (!final_is_open(f) || f->store_term == 0) {
-        if (f->store_term > 0 && may_open(core))
+    if (!final_is_open(f) || f->etcd_term == 0) {
+        if (f->etcd_term > 0 && may_open(core))
             build_open(core, f->epoch_version, &request->txn);
         else
             build_read(core, &request->txn);
         return true;
     }
-    if (f->here_known && !f->store_noted) {
+    if (f->heartbeat_cached && !f->members_recorded) {
         build_put_members(core, &request->txn);
         return true;
     }
     /* Take back duplicates before the next CLAIM, which would fail on their ids again. */
-    if (core_ask_repeats(core, &request->txn)) {
-        f->asked = ASKED_REPEATS;
+    if (core_build_duplicates_txn(core, &request->txn)) {
+        f->in_flight = FINAL_REQ_DUPLICATES;
         return true;
     }
-    if (core_ask_to_forget(core, &request->txn)) {
-        f->asked = ASKED_FORGET;
+    if (core_build_purge_txn(core, &request->txn)) {
+        f->in_flight = FINAL_REQ_PURGE;
         return true;
     }
     /* A CLAIM compares versions, so read whatever is not cached first. This also
      * resolves an earlier CLAIM whose outcome is unknown. */
     select_claims(core, false);
-    if (f->count > 0 || !f->here_known) {
+    if (f->entry_count > 0 || !f->heartbeat_cached) {
         build_read(core, &request->txn);
         return true;
     }
-    if (core_final(core)->claims.requests < f->crowd &&
-        core_now(core) < f->crowd_until_ms)
+    if (core_final(core)->claims.open_requests < f->batch_target &&
+        core_now(core) < f->batch_deadline_ms)
         return false;
     select_claims(core, true);
     /* A CLAIM without counters is just the heartbeat. */
-    if (f->count == 0 && core_now(core) - f->here_ms < FINAL_HERE_MS)
+    if (f->entry_count == 0 && core_now(core) - f->heartbeat_ms < FINAL_HEARTBEAT_MS)
         return false;
     /* etcd may have lost the ids of earlier epochs, so check the log for them first. */
-    if (core_find_known(core) && core_ask_repeats(core, &request->txn)) {
-        f->asked = ASKED_REPEATS;
-        f->count = 0;
+    if (core_collect_logged_duplicates(core) &&
+        core_build_duplicates_txn(core, &request->txn)) {
+        f->in_flight = FINAL_REQ_DUPLICATES;
+        f->entry_count = 0;
         return true;
     }
-    if (!may_put_starts(core) || !core_may_tell_ids(core)) {
+    if (!may_put_starts(core) || !core_may_put_ids(core)) {
         f->not_before_ms = core_now(core) + FINAL_RETRY_MS;
         return false;
     }
-    if (core_needs_lease(core)) {
-        f->asked = ASKED_LEASE;
-        *request = (struct kv_request){.kind = KV_GRANT, .ttl_s = SHARED_LEASE_S};
+    if (core_needs_id_lease(core)) {
+        f->in_flight = FINAL_REQ_LEASE;
+        *request = (struct kv_request){.kind = KV_GRANT, .ttl_s = ID_LEASE_TTL_S};
         return true;
     }
     build_claim(core, &request->txn);
@@ -327,14 +334,15 @@ uint64_t core_etcd_request_due(const struct core *core)
     const struct final *f = core_final(core);
     uint64_t due = f->not_before_ms;
 
-    if (!should_use_etcd(core) || f->asked != ASKED_NOTHING)
+    if (!should_use_etcd(core) || f->in_flight != FINAL_REQ_NONE)
         return UINT64_MAX;
-    if (core_final(core)->claims.requests < f->crowd && due < f->crowd_until_ms)
-        due = f->crowd_until_ms;
+    if (core_final(core)->claims.open_requests < f->batch_target &&
+        due < f->batch_deadline_ms)
+        due = f->batch_deadline_ms;
     if (final_is_open(f) && core_final(core)->claims.open == NULL &&
-        due < f->here_ms + FINAL_HERE_MS)
-        due = f->here_ms + FINAL_HERE_MS;
-    if (final_is_open(f) && core_forget_due(core) < due)
-        due = most(core_forget_due(core), f->not_before_ms);
+        due < f->heartbeat_ms + FINAL_HEARTBEAT_MS)
+        due = f->heartbeat_ms + FINAL_HEARTBEAT_MS;
+    if (final_is_open(f) && core_purge_due(core) < due)
+        due = most(core_purge_due(core), f->not_before_ms);
     return due;
 }

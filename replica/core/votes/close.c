@@ -10,7 +10,7 @@
  * duplicate votes. The OP_CLOSE must come first, because an OP_VOID applies only to a
  * vote that the same request has forgotten. */
 static void add_close_ops(struct core *core, const struct core_closing *wanted,
-                          const struct poll *sums)
+                          const struct closed_vote *sums)
 {
     const struct op close = {.component = COMPONENT_VOTING,
                              .kind = OP_CLOSE,
@@ -23,14 +23,14 @@ static void add_close_ops(struct core *core, const struct core_closing *wanted,
     assert(!core_gathered(core) && (wanted->forget || sums->void_count == 0));
     core_write(core, &close);
     for (size_t i = 0; i < sums->void_count; i++) {
-        const struct poll_void *amount = &sums->voids[i];
+        const struct void_amount *amount = &sums->voids[i];
         char text[VOID_TEXT_MAX];
         struct op op = {.component = COMPONENT_COUNTER,
                         .kind = OP_VOID,
                         .key = amount->counter,
                         .key_len = amount->len,
                         .text = text,
-                        .text_len = void_text_write(sums->vote, amount->epoch, text),
+                        .text_len = void_text_write(sums->suffix, amount->epoch, text),
                         .id = wanted->id,
                         .value = amount->amount};
         /* The counter exists because it has votes. Cast away the const that
@@ -45,26 +45,27 @@ static void add_close_ops(struct core *core, const struct core_closing *wanted,
 
 static bool add_to_sums(void *arg, const struct vote *vote)
 {
-    return poll_add_void(arg, vote->key, vote->key_len, vote->epoch, vote->value);
+    return closed_votes_add_void(arg, vote->key, vote->key_len, vote->epoch, vote->value);
 }
 
 enum core_verdict core_close(struct core *core, const struct core_closing *wanted,
                              size_t space, enum status *status)
 {
     const struct id voter = id_of_voter(wanted->name, wanted->name_len, "", 0);
-    const struct poll *closed = polls_of(&core_voting(core)->polls, &voter);
-    struct poll sums = {.len = 0};
+    const struct closed_vote *closed =
+        closed_votes_find(&core_voting(core)->closed, &voter);
+    struct closed_vote sums = {.len = 0};
     bool ok;
 
     assert(!core_gathered(core));
     *status = core_status(core);
     /* The vote is already in the requested state. */
-    if (closed != NULL && (!wanted->forget || !id_is_zero(&closed->forgotten)))
+    if (closed != NULL && (!wanted->forget || !id_is_zero(&closed->forgotten_by)))
         return CORE_RESPONDED;
-    memcpy(sums.vote, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
+    memcpy(sums.suffix, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
     ok = core_is_open(core) && core_may_vote(core) &&
          (!wanted->forget ||
-          voters_forget(core_voters(core), sums.vote, true, add_to_sums, &sums)) &&
+          voters_forget(core_voters(core), sums.suffix, true, add_to_sums, &sums)) &&
          core_fits(core, sums.void_count + 1, space);
     if (ok)
         add_close_ops(core, wanted, &sums);

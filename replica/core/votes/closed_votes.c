@@ -30,17 +30,17 @@ static int compare_names(const char *a, uint8_t a_len, const char *b, uint8_t b_
     return order != 0 ? order : (int)a_len - (int)b_len;
 }
 
-void polls_clear(struct polls *table)
+void closed_votes_clear(struct closed_votes *table)
 {
     for (size_t i = 0; i < table->count; i++)
         free(table->list[i].voids);
     free(table->list);
-    *table = (struct polls){0};
+    *table = (struct closed_votes){0};
 }
 
 /* Binary search: returns the index of the voter's closed vote, or the index at which to
  * insert it. */
-static size_t lower_bound(const struct polls *table, const struct id *voter)
+static size_t lower_bound(const struct closed_votes *table, const struct id *voter)
 {
     const uint8_t *suffix = voter->byte + ID_BYTES - ID_VOTE_BYTES;
     size_t from = 0, to = table->count;
@@ -48,7 +48,7 @@ static size_t lower_bound(const struct polls *table, const struct id *voter)
     while (from < to) {
         size_t middle = from + (to - from) / 2;
 
-        if (memcmp(table->list[middle].vote, suffix, ID_VOTE_BYTES) < 0)
+        if (memcmp(table->list[middle].suffix, suffix, ID_VOTE_BYTES) < 0)
             from = middle + 1;
         else
             to = middle;
@@ -56,32 +56,34 @@ static size_t lower_bound(const struct polls *table, const struct id *voter)
     return from;
 }
 
-struct poll *polls_of(const struct polls *table, const struct id *voter)
+struct closed_vote *closed_votes_find(const struct closed_votes *table,
+                                      const struct id *voter)
 {
     size_t i = lower_bound(table, voter);
 
     return i < table->count &&
-                   memcmp(table->list[i].vote, voter->byte + ID_BYTES - ID_VOTE_BYTES,
+                   memcmp(table->list[i].suffix, voter->byte + ID_BYTES - ID_VOTE_BYTES,
                           ID_VOTE_BYTES) == 0
                ? &table->list[i]
                : NULL;
 }
 
-struct id polls_forgotten(const struct polls *table)
+struct id closed_votes_fingerprint(const struct closed_votes *table)
 {
     struct id fingerprint = {{0}};
 
     /* Request ids are random, so XOR is a good enough hash. */
     for (size_t i = 0; i < table->count; i++)
         for (size_t j = 0; j < ID_BYTES; j++)
-            fingerprint.byte[j] ^= table->list[i].forgotten.byte[j];
+            fingerprint.byte[j] ^= table->list[i].forgotten_by.byte[j];
     return fingerprint;
 }
 
-struct poll *polls_close(struct polls *table, const char *name, uint8_t len)
+struct closed_vote *closed_votes_add(struct closed_votes *table, const char *name,
+                                     uint8_t len)
 {
     const struct id voter = id_of_voter(name, len, "", 0);
-    struct poll *closed = polls_of(table, &voter);
+    struct closed_vote *closed = closed_votes_find(table, &voter);
     size_t i = lower_bound(table, &voter);
 
     if (closed != NULL)
@@ -91,14 +93,14 @@ struct poll *polls_close(struct polls *table, const char *name, uint8_t len)
         return NULL;
     memmove(&table->list[i + 1], &table->list[i],
             (table->count - i) * sizeof *table->list);
-    table->list[i] = (struct poll){.len = len};
+    table->list[i] = (struct closed_vote){.len = len};
     memcpy(table->list[i].name, name, len);
-    memcpy(table->list[i].vote, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
+    memcpy(table->list[i].suffix, voter.byte + ID_BYTES - ID_VOTE_BYTES, ID_VOTE_BYTES);
     table->count++;
     return &table->list[i];
 }
 
-static int compare_void(const struct poll_void *a, const char *counter, uint8_t len,
+static int compare_void(const struct void_amount *a, const char *counter, uint8_t len,
                         uint64_t epoch)
 {
     int order = compare_names(a->counter, a->len, counter, len);
@@ -106,8 +108,8 @@ static int compare_void(const struct poll_void *a, const char *counter, uint8_t 
     return order != 0 ? order : (a->epoch > epoch) - (a->epoch < epoch);
 }
 
-bool poll_add_void(struct poll *closed, const char *counter, uint8_t len, uint64_t epoch,
-                   int64_t amount)
+bool closed_votes_add_void(struct closed_vote *closed, const char *counter, uint8_t len,
+                           uint64_t epoch, int64_t amount)
 {
     size_t i = 0;
 
@@ -125,7 +127,7 @@ bool poll_add_void(struct poll *closed, const char *counter, uint8_t len, uint64
         return false;
     memmove(&closed->voids[i + 1], &closed->voids[i],
             (closed->void_count - i) * sizeof *closed->voids);
-    closed->voids[i] = (struct poll_void){.len = len, .epoch = epoch, .amount = amount};
+    closed->voids[i] = (struct void_amount){.len = len, .epoch = epoch, .amount = amount};
     memcpy(closed->voids[i].counter, counter, len);
     closed->void_count++;
     return true;
@@ -133,7 +135,7 @@ bool poll_add_void(struct poll *closed, const char *counter, uint8_t len, uint64
 
 /* ---- encoding ---- */
 
-size_t polls_encoded_max(const struct polls *table)
+size_t closed_votes_encoded_max(const struct closed_votes *table)
 {
     size_t bytes = 10;
 
@@ -149,14 +151,14 @@ static void encode_name(struct writer *w, const char *name, uint8_t len)
     write_bytes(w, name, len);
 }
 
-void polls_encode(const struct polls *table, struct writer *w)
+void closed_votes_encode(const struct closed_votes *table, struct writer *w)
 {
     write_varint(w, table->count);
     for (size_t i = 0; i < table->count; i++) {
-        const struct poll *closed = &table->list[i];
+        const struct closed_vote *closed = &table->list[i];
 
         encode_name(w, closed->name, closed->len);
-        write_bytes(w, closed->forgotten.byte, sizeof closed->forgotten.byte);
+        write_bytes(w, closed->forgotten_by.byte, sizeof closed->forgotten_by.byte);
         write_varint(w, closed->void_count);
         for (size_t j = 0; j < closed->void_count; j++) {
             encode_name(w, closed->voids[j].counter, closed->voids[j].len);
@@ -178,7 +180,7 @@ static const char *decode_name(struct reader *r, uint8_t *len)
     return r->bad ? NULL : name;
 }
 
-static enum err decode_voids(struct poll *closed, struct reader *r)
+static enum err decode_voids(struct closed_vote *closed, struct reader *r)
 {
     uint64_t count = read_varint(r);
 
@@ -191,13 +193,13 @@ static enum err decode_voids(struct poll *closed, struct reader *r)
         if (r->bad ||
             (i > 0 && compare_void(&closed->voids[i - 1], name, len, epoch) >= 0))
             return ERR_MALFORMED;
-        if (!poll_add_void(closed, name, len, epoch, amount))
+        if (!closed_votes_add_void(closed, name, len, epoch, amount))
             return ERR_MEMORY;
     }
     return ERR_OK;
 }
 
-enum err polls_decode(struct polls *table, struct reader *r)
+enum err closed_votes_decode(struct closed_votes *table, struct reader *r)
 {
     uint64_t count = read_varint(r);
     enum err err = r->bad ? ERR_MALFORMED : ERR_OK;
@@ -205,17 +207,17 @@ enum err polls_decode(struct polls *table, struct reader *r)
     for (uint64_t i = 0; i < count && err == ERR_OK; i++) {
         uint8_t len;
         const char *name = decode_name(r, &len);
-        struct poll *closed;
+        struct closed_vote *closed;
 
         if (r->bad)
             return ERR_MALFORMED;
-        closed = polls_close(table, name, len);
+        closed = closed_votes_add(table, name, len);
         if (closed == NULL)
             return ERR_MEMORY;
         /* Out of order, or a duplicate. */
         if (table->count != i + 1 || closed != &table->list[i])
             return ERR_MALFORMED;
-        read_copy(r, closed->forgotten.byte, sizeof closed->forgotten.byte);
+        read_copy(r, closed->forgotten_by.byte, sizeof closed->forgotten_by.byte);
         err = decode_voids(closed, r);
     }
     return err;

@@ -14,45 +14,47 @@
 #include "common/text/name.h"
 
 /* The amount that duplicate votes had added to one counter in one epoch. */
-struct poll_void {
+struct void_amount {
     uint8_t len;
     char counter[NAME_MAX_BYTES];
     uint64_t epoch; /* epoch in which the duplicates were counted */
     int64_t amount;
 };
-struct poll {
+struct closed_vote {
     uint8_t len;
     char name[NAME_MAX_BYTES];
-    uint8_t vote[ID_VOTE_BYTES]; /* the last bytes of all its voters' ids */
+    uint8_t suffix[ID_VOTE_BYTES]; /* the last bytes of all its voters' ids */
     /* id of the request that forgot it; zero if it is only closed */
-    struct id forgotten;
-    struct poll_void *voids; /* sorted by counter name, then by epoch */
+    struct id forgotten_by;
+    struct void_amount *voids; /* sorted by counter name, then by epoch */
     size_t void_count, void_size;
 };
 
 /* Closed votes, sorted by `suffix`. A zeroed struct is empty. */
-struct polls {
-    struct poll *list;
+struct closed_votes {
+    struct closed_vote *list;
     size_t count, size;
 };
 
-void polls_clear(struct polls *table);
+void closed_votes_clear(struct closed_votes *table);
 /* Returns the closed vote that this voter id belongs to, or NULL if that vote is still
  * open. The pointer is valid until the table next changes. */
-struct poll *polls_of(const struct polls *table, const struct id *voter);
+struct closed_vote *closed_votes_find(const struct closed_votes *table,
+                                      const struct id *voter);
 /* Returns a fingerprint of the set of forgotten votes; all zeros if there are none. */
-struct id polls_forgotten(const struct polls *table);
+struct id closed_votes_fingerprint(const struct closed_votes *table);
 /* Closes the named vote if it is still open, and returns its entry. Returns NULL if out
  * of memory. */
-struct poll *polls_close(struct polls *table, const char *name, uint8_t len);
+struct closed_vote *closed_votes_add(struct closed_votes *table, const char *name,
+                                     uint8_t len);
 /* Adds `amount` to the duplicates recorded for this counter and epoch. Returns false if
  * out of memory. */
-bool poll_add_void(struct poll *closed, const char *counter, uint8_t len, uint64_t epoch,
-                   int64_t amount);
+bool closed_votes_add_void(struct closed_vote *closed, const char *counter, uint8_t len,
+                           uint64_t epoch, int64_t amount);
 
-size_t polls_encoded_max(const struct polls *table);
-void polls_encode(const struct polls *table, struct writer *w);
+size_t closed_votes_encoded_max(const struct closed_votes *table);
+void closed_votes_encode(const struct closed_votes *table, struct writer *w);
 /* Errors: ERR_MALFORMED, ERR_MEMORY. */
-enum err polls_decode(struct polls *table, struct reader *r);
+enum err closed_votes_decode(struct closed_votes *table, struct reader *r);
 
 #endif

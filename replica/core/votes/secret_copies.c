@@ -56,11 +56,11 @@ static bool should_create_secret(const struct core *core)
 {
     const struct public_key *own = &core_keys(core)->public;
     bool should = core_voting(core)->own_count == 0 && core_trusted_count(core) > 0 &&
-                  core_members(core) > 0 && core_members_read(core) >= FORMAT_VOTES &&
-                  !has_copy(core, own);
+                  core_member_count(core) > 0 &&
+                  core_members_format(core) >= FORMAT_VOTES && !has_copy(core, own);
 
-    for (size_t i = 0; i < core_members(core) && i < core_trusted_count(core) && should;
-         i++)
+    for (size_t i = 0;
+         i < core_member_count(core) && i < core_trusted_count(core) && should; i++)
         should = memcmp(own->byte, core_trusted(core)[i].byte, sizeof own->byte) < 0 &&
                  !has_copy(core, &core_trusted(core)[i]);
     return should;
@@ -79,7 +79,8 @@ static void share_secrets(struct core *core, size_t space)
         if (needs_copy(core, &core_keys(core)->public, secret) &&
             !add_copy_op(core, &core_keys(core)->public, secret, space, &copies))
             return;
-        for (size_t m = 0; m < core_members(core) && m < core_trusted_count(core); m++)
+        for (size_t m = 0; m < core_member_count(core) && m < core_trusted_count(core);
+             m++)
             if (needs_copy(core, &core_trusted(core)[m], secret) &&
                 !add_copy_op(core, &core_trusted(core)[m], secret, space, &copies))
                 return;

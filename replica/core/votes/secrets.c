@@ -6,7 +6,8 @@
 
 enum { COPY_BYTES = 2 * PUBLIC_KEY_BYTES + ID_BYTES + SECRET_BOX_BYTES };
 
-struct secret secret_of(const struct crypto *crypto, const uint8_t byte[SECRET_BYTES])
+struct secret secret_from_bytes(const struct crypto *crypto,
+                                const uint8_t byte[SECRET_BYTES])
 {
     static const char domain[] = "tally secret";
     uint8_t bytes[sizeof domain + SECRET_BYTES];
@@ -55,7 +56,7 @@ bool secret_open(const struct crypto *crypto, const struct secret_copy *copy,
     memcpy(box, copy->box, sizeof box);
     if (!crypto->box_open(box, SECRET_BYTES, nonce, key))
         return false;
-    *secret = secret_of(crypto, box + BOX_OVERHEAD);
+    *secret = secret_from_bytes(crypto, box + BOX_OVERHEAD);
     return id_equal(&secret->id, &copy->id);
 }
 

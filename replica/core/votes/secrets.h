@@ -27,7 +27,8 @@ struct secret {
 };
 /* Makes a secret from `byte`, which must be unpredictable and not used for anything
  * else. */
-struct secret secret_of(const struct crypto *crypto, const uint8_t byte[SECRET_BYTES]);
+struct secret secret_from_bytes(const struct crypto *crypto,
+                                const uint8_t byte[SECRET_BYTES]);
 
 /* A secret encrypted by one node for another node, or for itself. */
 struct secret_copy {

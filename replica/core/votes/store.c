@@ -12,19 +12,19 @@ static void voting_destroy(void *state)
 
     voters_free(v->voters);
     secrets_clear(&v->secrets);
-    polls_clear(&v->polls);
+    closed_votes_clear(&v->closed);
     free(v->encoded);
     free(v);
 }
 
 static size_t buffer_size(const struct voting *v)
 {
-    return secrets_encoded_max(&v->secrets) + polls_encoded_max(&v->polls);
+    return secrets_encoded_max(&v->secrets) + closed_votes_encoded_max(&v->closed);
 }
 
 /* Starting a snapshot must not fail, so its buffer is resized whenever a secret or closed
  * vote is added. */
-bool voting_make_room(struct voting *v)
+bool voting_resize_buffer(struct voting *v)
 {
     uint8_t *encoded = realloc(v->encoded, buffer_size(v));
 
@@ -42,7 +42,7 @@ static void *voting_create(size_t items_max,
     if (v == NULL)
         return NULL;
     v->voters = voters_new(hash);
-    if (v->voters != NULL && voting_make_room(v))
+    if (v->voters != NULL && voting_resize_buffer(v))
         return v;
     voting_destroy(v);
     return NULL;
@@ -57,7 +57,7 @@ static unsigned voting_encodes(const void *state)
 {
     const struct voting *v = state;
 
-    return voters_count(v->voters) > 0 || v->secrets.count > 0 || v->polls.count > 0
+    return voters_count(v->voters) > 0 || v->secrets.count > 0 || v->closed.count > 0
                ? VOTING_VERSION
                : 0;
 }
@@ -77,26 +77,26 @@ enum err voting_check(const struct op *op)
                : ERR_MALFORMED;
 }
 
-bool voting_take_secret(struct voting *v, const struct op *op,
-                        const struct public_key *from)
+bool voting_apply_secret(struct voting *v, const struct op *op,
+                         const struct public_key *from)
 {
     struct secret_copy copy = {.from = *from, .id = op->id};
 
     memcpy(copy.to.byte, op->key, sizeof copy.to.byte);
     memcpy(copy.box, op->text, sizeof copy.box);
-    return secrets_add(&v->secrets, &copy) && voting_make_room(v);
+    return secrets_add(&v->secrets, &copy) && voting_resize_buffer(v);
 }
 
 /* Hashes a closed vote without its void amounts. These are equal on all nodes on which
  * the same request forgot the vote. */
-static void hash_closed_vote(const struct poll *closed,
+static void hash_closed_vote(const struct closed_vote *closed,
                              void (*hash)(struct hash *, const void *, size_t),
                              struct hash *part)
 {
     uint8_t bytes[ID_VOTE_BYTES + ID_BYTES];
 
-    memcpy(bytes, closed->vote, ID_VOTE_BYTES);
-    memcpy(bytes + ID_VOTE_BYTES, closed->forgotten.byte, ID_BYTES);
+    memcpy(bytes, closed->suffix, ID_VOTE_BYTES);
+    memcpy(bytes + ID_VOTE_BYTES, closed->forgotten_by.byte, ID_BYTES);
     hash(part, bytes, sizeof bytes);
 }
 
@@ -114,8 +114,8 @@ static void voting_digest(void *state, void (*hash)(struct hash *, const void *,
         hash(&part, &v->secrets.list[i], sizeof v->secrets.list[i]);
         digest_add(&sum, &part, false);
     }
-    for (size_t i = 0; i < v->polls.count; i++) {
-        hash_closed_vote(&v->polls.list[i], hash, &part);
+    for (size_t i = 0; i < v->closed.count; i++) {
+        hash_closed_vote(&v->closed.list[i], hash, &part);
         digest_add(&sum, &part, false);
     }
     *digest = digest_bytes(&sum);
@@ -133,7 +133,7 @@ static void voting_encode(void *state, struct writer *w)
     const struct voting *v = state;
 
     secrets_encode(&v->secrets, w);
-    polls_encode(&v->polls, w);
+    closed_votes_encode(&v->closed, w);
     voters_encode(v->voters, w);
 }
 
@@ -143,7 +143,7 @@ static void voting_snapshot_begin(void *state)
     struct writer w = writer_of(v->encoded, buffer_size(v));
 
     secrets_encode(&v->secrets, &w);
-    polls_encode(&v->polls, &w);
+    closed_votes_encode(&v->closed, &w);
     assert(!w.full);
     v->encoded_len = w.len;
     voters_snapshot_begin(v->voters);
@@ -167,8 +167,8 @@ static enum err voting_decode_begin(void *state, struct reader *r, unsigned vers
         return version > VOTING_VERSION ? ERR_VERSION : ERR_MALFORMED;
     err = secrets_decode(&v->secrets, r);
     if (err == ERR_OK)
-        err = polls_decode(&v->polls, r);
-    if (err == ERR_OK && !voting_make_room(v))
+        err = closed_votes_decode(&v->closed, r);
+    if (err == ERR_OK && !voting_resize_buffer(v))
         err = ERR_MEMORY;
     return err == ERR_OK ? voters_decode_begin(v->voters, r) : err;
 }

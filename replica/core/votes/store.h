@@ -14,7 +14,7 @@ enum err voting_check(const struct op *op);
 struct voting {
     struct voters *voters;
     struct secrets secrets;
-    struct polls polls;
+    struct closed_votes closed;
     /* Buffer for `secrets` and `closed`, encoded as they were when the current snapshot
      * began. */
     uint8_t *encoded;
@@ -26,10 +26,10 @@ struct voting {
 };
 /* Resizes the snapshot buffer. Call it after every change to `secrets` or `closed`.
  * Returns false if out of memory. */
-bool voting_make_room(struct voting *v);
+bool voting_resize_buffer(struct voting *v);
 
 /* Applies an OP_SECRET written by the node `from`. Returns false if out of memory. */
-bool voting_take_secret(struct voting *v, const struct op *op,
-                        const struct public_key *from);
+bool voting_apply_secret(struct voting *v, const struct op *op,
+                         const struct public_key *from);
 
 #endif

@@ -44,13 +44,14 @@ static bool update_voters(struct core *core, const struct op *op, const struct v
         return voters_add(v, vote, change);
     /* The text was validated when the block was decoded. */
     (void)vote_text_read(op->text, op->text_len, &text);
-    core_change_numbers(core); /* Callers at this node may be waiting for this number. */
+    core_mark_numbers_changed(
+        core); /* Callers at this node may be waiting for this number. */
     if (op->kind == OP_VOTED)
-        return voters_number(v, &op->id, text.origin, op->value, change);
+        return voters_set_number(v, &op->id, text.origin, op->value, change);
     if (op->value != 0)
-        return voters_out(v, &op->id, text.origin, &text.first, change);
+        return voters_supersede(v, &op->id, text.origin, &text.first, change);
     /* Value 0 means that the "original" is this very vote, so nothing changes. */
-    *change = (struct vote_change){.less.key = NULL};
+    *change = (struct vote_change){.revoked.key = NULL};
     return true;
 }
 
@@ -72,13 +73,13 @@ static bool apply_vote(struct core *core, const struct op *op, const struct orig
     if (core_vote_is_forgotten(core, &op->id))
         return true;
     return update_voters(core, op, &vote, &change) &&
-           (MUTANT(count_votes_twice) || (adjust_total(core, &change.less, true) &&
-                                          adjust_total(core, &change.more, false)));
+           (MUTANT(count_votes_twice) || (adjust_total(core, &change.revoked, true) &&
+                                          adjust_total(core, &change.restored, false)));
 }
 
 bool core_may_vote(const struct core *core)
 {
-    return core_trusted_count(core) == 0 || core_members_read(core) >= FORMAT_VOTES ||
+    return core_trusted_count(core) == 0 || core_members_format(core) >= FORMAT_VOTES ||
            voters_count(core_voters(core)) > 0;
 }
 
@@ -98,7 +99,7 @@ const struct item *core_find_vote(const struct core *core, const struct id *vote
         return NULL;
     item = vote_counter(core, &vote);
     response->number = vote.number;
-    response->total = vote.out ? vote.number : item->total;
+    response->total = vote.superseded ? vote.number : item->total;
     response->repeat = true;
     response->status =
         vote.final || (vote.epoch == 0 && core_status(core) == STATUS_FINAL)
@@ -107,7 +108,7 @@ const struct item *core_find_vote(const struct core *core, const struct id *vote
     return item;
 }
 
-bool core_awaits_vote(const struct core *core, const struct id *voter)
+bool core_vote_awaits_number(const struct core *core, const struct id *voter)
 {
     struct vote vote;
 
@@ -121,7 +122,7 @@ int64_t core_numbered_total(const struct core *core, const struct request *reque
 
     if (!request->shared || !voters_find(core_voters(core), &request->id, &vote))
         return request->item->total;
-    return vote.out ? request->number : vote_counter(core, &vote)->total;
+    return vote.superseded ? request->number : vote_counter(core, &vote)->total;
 }
 
 /* ---- closing and forgetting ---- */
@@ -131,7 +132,7 @@ static bool restore_to_total(void *arg, const struct vote *vote)
     return adjust_total(arg, vote, false);
 }
 
-static bool adjust_total_by_void(struct core *core, const struct poll_void *amount,
+static bool adjust_total_by_void(struct core *core, const struct void_amount *amount,
                                  bool subtract)
 {
     const struct vote vote = {.key = amount->counter,
@@ -145,55 +146,56 @@ static bool adjust_total_by_void(struct core *core, const struct poll_void *amou
 /* Forgets a vote's voters on behalf of `request`. All corrections for duplicates are
  * undone here, and the request's OP_VOIDs then apply its own, so that every node ends up
  * with the same totals. If two requests forget the same vote, the smaller id wins. */
-static bool forget_vote(struct core *core, struct poll *closed, const struct id *request)
+static bool forget_vote(struct core *core, struct closed_vote *closed,
+                        const struct id *request)
 {
     bool ok = true;
 
-    if (id_is_zero(&closed->forgotten))
-        ok =
-            voters_forget(core_voters(core), closed->vote, false, restore_to_total, core);
-    else if (memcmp(request->byte, closed->forgotten.byte, sizeof request->byte) >= 0)
+    if (id_is_zero(&closed->forgotten_by))
+        ok = voters_forget(core_voters(core), closed->suffix, false, restore_to_total,
+                           core);
+    else if (memcmp(request->byte, closed->forgotten_by.byte, sizeof request->byte) >= 0)
         return true;
     for (size_t i = 0; i < closed->void_count && ok; i++)
         ok = adjust_total_by_void(core, &closed->voids[i], false);
     closed->void_count = 0;
-    closed->forgotten = *request;
-    core_forget_voters(core);
+    closed->forgotten_by = *request;
+    core_restart_voter_purge(core);
     return ok;
 }
 
 static bool apply_close(struct core *core, const struct op *op)
 {
     struct voting *v = core_voting(core);
-    struct poll *closed = polls_close(&v->polls, op->key, op->key_len);
+    struct closed_vote *closed = closed_votes_add(&v->closed, op->key, op->key_len);
 
     return closed != NULL && (op->value == 0 || forget_vote(core, closed, &op->id)) &&
-           voting_make_room(v);
+           voting_resize_buffer(v);
 }
 
 /* Applies an OP_VOID, which follows its OP_CLOSE in the same block. It is ignored unless
  * its request is the one that forgot the vote. */
 static bool apply_void(struct core *core, const struct op *op)
 {
-    struct poll_void amount = {.len = op->key_len, .amount = op->value};
+    struct void_amount amount = {.len = op->key_len, .amount = op->value};
     struct voting *v = core_voting(core);
-    struct poll *closed;
+    struct closed_vote *closed;
     struct id voter;
 
     memcpy(amount.counter, op->key, op->key_len);
     /* Not reached: the text was validated when the block was decoded. */
     if (void_text_read(op->text, op->text_len, &voter, &amount.epoch) != ERR_OK)
         return true;
-    closed = polls_of(&v->polls, &voter);
-    if (closed == NULL || !id_equal(&closed->forgotten, &op->id))
+    closed = closed_votes_find(&v->closed, &voter);
+    if (closed == NULL || !id_equal(&closed->forgotten_by, &op->id))
         return true;
-    return poll_add_void(closed, op->key, op->key_len, amount.epoch, op->value) &&
-           adjust_total_by_void(core, &amount, true) && voting_make_room(v);
+    return closed_votes_add_void(closed, op->key, op->key_len, amount.epoch, op->value) &&
+           adjust_total_by_void(core, &amount, true) && voting_resize_buffer(v);
 }
 
 bool core_apply_voting(struct core *core, const struct op *op, const struct origin *from)
 {
-    return op->kind == OP_SECRET ? voting_take_secret(core_voting(core), op, from->node)
+    return op->kind == OP_SECRET ? voting_apply_secret(core_voting(core), op, from->node)
                                  : apply_close(core, op);
 }
 
@@ -202,16 +204,17 @@ bool core_apply_vote(struct core *core, const struct op *op, const struct origin
     return op->kind == OP_VOID ? apply_void(core, op) : apply_vote(core, op, from);
 }
 
-bool core_vote_is_over(const struct core *core, const struct id *voter)
+bool core_vote_is_closed(const struct core *core, const struct id *voter)
 {
-    return polls_of(&core_voting(core)->polls, voter) != NULL;
+    return closed_votes_find(&core_voting(core)->closed, voter) != NULL;
 }
 
 bool core_vote_is_forgotten(const struct core *core, const struct id *voter)
 {
-    const struct poll *closed = polls_of(&core_voting(core)->polls, voter);
+    const struct closed_vote *closed =
+        closed_votes_find(&core_voting(core)->closed, voter);
 
-    return closed != NULL && !id_is_zero(&closed->forgotten);
+    return closed != NULL && !id_is_zero(&closed->forgotten_by);
 }
 
 bool core_has_voted(const struct core *core, const struct id *voter)
@@ -228,7 +231,7 @@ bool core_has_number_elsewhere(const struct core *core, const struct id *voter,
            vote.origin != origin;
 }
 
-struct id core_forgotten_votes(const struct core *core)
+struct id core_forgotten_fingerprint(const struct core *core)
 {
-    return polls_forgotten(&core_voting(core)->polls);
+    return closed_votes_fingerprint(&core_voting(core)->closed);
 }

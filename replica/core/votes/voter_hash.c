@@ -75,7 +75,7 @@ void core_make_secret(struct core *core)
     memcpy(bytes, core_keys(core)->secret, SECRET_KEY_BYTES);
     memcpy(bytes + SECRET_KEY_BYTES, core_current_stream(core)->byte, ID_BYTES);
     core_crypto(core)->hash(&hash, bytes, sizeof bytes);
-    secret = secret_of(core_crypto(core), hash.byte);
+    secret = secret_from_bytes(core_crypto(core), hash.byte);
     add_own_secret(core, &secret);
 }
 
@@ -128,7 +128,7 @@ static bool find_known_id(const struct core *core, const struct msg_request *req
 static const struct id *key_for_new_caller(const struct core *core,
                                            const struct msg_request *request)
 {
-    if (request->spellings > 0 && core_is_any_older(core))
+    if (request->spellings > 0 && core_has_older_member(core))
         return &request->spelling[0];
     return request->votes ? &request->voter : &request->id;
 }
@@ -143,10 +143,11 @@ static void add_spelling_alias(struct core *core, const struct msg_request *requ
                                                         &request->spelling[0])
                                            : request->spelling[0];
 
-    core_note_other(core, id, &alias);
+    core_add_alias(core, id, &alias);
 }
 
-bool core_find_asked(struct core *core, const struct msg_request *request, struct id *id)
+bool core_resolve_request_id(struct core *core, const struct msg_request *request,
+                             struct id *id)
 {
     const struct id *key;
 
@@ -164,7 +165,8 @@ bool core_find_asked(struct core *core, const struct msg_request *request, struc
         return true;
     key = key_for_new_caller(core, request);
     *id = request->votes ? hash_voter(core, &core_voting(core)->own[0], key) : *key;
-    if (request->spellings > 0 && key != &request->spelling[0] && core_may_disagree(core))
+    if (request->spellings > 0 && key != &request->spelling[0] &&
+        core_versions_may_disagree(core))
         add_spelling_alias(core, request, id);
     return true;
 }

@@ -364,16 +364,16 @@ static struct vote unpack_vote(const struct voters *v, const struct packed_vote 
                          .value = entry_value(entry),
                          .epoch = v->epochs[entry->epoch],
                          .final = entry->final,
-                         .out = entry->superseded};
+                         .superseded = entry->superseded};
 }
 
 static void encode_vote(const struct vote *vote, struct writer *w)
 {
     write_bytes(w, vote->voter.byte, sizeof vote->voter.byte);
     write_u64(w, vote->origin);
-    write_u8(w,
-             (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
-                       (vote->final ? BIT_FINAL : 0) | (vote->out ? BIT_SUPERSEDED : 0)));
+    write_u8(w, (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
+                          (vote->final ? BIT_FINAL : 0) |
+                          (vote->superseded ? BIT_SUPERSEDED : 0)));
     if (vote->final || vote->key != NULL)
         write_svarint(w, vote->number);
     if (vote->key == NULL)
@@ -499,8 +499,8 @@ static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *v
 static struct vote_change diff_votes(const struct vote *before, const struct vote *after)
 {
     if (before->key != NULL && after->key != NULL && before->origin == after->origin)
-        return (struct vote_change){.less.key = NULL};
-    return (struct vote_change){.less = *before, .more = *after};
+        return (struct vote_change){.revoked.key = NULL};
+    return (struct vote_change){.revoked = *before, .restored = *after};
 }
 
 /* Returns the interned name of the vote's counter, or NULL if out of memory. */
@@ -552,7 +552,7 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
     struct vote after;
     bool counted;
 
-    *change = (struct vote_change){.less = *vote};
+    *change = (struct vote_change){.revoked = *vote};
     /* Out of memory, or this stream has already counted the voter. */
     if (entry == NULL || entry->choice != NULL)
         return entry != NULL;
@@ -561,12 +561,12 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
     digest_vote(v, entry, false);
     after = valid_vote(v, &vote->voter);
     if (after.key != NULL && after.origin == vote->origin)
-        change->less = before;
+        change->revoked = before;
     return counted;
 }
 
-bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
-                const struct first_number *first, struct vote_change *change)
+bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
+                      const struct first_number *first, struct vote_change *change)
 {
     const struct vote before = valid_vote(v, voter);
     struct packed_vote *entry = get_or_add_entry(v, voter, origin);
@@ -585,8 +585,8 @@ bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
     return true;
 }
 
-bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,
-                   int64_t number, struct vote_change *change)
+bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
+                       int64_t number, struct vote_change *change)
 {
     const struct vote before = valid_vote(v, voter);
     struct packed_vote *entry = get_or_add_entry(v, voter, origin);
@@ -781,7 +781,7 @@ static enum err decode_vote(struct vote *vote, struct reader *r)
     vote->origin = read_u64(r);
     bits = read_u8(r);
     vote->final = (bits & BIT_FINAL) != 0;
-    vote->out = (bits & BIT_SUPERSEDED) != 0;
+    vote->superseded = (bits & BIT_SUPERSEDED) != 0;
     if (r->bad || bits == 0 || bits >= BITS_END)
         return ERR_MALFORMED;
     if ((bits & (BIT_COUNTED | BIT_FINAL)) != 0)
@@ -799,7 +799,7 @@ static enum err insert_decoded(struct voters *v, const struct vote *vote)
         return ERR_MEMORY;
     entry->number = vote->number;
     entry->final = vote->final;
-    entry->superseded = vote->out;
+    entry->superseded = vote->superseded;
     digest_vote(v, entry, false);
     return ERR_OK;
 }

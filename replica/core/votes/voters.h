@@ -30,14 +30,14 @@ struct vote {
     int64_t value;     /* amount added to the total, within +-2^31 */
     uint64_t epoch;    /* epoch in which it was counted; 0 if none */
     bool final;        /* `number` was assigned by etcd */
-    bool out;          /* invalid, because etcd recorded an earlier vote by this voter */
+    bool superseded;   /* invalid, because etcd recorded an earlier vote by this voter */
 };
 /* The corrections to counter totals that an update requires, on top of what the counts
  * themselves add. */
 struct vote_change {
     /* The vote to subtract and the vote to add back. Each has a NULL key if there is
      * none. */
-    struct vote less, more;
+    struct vote revoked, restored;
 };
 
 struct voters;
@@ -63,12 +63,12 @@ bool voters_has(const struct voters *v, const struct id *voter);
 bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *change);
 /* Marks the voter's vote from `origin` as invalid, because etcd recorded an earlier one,
  * whose number is `first`. Returns false if out of memory. */
-bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
-                const struct first_number *first, struct vote_change *change);
+bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
+                      const struct first_number *first, struct vote_change *change);
 /* Records the number that etcd assigned to the voter's vote from `origin`. Returns false
  * if out of memory. */
-bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,
-                   int64_t number, struct vote_change *change);
+bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
+                       int64_t number, struct vote_change *change);
 
 /* voters_forget() calls `fn` for each invalid vote whose voter id ends in `suffix`, and
  * removes all voters with that suffix unless `dry_run` is set. Both it and `fn` return

@@ -314,7 +314,7 @@ void member_turn(struct member *m);
 void member_due(struct member *m);
 void member_made(struct member *m);
 void member_stop(struct member *m);
-void member_told(struct member *m, const struct kv_answer *answer);
+void member_told(struct member *m, const struct kv_response *answer);
 /* It has another list of peers. */
 void member_reload(struct member *m);
 void member_packet(struct member *m, struct packet *p); /* takes p */

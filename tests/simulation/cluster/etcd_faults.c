@@ -40,7 +40,7 @@ struct sim_etcd {
 /* ---- the way to it ---- */
 
 static uint64_t on_answer(void *arg, uint64_t asker, uint64_t number,
-                          const struct kv_answer *answer)
+                          const struct kv_response *answer)
 {
     struct sim_etcd *e = arg;
     struct member *m = member_of_run(e->cluster, asker);
@@ -142,14 +142,14 @@ struct store *sim_etcd_store(const struct sim_etcd *e)
 
 void sim_etcd_configure(struct member *m)
 {
-    const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+    const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(m->process);
 
     if (m->cluster->etcd == NULL)
         return;
     m->asked++;
     core_etcd_response(core, &unknown);
-    core_set_store(core, m->without_etcd ? NULL : "/tally");
+    core_set_etcd_prefix(core, m->without_etcd ? NULL : "/tally");
     core_set_number_wait(core, (uint32_t)m->cluster->plan.number_wait_ms,
                          m->cluster->plan.late_fails);
 }
@@ -195,11 +195,11 @@ static void back_up(struct sim_etcd *e)
 static void declare(struct sim_etcd *e)
 {
     static const char all[] = "/tally/";
-    const struct kv_op get = {.kind = KV_GET_ALL, .key = {all, strlen(all)}};
+    const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     struct kv_request request = {.kind = KV_TXN, .txn = {.then = &get, .then_count = 1}};
-    const struct kv_answer *answer = store_ask(e->store, &request);
+    const struct kv_response *answer = store_ask(e->store, &request);
     char key[REGISTER_KEY_MAX];
-    struct kv_op remove = {.kind = KV_DELETE_ALL};
+    struct kv_op remove = {.kind = KV_DELETE_PREFIX};
 
     for (size_t i = 0; i < answer->results[0].count; i++) {
         const struct kv_bytes *found = &answer->results[0].pairs[i].key;
@@ -286,7 +286,7 @@ static void operate(struct sim_etcd *e)
     if (!member_runs(m) || m->paused_until_ms > c->now_ms)
         return;
     core_stats(node_core(m->process), &figures);
-    doubts = giver_row(figures.giver)->doubts;
+    doubts = giver_row(figures.giver)->needs_new_epoch;
     if (doubts && !e->lost && !e->members.differed)
         broken("%s doubts an etcd that has lost nothing (%s)", m->name,
                giver_row(figures.giver)->name);

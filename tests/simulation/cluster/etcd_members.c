@@ -3,9 +3,9 @@
 #include "replica/core/final/internal.h"
 #include "tests/simulation/trace.h"
 
-/* Nodes look every FINAL_HERE_MS which members there are, and note them in etcd. If most members are new at the next look, nodes
+/* Nodes look every FINAL_HEARTBEAT_MS which members there are, and note them in etcd. If most members are new at the next look, nodes
  * take it for another etcd, and doubt it. So the administrator waits for so long between two replacements. */
-enum { NOTED_MS = 2 * FINAL_HERE_MS };
+enum { NOTED_MS = 2 * FINAL_HEARTBEAT_MS };
 
 void etcd_members_begin(struct etcd_members *e)
 {

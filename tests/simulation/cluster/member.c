@@ -647,7 +647,7 @@ void member_made(struct member *m)
     m->goes_over = false;
 }
 
-void member_told(struct member *m, const struct kv_answer *answer)
+void member_told(struct member *m, const struct kv_response *answer)
 {
     simdisk_took_none(m->disk);
     /* What was put off comes before the notes. */

@@ -75,7 +75,7 @@ void kv_request_copy(struct kv_request *to, const struct kv_request *from, void 
 
 /* ---- answers ---- */
 
-size_t kv_answer_size(const struct kv_answer *answer)
+size_t kv_answer_size(const struct kv_response *answer)
 {
     size_t size = answer->result_count * sizeof *answer->results +
                   answer->member_count * sizeof *answer->members;
@@ -90,7 +90,7 @@ size_t kv_answer_size(const struct kv_answer *answer)
     return size;
 }
 
-void kv_answer_copy(struct kv_answer *to, const struct kv_answer *from, void *room)
+void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *room)
 {
     uint8_t *at = room;
     struct kv_result *results =

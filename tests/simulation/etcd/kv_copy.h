@@ -8,10 +8,10 @@
 
 /* Bytes of what it points to. */
 size_t kv_request_size(const struct kv_request *request);
-size_t kv_answer_size(const struct kv_answer *answer);
+size_t kv_answer_size(const struct kv_response *answer);
 
 /* room: as many bytes, aligned as malloc() does; the copy is good as long as they are. */
 void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *room);
-void kv_answer_copy(struct kv_answer *to, const struct kv_answer *from, void *room);
+void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *room);
 
 #endif

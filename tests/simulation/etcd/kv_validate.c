@@ -36,7 +36,7 @@ static bool collides(const struct kv_op *put, const struct kv_op *ops, size_t co
             continue;
         if (ops[i].kind == KV_PUT && bytes_equal(ops[i].key, put->key))
             return true;
-        if (ops[i].kind == KV_DELETE_ALL && kv_begins_with(put->key, ops[i].key))
+        if (ops[i].kind == KV_DELETE_PREFIX && kv_begins_with(put->key, ops[i].key))
             return true;
     }
     return false;
@@ -57,12 +57,12 @@ enum kv_outcome kv_check_form(const struct kv_txn *txn)
 {
     if (txn->compare_count > KV_OPS_MAX || txn->then_count > KV_OPS_MAX ||
         txn->otherwise_count > KV_OPS_MAX || bytes_of(txn) > KV_BYTES_MAX)
-        return KV_TOO_MANY;
+        return KV_TOO_LARGE;
     for (size_t i = 0; i < txn->compare_count; i++)
         if (txn->compares[i].key.len == 0)
             return KV_REFUSED;
     return are_allowed(txn->then, txn->then_count) &&
                    are_allowed(txn->otherwise, txn->otherwise_count)
-               ? KV_ANSWERED
+               ? KV_OK
                : KV_REFUSED;
 }

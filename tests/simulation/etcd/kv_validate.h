@@ -6,7 +6,7 @@
 #include "replica/core/kv.h"
 
 bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix);
-/* KV_ANSWERED if both lists of the transaction may be done. */
+/* KV_OK if both lists of the transaction may be done. */
 enum kv_outcome kv_check_form(const struct kv_txn *txn);
 
 #endif

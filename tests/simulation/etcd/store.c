@@ -27,7 +27,7 @@ struct store {
 
     const struct revisions *as; /* the numbers of the member that answers */
     /* The last answer. */
-    struct kv_answer answer;
+    struct kv_response answer;
     struct kv_result results[KV_OPS_MAX];
     struct kv_pair *pairs; /* of all results, one after another */
     size_t pair_count, pair_size;
@@ -64,16 +64,17 @@ static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
     for (size_t i = 0; i < count; i++)
         if (ops[i].kind == KV_PUT && ops[i].lease != 0 &&
             find_lease(s, ops[i].lease) == NULL)
-            return KV_LEASE_GONE;
+            return KV_LEASE_EXPIRED;
     for (size_t i = 0; i < count; i++) {
-        if ((ops[i].kind != KV_GET && ops[i].kind != KV_GET_ALL) || ops[i].revision == 0)
+        if ((ops[i].kind != KV_GET && ops[i].kind != KV_GET_PREFIX) ||
+            ops[i].revision == 0)
             continue;
         if (revisions_of_store(s->as, ops[i].revision) > s->revision)
             return KV_REFUSED;
         if (revisions_of_store(s->as, ops[i].revision) < s->compacted)
             return KV_COMPACTED;
     }
-    return KV_ANSWERED;
+    return KV_OK;
 }
 
 /* ---- transactions ---- */
@@ -96,8 +97,8 @@ static void add_pair(struct store *s, struct kv_bytes key, const struct version 
     s->pairs[s->pair_count++] =
         (struct kv_pair){.key = key,
                          .value = version->value,
-                         .created = revisions_of_member(s->as, version->created),
-                         .changed = revisions_of_member(s->as, version->changed),
+                         .create_revision = revisions_of_member(s->as, version->created),
+                         .mod_revision = revisions_of_member(s->as, version->changed),
                          .version = version->number};
 }
 
@@ -158,12 +159,12 @@ static bool do_op(struct store *s, const struct kv_op *op, struct kv_result *res
     case KV_PUT:
         versions_put(&s->keys, op->key, op->value, op->lease, s->revision + 1);
         return true;
-    case KV_DELETE_ALL:
+    case KV_DELETE_PREFIX:
         return delete_all(s, op->key, s->revision + 1);
     case KV_GET:
         get(s, op, as_of, result);
         break;
-    case KV_GET_ALL:
+    case KV_GET_PREFIX:
         get_all(s, op, as_of, result);
         break;
     }
@@ -195,18 +196,18 @@ static enum kv_outcome transact(struct store *s, const struct kv_txn *txn)
     const struct kv_op *ops;
     size_t count;
 
-    if (outcome != KV_ANSWERED)
+    if (outcome != KV_OK)
         return outcome;
     for (size_t i = 0; i < txn->compare_count && held; i++)
         held = holds(s, &txn->compares[i]);
     ops = held ? txn->then : txn->otherwise;
     count = held ? txn->then_count : txn->otherwise_count;
     outcome = check_ops(s, ops, count);
-    if (outcome != KV_ANSWERED)
+    if (outcome != KV_OK)
         return outcome;
-    s->answer.held = held;
+    s->answer.succeeded = held;
     do_ops(s, ops, count);
-    return KV_ANSWERED;
+    return KV_OK;
 }
 
 /* ---- leases ---- */
@@ -224,7 +225,7 @@ static enum kv_outcome grant(struct store *s, uint64_t ttl_s)
     s->answer.lease = ++s->last_lease;
     s->leases[s->lease_count++] = (struct lease){
         .id = s->last_lease, .ttl_ms = ttl_s * 1000, .ends_ms = s->now_ms + ttl_s * 1000};
-    return KV_ANSWERED;
+    return KV_OK;
 }
 
 static void renew_leases(struct store *s)
@@ -324,25 +325,25 @@ static enum kv_outcome answer_to(struct store *s, const struct kv_request *reque
         s->answer.member_count = s->member_count;
         break;
     }
-    return KV_ANSWERED;
+    return KV_OK;
 }
 
-const struct kv_answer *store_ask(struct store *s, const struct kv_request *request)
+const struct kv_response *store_ask(struct store *s, const struct kv_request *request)
 {
     return store_ask_member(s, NULL, request);
 }
 
-const struct kv_answer *store_ask_member(struct store *s, const struct revisions *as,
-                                         const struct kv_request *request)
+const struct kv_response *store_ask_member(struct store *s, const struct revisions *as,
+                                           const struct kv_request *request)
 {
     enum kv_outcome outcome;
 
     s->as = as;
-    s->answer = (struct kv_answer){.by_store = true};
+    s->answer = (struct kv_response){.from_store = true};
     outcome = answer_to(s, request);
     s->answer.outcome = outcome;
-    if (outcome == KV_ANSWERED) {
-        s->answer.cluster = s->cluster;
+    if (outcome == KV_OK) {
+        s->answer.cluster_id = s->cluster;
         s->answer.revision =
             request->kind == KV_MEMBERS ? 0 : revisions_of_member(as, s->revision);
         s->answer.term = s->term;

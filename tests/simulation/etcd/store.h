@@ -26,10 +26,10 @@ struct store *store_new(uint64_t cluster);
 void store_free(struct store *s);
 
 /* Does the request, and answers it. The answer is good until the next call with this store. */
-const struct kv_answer *store_ask(struct store *s, const struct kv_request *request);
+const struct kv_response *store_ask(struct store *s, const struct kv_request *request);
 /* The same, by a member that has revisions of its own: in the request, and in the answer. */
-const struct kv_answer *store_ask_member(struct store *s, const struct revisions *as,
-                                         const struct kv_request *request);
+const struct kv_response *store_ask_member(struct store *s, const struct revisions *as,
+                                           const struct kv_request *request);
 
 /* It is now_ms, and never less than before. Leases that have run out end in their order. Each deletes its keys, in one
  * revision. */

@@ -17,7 +17,7 @@ struct parcel {
     const struct revisions *member; /* a REQUEST's: who answers it */
     union {
         struct kv_request request;
-        struct kv_answer answer;
+        struct kv_response answer;
     };
     max_align_t room[]; /* for what it points to */
 };
@@ -95,7 +95,7 @@ static void send_request(struct store_net *n, uint64_t completion_id, uint64_t a
 }
 
 static void send_answer(struct store_net *n, const struct parcel *request,
-                        const struct kv_answer *answer)
+                        const struct kv_response *answer)
 {
     struct parcel *p = must(malloc(sizeof *p + kv_answer_size(answer)));
 
@@ -187,7 +187,7 @@ static void hold(struct store_net *n, struct parcel *p)
 
 static void arrive_at_store(struct store_net *n, struct parcel *p)
 {
-    const struct kv_answer *answer;
+    const struct kv_response *answer;
 
     if (n->no_quorum) {
         hold(n, p);

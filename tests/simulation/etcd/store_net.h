@@ -27,7 +27,7 @@ struct store_net_rates {
 /* The answer to request `number` of this asker; its memory is good until the function returns. Returns 0 if the asker took
  * it, or is gone. Returns after how many ms the answer is to come again if the asker stands still. */
 typedef uint64_t store_net_answer_fn(void *arg, uint64_t asker, uint64_t number,
-                                     const struct kv_answer *answer);
+                                     const struct kv_response *answer);
 
 struct store_net_config {
     struct store *store;

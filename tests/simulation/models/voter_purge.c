@@ -26,18 +26,18 @@ void forgotten_check(struct cluster *c)
 {
     const struct id voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, "", 0);
     const uint8_t *vote = voter.byte + ID_BYTES - ID_VOTE_BYTES;
-    struct registers_place place;
+    struct registers_prefix place;
     char prefix[REGISTER_ID_KEY_MAX];
     struct writer w = writer_of(prefix, sizeof prefix);
-    struct kv_op get = {.kind = KV_GET_ALL};
+    struct kv_op get = {.kind = KV_GET_PREFIX};
     const struct kv_request request = {.txn = {.then = &get, .then_count = 1}};
     const struct kv_result *found;
     struct store *later;
 
     if (c->etcd == NULL || !all_know(c))
         return;
-    place =
-        registers_place("/tally", (uint32_t)core_epoch(node_core(c->member[0]->process)));
+    place = registers_prefix("/tally",
+                             (uint32_t)core_epoch(node_core(c->member[0]->process)));
     registers_id_key(&place, NULL, &w);
     get.key = (struct kv_bytes){prefix, w.len};
     later = store_copy(sim_etcd_store(c->etcd));

@@ -64,7 +64,7 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     return EAI_NONAME;
 }
 
-static void count_answer(void *arg, const struct kv_answer *answer)
+static void count_answer(void *arg, const struct kv_response *answer)
 {
     (void)arg;
     answers[answer->outcome]++;
@@ -218,7 +218,7 @@ static void want_password(struct http_client *client, const struct http_request 
 Test(etcd, an_answer_in_pieces_is_one_answer)
 {
     serve(drip, NULL);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_gt(etcd_health(etcd).answer_us, 5000);
 }
 
@@ -226,7 +226,7 @@ Test(etcd, connections_are_used_again)
 {
     serve(do_well, NULL);
     for (int i = 0; i < 20; i++)
-        expect(LIMIT_MS, KV_ANSWERED);
+        expect(LIMIT_MS, KV_OK);
     cr_assert_eq(first.requests, 22); /* and the version, and figures */
     cr_assert_leq(first.connections, 2);
     cr_assert_str_eq(etcd_health(etcd).version, "3.4.23");
@@ -237,7 +237,7 @@ Test(etcd, connections_are_used_again)
 Test(etcd, no_large_packets_come_or_go)
 {
     serve(do_well, NULL);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_expect_leq(first.segment, TCP_MSS_LIMIT);
 }
 
@@ -246,9 +246,9 @@ Test(etcd, requests_can_be_under_way_at_once)
     serve(drip, NULL);
     for (int i = 0; i < 20; i++)
         ask(LIMIT_MS);
-    cr_assert_eq(answers[KV_ANSWERED], 0, "answered before the loop ran");
+    cr_assert_eq(answers[KV_OK], 0, "answered before the loop ran");
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_ANSWERED], 20);
+    cr_assert_eq(answers[KV_OK], 20);
 }
 
 Test(etcd, a_request_that_is_too_large_is_answered_from_the_loop_and_not_sent)
@@ -260,13 +260,13 @@ Test(etcd, a_request_that_is_too_large_is_answered_from_the_loop_and_not_sent)
     serve(do_well, NULL);
     for (int i = 0; i < 3; i++)
         cr_assert_eq(etcd_ask(etcd, &request, LIMIT_MS, count_answer, NULL), ERR_OK);
-    cr_assert_eq(answers[KV_TOO_MANY], 0);
+    cr_assert_eq(answers[KV_TOO_LARGE], 0);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_TOO_MANY], 3);
+    cr_assert_eq(answers[KV_TOO_LARGE], 3);
     cr_assert_eq(first.requests, 0);
 }
 
-static void ask_again(void *arg, const struct kv_answer *answer)
+static void ask_again(void *arg, const struct kv_response *answer)
 {
     unsigned *left = arg;
 
@@ -282,7 +282,7 @@ Test(etcd, an_answer_can_lead_to_the_next_request)
     serve(do_well, NULL);
     cr_assert_eq(etcd_ask(etcd, &nothing, LIMIT_MS, ask_again, &left), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_ANSWERED], 10);
+    cr_assert_eq(answers[KV_OK], 10);
 }
 
 /* ---- bad servers ---- */
@@ -294,9 +294,9 @@ Test(etcd,
     expect(SHORT_MS, KV_UNKNOWN);
     expect_trouble(TROUBLE_LATE);
     cr_assert_not(etcd_health(etcd).reached);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     expect_trouble(TROUBLE_NONE);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_eq(ignored, 1);
     cr_assert_str_eq(etcd_health(etcd).endpoint, second.url);
 }
@@ -323,7 +323,7 @@ Test(etcd, a_request_is_sent_once_even_if_a_connection_that_was_kept_breaks)
     unsigned before;
 
     serve(do_well, NULL);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     first.answer = hang_up;
     before = first.requests;
     expect(LIMIT_MS, KV_UNKNOWN);
@@ -342,7 +342,7 @@ Test(etcd, a_dead_endpoint_surely_has_not_got_the_request)
     open_etcd();
     expect(LIMIT_MS, KV_REFUSED);
     expect_trouble(TROUBLE_REFUSED);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
 }
 
 Test(etcd, a_gateway_that_is_off_is_told_from_an_old_etcd)
@@ -365,7 +365,7 @@ Test(etcd, a_version_that_loses_data_is_advised_against)
 {
     version = "{\"etcdserver\":\"3.5.2\"}";
     serve(do_well, NULL);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     expect_trouble(TROUBLE_NONE);
     cr_assert_not_null(strstr(etcd_health(etcd).text, "3.5.6"));
 }
@@ -396,25 +396,25 @@ static void serve_users(http_answer *answer)
 Test(etcd, a_token_is_fetched_once_and_again_when_it_is_refused)
 {
     serve_users(want_token);
-    expect(LIMIT_MS, KV_ANSWERED);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_eq(logins, 1);
     logins++;
     expect(LIMIT_MS, KV_REFUSED);
     expect_trouble(TROUBLE_NONE);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_eq(logins, 3);
 }
 
 Test(etcd, a_token_is_renewed_before_etcd_forgets_it)
 {
     serve_users(want_token);
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     later_ms += 100000;
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_eq(logins, 1);
     later_ms += 200000;
-    expect(LIMIT_MS, KV_ANSWERED);
+    expect(LIMIT_MS, KV_OK);
     cr_assert_eq(logins, 2);
 }
 
@@ -457,7 +457,7 @@ Test(etcd, freeing_it_breaks_off_all_requests_without_a_word)
     cr_assert_eq(first.requests, 3);
     ask(LIMIT_MS);
     end();
-    for (int outcome = KV_ANSWERED; outcome <= KV_UNKNOWN; outcome++)
+    for (int outcome = KV_OK; outcome <= KV_UNKNOWN; outcome++)
         cr_assert_eq(answers[outcome], 0);
 }
 

@@ -98,17 +98,17 @@ Test(etcd_text, the_members_are_asked_for_in_the_order_of_all_requests)
 
 Test(etcd_text, keys_that_begin_with_a_prefix_end_where_its_last_byte_has_grown)
 {
-    expect_op((struct kv_op){.kind = KV_DELETE_ALL, .key = text("a/")},
+    expect_op((struct kv_op){.kind = KV_DELETE_PREFIX, .key = text("a/")},
               "{\"request_delete_range\":{\"key\":\"YS8=\",\"range_end\":\"YTA=\"}}");
-    expect_op((struct kv_op){.kind = KV_DELETE_ALL, .key = text("a\xff\xff")},
+    expect_op((struct kv_op){.kind = KV_DELETE_PREFIX, .key = text("a\xff\xff")},
               "{\"request_delete_range\":{\"key\":\"Yf//\",\"range_end\":\"Yg==\"}}");
 }
 
 Test(etcd_text, a_prefix_that_cannot_grow_has_no_end)
 {
-    expect_op((struct kv_op){.kind = KV_DELETE_ALL, .key = text("\xff")},
+    expect_op((struct kv_op){.kind = KV_DELETE_PREFIX, .key = text("\xff")},
               "{\"request_delete_range\":{\"key\":\"/w==\",\"range_end\":\"AA==\"}}");
-    expect_op((struct kv_op){.kind = KV_DELETE_ALL},
+    expect_op((struct kv_op){.kind = KV_DELETE_PREFIX},
               "{\"request_delete_range\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}");
 }
 
@@ -116,10 +116,10 @@ Test(etcd_text, keys_after_one_begin_a_zero_byte_above_it_and_never_before_the_p
 {
     expect_op(
         (struct kv_op){
-            .kind = KV_GET_ALL, .key = text("b"), .after = text("bc"), .limit = 3},
+            .kind = KV_GET_PREFIX, .key = text("b"), .after = text("bc"), .limit = 3},
         "{\"request_range\":{\"key\":\"YmMA\",\"range_end\":\"Yw==\",\"revision\":\"0\",\"limit\":\"3\"}}");
     expect_op(
-        (struct kv_op){.kind = KV_GET_ALL, .key = text("b"), .after = text("ax")},
+        (struct kv_op){.kind = KV_GET_PREFIX, .key = text("b"), .after = text("ax")},
         "{\"request_range\":{\"key\":\"Yg==\",\"range_end\":\"Yw==\",\"revision\":\"0\",\"limit\":\"0\"}}");
 }
 
@@ -144,17 +144,17 @@ Test(etcd_text, more_entries_or_bytes_than_kv_h_allows_do_not_fit)
 Test(etcd_text, keys_come_with_their_values_and_revisions)
 {
     read_txn(
-        KV_GET_ALL, 200,
+        KV_GET_PREFIX, 200,
         "{" HEADER
         ",\"succeeded\":true,\"responses\":[{\"response_range\":{\"header\":{\"revision\":\"7\"},"
         "\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":\"2\",\"mod_revision\":\"5\",\"version\":\"3\","
         "\"value\":\"AP8=\",\"lease\":\"4\"},{\"key\":\"Yg==\"}],\"more\":true,\"count\":\"9\"}}]}");
-    cr_assert_eq(answer.answer.outcome, KV_ANSWERED);
+    cr_assert_eq(answer.answer.outcome, KV_OK);
     cr_assert_eq(answer.trouble, TROUBLE_NONE);
-    cr_assert_eq(answer.answer.cluster, UINT64_MAX);
+    cr_assert_eq(answer.answer.cluster_id, UINT64_MAX);
     cr_assert_eq(answer.answer.revision, 7);
     cr_assert_eq(answer.answer.term, 2);
-    cr_assert(answer.answer.held);
+    cr_assert(answer.answer.succeeded);
     cr_assert_eq(answer.answer.result_count, 1);
     cr_assert_eq(answer.answer.results[0].count, 2);
     cr_assert(answer.answer.results[0].more);
@@ -162,8 +162,8 @@ Test(etcd_text, keys_come_with_their_values_and_revisions)
     const struct kv_pair *pairs = answer.answer.results[0].pairs;
     expect_bytes(pairs[0].key, "a");
     cr_assert_arr_eq(pairs[0].value.bytes, "\0\xff", 2);
-    cr_assert_eq(pairs[0].created, 2);
-    cr_assert_eq(pairs[0].changed, 5);
+    cr_assert_eq(pairs[0].create_revision, 2);
+    cr_assert_eq(pairs[0].mod_revision, 5);
     cr_assert_eq(pairs[0].version, 3);
     expect_bytes(pairs[1].key, "b");
     expect_bytes(pairs[1].value, "");
@@ -174,15 +174,15 @@ Test(etcd_text, members_that_are_not_known_do_no_harm)
     read_txn(KV_PUT, 200,
              "{\"new\":[1,{}]," HEADER
              ",\"succeeded\":true,\"responses\":[{\"response_put\":{\"new\":null}}]}");
-    cr_assert_eq(answer.answer.outcome, KV_ANSWERED);
+    cr_assert_eq(answer.answer.outcome, KV_OK);
     cr_assert_eq(answer.answer.results[0].count, 0);
 }
 
 Test(etcd_text, an_answer_without_succeeded_is_that_of_the_other_list)
 {
     read_txn(KV_PUT, 200, "{" HEADER "}");
-    cr_assert_eq(answer.answer.outcome, KV_ANSWERED);
-    cr_assert_not(answer.answer.held);
+    cr_assert_eq(answer.answer.outcome, KV_OK);
+    cr_assert_not(answer.answer.succeeded);
     cr_assert_eq(answer.answer.result_count, 0);
 }
 
@@ -192,7 +192,7 @@ Test(etcd_text, a_lease_has_an_id)
 
     shape = (struct etcd_shape){.kind = KV_GRANT};
     etcd_text_read(&shape, 200, good, strlen(good), &answer);
-    cr_assert_eq(answer.answer.outcome, KV_ANSWERED);
+    cr_assert_eq(answer.answer.outcome, KV_OK);
     cr_assert_eq(answer.answer.lease, 77);
     etcd_text_read(&shape, 200, "{" HEADER "}", strlen("{" HEADER "}"), &answer);
     cr_assert_eq(answer.answer.outcome, KV_UNKNOWN);
@@ -210,8 +210,8 @@ Test(etcd_text, the_members_have_ids)
     read_members("{\"header\":{\"cluster_id\":\"5\",\"raft_term\":\"2\"},\"members\":["
                  "{\"ID\":\"18446744073709551615\",\"name\":\"e1\",\"clientURLs\":[]},"
                  "{\"ID\":\"9\",\"isLearner\":true}]}");
-    cr_assert_eq(answer.answer.outcome, KV_ANSWERED);
-    cr_assert_eq(answer.answer.cluster, 5);
+    cr_assert_eq(answer.answer.outcome, KV_OK);
+    cr_assert_eq(answer.answer.cluster_id, 5);
     cr_assert_eq(answer.answer.member_count, 2);
     cr_assert_eq(answer.answer.members[0], UINT64_MAX);
     cr_assert_eq(answer.answer.members[1], 9);
@@ -280,12 +280,13 @@ static void expect_error(const char *message, int code, enum kv_outcome outcome,
 
 Test(etcd_text, an_error_says_whether_the_request_can_have_been_applied)
 {
-    expect_error("etcdserver: too many operations in txn request", 3, KV_TOO_MANY,
+    expect_error("etcdserver: too many operations in txn request", 3, KV_TOO_LARGE,
                  TROUBLE_NONE);
-    expect_error("etcdserver: request is too large", 3, KV_TOO_MANY, TROUBLE_NONE);
+    expect_error("etcdserver: request is too large", 3, KV_TOO_LARGE, TROUBLE_NONE);
     expect_error("etcdserver: duplicate key given in txn request", 3, KV_REFUSED,
                  TROUBLE_OTHER);
-    expect_error("etcdserver: requested lease not found", 5, KV_LEASE_GONE, TROUBLE_NONE);
+    expect_error("etcdserver: requested lease not found", 5, KV_LEASE_EXPIRED,
+                 TROUBLE_NONE);
     expect_error("etcdserver: permission denied", 7, KV_REFUSED, TROUBLE_PERMISSION);
     expect_error("etcdserver: mvcc: database space exceeded", 8, KV_UNKNOWN,
                  TROUBLE_FULL);
@@ -306,7 +307,7 @@ Test(etcd_text, an_error_of_etcd_3_6_has_other_members)
     read_txn(
         KV_PUT, 404,
         "{\"code\":5,\"message\":\"etcdserver: requested lease not found\",\"details\":[]}");
-    cr_assert_eq(answer.answer.outcome, KV_LEASE_GONE);
+    cr_assert_eq(answer.answer.outcome, KV_LEASE_EXPIRED);
 }
 
 Test(etcd_text, a_new_token_is_wanted_when_the_old_one_is_refused)

@@ -178,7 +178,7 @@ static void end(void)
 
 TestSuite(etcd_members, .init = begin, .fini = end, .timeout = 30);
 
-static void note(void *arg, const struct kv_answer *answered)
+static void note(void *arg, const struct kv_response *answered)
 {
     *(enum kv_outcome *)arg = answered->outcome;
 }
@@ -187,7 +187,7 @@ static void note(void *arg, const struct kv_answer *answered)
 static enum kv_outcome ask(void)
 {
     const struct kv_request nothing = {.kind = KV_TXN};
-    enum kv_outcome outcome = KV_TOO_MANY;
+    enum kv_outcome outcome = KV_TOO_LARGE;
 
     cr_assert_eq(etcd_ask(etcd, &nothing, LIMIT_MS, note, &outcome), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
@@ -201,7 +201,7 @@ static void expect_asked(size_t i)
 
 Test(etcd_members, equal_ones_are_asked_in_the_order_of_the_configuration)
 {
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     expect_asked(0);
     cr_assert_str_empty(etcd_health(etcd).text);
 }
@@ -211,26 +211,26 @@ Test(etcd_members, the_first_answer_of_one_with_lower_revisions_is_not_given)
     members[0].revision = 22;
     cr_assert_eq(ask(), KV_UNKNOWN);
     expect_asked(1);
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     cr_assert_eq(members[0].transactions, 1);
 }
 
 Test(etcd_members, one_with_lower_revisions_is_named_until_it_was_replaced)
 {
     members[1].revision = 22;
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     cr_assert_not_null(strstr(etcd_health(etcd).text, members[1].server.url));
     cr_assert_eq(etcd_health(etcd).trouble, TROUBLE_NONE);
     members[1].revision = 32;
     later_ms += LIMIT_MS;
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     cr_assert_str_empty(etcd_health(etcd).text);
 }
 
 Test(etcd_members, one_that_was_started_again_is_looked_at_before_its_answer_is_given)
 {
     members[0].ends = true;
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     members[0].revision = 22;
     later_ms += 1000;
     cr_assert_eq(ask(), KV_UNKNOWN);
@@ -242,9 +242,9 @@ Test(etcd_members, when_another_one_dies_the_one_with_lower_revisions_is_passed_
     members[1].revision = 22;
     ask();
     members[0].dead = true;
-    cr_assert_neq(ask(), KV_ANSWERED);
+    cr_assert_neq(ask(), KV_OK);
     expect_asked(2);
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     cr_assert_eq(members[1].transactions, 0);
 }
 
@@ -255,13 +255,13 @@ Test(etcd_members, one_with_lower_revisions_is_asked_if_no_other_has_answered_fo
     members[0].dead = true;
     members[2].dead = true;
     for (int i = 0; i < 4; i++)
-        cr_assert_neq(ask(), KV_ANSWERED);
+        cr_assert_neq(ask(), KV_OK);
     cr_assert_eq(members[1].transactions, 0, "a leader may be elected now");
     later_ms += ELECTION_MS;
-    for (int i = 0; i < 2 && ask() != KV_ANSWERED; i++)
+    for (int i = 0; i < 2 && ask() != KV_OK; i++)
         continue;
     expect_asked(1);
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
 }
 
 Test(etcd_members, those_that_may_not_be_looked_at_are_asked_all_the_same)
@@ -269,7 +269,7 @@ Test(etcd_members, those_that_may_not_be_looked_at_are_asked_all_the_same)
     for (size_t i = 0; i < 3; i++)
         members[i].refuses = true;
     members[0].revision = 22;
-    cr_assert_eq(ask(), KV_ANSWERED);
+    cr_assert_eq(ask(), KV_OK);
     expect_asked(0);
     cr_assert_str_empty(etcd_health(etcd).text);
 }
@@ -277,14 +277,14 @@ Test(etcd_members, those_that_may_not_be_looked_at_are_asked_all_the_same)
 Test(etcd_members, one_that_says_nothing_delays_one_answer_by_a_fraction_of_a_second)
 {
     uint64_t begun_ms = clock_mono_ms();
-    enum kv_outcome outcome = KV_TOO_MANY;
+    enum kv_outcome outcome = KV_TOO_LARGE;
 
     members[2].silent = true;
     cr_assert_eq(
         etcd_ask(etcd, &(struct kv_request){.kind = KV_TXN}, LIMIT_MS, note, &outcome),
         ERR_OK);
-    while (outcome == KV_TOO_MANY)
+    while (outcome == KV_TOO_LARGE)
         uv_run(&loop, UV_RUN_ONCE);
-    cr_assert_eq(outcome, KV_ANSWERED);
+    cr_assert_eq(outcome, KV_OK);
     cr_assert_lt(clock_mono_ms() - begun_ms, 900);
 }

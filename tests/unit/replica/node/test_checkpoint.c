@@ -273,7 +273,7 @@ Test(checkpoint, one_of_an_epoch_that_only_a_peer_has_named_is_read)
     struct checkpoint c;
     struct core *into;
 
-    core_heard_epoch(core, epoch);
+    core_observe_epoch(core, epoch);
     make(1);
     cr_assert_eq(load(1, &into, &c), ERR_OK);
     expect_golden_state(into);

@@ -49,15 +49,15 @@ static struct kv_op get(const char *key)
 static struct kv_op get_all(const char *prefix, const char *after, uint32_t limit)
 {
     return (struct kv_op){
-        .kind = KV_GET_ALL, .key = text(prefix), .after = text(after), .limit = limit};
+        .kind = KV_GET_PREFIX, .key = text(prefix), .after = text(after), .limit = limit};
 }
 
 static struct kv_op delete_all(const char *prefix)
 {
-    return (struct kv_op){.kind = KV_DELETE_ALL, .key = text(prefix)};
+    return (struct kv_op){.kind = KV_DELETE_PREFIX, .key = text(prefix)};
 }
 
-static const struct kv_answer *ask(const struct kv_txn *txn)
+static const struct kv_response *ask(const struct kv_txn *txn)
 {
     return store_ask(s, &(struct kv_request){.kind = KV_TXN, .txn = *txn});
 }
@@ -68,7 +68,7 @@ static const struct kv_answer *ask(const struct kv_txn *txn)
                          .then_count = sizeof((struct kv_op[]){__VA_ARGS__}) / \
                                        sizeof(struct kv_op)})
 
-static const struct kv_answer *compare(const struct kv_compare *compares, size_t count)
+static const struct kv_response *compare(const struct kv_compare *compares, size_t count)
 {
     const struct kv_op then = put("then", ""), otherwise = put("otherwise", "");
 
@@ -82,20 +82,20 @@ static const struct kv_answer *compare(const struct kv_compare *compares, size_t
 
 static uint64_t grant(uint64_t ttl_s)
 {
-    const struct kv_answer *a =
+    const struct kv_response *a =
         store_ask(s, &(struct kv_request){.kind = KV_GRANT, .ttl_s = ttl_s});
 
-    cr_assert_eq(a->outcome, KV_ANSWERED);
+    cr_assert_eq(a->outcome, KV_OK);
     return a->lease;
 }
 
 /* "key=value" of all that the op found, with a blank after each. */
-static const char *found(const struct kv_answer *a, size_t op)
+static const char *found(const struct kv_response *a, size_t op)
 {
     static char all[256];
     size_t len = 0;
 
-    cr_assert_eq(a->outcome, KV_ANSWERED);
+    cr_assert_eq(a->outcome, KV_OK);
     cr_assert_lt(op, a->result_count);
     all[0] = '\0';
     for (size_t i = 0; i < a->results[op].count; i++) {
@@ -112,10 +112,10 @@ static const char *found(const struct kv_answer *a, size_t op)
 
 Test(store, a_new_store_is_at_revision_1)
 {
-    const struct kv_answer *a = DO(get("a"));
+    const struct kv_response *a = DO(get("a"));
 
     cr_assert_eq(a->revision, 1u);
-    cr_assert_eq(a->cluster, (uint64_t)CLUSTER);
+    cr_assert_eq(a->cluster_id, (uint64_t)CLUSTER);
     cr_assert_str_empty(found(a, 0));
 }
 
@@ -147,8 +147,8 @@ Test(store, a_key_knows_when_it_was_created_and_changed_and_how_often_it_was_put
     DO(put("b", "1"));
     DO(put("a", "2"));
     pair = DO(get("a"))->results[0].pairs;
-    cr_assert_eq(pair->created, 2u);
-    cr_assert_eq(pair->changed, 4u);
+    cr_assert_eq(pair->create_revision, 2u);
+    cr_assert_eq(pair->mod_revision, 4u);
     cr_assert_eq(pair->version, 2u);
 }
 
@@ -162,7 +162,7 @@ Test(store, a_key_that_was_deleted_begins_anew_when_it_is_put_again)
     cr_assert_str_empty(found(DO(get("a")), 0));
     DO(put("a", "3"));
     pair = DO(get("a"))->results[0].pairs;
-    cr_assert_eq(pair->created, 5u);
+    cr_assert_eq(pair->create_revision, 5u);
     cr_assert_eq(pair->version, 1u);
 }
 
@@ -175,24 +175,24 @@ Test(store, then_is_done_only_if_all_comparisons_hold)
                             wrong = {text("a"), KV_VALUE_IS, .value = text("2")};
 
     DO(put("a", "1"));
-    cr_assert(compare((struct kv_compare[]){unchanged, absent}, 2)->held);
-    cr_assert_not(compare((struct kv_compare[]){unchanged, wrong}, 2)->held);
+    cr_assert(compare((struct kv_compare[]){unchanged, absent}, 2)->succeeded);
+    cr_assert_not(compare((struct kv_compare[]){unchanged, wrong}, 2)->succeeded);
     cr_assert_str_eq(found(DO(get("then"), get("otherwise")), 0), "then= ");
-    cr_assert_eq(DO(get("otherwise"))->results[0].pairs->changed, 4u);
+    cr_assert_eq(DO(get("otherwise"))->results[0].pairs->mod_revision, 4u);
 }
 
 Test(store, a_key_with_an_empty_value_is_not_an_absent_one)
 {
     const struct kv_compare empty = {text("a"), KV_VALUE_IS, .value = text("")};
 
-    cr_assert_not(compare(&empty, 1)->held);
+    cr_assert_not(compare(&empty, 1)->succeeded);
     DO(put("a", ""));
-    cr_assert(compare(&empty, 1)->held);
+    cr_assert(compare(&empty, 1)->succeeded);
 }
 
 Test(store, each_op_sees_what_those_before_it_did)
 {
-    const struct kv_answer *a;
+    const struct kv_response *a;
 
     DO(put("a", "1"), put("b", "1"));
     a = DO(get("a"), put("a", "2"), get("a"), delete_all("b"), get_all("", "", 0));
@@ -221,7 +221,7 @@ Test(store, one_list_may_put_what_the_other_one_puts)
         ask(&(struct kv_txn){
                 .then = &one, .otherwise = &one, .then_count = 1, .otherwise_count = 1})
             ->outcome,
-        KV_ANSWERED);
+        KV_OK);
 }
 
 Test(store, a_list_has_no_more_than_KV_OPS_MAX_entries)
@@ -231,11 +231,11 @@ Test(store, a_list_has_no_more_than_KV_OPS_MAX_entries)
     for (size_t i = 0; i <= KV_OPS_MAX; i++)
         gets[i] = get("a");
     cr_assert_eq(ask(&(struct kv_txn){.then = gets, .then_count = KV_OPS_MAX})->outcome,
-                 KV_ANSWERED);
+                 KV_OK);
     cr_assert_eq(
         ask(&(struct kv_txn){.otherwise = gets, .otherwise_count = KV_OPS_MAX + 1})
             ->outcome,
-        KV_TOO_MANY);
+        KV_TOO_LARGE);
 }
 
 Test(store, a_request_has_no_more_than_KV_BYTES_MAX_bytes)
@@ -243,9 +243,9 @@ Test(store, a_request_has_no_more_than_KV_BYTES_MAX_bytes)
     static char bytes[KV_BYTES_MAX];
     struct kv_op big = {.kind = KV_PUT, .key = text("a"), .value = {bytes, KV_BYTES_MAX}};
 
-    cr_assert_eq(DO(big)->outcome, KV_TOO_MANY);
+    cr_assert_eq(DO(big)->outcome, KV_TOO_LARGE);
     big.value.len--;
-    cr_assert_eq(DO(big)->outcome, KV_ANSWERED);
+    cr_assert_eq(DO(big)->outcome, KV_OK);
 }
 
 /* ---- many keys ---- */
@@ -258,7 +258,7 @@ Test(store, all_keys_with_a_prefix_come_in_the_order_of_their_bytes)
 
 Test(store, a_long_range_is_read_in_pieces)
 {
-    const struct kv_answer *a;
+    const struct kv_response *a;
 
     DO(put("a1", ""), put("a2", ""), put("a3", ""), put("b", ""));
     a = DO(get_all("a", "", 2), get_all("a", "a2", 2), get_all("a", "a3", 2));
@@ -319,7 +319,7 @@ Test(store, a_compaction_keeps_what_exists_and_when_it_was_made)
     cr_assert(store_compact(s, 4));
     cr_assert_str_eq(found(DO(get_all("", "", 0)), 0), "a=2 ");
     pair = DO(get("a"))->results[0].pairs;
-    cr_assert_eq(pair->created, 2u);
+    cr_assert_eq(pair->create_revision, 2u);
     cr_assert_eq(pair->version, 2u);
 }
 
@@ -383,7 +383,7 @@ Test(store, nothing_is_put_under_a_lease_that_has_ended)
     const uint64_t lease = grant(10);
 
     store_set_time(s, 10000);
-    cr_assert_eq(DO(put("a", ""), put_under("b", lease))->outcome, KV_LEASE_GONE);
+    cr_assert_eq(DO(put("a", ""), put_under("b", lease))->outcome, KV_LEASE_EXPIRED);
     cr_assert_eq(store_revision(s), 1u);
 }
 
@@ -415,7 +415,7 @@ Test(store, a_new_leader_has_the_next_term_and_lets_leases_last_their_whole_time
 
 static bool is_member(uint64_t id)
 {
-    const struct kv_answer *a = store_ask(s, &(struct kv_request){.kind = KV_MEMBERS});
+    const struct kv_response *a = store_ask(s, &(struct kv_request){.kind = KV_MEMBERS});
 
     for (size_t i = 0; i < a->member_count; i++)
         if (a->members[i] == id)
@@ -449,7 +449,7 @@ Test(store, a_restored_or_emptied_store_has_new_members)
 Test(store, a_restored_store_is_as_old_as_its_copy_and_its_term_begins_anew)
 {
     struct store *copy;
-    const struct kv_answer *a;
+    const struct kv_response *a;
 
     DO(put("a", "1"));
     copy = store_copy(s);
@@ -461,7 +461,7 @@ Test(store, a_restored_store_is_as_old_as_its_copy_and_its_term_begins_anew)
     cr_assert_str_eq(found(a, 0), "a=1 ");
     cr_assert_eq(a->revision, 2u);
     cr_assert_eq(a->term, (uint64_t)STORE_FIRST_TERM);
-    cr_assert_eq(a->cluster, (uint64_t)CLUSTER);
+    cr_assert_eq(a->cluster_id, (uint64_t)CLUSTER);
     cr_assert_eq(DO(put("a", "3"))->revision, 3u, "which another value had before");
 }
 
@@ -486,7 +486,7 @@ Test(store, an_emptied_store_begins_anew)
     store_empty(s, CLUSTER + 1);
     cr_assert_str_empty(found(DO(get("a")), 0));
     cr_assert_eq(DO(get("a"))->revision, 1u);
-    cr_assert_eq(DO(get("a"))->cluster, (uint64_t)CLUSTER + 1);
+    cr_assert_eq(DO(get("a"))->cluster_id, (uint64_t)CLUSTER + 1);
 }
 
 /* As etcd 3.4.23 was seen to do it. */
@@ -498,7 +498,7 @@ Test(store, a_member_that_died_in_a_compaction_gives_later_changes_lower_revisio
                             then = {.kind = KV_TXN,
                                     .txn = {.then = &earlier, .then_count = 1}};
     struct revisions member = {.count = 0};
-    const struct kv_answer *a;
+    const struct kv_response *a;
 
     DO(put("a", "1"));
     store_lose(s, 5);
@@ -507,8 +507,8 @@ Test(store, a_member_that_died_in_a_compaction_gives_later_changes_lower_revisio
     DO(put("b", "2"));
     a = store_ask_member(s, &member, &now);
     cr_assert_eq(a->revision, 4u, "and the others say 9");
-    cr_assert_eq(a->results[0].pairs[0].changed, 2u);
-    cr_assert_eq(a->results[1].pairs[0].changed, 4u);
+    cr_assert_eq(a->results[0].pairs[0].mod_revision, 2u);
+    cr_assert_eq(a->results[1].pairs[0].mod_revision, 4u);
     cr_assert_eq(a->results[1].pairs[0].version, 2u, "on which all members agree");
     cr_assert_str_eq(found(store_ask_member(s, &member, &then), 0), "b=1 ");
 }
@@ -518,7 +518,7 @@ Test(store, an_old_member_that_is_a_cluster_of_its_own_keeps_its_id)
     const struct kv_request members = {.kind = KV_MEMBERS};
     uint64_t first = store_ask(s, &members)->members[0];
     struct store *copy = store_copy(s);
-    const struct kv_answer *a;
+    const struct kv_response *a;
 
     DO(put("a", "1"));
     store_force(s, copy);
@@ -527,6 +527,6 @@ Test(store, an_old_member_that_is_a_cluster_of_its_own_keeps_its_id)
     a = store_ask(s, &members);
     cr_assert_eq(a->member_count, 1u);
     cr_assert_eq(a->members[0], first);
-    cr_assert_eq(a->cluster, (uint64_t)CLUSTER);
+    cr_assert_eq(a->cluster_id, (uint64_t)CLUSTER);
     cr_assert_gt(a->term, (uint64_t)STORE_FIRST_TERM);
 }

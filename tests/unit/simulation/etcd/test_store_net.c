@@ -21,7 +21,7 @@ static uint64_t asker_stands_still_until_ms;
 static bool cut;
 
 static uint64_t on_answer(void *arg, uint64_t asker, uint64_t number,
-                          const struct kv_answer *answer)
+                          const struct kv_response *answer)
 {
     (void)arg;
     cr_assert_eq(asker, (uint64_t)ASKER);
@@ -99,7 +99,7 @@ Test(store_net, without_faults_the_store_answers_soon)
     cr_assert_eq(heard[0].answers, 0u, "not before the asker is done");
     run(UINT64_MAX);
     cr_assert_eq(heard[0].answers, 1u);
-    cr_assert_eq(heard[0].outcome, KV_ANSWERED);
+    cr_assert_eq(heard[0].outcome, KV_OK);
     cr_assert_eq(heard[0].at_ms, 2u);
 }
 
@@ -194,7 +194,7 @@ Test(store_net, without_a_quorum_nothing_is_done_and_then_some_of_it_is)
     cr_assert_lt(store_revision(store), 101u);
     ask(100, 500);
     run(UINT64_MAX);
-    cr_assert_eq(heard[100].outcome, KV_ANSWERED);
+    cr_assert_eq(heard[100].outcome, KV_OK);
 }
 
 Test(store_net, without_a_connection_a_request_is_refused_and_never_sent)
@@ -226,7 +226,7 @@ Test(store_net, nothing_gets_through_while_the_asker_is_cut_off)
     cut = false;
     ask(100, 500);
     run(UINT64_MAX);
-    cr_assert_eq(heard[100].outcome, KV_ANSWERED);
+    cr_assert_eq(heard[100].outcome, KV_OK);
 }
 
 Test(store_net, an_asker_that_stands_still_gets_its_answer_later)
@@ -235,7 +235,7 @@ Test(store_net, an_asker_that_stands_still_gets_its_answer_later)
     ask(0, 500);
     run(UINT64_MAX);
     cr_assert_eq(heard[0].answers, 1u);
-    cr_assert_eq(heard[0].outcome, KV_ANSWERED);
+    cr_assert_eq(heard[0].outcome, KV_OK);
     cr_assert_eq(heard[0].at_ms, 5000u);
 }
 

@@ -118,7 +118,7 @@ Test(shared,
 
 Test(shared, more_ids_than_fit_into_one_claim_are_told_in_several)
 {
-    const uint64_t first = 10, past = CALLS; /* FINAL_IDS is 120 */
+    const uint64_t first = 10, past = CALLS; /* FINAL_IDS_MAX is 120 */
 
     for (uint64_t i = first; i < past; i++)
         call_anywhere(&a, i, "votes", 1);
@@ -180,7 +180,7 @@ static void lose_etcd(void)
 {
     store_empty(store, CLUSTER + 1);
     pass(6000);
-    cr_assert(giver_row(figures(&a).giver)->doubts);
+    cr_assert(giver_row(figures(&a).giver)->needs_new_epoch);
     core_new_epoch(a.core);
     pass(2000);
     cr_assert_eq(figures(&b).giver, GIVER_ETCD);

@@ -29,13 +29,13 @@ Test(epoch, it_opens_once_all_members_have_written_a_block_in_it)
 
 Test(epoch, it_does_not_open_while_a_member_that_is_heard_may_hold_more)
 {
-    core_set_member(a.core, 0, MEMBER_AHEAD);
-    core_set_member(b.core, 0, MEMBER_AHEAD);
+    core_set_member_state(a.core, 0, MEMBER_AHEAD);
+    core_set_member_state(b.core, 0, MEMBER_AHEAD);
     pass(2000);
     cr_expect_neq(figures(&a).epoch, 0);
     cr_expect_neq(figures(&a).giver, GIVER_ETCD);
-    core_set_member(a.core, 0, MEMBER_TOLD);
-    core_set_member(b.core, 0, MEMBER_TOLD);
+    core_set_member_state(a.core, 0, MEMBER_CAUGHT_UP);
+    core_set_member_state(b.core, 0, MEMBER_CAUGHT_UP);
     pass(2000);
     cr_expect_eq(figures(&a).giver, GIVER_ETCD);
 }
@@ -75,7 +75,7 @@ Test(final, nodes_take_turns_without_gaps)
 
 Test(final, more_counters_than_fit_into_one_claim_all_get_their_numbers)
 {
-    const uint64_t first = 10, past = first + 50; /* FINAL_COUNTERS is 40 */
+    const uint64_t first = 10, past = first + 50; /* FINAL_COUNTERS_MAX is 40 */
     char name[8];
 
     for (uint64_t i = first; i < past; i++) {
@@ -155,7 +155,7 @@ Test(final, a_claim_that_comes_late_is_not_done_again)
     late = delayed(&a);
     pass(1000);
     expect_heard(3, STATUS_FINAL, 11);
-    cr_expect_not(store_ask(store, late)->held);
+    cr_expect_not(store_ask(store, late)->succeeded);
     free(late);
 }
 
@@ -167,7 +167,7 @@ Test(final, a_claim_that_comes_just_before_its_repeat_is_done_once)
     late = delayed(&a);
     now_ms += 1000;
     cr_assert(ask(&a), "it reads its register");
-    cr_expect(store_ask(store, late)->held);
+    cr_expect(store_ask(store, late)->succeeded);
     ask_all(&a);
     expect_heard(3, STATUS_FINAL, 11);
     call(&b, 4, "hits", 1);
@@ -198,7 +198,7 @@ Test(epoch, what_a_node_said_while_it_was_alone_stays_final)
 
 /* ---- more voters in one block than a claim tells etcd of ---- */
 
-enum { VOTERS = 160 }; /* FINAL_IDS is 120 */
+enum { VOTERS = 160 }; /* FINAL_IDS_MAX is 120 */
 
 /* So many vote at b, and their block is not written yet. Returns how many it has room for. */
 static uint64_t gather_voters(uint64_t voters)
@@ -227,7 +227,7 @@ Test(epoch, a_televote_in_which_it_begins_gets_its_numbers)
     ask_all(&a);
     cr_assert_neq(figures(&a).epoch, 0);
     gather_voters(VOTERS);
-    core_heard_epoch(b.core, figures(&a).epoch);
+    core_observe_epoch(b.core, figures(&a).epoch);
     write_voters();
     restart_from_log(&b, 12);
     pass(2000);
@@ -269,7 +269,7 @@ Test(epoch, and_whoever_got_a_number_at_another_node_is_counted_once)
     share(&b, &a);
     gather_voters(VOTERS);
     core_new_epoch(b.core);
-    core_heard_epoch(a.core, figures(&b).epoch);
+    core_observe_epoch(a.core, figures(&b).epoch);
     call_to_vote(&a, 6, VOTERS, "song");
     write_voters();
     share(&a, &b);
@@ -411,7 +411,7 @@ Test(final, and_all_others_wait_as_long_as_they_may)
 Test(final, nobody_waits_for_an_etcd_that_was_taken_out_of_tally_conf)
 {
     call(&a, 3, "hits", 1);
-    core_set_store(a.core, NULL);
+    core_set_etcd_prefix(a.core, NULL);
     commit(&a);
     expect_heard(3, STATUS_PROVISIONAL, 11);
     cr_expect_eq(figures(&a).giver, GIVER_EACH);
@@ -429,7 +429,7 @@ Test(final, or_that_nobody_knows_if_tally_conf_says_so)
 /* Etcd answers a node that was just started, but never when it is asked for its members. */
 static void ask_without_members(bool by_store)
 {
-    const struct kv_answer refused = {.outcome = KV_REFUSED, .by_store = by_store};
+    const struct kv_response refused = {.outcome = KV_REFUSED, .from_store = by_store};
     struct kv_request request;
 
     pass(STEP_MS);
@@ -457,17 +457,17 @@ Test(final, nobody_waits_while_etcd_is_known_to_be_away)
 {
     struct kv_request request;
 
-    cr_expect_eq(core_etcd_status_response(a.core), STATUS_FINAL);
+    cr_expect_eq(core_number_status(a.core), STATUS_FINAL);
     for (uint64_t end_ms = now_ms + 10000; now_ms < end_ms; now_ms += STEP_MS) {
         core_set_time(a.core, now_ms);
         if (core_etcd_request(a.core, &request))
             tell_nothing(&a);
     }
-    cr_expect_eq(core_etcd_status_response(a.core), STATUS_PROVISIONAL);
+    cr_expect_eq(core_number_status(a.core), STATUS_PROVISIONAL);
     call(&a, 3, "hits", 1);
     expect_heard(3, STATUS_PROVISIONAL, 11);
     pass(2000);
-    cr_expect_eq(core_etcd_status_response(a.core), STATUS_FINAL);
+    cr_expect_eq(core_number_status(a.core), STATUS_FINAL);
 }
 
 /* Others may still hold what the one that is gone has said, so its own order is not enough. */
@@ -526,7 +526,7 @@ Test(final, an_old_copy_of_etcd_gives_no_number_again)
     call(&a, 4, "hits", 1);
     pass(WAIT_MS);
     expect_heard(4, STATUS_PROVISIONAL, 12);
-    cr_expect_eq(figures(&a).giver, GIVER_OLDER);
+    cr_expect_eq(figures(&a).giver, GIVER_ROLLED_BACK);
     expect_cure(13);
 }
 
@@ -558,7 +558,7 @@ Test(final, an_etcd_that_was_started_anew_from_one_old_member_gives_no_number_ag
     ask_all(&a);
     pass(WAIT_MS);
     expect_heard(4, STATUS_PROVISIONAL, 11);
-    cr_expect_eq(figures(&a).giver, GIVER_OLDER);
+    cr_expect_eq(figures(&a).giver, GIVER_ROLLED_BACK);
     expect_cure(13);
 }
 
@@ -586,7 +586,7 @@ Test(final, a_node_that_has_heard_of_a_number_notices_an_old_copy_too)
     call(&b, 4, "hits", 1);
     ask_all(&b);
     expect_heard(4, STATUS_PROVISIONAL, 12);
-    cr_expect_eq(figures(&b).giver, GIVER_OLDER);
+    cr_expect_eq(figures(&b).giver, GIVER_ROLLED_BACK);
 }
 
 Test(final, and_one_that_counts_nothing)
@@ -598,8 +598,8 @@ Test(final, and_one_that_counts_nothing)
     store_free(copy);
     change_others();
     pass(6000);
-    cr_expect_eq(figures(&a).giver, GIVER_OLDER);
-    cr_expect_eq(figures(&b).giver, GIVER_OLDER);
+    cr_expect_eq(figures(&a).giver, GIVER_ROLLED_BACK);
+    cr_expect_eq(figures(&b).giver, GIVER_ROLLED_BACK);
 }
 
 Test(final, nodes_that_hold_the_same_have_the_same_state_though_etcd_went_back)
@@ -623,9 +623,9 @@ Test(final, nodes_that_hold_the_same_have_the_same_state_though_etcd_went_back)
 /* Puts it in the place of all values that etcd has. */
 static void spoil(const char *value)
 {
-    const struct kv_op all = {.kind = KV_GET_ALL};
+    const struct kv_op all = {.kind = KV_GET_PREFIX};
     struct kv_request request = {.txn = {.then = &all, .then_count = 1}};
-    const struct kv_answer *answer = store_ask(store, &request);
+    const struct kv_response *answer = store_ask(store, &request);
     size_t count = answer->results[0].count;
     struct kv_op put[16];
     uint8_t keys[16][REGISTER_KEY_MAX];
@@ -639,7 +639,7 @@ static void spoil(const char *value)
             .kind = KV_PUT, .key = {keys[i], key->len}, .value = {value, strlen(value)}};
     }
     request.txn = (struct kv_txn){.then = put, .then_count = count};
-    cr_assert_eq(store_ask(store, &request)->outcome, KV_ANSWERED);
+    cr_assert_eq(store_ask(store, &request)->outcome, KV_OK);
 }
 
 Test(final, values_that_no_node_writes_give_no_numbers)
@@ -648,7 +648,7 @@ Test(final, values_that_no_node_writes_give_no_numbers)
     call(&a, 3, "hits", 1);
     pass(WAIT_MS);
     expect_heard(3, STATUS_PROVISIONAL, 11);
-    cr_expect_eq(figures(&a).giver, GIVER_STRANGE);
+    cr_expect_eq(figures(&a).giver, GIVER_BAD_DATA);
 }
 
 /* ---- restarts ---- */

@@ -4,9 +4,9 @@
 
 #include "replica/core/final/etcd_members.h"
 
-static struct kv_members members(const char *names)
+static struct etcd_member_list members(const char *names)
 {
-    struct kv_members m = {.epoch = 7, .count = strlen(names)};
+    struct etcd_member_list m = {.epoch = 7, .count = strlen(names)};
 
     for (size_t i = 0; i < m.count; i++)
         m.id[i] = (uint64_t)names[i];
@@ -15,9 +15,9 @@ static struct kv_members members(const char *names)
 
 static bool follow(const char *old, const char *now)
 {
-    const struct kv_members before = members(old), after = members(now);
+    const struct etcd_member_list before = members(old), after = members(now);
 
-    return kv_members_follow(&before, &after);
+    return etcd_members_can_follow(&before, &after);
 }
 
 Test(kv_members, one_comes_or_goes_at_a_time)
@@ -45,17 +45,18 @@ Test(kv_members, nothing_is_said_of_members_that_are_not_known)
 
 Test(kv_members, a_value_is_read_as_it_was_written)
 {
-    const struct kv_members said = members("abc");
-    uint8_t bytes[KV_MEMBERS_VALUE_MAX];
+    const struct etcd_member_list said = members("abc");
+    uint8_t bytes[ETCD_MEMBERS_VALUE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct kv_members read;
+    struct etcd_member_list read;
 
-    kv_members_put(&said, &w);
-    cr_assert_eq(kv_members_get(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
+    etcd_members_encode(&said, &w);
+    cr_assert_eq(etcd_members_decode(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
     cr_expect_eq(read.epoch, 7);
-    cr_expect(kv_members_equal(&said, &read));
-    cr_expect_eq(kv_members_get(&(struct kv_bytes){bytes, w.len - 1}, &read),
+    cr_expect(etcd_members_equal(&said, &read));
+    cr_expect_eq(etcd_members_decode(&(struct kv_bytes){bytes, w.len - 1}, &read),
                  ERR_MALFORMED);
     bytes[0]++;
-    cr_expect_eq(kv_members_get(&(struct kv_bytes){bytes, w.len}, &read), ERR_MALFORMED);
+    cr_expect_eq(etcd_members_decode(&(struct kv_bytes){bytes, w.len}, &read),
+                 ERR_MALFORMED);
 }

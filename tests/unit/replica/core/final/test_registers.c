@@ -28,13 +28,13 @@ static void expect_key(const struct writer *w, const char *text, size_t text_len
 
 Test(registers, each_key_begins_with_the_prefix_and_the_cluster_s_name)
 {
-    const struct registers_place place = registers_place("/tally", 0xab12);
+    const struct registers_prefix place = registers_prefix("/tally", 0xab12);
     struct writer w = writer_of(bytes, sizeof bytes);
 
     registers_epoch_key(&place, &w);
     expect_key(&w, TEXT("/tally/0000ab12/epoch"), NULL);
     w = writer_of(bytes, sizeof bytes);
-    registers_here_key(&place, &one, &w);
+    registers_heartbeat_key(&place, &one, &w);
     expect_key(&w, TEXT("/tally/0000ab12/here/"), &one);
     w = writer_of(bytes, sizeof bytes);
     registers_key(&place, "hits", 4, NULL, &w);
@@ -48,12 +48,12 @@ Test(registers, no_key_is_longer_than_its_maximum)
 {
     char prefix[REGISTER_PREFIX_MAX + 1], counter[NAME_MAX_BYTES];
     struct writer w = writer_of(bytes, REGISTER_KEY_MAX);
-    struct registers_place place;
+    struct registers_prefix place;
 
     memset(prefix, '/', sizeof prefix - 1);
     prefix[sizeof prefix - 1] = '\0';
     memset(counter, 'c', sizeof counter);
-    place = registers_place(prefix, UINT32_MAX);
+    place = registers_prefix(prefix, UINT32_MAX);
     registers_key(&place, counter, sizeof counter, &one, &w);
     cr_expect_not(w.full);
     cr_expect_arr_eq(bytes + REGISTER_PREFIX_MAX, "/ffffffff/n/c", 13);
@@ -61,27 +61,27 @@ Test(registers, no_key_is_longer_than_its_maximum)
 
 /* ---- values ---- */
 
-static struct reg a_register(uint64_t epoch, int64_t sum)
+static struct register_value a_register(uint64_t epoch, int64_t sum)
 {
-    return (struct reg){.epoch = epoch,
-                        .sum = sum,
-                        .amount = 2,
-                        .until = {history_id(9), 300},
-                        .hash = {{0xaa, 0xbb}}};
+    return (struct register_value){.epoch = epoch,
+                                   .sum = sum,
+                                   .amount = 2,
+                                   .until = {history_id(9), 300},
+                                   .hash = {{0xaa, 0xbb}}};
 }
 
 Test(registers, a_value_is_read_as_it_was_written)
 {
-    const struct reg largest = {.epoch = UINT64_MAX,
-                                .sum = INT64_MIN,
-                                .amount = INT64_MIN,
-                                .until = {history_id(1), UINT64_MAX}};
-    const struct reg reg = a_register(5, -7);
+    const struct register_value largest = {.epoch = UINT64_MAX,
+                                           .sum = INT64_MIN,
+                                           .amount = INT64_MIN,
+                                           .until = {history_id(1), UINT64_MAX}};
+    const struct register_value reg = a_register(5, -7);
     struct writer w = writer_of(bytes, REGISTER_VALUE_MAX);
-    struct reg read;
+    struct register_value read;
 
-    registers_put(&reg, &w);
-    cr_assert_eq(registers_get(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
+    registers_encode(&reg, &w);
+    cr_assert_eq(registers_decode(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
     cr_expect_eq(read.epoch, 5);
     cr_expect_eq(read.sum, -7);
     cr_expect_eq(read.amount, 2);
@@ -89,35 +89,35 @@ Test(registers, a_value_is_read_as_it_was_written)
     cr_expect_eq(read.until.number, 300);
     cr_expect(hash_equal(&read.hash, &reg.hash));
     w = writer_of(bytes, REGISTER_VALUE_MAX);
-    registers_put(&largest, &w);
+    registers_encode(&largest, &w);
     cr_expect_not(w.full);
     cr_expect_eq(w.len, REGISTER_VALUE_MAX);
 }
 
 Test(registers, a_start_is_read_as_it_was_written)
 {
-    const struct reg_start start = {.epoch = 5, .start = -300};
+    const struct start_value start = {.epoch = 5, .start = -300};
     struct writer w = writer_of(bytes, REGISTER_VALUE_MAX);
-    struct reg_start read;
+    struct start_value read;
 
-    registers_put_start(&start, &w);
-    cr_assert_eq(registers_get_start(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
+    registers_encode_start(&start, &w);
+    cr_assert_eq(registers_decode_start(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
     cr_expect_eq(read.epoch, 5);
     cr_expect_eq(read.start, -300);
 }
 
 static enum err get(size_t len)
 {
-    struct reg reg;
+    struct register_value reg;
 
-    return registers_get(&(struct kv_bytes){bytes, len}, &reg);
+    return registers_decode(&(struct kv_bytes){bytes, len}, &reg);
 }
 
 static enum err get_start(size_t len)
 {
-    struct reg_start start;
+    struct start_value start;
 
-    return registers_get_start(&(struct kv_bytes){bytes, len}, &start);
+    return registers_decode_start(&(struct kv_bytes){bytes, len}, &start);
 }
 
 /* Cut, continued, and of a later version. */
@@ -132,14 +132,14 @@ static void expect_one_encoding(enum err (*read)(size_t), size_t len)
 
 Test(registers, a_value_has_one_encoding)
 {
-    const struct reg reg = a_register(5, 7);
-    const struct reg_start start = {.epoch = 5, .start = 7};
+    const struct register_value reg = a_register(5, 7);
+    const struct start_value start = {.epoch = 5, .start = 7};
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    registers_put(&reg, &w);
+    registers_encode(&reg, &w);
     expect_one_encoding(get, w.len);
     w = writer_of(bytes, sizeof bytes);
-    registers_put_start(&start, &w);
+    registers_encode_start(&start, &w);
     expect_one_encoding(get_start, w.len);
 }
 
@@ -166,7 +166,7 @@ static struct kv_bytes written(struct found *f, const struct writer *w)
 
 static struct kv_bytes counter_key(struct found *f, const struct public_key *node)
 {
-    const struct registers_place place = registers_place("/tally", 1);
+    const struct registers_prefix place = registers_prefix("/tally", 1);
     struct writer w = room(f);
 
     registers_key(&place, "hits", 4, node, &w);
@@ -175,30 +175,30 @@ static struct kv_bytes counter_key(struct found *f, const struct public_key *nod
 
 static void add_start(struct found *f, uint64_t changed, uint64_t epoch, int64_t value)
 {
-    const struct reg_start start = {epoch, value};
+    const struct start_value start = {epoch, value};
     struct kv_pair *pair = &f->pairs[f->count++];
     struct writer w;
 
-    pair->changed = changed;
+    pair->mod_revision = changed;
     pair->version = 1;
     pair->key = counter_key(f, NULL);
     w = room(f);
-    registers_put_start(&start, &w);
+    registers_encode_start(&start, &w);
     pair->value = written(f, &w);
 }
 
 static void add_register(struct found *f, uint64_t changed, const struct public_key *node,
                          uint64_t epoch, int64_t sum)
 {
-    const struct reg reg = a_register(epoch, sum);
+    const struct register_value reg = a_register(epoch, sum);
     struct kv_pair *pair = &f->pairs[f->count++];
     struct writer w;
 
-    pair->changed = changed;
+    pair->mod_revision = changed;
     pair->version = 2;
     pair->key = counter_key(f, node);
     w = room(f);
-    registers_put(&reg, &w);
+    registers_encode(&reg, &w);
     pair->value = written(f, &w);
 }
 
@@ -218,15 +218,15 @@ Test(registers, start_and_registers_together_are_the_total)
     add_register(&f, 12, &one, 5, 20);
     add_register(&f, 11, &two, 5, 3);
     cr_assert_eq(sum_of(&f, &sum), ERR_OK);
-    cr_expect(sum.started);
+    cr_expect(sum.has_start);
     cr_expect_eq(sum.start_version, 1);
     cr_expect_eq(sum.total, 123);
-    cr_expect(sum.known);
+    cr_expect(sum.has_own);
     cr_expect_eq(sum.own.sum, 20);
-    cr_expect_eq(sum.own_changed, 12);
+    cr_expect_eq(sum.own_revision, 12);
     cr_expect_eq(sum.own_version, 2);
-    cr_expect_eq(sum.newest, 12);
-    cr_expect_eq(sum.newest_other, 11);
+    cr_expect_eq(sum.max_revision, 12);
+    cr_expect_eq(sum.max_other_revision, 11);
 }
 
 Test(registers, those_of_another_epoch_than_the_start_add_nothing)
@@ -239,7 +239,7 @@ Test(registers, those_of_another_epoch_than_the_start_add_nothing)
     add_register(&f, 11, &two, 5, 3);
     cr_assert_eq(sum_of(&f, &sum), ERR_OK);
     cr_expect_eq(sum.total, 103);
-    cr_expect(sum.known, "it is there all the same");
+    cr_expect(sum.has_own, "it is there all the same");
     cr_expect_eq(sum.own.epoch, 4);
 }
 
@@ -249,14 +249,14 @@ Test(registers, a_counter_without_keys_is_not_started)
     struct registers_sum sum;
 
     cr_assert_eq(sum_of(&f, &sum), ERR_OK);
-    cr_expect_not(sum.started);
-    cr_expect_not(sum.known);
-    cr_expect_eq(sum.newest, 0);
+    cr_expect_not(sum.has_start);
+    cr_expect_not(sum.has_own);
+    cr_expect_eq(sum.max_revision, 0);
     add_register(&f, 12, &two, 5, 20);
     cr_assert_eq(sum_of(&f, &sum), ERR_OK);
-    cr_expect_not(sum.started);
+    cr_expect_not(sum.has_start);
     cr_expect_eq(sum.total, 0, "nothing says where its numbers begin");
-    cr_expect_eq(sum.newest_other, 12);
+    cr_expect_eq(sum.max_other_revision, 12);
 }
 
 Test(registers, a_node_s_name_that_ends_like_a_key_is_no_start)
@@ -267,7 +267,7 @@ Test(registers, a_node_s_name_that_ends_like_a_key_is_no_start)
 
     add_register(&f, 12, &zeros, 5, 20);
     cr_assert_eq(sum_of(&f, &sum), ERR_OK);
-    cr_expect_not(sum.started);
+    cr_expect_not(sum.has_start);
 }
 
 Test(registers, what_no_node_writes_is_malformed)

@@ -39,10 +39,10 @@ static int64_t *total_of(const struct vote *vote)
 /* As the core does with what a change says. */
 static void settle(const struct vote_change *change)
 {
-    if (change->less.key != NULL)
-        *total_of(&change->less) -= change->less.value;
-    if (change->more.key != NULL)
-        *total_of(&change->more) += change->more.value;
+    if (change->revoked.key != NULL)
+        *total_of(&change->revoked) -= change->revoked.value;
+    if (change->restored.key != NULL)
+        *total_of(&change->restored) += change->restored.value;
 }
 
 static void take(struct voters *v, const struct step *step)
@@ -55,9 +55,10 @@ static void take(struct voters *v, const struct step *step)
         *total_of(vote) += vote->value;
         cr_assert(voters_add(v, vote, &change));
     } else if (step->what == OUT)
-        cr_assert(voters_out(v, &vote->voter, vote->origin, &first, &change));
+        cr_assert(voters_supersede(v, &vote->voter, vote->origin, &first, &change));
     else
-        cr_assert(voters_number(v, &vote->voter, vote->origin, vote->number, &change));
+        cr_assert(
+            voters_set_number(v, &vote->voter, vote->origin, vote->number, &change));
     settle(&change);
 }
 

@@ -256,7 +256,7 @@ Test(final_votes, the_total_is_of_the_counter_on_which_a_voter_was_counted_first
 static size_t ids_in_etcd(void)
 {
     static const char all[] = "/tally/";
-    const struct kv_op get = {.kind = KV_GET_ALL, .key = {all, strlen(all)}};
+    const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     const struct kv_request request = {.txn = {.then = &get, .then_count = 1}};
     const struct kv_result *found = store_ask(store, &request)->results;
     size_t ids = 0;
