@@ -83,7 +83,7 @@ struct conf_programs {
     char group[33]; /* group: who may; "": nobody */
     char socket[CONF_SOCKET_MAX +
                 1]; /* socket: absolute; by default below /run, by the state directory */
-    gid_t gid;      /* of the group; programs_folder_check() looks it up */
+    gid_t gid;      /* of the group; socket_dir_check() looks it up */
     enum conf_notes notes; /* notes: no, read or write */
 };
 

@@ -154,7 +154,7 @@ static json_t *status_archive(void)
     json_t *path;
     int error;
 
-    if (!archived_disk_look(&directory, &error))
+    if (!archiver_disk_status(&directory, &error))
         return json_null();
     path = json_string(directory);
     return json_pack("{s:o, s:o}", "folder", path != NULL ? path : json_null(), "trouble",

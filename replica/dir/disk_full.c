@@ -15,17 +15,17 @@ static bool has_free_space(void)
 {
     struct statvfs fs;
 
-    return statvfs(".", &fs) != 0 || fs.f_bavail * fs.f_frsize >= ROOM_NEEDED;
+    return statvfs(".", &fs) != 0 || fs.f_bavail * fs.f_frsize >= DISK_FULL_MIN_FREE;
 }
 
-void room_wait(void)
+void disk_full_wait(void)
 {
     /* The event loop, which normally handles SIGTERM, is not running. */
     signal(SIGTERM, SIG_DFL);
     log_error(
         "the disk is full, and this file system needs room for a start: counting goes on by itself once %d MiB are free. "
         "Nothing that was counted is lost",
-        ROOM_NEEDED / (1024 * 1024));
+        DISK_FULL_MIN_FREE / (1024 * 1024));
     poll(NULL, 0, FIRST_CHECK_MS);
     while (!has_free_space())
         poll(NULL, 0, CHECK_INTERVAL_MS);

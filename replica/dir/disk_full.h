@@ -5,12 +5,12 @@
 #ifndef REPLICA_DIR_DISK_FULL_H
 #define REPLICA_DIR_DISK_FULL_H
 
-enum { ROOM_NEEDED = 16 * 1024 * 1024 }; /* free bytes required to end the wait */
+enum { DISK_FULL_MIN_FREE = 16 * 1024 * 1024 }; /* free bytes required to end the wait */
 
 /* Blocks, without a timeout, until the working directory's file system has
  * DISK_FULL_MIN_FREE bytes free. The state process calls this before it exits, because
  * the master would otherwise restart it every second. SIGTERM terminates the process at
  * once. */
-void room_wait(void);
+void disk_full_wait(void);
 
 #endif

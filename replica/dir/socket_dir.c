@@ -169,7 +169,7 @@ static bool set_ownership(const struct path_walk *w, gid_t gid, const char *user
 
 /* ---- public functions ---- */
 
-enum err programs_folder_check(struct conf *conf, struct conf_error *error)
+enum err socket_dir_check(struct conf *conf, struct conf_error *error)
 {
     struct conf_programs *programs = &conf->programs;
     const struct group *group;
@@ -205,8 +205,8 @@ static enum err refuse(const struct conf_programs *programs, size_t len, const c
     return ERR_REFUSED;
 }
 
-enum err programs_folder_make(const struct conf_programs *programs, const char *user,
-                              struct conf_error *error)
+enum err socket_dir_create(const struct conf_programs *programs, const char *user,
+                           struct conf_error *error)
 {
     struct path_walk w = walk_path(programs->socket, true);
     const char *problem;
@@ -226,8 +226,8 @@ enum err programs_folder_make(const struct conf_programs *programs, const char *
     return problem == NULL ? ERR_OK : refuse(programs, w.len, problem, error);
 }
 
-enum err programs_folder_holds(const struct conf_programs *programs,
-                               struct conf_error *error)
+enum err socket_dir_check_socket(const struct conf_programs *programs,
+                                 struct conf_error *error)
 {
     const size_t len = strlen(programs->socket);
     struct stat st;

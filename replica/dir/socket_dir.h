@@ -18,17 +18,17 @@
  * Does nothing if no group is set. *error includes the line number.
  * Errors: ERR_NOT_FOUND  there is no such group
  *         ERR_REFUSED    the directory or one of its parents is unsuitable */
-enum err programs_folder_check(struct conf *conf, struct conf_error *error);
+enum err socket_dir_check(struct conf *conf, struct conf_error *error);
 
 /* Creates the directory and its parents if they are missing. An existing directory is
  * never modified, and must already belong to the group. When run as root, a new directory
  * is given to `user` or, if that is "", to the owner of its parent. Errors:
  * ERR_REFUSED. */
-enum err programs_folder_make(const struct conf_programs *programs, const char *user,
-                              struct conf_error *error);
+enum err socket_dir_create(const struct conf_programs *programs, const char *user,
+                           struct conf_error *error);
 
 /* Checks that the socket exists and belongs to the group. Errors: ERR_REFUSED. */
-enum err programs_folder_holds(const struct conf_programs *programs,
-                               struct conf_error *error);
+enum err socket_dir_check_socket(const struct conf_programs *programs,
+                                 struct conf_error *error);
 
 #endif

@@ -24,7 +24,7 @@ static const char subdir_link[] = ".archive";
 struct archive_job {
     int log, archive; /* directory descriptors */
     const char *name;
-    struct disk_copy_watch *progress;
+    struct disk_copy_progress *progress;
 };
 
 /* Reads CHUNK_BYTES bytes, or fewer at end of file. Returns the length, or -1 on
@@ -101,30 +101,30 @@ static int copy_into(const struct archive_job *a, int to)
 
 /* ---- choice of target directory ---- */
 
-bool disk_archive_is_own(const char *name)
+bool disk_archive_is_subdir(const char *name)
 {
-    return strlen(name) == DISK_ARCHIVE_OWN &&
-           strspn(name, "0123456789abcdef") == DISK_ARCHIVE_OWN;
+    return strlen(name) == DISK_ARCHIVE_SUBDIR_LEN &&
+           strspn(name, "0123456789abcdef") == DISK_ARCHIVE_SUBDIR_LEN;
 }
 
-bool disk_archive_own(int log, char subdir[DISK_ARCHIVE_OWN + 1])
+bool disk_archive_subdir(int log, char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1])
 {
-    char target[DISK_ARCHIVE_OWN + 1];
+    char target[DISK_ARCHIVE_SUBDIR_LEN + 1];
     ssize_t len = readlinkat(log, subdir_link, target, sizeof target);
 
-    if (len != DISK_ARCHIVE_OWN)
+    if (len != DISK_ARCHIVE_SUBDIR_LEN)
         return false;
-    target[DISK_ARCHIVE_OWN] = '\0';
+    target[DISK_ARCHIVE_SUBDIR_LEN] = '\0';
     memcpy(subdir, target, sizeof target);
-    return disk_archive_is_own(subdir);
+    return disk_archive_is_subdir(subdir);
 }
 
-static int choose_subdir(int log, char subdir[DISK_ARCHIVE_OWN + 1])
+static int choose_subdir(int log, char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1])
 {
     uint64_t random_id;
 
     randombytes_buf(&random_id, sizeof random_id);
-    snprintf(subdir, DISK_ARCHIVE_OWN + 1, "%016" PRIx64, random_id);
+    snprintf(subdir, DISK_ARCHIVE_SUBDIR_LEN + 1, "%016" PRIx64, random_id);
     if (unlinkat(log, subdir_link, 0) != 0 && errno != ENOENT)
         return -1;
     return symlinkat(subdir, log, subdir_link) == 0 ? fsync(log) : -1;
@@ -150,7 +150,7 @@ static int copy_into_subdir(const struct archive_job *a, const char *subdir)
 
 static int copy_into_new_subdir(const struct archive_job *a)
 {
-    char subdir[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1];
 
     if (choose_subdir(a->log, subdir) != 0 || copy_into_subdir(a, subdir) != 0)
         return -1;
@@ -186,7 +186,7 @@ static bool archive_is_log_dir(const struct archive_job *a)
 
 static enum err archive_file(const struct archive_job *a)
 {
-    char subdir[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1];
     int result;
 
     if (archive_is_log_dir(a)) {
@@ -194,8 +194,8 @@ static enum err archive_file(const struct archive_job *a)
         errno = EINVAL;
         return ERR_REFUSED;
     }
-    result = disk_archive_own(a->log, subdir) ? copy_into_subdir(a, subdir)
-                                              : copy_into(a, a->archive);
+    result = disk_archive_subdir(a->log, subdir) ? copy_into_subdir(a, subdir)
+                                                 : copy_into(a, a->archive);
     if (result != 0 && errno == EEXIST)
         result = copy_into_new_subdir(a);
     if (result == 0)
@@ -204,7 +204,7 @@ static enum err archive_file(const struct archive_job *a)
 }
 
 enum err disk_archive_put(int log, int archive, const char *name,
-                          struct disk_copy_watch *progress)
+                          struct disk_copy_progress *progress)
 {
     return archive_file(&(struct archive_job){
         .log = log, .archive = archive, .name = name, .progress = progress});

@@ -15,13 +15,13 @@
 #include "replica/disk/copy.h"
 
 /* hex digits in the name of a log's private subdirectory */
-enum { DISK_ARCHIVE_OWN = 16 };
+enum { DISK_ARCHIVE_SUBDIR_LEN = 16 };
 
 /* Reads the name of the log's private subdirectory in the archive. `log` is a descriptor
  * of the log directory. Returns false if the log has no such subdirectory. */
-bool disk_archive_own(int log, char subdir[DISK_ARCHIVE_OWN + 1]);
+bool disk_archive_subdir(int log, char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1]);
 /* Returns true if `name` has the form of a private subdirectory's name. */
-bool disk_archive_is_own(const char *name);
+bool disk_archive_is_subdir(const char *name);
 
 /* Copies a file from the log directory to the archive; `log` and `archive` are directory
  * descriptors. This can block indefinitely, so call it from a dedicated thread. On ERR_OK
@@ -31,6 +31,6 @@ bool disk_archive_is_own(const char *name);
  *         ERR_REFUSED    the copy failed; errno has the cause
  * Errors are logged, except for a copy cancelled through progress->cancel. */
 enum err disk_archive_put(int log, int archive, const char *name,
-                          struct disk_copy_watch *progress);
+                          struct disk_copy_progress *progress);
 
 #endif

@@ -43,39 +43,39 @@ static int open_archive(const char *path)
 static void *archive_thread(void *arg)
 {
     struct archiver *a = arg;
-    int archive = open_archive(a->folder);
+    int archive = open_archive(a->dir);
 
-    a->away = archive < 0;
-    a->result = a->away ? ERR_REFUSED : ERR_OK;
-    if (!a->away && a->name[0] != '\0')
-        a->result = disk_archive_put(a->log, archive, a->name, &a->watch);
+    a->unavailable = archive < 0;
+    a->result = a->unavailable ? ERR_REFUSED : ERR_OK;
+    if (!a->unavailable && a->name[0] != '\0')
+        a->result = disk_archive_put(a->log, archive, a->name, &a->progress);
     a->error = errno;
     if (archive >= 0)
         close(archive);
     atomic_store(&a->done, true);
-    if (!atomic_load(&a->watch.stop))
+    if (!atomic_load(&a->progress.cancel))
         a->notify(a->arg);
     return NULL;
 }
 
-bool archiver_begin(struct archiver *a, const char *name)
+bool archiver_start(struct archiver *a, const char *name)
 {
     snprintf(a->name, sizeof a->name, "%s", name);
-    atomic_store(&a->watch.stop, false);
+    atomic_store(&a->progress.cancel, false);
     atomic_store(&a->done, false);
     errno = pthread_create(&a->thread, NULL, archive_thread, a);
     a->busy = errno == 0;
     if (!a->busy)
-        err_errno("start a thread for the archive", a->folder);
+        err_errno("start a thread for the archive", a->dir);
     return a->busy;
 }
 
-bool archiver_has_ended(const struct archiver *a)
+bool archiver_is_done(const struct archiver *a)
 {
     return a->busy && atomic_load(&a->done);
 }
 
-enum err archiver_end(struct archiver *a)
+enum err archiver_finish(struct archiver *a)
 {
     pthread_join(a->thread, NULL);
     a->busy = false;
@@ -91,7 +91,7 @@ bool archiver_close(struct archiver *a)
 
     if (!a->busy)
         return true;
-    atomic_store(&a->watch.stop, true);
+    atomic_store(&a->progress.cancel, true);
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec++;
     a->busy = pthread_timedjoin_np(a->thread, NULL, &until) != 0;
@@ -103,25 +103,25 @@ static void notify_noop(void *arg)
     (void)arg;
 }
 
-int archiver_look(const char *path)
+int archiver_probe(const char *path)
 {
     static char dir[PATH_MAX];
-    static struct archiver archiver = {.folder = dir, .notify = notify_noop};
+    static struct archiver archiver = {.dir = dir, .notify = notify_noop};
     struct timespec until;
 
     snprintf(dir, sizeof dir, "%s", path);
-    if (!archiver_begin(&archiver, ""))
+    if (!archiver_start(&archiver, ""))
         return errno;
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_sec += PROBE_TIMEOUT_S;
     if (pthread_timedjoin_np(archiver.thread, NULL, &until) != 0)
         return ETIMEDOUT;
-    return archiver.away ? archiver.error : 0;
+    return archiver.unavailable ? archiver.error : 0;
 }
 
 /* ---- disk wrapper ---- */
 
-struct archived_disk {
+struct archiver_disk {
     struct disk disk; /* must be first */
     struct disk_ops ops;
     struct disk *inner;
@@ -139,14 +139,14 @@ struct archived_disk {
 };
 
 /* This process's open wrapper, for archiver_disk_status(); NULL if there is none. */
-static const struct archived_disk *current;
+static const struct archiver_disk *current;
 
-static struct archived_disk *archived(struct disk *disk)
+static struct archiver_disk *archived(struct disk *disk)
 {
-    return (struct archived_disk *)disk;
+    return (struct archiver_disk *)disk;
 }
 
-static void set_error(struct archived_disk *a, int error)
+static void set_error(struct archiver_disk *a, int error)
 {
     if (error == a->error)
         return;
@@ -155,26 +155,26 @@ static void set_error(struct archived_disk *a, int error)
         log_error(
             "archive = %s in [log] of tally.conf: %s: old files of the log stay in the "
             "state directory until this folder takes them",
-            a->archiver.folder, strerror(error));
+            a->archiver.dir, strerror(error));
     else
-        log_info("archive = %s takes old files of the log again", a->archiver.folder);
+        log_info("archive = %s takes old files of the log again", a->archiver.dir);
 }
 
-static bool start_job(struct archived_disk *a, const char *name)
+static bool start_job(struct archiver_disk *a, const char *name)
 {
     a->progress_ms = 0;
-    return archiver_begin(&a->archiver, name);
+    return archiver_start(&a->archiver, name);
 }
 
 /* Collects the result of a finished probe or copy and updates a->error. A successful
  * probe clears the error only if the archive was unavailable or stalled: being able to
  * open the directory does not prove that a copy will succeed. */
-static enum err finish_job(struct archived_disk *a)
+static enum err finish_job(struct archiver_disk *a)
 {
     bool was_probe = a->archiver.name[0] == '\0', was_unavailable = a->unavailable;
-    enum err err = archiver_end(&a->archiver);
+    enum err err = archiver_finish(&a->archiver);
 
-    a->unavailable = a->archiver.away;
+    a->unavailable = a->archiver.unavailable;
     if (err == ERR_REFUSED)
         set_error(a, errno);
     else if (!was_probe || was_unavailable || a->error == ETIMEDOUT)
@@ -184,13 +184,13 @@ static enum err finish_job(struct archived_disk *a)
 
 /* Advances the archiving of one segment: collects a finished thread, and starts the copy
  * if it is still needed. Returns ERR_AGAIN while a thread is running. */
-static enum err archive_segment(struct archived_disk *a, const char *name)
+static enum err archive_segment(struct archiver_disk *a, const char *name)
 {
     struct archiver *archiver = &a->archiver;
     bool same = strcmp(archiver->name, name) == 0;
     enum err err;
 
-    if (archiver->busy && !archiver_has_ended(archiver))
+    if (archiver->busy && !archiver_is_done(archiver))
         return ERR_AGAIN;
     if (archiver->busy) {
         err = finish_job(a);
@@ -241,7 +241,7 @@ static enum err archived_made(struct disk *disk)
 
 static enum err archived_remove(struct disk *disk, const char *name, bool archive)
 {
-    struct archived_disk *a = archived(disk);
+    struct archiver_disk *a = archived(disk);
     enum err err;
 
     if (!archive)
@@ -251,11 +251,11 @@ static enum err archived_remove(struct disk *disk, const char *name, bool archiv
     return err;
 }
 
-enum err archived_disk_open(struct disk *disk, const char *log, const char *dir,
+enum err archiver_disk_open(struct disk *disk, const char *log, const char *dir,
                             void (*notify)(void *arg), void *arg,
-                            struct archived_disk **archived)
+                            struct archiver_disk **archived)
 {
-    struct archived_disk *a = calloc(1, sizeof *a);
+    struct archiver_disk *a = calloc(1, sizeof *a);
 
     if (a == NULL)
         return ERR_MEMORY;
@@ -269,7 +269,7 @@ enum err archived_disk_open(struct disk *disk, const char *log, const char *dir,
     a->disk.ops = &a->ops;
     a->inner = disk;
     a->archiver = (struct archiver){.log = open(log, O_RDONLY | O_DIRECTORY | O_CLOEXEC),
-                                    .folder = dir,
+                                    .dir = dir,
                                     .notify = notify,
                                     .arg = arg};
     if (a->archiver.log < 0) {
@@ -280,18 +280,18 @@ enum err archived_disk_open(struct disk *disk, const char *log, const char *dir,
     return ERR_OK;
 }
 
-struct disk *archived_disk(struct archived_disk *a)
+struct disk *archiver_disk_get(struct archiver_disk *a)
 {
     return &a->disk;
 }
 
 /* Reports ETIMEDOUT if the thread has made no progress for STALL_MS. Returns the time of
  * the next check, or UINT64_MAX if none is needed. */
-static uint64_t check_stall(struct archived_disk *a, uint64_t now_ms)
+static uint64_t check_stall(struct archiver_disk *a, uint64_t now_ms)
 {
-    unsigned chunks = atomic_load(&a->archiver.watch.pieces);
+    unsigned chunks = atomic_load(&a->archiver.progress.chunks);
 
-    if (!a->archiver.busy || archiver_has_ended(&a->archiver) || a->error == ETIMEDOUT)
+    if (!a->archiver.busy || archiver_is_done(&a->archiver) || a->error == ETIMEDOUT)
         return UINT64_MAX;
     if (a->progress_ms == 0 || chunks != a->chunks)
         a->progress_ms = now_ms;
@@ -302,13 +302,13 @@ static uint64_t check_stall(struct archived_disk *a, uint64_t now_ms)
     return UINT64_MAX;
 }
 
-bool archived_disk_turn(struct archived_disk *a, uint64_t now_ms, uint64_t *next_ms)
+bool archiver_disk_poll(struct archiver_disk *a, uint64_t now_ms, uint64_t *next_ms)
 {
     bool was_unavailable = a->unavailable;
 
     /* Collect only finished probes here. A finished copy is collected by
      * archived_remove(). */
-    if (archiver_has_ended(&a->archiver) && a->archiver.name[0] == '\0')
+    if (archiver_is_done(&a->archiver) && a->archiver.name[0] == '\0')
         finish_job(a);
     if (!a->archiver.busy && now_ms >= a->probe_ms &&
         (a->unavailable || a->probe_ms == 0)) {
@@ -321,16 +321,16 @@ bool archived_disk_turn(struct archived_disk *a, uint64_t now_ms, uint64_t *next
     return was_unavailable && !a->unavailable && a->segment_waiting;
 }
 
-bool archived_disk_look(const char **dir, int *error)
+bool archiver_disk_status(const char **dir, int *error)
 {
     if (current == NULL)
         return false;
-    *dir = current->archiver.folder;
+    *dir = current->archiver.dir;
     *error = current->error;
     return true;
 }
 
-void archived_disk_close(struct archived_disk *a)
+void archiver_disk_close(struct archiver_disk *a)
 {
     current = NULL;
     if (!archiver_close(&a->archiver))

@@ -90,14 +90,14 @@ static int write_all(int fd, const uint8_t *from, size_t len)
     return 0;
 }
 
-static int copy_bytes(int from, int to, struct disk_copy_watch *progress)
+static int copy_bytes(int from, int to, struct disk_copy_progress *progress)
 {
     uint8_t chunk[CHUNK_BYTES];
     ssize_t n;
 
     while ((n = read(from, chunk, sizeof chunk)) != 0) {
-        atomic_fetch_add(&progress->pieces, 1);
-        if (atomic_load(&progress->stop)) {
+        atomic_fetch_add(&progress->chunks, 1);
+        if (atomic_load(&progress->cancel)) {
             errno = ECANCELED;
             return -1;
         }
@@ -111,7 +111,7 @@ static int copy_bytes(int from, int to, struct disk_copy_watch *progress)
  * from removing the temporary file as stale. A failure to lock is ignored: on a file
  * system without locks, remove_if_stale() cannot get the lock either. */
 static int make_copy(int from, int to, const char *name, const char *temp_name,
-                     struct disk_copy_watch *progress)
+                     struct disk_copy_progress *progress)
 {
     int fd =
         openat(to, temp_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
@@ -131,7 +131,7 @@ static int make_copy(int from, int to, const char *name, const char *temp_name,
     return result;
 }
 
-int disk_copy(int from, int to, const char *name, struct disk_copy_watch *progress)
+int disk_copy(int from, int to, const char *name, struct disk_copy_progress *progress)
 {
     char temp_name[TEMP_NAME_SIZE];
     uint64_t random_id;

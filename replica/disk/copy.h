@@ -7,9 +7,9 @@
 #include <stdatomic.h>
 
 /* Lets another thread monitor and cancel a running copy. */
-struct disk_copy_watch {
-    atomic_bool stop;   /* set to abort the copy */
-    atomic_uint pieces; /* incremented for each chunk read */
+struct disk_copy_progress {
+    atomic_bool cancel; /* set to abort the copy */
+    atomic_uint chunks; /* incremented for each chunk read */
 };
 
 /* Copies `name` from directory descriptor `from` to directory descriptor `to`, never
@@ -19,6 +19,6 @@ struct disk_copy_watch {
  *   EEXIST     the name is taken
  *   ECANCELED  progress->cancel was set
  *   others     from open(), read(), write() or fsync() */
-int disk_copy(int from, int to, const char *name, struct disk_copy_watch *progress);
+int disk_copy(int from, int to, const char *name, struct disk_copy_progress *progress);
 
 #endif

@@ -29,7 +29,7 @@ static bool set_nocow(int dir)
     return ioctl(dir, FS_IOC_SETFLAGS, &flags) == 0;
 }
 
-void disk_place_prepare(int dir)
+void disk_nocow_prepare(int dir)
 {
     struct statfs fs;
     unsigned type;

@@ -7,6 +7,6 @@
 /* Call this with a descriptor of the log directory before creating files in it. On btrfs,
  * it disables copy-on-write for new files, like `chattr +C`. It logs a warning if that
  * fails, and on ZFS and bcachefs. */
-void disk_place_prepare(int dir);
+void disk_nocow_prepare(int dir);
 
 #endif

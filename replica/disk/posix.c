@@ -404,7 +404,7 @@ enum err disk_posix_open(const char *path, void (*notify)(void *arg), void *arg,
         return err;
     d->notify = notify;
     d->notify_arg = arg;
-    disk_place_prepare(d->folder);
+    disk_nocow_prepare(d->folder);
     err = posix_list(&d->disk, remove_unfinished, d);
     /* A file that a killed process renamed is seen, but its name may not be durable, and what is going to be
      * written into it is relied on. */

@@ -238,7 +238,7 @@ static enum err try_snapshot(struct dir_snapshot *s)
     return err;
 }
 
-enum err disk_view_open(const char *path, struct disk **disk)
+enum err disk_snapshot_open(const char *path, struct disk **disk)
 {
     struct dir_snapshot *s = calloc(1, sizeof *s);
     enum err err;
@@ -261,11 +261,11 @@ enum err disk_view_open(const char *path, struct disk **disk)
     if (err == ERR_AGAIN)
         log_error("the files of %s change faster than they can be opened: try again",
                   path);
-    disk_view_close(&s->disk);
+    disk_snapshot_close(&s->disk);
     return err == ERR_AGAIN ? ERR_IO : err;
 }
 
-void disk_view_close(struct disk *disk)
+void disk_snapshot_close(struct disk *disk)
 {
     struct dir_snapshot *s = snapshot_of(disk);
 

@@ -14,7 +14,7 @@
  * and list. If the descriptor limit is too low for all files, only the oldest are opened
  * up front, because the node removes those first.
  * Errors: ERR_NOT_FOUND, ERR_IO (both logged); ERR_MEMORY */
-enum err disk_view_open(const char *path, struct disk **disk);
-void disk_view_close(struct disk *disk);
+enum err disk_snapshot_open(const char *path, struct disk **disk);
+void disk_snapshot_close(struct disk *disk);
 
 #endif

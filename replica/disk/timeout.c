@@ -289,7 +289,7 @@ int disk_timeout_open(const char *path, unsigned seconds, struct disk **disk)
     return 0;
 }
 
-bool disk_timeout_hangs(const struct disk *disk)
+bool disk_timeout_expired(const struct disk *disk)
 {
     return ((const struct timeout_disk *)disk)->timed_out;
 }

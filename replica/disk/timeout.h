@@ -9,7 +9,7 @@
  * Returns 0 or an errno value: ETIMEDOUT if the directory does not respond. */
 int disk_timeout_open(const char *path, unsigned seconds, struct disk **disk);
 /* Returns true if an operation on this disk has timed out. */
-bool disk_timeout_hangs(const struct disk *disk);
+bool disk_timeout_expired(const struct disk *disk);
 void disk_timeout_close(struct disk *disk);
 
 #endif

@@ -52,7 +52,7 @@ static void format_name(const struct retained *segment, char name[DISK_NAME_MAX 
     retention_name_format(segment->number, segment->seconds, name);
 }
 
-bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds)
+bool retention_name_parse(const char *name, uint64_t *number, uint64_t *seconds)
 {
     char expected[DISK_NAME_MAX + 1];
     struct retained segment;
@@ -153,7 +153,8 @@ static enum err retention_remove(struct disk *disk, const char *name, bool archi
     char to[DISK_NAME_MAX + 1];
     enum err err;
 
-    if (!archive || r->limits.bytes == 0 || !wal_segment_number(name, &segment.number))
+    if (!archive || r->limits.max_bytes == 0 ||
+        !wal_segment_number(name, &segment.number))
         return r->inner->ops->remove(r->inner, name, archive);
     segment.size = size_of(r->inner, name);
     format_name(&segment, to);
@@ -212,7 +213,7 @@ static void list_one(void *arg, const char *name)
     struct listing *l = arg;
     struct retained segment = {.size = 0};
 
-    if (retention_name_read(name, &segment.number, &segment.seconds) &&
+    if (retention_name_parse(name, &segment.number, &segment.seconds) &&
         !add_segment(l->retention, &segment))
         l->no_memory = true;
 }
@@ -264,7 +265,7 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
     r->inner = disk;
     r->limits = *limits;
     r->now_ms = wall_ms;
-    err = limits->bytes > 0 || limits->free > 0 ? read_list(r) : ERR_OK;
+    err = limits->max_bytes > 0 || limits->min_free_bytes > 0 ? read_list(r) : ERR_OK;
     if (err != ERR_OK)
         retention_close(r);
     else
@@ -296,27 +297,27 @@ static bool expiry_due(struct retention *r)
 {
     assert(r->count > 0);
     if (r->now_ms / 1000 < r->list[0].seconds ||
-        r->now_ms - r->list[0].seconds * 1000 < r->limits.ms ||
+        r->now_ms - r->list[0].seconds * 1000 < r->limits.max_age_ms ||
         !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms))
         return false;
     r->expired_ms = r->now_ms;
     return true;
 }
 
-enum err retention_turn(struct retention *r, uint64_t wall_ms)
+enum err retention_enforce(struct retention *r, uint64_t wall_ms)
 {
     r->now_ms = wall_ms;
     if (r->count == 0 || !has_elapsed(r->checked_ms, CHECK_INTERVAL_MS, wall_ms))
         return ERR_OK;
     r->checked_ms = wall_ms;
-    if (r->bytes <= r->limits.bytes && !expiry_due(r) &&
-        (r->inner->ops->room(r->inner) >= r->limits.free || MUTANT(keep_old)))
+    if (r->bytes <= r->limits.max_bytes && !expiry_due(r) &&
+        (r->inner->ops->room(r->inner) >= r->limits.min_free_bytes || MUTANT(keep_old)))
         return ERR_OK;
     r->checked_ms = 0; /* More may need removing, so check again on the next call. */
     return remove_oldest(r);
 }
 
-void retention_end(struct retention *r)
+void retention_stop_retries(struct retention *r)
 {
     r->closing = true;
 }

@@ -18,9 +18,9 @@
 struct retention_limits {
     /* Maximum total size. If 0, nothing is retained and existing .old files are
      * deleted. */
-    uint64_t bytes;
-    uint64_t ms;   /* maximum time that a segment is retained */
-    uint64_t free; /* bytes to leave free for other users of the disk */
+    uint64_t max_bytes;
+    uint64_t max_age_ms;     /* maximum time that a segment is retained */
+    uint64_t min_free_bytes; /* bytes to leave free for other users of the disk */
 };
 
 struct retention;
@@ -34,16 +34,16 @@ void retention_set_limits(struct retention *r, const struct retention_limits *li
 /* Enforces the limits; call it regularly. Each call removes at most one file, because a
  * removal takes milliseconds.
  * Errors: ERR_IO from the wrapped disk's remove() */
-enum err retention_turn(struct retention *r, uint64_t wall_ms);
+enum err retention_enforce(struct retention *r, uint64_t wall_ms);
 /* Stops retrying file creations that fail for lack of space. Call this before closing the
  * node, so that no new creation is started. */
-void retention_end(struct retention *r);
+void retention_stop_retries(struct retention *r);
 void retention_close(struct retention *r);
 
 /* Format and parse the file name of a retained segment. retention_name_parse() returns
  * false if `name` is not of that form. */
 void retention_name_format(uint64_t number, uint64_t seconds,
                            char name[DISK_NAME_MAX + 1]);
-bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds);
+bool retention_name_parse(const char *name, uint64_t *number, uint64_t *seconds);
 
 #endif

@@ -190,14 +190,14 @@ static struct segment_dir *add_dir(struct merged_disk *m, const char *archive,
 struct listing {
     struct merged_disk *merged;
     const char *archive;
-    char subdir[DISK_ARCHIVE_OWN + 1];
+    char subdir[DISK_ARCHIVE_SUBDIR_LEN + 1];
 };
 
 static void add_other_subdir(void *arg, const char *name)
 {
     struct listing *l = arg;
 
-    if (disk_archive_is_own(name) && strcmp(name, l->subdir) != 0)
+    if (disk_archive_is_subdir(name) && strcmp(name, l->subdir) != 0)
         add_dir(l->merged, l->archive, name, false);
 }
 
@@ -212,7 +212,7 @@ static int find_archive_dirs(struct merged_disk *m, const char *archive)
     struct disk *disk;
     int error;
 
-    if (log >= 0 && disk_archive_own(log, l.subdir))
+    if (log >= 0 && disk_archive_subdir(log, l.subdir))
         add_dir(m, archive, l.subdir, true);
     else
         l.subdir[0] = '\0';
@@ -227,7 +227,7 @@ static int find_archive_dirs(struct merged_disk *m, const char *archive)
         return error;
     top->disk = disk;
     if (disk->ops->list(disk, add_other_subdir, &l) != ERR_OK)
-        error = disk_timeout_hangs(disk) ? ETIMEDOUT : EIO;
+        error = disk_timeout_expired(disk) ? ETIMEDOUT : EIO;
     return m->no_memory ? ENOMEM : error;
 }
 
@@ -395,7 +395,7 @@ static void add_retained(void *arg, const char *name)
     struct merged_disk *m = arg;
     struct retained retained;
 
-    if (!retention_name_read(name, &retained.number, &retained.seconds))
+    if (!retention_name_parse(name, &retained.number, &retained.seconds))
         return;
     if (m->retained_count == m->retained_capacity) {
         size_t capacity = m->retained_capacity == 0 ? 64 : 2 * m->retained_capacity;
@@ -449,12 +449,12 @@ static bool any_dir_timed_out(const struct merged_disk *m)
 {
     for (size_t i = 0; i < m->count; i++)
         if (!m->dirs[i].is_log_dir && m->dirs[i].disk != NULL &&
-            disk_timeout_hangs(m->dirs[i].disk))
+            disk_timeout_expired(m->dirs[i].disk))
             return true;
     return false;
 }
 
-int disk_past_add(struct disk *disk, const char *archive, unsigned seconds)
+int with_archive_add(struct disk *disk, const char *archive, unsigned seconds)
 {
     struct merged_disk *m = merged_of(disk);
     struct segment_start oldest;
@@ -474,22 +474,22 @@ int disk_past_add(struct disk *disk, const char *archive, unsigned seconds)
     return error == 0 && any_dir_timed_out(m) ? ETIMEDOUT : error;
 }
 
-const char *disk_past_damaged(const struct disk *disk)
+const char *with_archive_damaged(const struct disk *disk)
 {
     const struct merged_disk *m = merged_of(disk);
 
     return m->damaged[0] != '\0' ? m->damaged : NULL;
 }
 
-const char *disk_past_find(const struct disk *disk, const char *name,
-                           char file[DISK_NAME_MAX + 1])
+const char *with_archive_find(const struct disk *disk, const char *name,
+                              char file[DISK_NAME_MAX + 1])
 {
     const struct segment_dir *dir = locate_segment(merged_of(disk), name, file);
 
     return dir != NULL ? dir->path : NULL;
 }
 
-enum err disk_past_open(const char *log, struct disk **disk)
+enum err with_archive_open(const char *log, struct disk **disk)
 {
     struct merged_disk *m = calloc(1, sizeof *m);
     enum err err = m != NULL ? ERR_OK : ERR_MEMORY;
@@ -497,7 +497,7 @@ enum err disk_past_open(const char *log, struct disk **disk)
     if (err == ERR_OK && (m->log_path = strdup(log)) == NULL)
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        err = disk_view_open(log, &m->log);
+        err = disk_snapshot_open(log, &m->log);
     if (err != ERR_OK) {
         if (m != NULL)
             free(m->log_path);
@@ -509,14 +509,14 @@ enum err disk_past_open(const char *log, struct disk **disk)
     return ERR_OK;
 }
 
-void disk_past_close(struct disk *disk)
+void with_archive_close(struct disk *disk)
 {
     struct merged_disk *m = merged_of(disk);
 
     for (size_t i = 0; i < m->count; i++)
         if (!m->dirs[i].is_log_dir && m->dirs[i].disk != NULL)
             disk_timeout_close(m->dirs[i].disk);
-    disk_view_close(m->log);
+    disk_snapshot_close(m->log);
     free(m->dir_of);
     free(m->retained);
     free(m->dirs);

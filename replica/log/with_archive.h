@@ -16,19 +16,19 @@
 /* Opens a point-in-time snapshot (disk/snapshot.h) of the log directory at path `log`,
  * without any old segments yet.
  * Errors: as disk_snapshot_open() */
-enum err disk_past_open(const char *log, struct disk **disk);
-void disk_past_close(struct disk *disk);
+enum err with_archive_open(const char *log, struct disk **disk);
+void with_archive_close(struct disk *disk);
 
 /* Adds the retained segments, and those in the archive at path `archive` unless that is
  * NULL. If a segment cannot be read, it and all older ones are left out. Returns 0 or an
  * errno value: ETIMEDOUT if an archive operation took longer than `seconds`. */
-int disk_past_add(struct disk *disk, const char *archive, unsigned seconds);
+int with_archive_add(struct disk *disk, const char *archive, unsigned seconds);
 /* Returns the path of the damaged segment at which with_archive_add() stopped, or NULL if
  * there was none. All older segments are missing too. */
-const char *disk_past_damaged(const struct disk *disk);
+const char *with_archive_damaged(const struct disk *disk);
 /* Returns the directory of a segment that with_archive_add() added, and stores its file
  * name there in `file`. Returns NULL for any other file. */
-const char *disk_past_find(const struct disk *disk, const char *name,
-                           char file[DISK_NAME_MAX + 1]);
+const char *with_archive_find(const struct disk *disk, const char *name,
+                              char file[DISK_NAME_MAX + 1]);
 
 #endif

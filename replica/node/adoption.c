@@ -20,7 +20,7 @@ enum err adoption_begin(struct adoption *a, const struct core_config *config,
     assert(a->phase == ADOPTION_NONE);
     if (core == NULL)
         return ERR_MEMORY;
-    *a = (struct adoption){.phase = ADOPTION_DECODES,
+    *a = (struct adoption){.phase = ADOPTION_DECODING,
                            .core = core,
                            .hash = *hash,
                            .seal = *seal,
@@ -37,7 +37,7 @@ static void start_freeing(struct adoption *a, struct core *core)
 {
     wal_reader_free(a->log);
     free(a->state);
-    *a = (struct adoption){.phase = ADOPTION_CLEARS, .core = core};
+    *a = (struct adoption){.phase = ADOPTION_FREEING, .core = core};
 }
 
 void adoption_close(struct adoption *a)
@@ -57,19 +57,19 @@ static uint64_t log_end(const struct wal *wal)
 
 static bool is_following(const struct adoption *a)
 {
-    return a->phase == ADOPTION_FOLLOWS || a->phase == ADOPTION_STANDS;
+    return a->phase == ADOPTION_FOLLOWING || a->phase == ADOPTION_CHECKPOINTED;
 }
 
 static bool at_end(const struct adoption *a)
 {
-    return a->end_lsn == log_end(a->wal);
+    return a->caught_up_lsn == log_end(a->wal);
 }
 
 /* Returns true if the current phase reads the log and has reached its end, so there is
  * nothing to do. */
 static bool is_idle(const struct adoption *a)
 {
-    return (a->phase == ADOPTION_READS || is_following(a)) && at_end(a);
+    return (a->phase == ADOPTION_REPLAYING || is_following(a)) && at_end(a);
 }
 
 /* Returns how many bytes of log to replay in this slice. That is at least twice what was
@@ -93,7 +93,7 @@ static enum err read_frame(struct adoption *a, struct wal_frame *frame)
     if (is_following(a))
         return wal_reader_next(a->log, frame);
     err = holes_next(a->holes, a->log, frame);
-    a->phase = err == ERR_IO ? ADOPTION_WAITS : ADOPTION_READS;
+    a->phase = err == ERR_IO ? ADOPTION_BLOCKED : ADOPTION_REPLAYING;
     return err;
 }
 
@@ -113,8 +113,8 @@ static enum err replay_slice(struct adoption *a, size_t items,
             err = apply(a->core, frame.bytes, frame.len);
     }
     if (err == ERR_AGAIN)
-        a->end_lsn = log_end(a->wal);
-    return err == ERR_AGAIN || a->phase == ADOPTION_WAITS ? ERR_OK : err;
+        a->caught_up_lsn = log_end(a->wal);
+    return err == ERR_AGAIN || a->phase == ADOPTION_BLOCKED ? ERR_OK : err;
 }
 
 /* ---- steps ---- */
@@ -131,7 +131,7 @@ static enum err decode_slice(struct adoption *a, struct core *old, size_t items)
     a->state = NULL;
     a->seen_lsn = log_end(a->wal);
     a->log = wal_reader_new(a->wal, MUTANT(adopt_bare) ? a->seen_lsn : 0);
-    a->phase = ADOPTION_READS;
+    a->phase = ADOPTION_REPLAYING;
     return a->log != NULL ? ERR_OK : ERR_MEMORY;
 }
 
@@ -141,7 +141,7 @@ static enum err copy_requests_slice(struct adoption *a, const struct core *old,
     enum err err = core_adopt_requests(a->core, old, items);
 
     if (err == ERR_OK)
-        a->phase = ADOPTION_FOLLOWS;
+        a->phase = ADOPTION_FOLLOWING;
     return err == ERR_AGAIN ? ERR_OK : err;
 }
 
@@ -161,17 +161,17 @@ enum err adoption_step(struct adoption *a, struct core *old, size_t items)
     switch (a->phase) {
     case ADOPTION_NONE:
         break;
-    case ADOPTION_DECODES:
+    case ADOPTION_DECODING:
         return decode_slice(a, old, items);
-    case ADOPTION_READS:
-    case ADOPTION_WAITS:
+    case ADOPTION_REPLAYING:
+    case ADOPTION_BLOCKED:
         return replay_slice(a, items, core_adopt_record);
-    case ADOPTION_MOVES:
+    case ADOPTION_COPYING:
         return copy_requests_slice(a, old, items);
-    case ADOPTION_FOLLOWS:
-    case ADOPTION_STANDS:
+    case ADOPTION_FOLLOWING:
+    case ADOPTION_CHECKPOINTED:
         return replay_slice(a, items, core_replay);
-    case ADOPTION_CLEARS:
+    case ADOPTION_FREEING:
         free_slice(a, items);
         break;
     }
@@ -180,25 +180,25 @@ enum err adoption_step(struct adoption *a, struct core *old, size_t items)
 
 /* ---- phase transitions ---- */
 
-bool adoption_has_arrived(const struct adoption *a)
+bool adoption_is_replayed(const struct adoption *a)
 {
-    return a->phase == ADOPTION_READS && at_end(a);
+    return a->phase == ADOPTION_REPLAYING && at_end(a);
 }
 
-enum err adoption_settle(struct adoption *a, const struct core *old)
+enum err adoption_freeze(struct adoption *a, const struct core *old)
 {
-    assert(adoption_has_arrived(a) && !core_has_unwritten(old));
-    a->phase = ADOPTION_MOVES;
+    assert(adoption_is_replayed(a) && !core_has_unwritten(old));
+    a->phase = ADOPTION_COPYING;
     return core_adopt_own(a->core, old);
 }
 
-enum err adoption_tell(struct adoption *a, struct wal *wal)
+enum err adoption_log(struct adoption *a, struct wal *wal)
 {
     uint8_t bytes[BLOCK_ADOPTED_BYTES];
     struct writer w = writer_of(bytes, sizeof bytes);
     enum err err;
 
-    assert(a->phase == ADOPTION_FOLLOWS && wal == a->wal);
+    assert(a->phase == ADOPTION_FOLLOWING && wal == a->wal);
     if (wal_room(wal) < sizeof bytes)
         return ERR_OK;
     write_u8(&w, BLOCK_ADOPTED);
@@ -208,59 +208,59 @@ enum err adoption_tell(struct adoption *a, struct wal *wal)
     err = wal_append(wal, bytes, w.len);
     if (err == ERR_OK)
         err = wal_sync(wal);
-    a->told_lsn = wal_mark(wal).lsn;
+    a->logged_lsn = wal_mark(wal).lsn;
     return err;
 }
 
-void adoption_stand(struct adoption *a)
+void adoption_checkpointed(struct adoption *a)
 {
-    assert(a->phase == ADOPTION_FOLLOWS);
-    assert(a->told_lsn != 0); /* The install is logged before its checkpoint is made. */
-    a->phase = ADOPTION_STANDS;
+    assert(a->phase == ADOPTION_FOLLOWING);
+    assert(a->logged_lsn != 0); /* The install is logged before its checkpoint is made. */
+    a->phase = ADOPTION_CHECKPOINTED;
 }
 
 struct core *adoption_take_over(struct adoption *a, struct core *old)
 {
     struct core *core = a->core;
 
-    assert(a->phase == ADOPTION_STANDS);
+    assert(a->phase == ADOPTION_CHECKPOINTED);
     assert(at_end(a) && !core_has_unwritten(old)); /* The new core has every block. */
     core_take_over(core, old);
     start_freeing(a, old);
     return core;
 }
 
-void adoption_refuse(struct adoption *a)
+void adoption_reject(struct adoption *a)
 {
-    assert(adoption_is_under_way(a) && !is_following(a));
+    assert(adoption_in_progress(a) && !is_following(a));
     start_freeing(a, a->core);
 }
 
 /* ---- status ---- */
 
-bool adoption_is_under_way(const struct adoption *a)
+bool adoption_in_progress(const struct adoption *a)
 {
-    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_CLEARS;
+    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_FREEING;
 }
 
-bool adoption_is_settled(const struct adoption *a)
+bool adoption_is_frozen(const struct adoption *a)
 {
-    return a->phase == ADOPTION_MOVES || is_following(a);
+    return a->phase == ADOPTION_COPYING || is_following(a);
 }
 
-bool adoption_is_level(const struct adoption *a)
+bool adoption_is_caught_up(const struct adoption *a)
 {
     return is_following(a) && at_end(a);
 }
 
-bool adoption_has_slice(const struct adoption *a)
+bool adoption_has_work(const struct adoption *a)
 {
-    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_WAITS && !is_idle(a);
+    return a->phase != ADOPTION_NONE && a->phase != ADOPTION_BLOCKED && !is_idle(a);
 }
 
-uint64_t adoption_needs(const struct adoption *a)
+uint64_t adoption_needed_lsn(const struct adoption *a)
 {
-    if (!adoption_is_under_way(a))
+    if (!adoption_in_progress(a))
         return UINT64_MAX;
     return a->log != NULL ? wal_reader_lsn(a->log) : 0;
 }

@@ -96,7 +96,7 @@ static bool has_room(const struct node *node, unsigned records, size_t bytes)
 /* May the log take blocks of peers? The new core may hold them already, and the log must go on from that. */
 static bool takes_blocks(const struct node *node)
 {
-    return !adoption_is_settled(&node->adoption) || MUTANT(take_settled);
+    return !adoption_is_frozen(&node->adoption) || MUTANT(take_settled);
 }
 
 enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool covered,

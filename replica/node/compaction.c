@@ -10,10 +10,10 @@
 enum err compaction_list(const struct compaction *compaction, uint64_t *numbers,
                          size_t *count)
 {
-    enum err err = checkpoint_list(compaction->disk, numbers, COMPACTION_SEEN, count);
+    enum err err = checkpoint_list(compaction->disk, numbers, COMPACTION_LIST_MAX, count);
 
-    if (*count > COMPACTION_SEEN)
-        *count = COMPACTION_SEEN;
+    if (*count > COMPACTION_LIST_MAX)
+        *count = COMPACTION_LIST_MAX;
     return err;
 }
 
@@ -24,25 +24,26 @@ static enum err removal_result(struct compaction *compaction, const char *name,
                                enum err err)
 {
     if (err == ERR_EXISTS)
-        snprintf(compaction->stays, sizeof compaction->stays, "%s", name);
+        snprintf(compaction->unremovable, sizeof compaction->unremovable, "%s", name);
     return err == ERR_NOT_FOUND || (err == ERR_EXISTS && !MUTANT(need_removal)) ? ERR_OK
                                                                                 : err;
 }
 
 enum err compaction_remove(struct compaction *compaction, uint64_t below)
 {
-    uint64_t numbers[COMPACTION_REMOVED];
+    uint64_t numbers[COMPACTION_REMOVE_MAX];
     char name[DISK_NAME_MAX + 1];
     size_t count;
-    enum err err = checkpoint_list(compaction->disk, numbers, COMPACTION_REMOVED, &count);
+    enum err err =
+        checkpoint_list(compaction->disk, numbers, COMPACTION_REMOVE_MAX, &count);
 
     /* The checkpoints to keep are in order, and the next number to use is above both. */
-    assert(compaction->before.number <= compaction->last.number);
-    assert(compaction->last.number <= compaction->newest);
-    compaction->stays[0] = '\0';
-    for (size_t i = 0; i < count && i < COMPACTION_REMOVED && err == ERR_OK; i++) {
+    assert(compaction->previous.number <= compaction->last.number);
+    assert(compaction->last.number <= compaction->highest);
+    compaction->unremovable[0] = '\0';
+    for (size_t i = 0; i < count && i < COMPACTION_REMOVE_MAX && err == ERR_OK; i++) {
         if (numbers[i] >= below || numbers[i] == compaction->last.number ||
-            (numbers[i] == compaction->before.number && !MUTANT(keep_one)))
+            (numbers[i] == compaction->previous.number && !MUTANT(keep_one)))
             continue;
         checkpoint_name(numbers[i], name);
         err =
@@ -54,19 +55,20 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below)
 
 enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark)
 {
-    compaction->before = compaction->last;
-    compaction->last = (struct checkpoint){.number = ++compaction->newest, .mark = *mark};
-    compaction->alone = false;
-    compaction->log = COMPACTION_RELEASES;
+    compaction->previous = compaction->last;
+    compaction->last =
+        (struct checkpoint){.number = ++compaction->highest, .mark = *mark};
+    compaction->no_fallback = false;
+    compaction->log = COMPACTION_RELEASING;
     return compaction_remove(compaction, UINT64_MAX);
 }
 
-void compaction_lose_last(struct compaction *compaction)
+void compaction_drop_last(struct compaction *compaction)
 {
     assert(compaction->last.number != 0);
-    compaction->last = compaction->before;
-    compaction->before = (struct checkpoint){0};
-    compaction->alone = true;
+    compaction->last = compaction->previous;
+    compaction->previous = (struct checkpoint){0};
+    compaction->no_fallback = true;
 }
 
 /* Returns the size of a checkpoint file in bytes, or 0 if it cannot be opened. */
@@ -109,24 +111,24 @@ static bool fits_without_older(const struct compaction *compaction, const struct
                                uint64_t reader_lsn, uint64_t bytes)
 {
     uint64_t lsn =
-        min_lsn(min_lsn(compaction->last.mark.lsn, compaction->needed), reader_lsn);
+        min_lsn(min_lsn(compaction->last.mark.lsn, compaction->needed_lsn), reader_lsn);
     uint64_t gain =
-        checkpoint_size(compaction, compaction->before.number) +
-        (compaction->log == COMPACTION_RELEASES ? log_bytes_below(wal, lsn) : 0);
+        checkpoint_size(compaction, compaction->previous.number) +
+        (compaction->log == COMPACTION_RELEASING ? log_bytes_below(wal, lsn) : 0);
 
     /* The older checkpoint may only be given up while recovery has both. */
-    assert(compaction->last.number != 0 && !compaction->alone);
+    assert(compaction->last.number != 0 && !compaction->no_fallback);
     return gain >= bytes || compaction->disk->ops->room(compaction->disk) >= bytes - gain;
 }
 
-enum err compaction_make_room(struct compaction *compaction, const struct wal *wal,
-                              uint64_t reader_lsn, const struct crypto *crypto,
-                              uint64_t bytes, bool *freed)
+enum err compaction_free_space(struct compaction *compaction, const struct wal *wal,
+                               uint64_t reader_lsn, const struct crypto *crypto,
+                               uint64_t bytes, bool *freed)
 {
     struct checkpoint last;
     enum err err;
 
-    *freed = compaction->last.number != 0 && !compaction->alone &&
+    *freed = compaction->last.number != 0 && !compaction->no_fallback &&
              fits_without_older(compaction, wal, reader_lsn, bytes);
     if (!*freed)
         return ERR_OK;
@@ -134,21 +136,21 @@ enum err compaction_make_room(struct compaction *compaction, const struct wal *w
     if (err != ERR_OK && !checkpoint_is_bad(err))
         return err;
     if (err != ERR_OK) {
-        compaction_lose_last(compaction);
+        compaction_drop_last(compaction);
     } else {
-        compaction->before = (struct checkpoint){.mark = compaction->last.mark};
-        compaction->alone = true;
+        compaction->previous = (struct checkpoint){.mark = compaction->last.mark};
+        compaction->no_fallback = true;
     }
     return compaction_remove(compaction, UINT64_MAX);
 }
 
 /* ---- log segments ---- */
 
-void compaction_need(struct compaction *compaction, uint64_t lsn)
+void compaction_set_needed(struct compaction *compaction, uint64_t lsn)
 {
-    compaction->needed = lsn;
-    if (compaction->log == COMPACTION_WHOLE)
-        compaction->log = COMPACTION_RELEASES;
+    compaction->needed_lsn = lsn;
+    if (compaction->log == COMPACTION_KEEP_ALL)
+        compaction->log = COMPACTION_RELEASING;
 }
 
 /* Returns the LSN below which the log is obsolete: neither the older checkpoint, nor
@@ -156,42 +158,42 @@ void compaction_need(struct compaction *compaction, uint64_t lsn)
 static uint64_t obsolete_below(const struct compaction *compaction, uint64_t reader_lsn)
 {
     uint64_t lsn =
-        MUTANT(release_newer) ? compaction->last.mark.lsn : compaction->before.mark.lsn;
+        MUTANT(release_newer) ? compaction->last.mark.lsn : compaction->previous.mark.lsn;
 
-    if (lsn > compaction->needed && !MUTANT(release_needed))
-        lsn = compaction->needed;
+    if (lsn > compaction->needed_lsn && !MUTANT(release_needed))
+        lsn = compaction->needed_lsn;
     return lsn < reader_lsn ? lsn : reader_lsn;
 }
 
-bool compaction_has_needless(const struct compaction *compaction, const struct wal *wal,
+bool compaction_has_obsolete(const struct compaction *compaction, const struct wal *wal,
                              uint64_t reader_lsn)
 {
-    return compaction->log == COMPACTION_RELEASES &&
+    return compaction->log == COMPACTION_RELEASING &&
            wal_releases(wal, obsolete_below(compaction, reader_lsn));
 }
 
 /* Two checkpoints are kept, so after at most two new ones, only peers can still need the
  * log before its current end. */
-bool compaction_wants_relief(struct compaction *compaction, const struct wal *wal,
-                             uint64_t reader_lsn)
+bool compaction_wants_checkpoint(struct compaction *compaction, const struct wal *wal,
+                                 uint64_t reader_lsn)
 {
-    assert(!compaction_has_needless(compaction, wal, reader_lsn));
-    if (compaction->log == COMPACTION_WHOLE)
+    assert(!compaction_has_obsolete(compaction, wal, reader_lsn));
+    if (compaction->log == COMPACTION_KEEP_ALL)
         return wal_has_old(wal);
-    if (!wal_releases(wal, min_lsn(compaction->before.mark.lsn, reader_lsn)))
+    if (!wal_releases(wal, min_lsn(compaction->previous.mark.lsn, reader_lsn)))
         return wal_releases(wal, min_lsn(wal_mark(wal).lsn, reader_lsn));
-    if (compaction->log == COMPACTION_REFUSED)
-        compaction->log = COMPACTION_RELEASES;
+    if (compaction->log == COMPACTION_BLOCKED)
+        compaction->log = COMPACTION_RELEASING;
     return false;
 }
 
-uint64_t compaction_for_peers(const struct compaction *compaction, const struct wal *wal,
-                              uint64_t reader_lsn)
+uint64_t compaction_kept_for_peers(const struct compaction *compaction,
+                                   const struct wal *wal, uint64_t reader_lsn)
 {
-    uint64_t lsn = min_lsn(compaction->before.mark.lsn, reader_lsn);
+    uint64_t lsn = min_lsn(compaction->previous.mark.lsn, reader_lsn);
 
-    return compaction->log == COMPACTION_RELEASES &&
-                   !wal_releases(wal, min_lsn(lsn, compaction->needed)) &&
+    return compaction->log == COMPACTION_RELEASING &&
+                   !wal_releases(wal, min_lsn(lsn, compaction->needed_lsn)) &&
                    wal_releases(wal, lsn)
                ? lsn
                : 0;
@@ -204,13 +206,13 @@ enum err compaction_release(struct compaction *compaction, struct wal *wal,
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
-    if (compaction->log == COMPACTION_COPIES)
-        compaction->log = COMPACTION_RELEASES;
-    if (!compaction_has_needless(compaction, wal, reader_lsn))
+    if (compaction->log == COMPACTION_ARCHIVING)
+        compaction->log = COMPACTION_RELEASING;
+    if (!compaction_has_obsolete(compaction, wal, reader_lsn))
         return ERR_OK;
     wal_place(wal, first, name, &offset);
     err = wal_release(wal, obsolete_below(compaction, reader_lsn));
     if (wal_first(wal) == first)
-        compaction->log = err == ERR_AGAIN ? COMPACTION_COPIES : COMPACTION_REFUSED;
+        compaction->log = err == ERR_AGAIN ? COMPACTION_ARCHIVING : COMPACTION_BLOCKED;
     return err == ERR_AGAIN ? ERR_OK : removal_result(compaction, name, err);
 }

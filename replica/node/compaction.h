@@ -16,10 +16,10 @@ enum {
     /* Maximum number of checkpoints that recovery considers. There can be more than two:
      * a crash between writing one and removing the oldest leaves an extra one, and newer
      * ones may be corrupt. */
-    COMPACTION_SEEN = 8,
+    COMPACTION_LIST_MAX = 8,
     /* Maximum number of checkpoints considered for removal. Many can pile up if removal
      * fails for a while. */
-    COMPACTION_REMOVED = 1024,
+    COMPACTION_REMOVE_MAX = 1024,
 };
 
 /* Whether obsolete segments, which neither the two checkpoints nor peers need, are being
@@ -28,32 +28,32 @@ enum compaction_log {
     /* All segments are kept, because peers have not yet reported what they need.
      * compaction_set_needed() or the first checkpoint of this run moves to
      * COMPACTION_RELEASING. */
-    COMPACTION_WHOLE,
+    COMPACTION_KEEP_ALL,
     /* Obsolete segments are removed one at a time. A failure to archive or remove one
      * moves to COMPACTION_BLOCKED. */
-    COMPACTION_RELEASES,
+    COMPACTION_RELEASING,
     /* Obsolete segments are kept, because one could not be archived or removed. The next
      * checkpoint or compaction_wants_checkpoint() moves back to COMPACTION_RELEASING. */
-    COMPACTION_REFUSED,
+    COMPACTION_BLOCKED,
     /* A segment is being copied to the archive. Removal continues when the disk calls its
      * notify callback. */
-    COMPACTION_COPIES,
+    COMPACTION_ARCHIVING,
 };
 
 struct compaction {
     struct disk *disk;
     /* The newest checkpoint and the one before it. Number 0 means that there is none. */
-    struct checkpoint last, before;
+    struct checkpoint last, previous;
     /* Highest checkpoint number in use, including corrupt checkpoints. */
-    uint64_t newest;
+    uint64_t highest;
     /* True if recovery has no fallback for `last`: another checkpoint is bad, or the log
      * does not lead from `previous` to `last`. A new checkpoint is then due. */
-    bool alone;
+    bool no_fallback;
     enum compaction_log log;
     /* Oldest LSN that a peer still needs, or UINT64_MAX if no peer needs any. */
-    uint64_t needed;
+    uint64_t needed_lsn;
     /* Name of an obsolete file that the last attempt failed to remove, or "". */
-    char stays[DISK_NAME_MAX + 1];
+    char unremovable[DISK_NAME_MAX + 1];
 };
 
 /* Lists the numbers of the checkpoints on disk, newest first, up to COMPACTION_LIST_MAX
@@ -69,32 +69,32 @@ enum err compaction_remove(struct compaction *compaction, uint64_t below);
  * ERR_IO. */
 enum err compaction_add(struct compaction *compaction, const struct wal_mark *mark);
 /* Falls back to the previous checkpoint, because the newest one has become unreadable. */
-void compaction_lose_last(struct compaction *compaction);
+void compaction_drop_last(struct compaction *compaction);
 /* Frees space when a third checkpoint of `bytes` bytes does not fit. Removes the older
  * checkpoint if that, together with the log that only it needs, frees enough. Recovery
  * then depends on the newest checkpoint alone, so that one is verified first, and is
  * removed instead if it is corrupt. Sets *freed if a checkpoint was given up.
  * Errors: ERR_IO, ERR_MEMORY */
-enum err compaction_make_room(struct compaction *compaction, const struct wal *wal,
-                              uint64_t reader_lsn, const struct crypto *crypto,
-                              uint64_t bytes, bool *freed);
+enum err compaction_free_space(struct compaction *compaction, const struct wal *wal,
+                               uint64_t reader_lsn, const struct crypto *crypto,
+                               uint64_t bytes, bool *freed);
 
 /* Records that peers need the log from `lsn` on. */
-void compaction_need(struct compaction *compaction, uint64_t lsn);
+void compaction_set_needed(struct compaction *compaction, uint64_t lsn);
 /* Returns true if compaction_release() has a segment to remove. In all functions of this
  * module, `reader_lsn` is the oldest LSN that the caller itself still has to read, or
  * UINT64_MAX. */
-bool compaction_has_needless(const struct compaction *compaction, const struct wal *wal,
+bool compaction_has_obsolete(const struct compaction *compaction, const struct wal *wal,
                              uint64_t reader_lsn);
 /* Returns true if a new checkpoint would allow old segments to be removed. Call this when
  * the disk is full and compaction_has_obsolete() is false. If segments remain only
  * because archiving or removal failed, this schedules a retry and returns false. */
-bool compaction_wants_relief(struct compaction *compaction, const struct wal *wal,
-                             uint64_t reader_lsn);
+bool compaction_wants_checkpoint(struct compaction *compaction, const struct wal *wal,
+                                 uint64_t reader_lsn);
 /* Returns the LSN up to which the log is kept only because peers need it. Returns 0 if
  * that is less than a whole segment, or if segments cannot be removed at present. */
-uint64_t compaction_for_peers(const struct compaction *compaction, const struct wal *wal,
-                              uint64_t reader_lsn);
+uint64_t compaction_kept_for_peers(const struct compaction *compaction,
+                                   const struct wal *wal, uint64_t reader_lsn);
 /* Removes at most one obsolete segment per call, because hundreds can become obsolete at
  * once when a lagging peer catches up. Also call this after the disk's notify callback.
  * Errors: ERR_IO. */

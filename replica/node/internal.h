@@ -24,7 +24,7 @@ struct node {
     struct compaction kept;
     struct preallocation making;
     struct adoption adoption;
-    struct refusals refusals;
+    struct rejected_checkpoints refusals;
     struct search search;
     /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
     struct node_time made;

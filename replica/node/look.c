@@ -8,12 +8,12 @@
 
 enum err look_disk_open(const char *path, struct disk **disk)
 {
-    return disk_view_open(path, disk);
+    return disk_snapshot_open(path, disk);
 }
 
 void look_disk_close(struct disk *disk)
 {
-    disk_view_close(disk);
+    disk_snapshot_close(disk);
 }
 
 /* ---- what a recovery would find ---- */

@@ -24,14 +24,15 @@ static bool changed(const struct node *node)
 /* True if one of the two checkpoints that are kept needs a place of the log that cannot be read. */
 static bool needs_hole(const struct node *node)
 {
-    return holes_above(&node->holes, node->kept.before.mark.lsn) && !MUTANT(rely_on_rot);
+    return holes_above(&node->holes, node->kept.previous.mark.lsn) &&
+           !MUTANT(rely_on_rot);
 }
 
 static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 {
-    if (node->kept.alone || needs_hole(node))
+    if (node->kept.no_fallback || needs_hole(node))
         return true;
-    return changed(node) && (node->making.wanted ||
+    return changed(node) && (node->making.checkpoint_wanted ||
                              now_ms - node->made.mono_ms >= node->config.checkpoint_ms ||
                              wal_mark(node->wal).lsn - node->kept.last.mark.lsn >=
                                  node->config.checkpoint_bytes);
@@ -45,7 +46,7 @@ static enum err checkpoint_made(struct node *node, struct node_time now)
     assert(node->making.mark.lsn <= wal_mark(node->wal).lsn);
     err = compaction_add(&node->kept, &node->making.mark);
     node->made = now;
-    node->making.wanted = node->making.wanted && changed(node);
+    node->making.checkpoint_wanted = node->making.checkpoint_wanted && changed(node);
     return err;
 }
 
@@ -60,7 +61,7 @@ enum err node_source(const struct node *node, struct checkpoint_source *source)
 void node_source_failed(struct node *node, uint64_t number)
 {
     if (number != 0 && number == node->kept.last.number)
-        compaction_lose_last(&node->kept);
+        compaction_drop_last(&node->kept);
 }
 
 uint64_t node_checkpoint(const struct node *node)
@@ -103,7 +104,7 @@ static size_t slice(const struct node *node)
 /* True if the new core is as of the present. */
 static bool is_level(const struct node *node)
 {
-    return adoption_is_level(&node->adoption) && !core_has_unwritten(node->core);
+    return adoption_is_caught_up(&node->adoption) && !core_has_unwritten(node->core);
 }
 
 static enum err take_over(struct node *node, struct node_time now)
@@ -115,7 +116,7 @@ static enum err take_over(struct node *node, struct node_time now)
     node->core = adoption_take_over(&node->adoption, node->core);
     search_forked(&node->search);
     err = checkpoint_made(node, now);
-    node->kept.alone = true; /* The log does not lead to it from the one before. */
+    node->kept.no_fallback = true; /* The log does not lead to it from the one before. */
     node->refusals.stuck = NODE_GOES_ON;
     checkpoint_name(node->kept.last.number, name);
     log_info("went over to a peer's checkpoint, %s; blocks follow", name);
@@ -126,19 +127,20 @@ static enum err take_over(struct node *node, struct node_time now)
 static enum err adopt(struct node *node, struct node_time now)
 {
     struct adoption *a = &node->adoption;
-    bool refusable = a->phase < ADOPTION_FOLLOWS;
+    bool refusable = a->phase < ADOPTION_FOLLOWING;
     enum err err = adoption_step(a, node->core, slice(node));
 
-    if (err == ERR_OK && adoption_is_under_way(a) && core_stream_lost(node->core))
+    if (err == ERR_OK && adoption_in_progress(a) && core_stream_lost(node->core))
         err = node_flush(node, now);
-    if (err == ERR_OK && adoption_has_arrived(a) && !core_has_unwritten(node->core))
-        err = adoption_settle(a, node->core);
-    if (err == ERR_OK && a->phase == ADOPTION_STANDS && is_level(node))
+    if (err == ERR_OK && adoption_is_replayed(a) && !core_has_unwritten(node->core))
+        err = adoption_freeze(a, node->core);
+    if (err == ERR_OK && a->phase == ADOPTION_CHECKPOINTED && is_level(node))
         return take_over(node, now);
     if (err == ERR_OK || err == ERR_MEMORY || err == ERR_IO || !refusable)
         return err;
-    refusals_add(&node->refusals, err, core_adopt_failed_stream(a->core), now.mono_ms);
-    adoption_refuse(a);
+    rejected_checkpoints_add(&node->refusals, err, core_adopt_failed_stream(a->core),
+                             now.mono_ms);
+    adoption_reject(a);
     return ERR_OK;
 }
 
@@ -147,14 +149,14 @@ static enum err adopt(struct node *node, struct node_time now)
 /* What a make leads to that has ended. */
 static enum err end_make(struct node *node, struct node_time now)
 {
-    switch (preallocation_end(&node->making, node->wal, now.mono_ms)) {
+    switch (preallocation_poll(&node->making, node->wal, now.mono_ms)) {
     case PREALLOCATION_SEGMENT:
         return wal_segment_made(node->wal);
     case PREALLOCATION_CHECKPOINT:
-    case PREALLOCATION_RELIEF:
+    case PREALLOCATION_EMERGENCY:
         return checkpoint_made(node, now);
     case PREALLOCATION_ADOPTED:
-        adoption_stand(&node->adoption);
+        adoption_checkpointed(&node->adoption);
         return ERR_OK;
     default:
         return ERR_OK;
@@ -163,18 +165,18 @@ static enum err end_make(struct node *node, struct node_time now)
 
 static bool has_needless(const struct node *node)
 {
-    return compaction_has_needless(&node->kept, node->wal,
-                                   adoption_needs(&node->adoption));
+    return compaction_has_obsolete(&node->kept, node->wal,
+                                   adoption_needed_lsn(&node->adoption));
 }
 
 static enum err release(struct node *node, uint64_t now_ms)
 {
     uint64_t first = wal_first(node->wal);
     enum err err =
-        compaction_release(&node->kept, node->wal, adoption_needs(&node->adoption));
+        compaction_release(&node->kept, node->wal, adoption_needed_lsn(&node->adoption));
 
     if (wal_first(node->wal) != first)
-        preallocation_hurry(&node->making, now_ms);
+        preallocation_space_freed(&node->making, now_ms);
     return err;
 }
 
@@ -182,34 +184,36 @@ static enum err release(struct node *node, uint64_t now_ms)
 static enum err make_room(struct node *node, uint64_t now_ms)
 {
     struct preallocation *making = &node->making;
-    uint64_t bytes = making->missed;
+    uint64_t bytes = making->failed_checkpoint_bytes;
     bool made_room;
     enum err err;
 
-    if (bytes == 0 || preallocation_is_under_way(making) || !making->lacks_segment ||
+    if (bytes == 0 || preallocation_in_progress(making) || !making->segment_no_space ||
         !wal_nears_end(node->wal) || node_wants_back(node) > 0)
         return ERR_OK;
-    making->missed = 0; /* Until the next one fails. */
-    err = compaction_make_room(&node->kept, node->wal, adoption_needs(&node->adoption),
-                               node->config.core.crypto, bytes, &made_room);
+    making->failed_checkpoint_bytes = 0; /* Until the next one fails. */
+    err = compaction_free_space(&node->kept, node->wal,
+                                adoption_needed_lsn(&node->adoption),
+                                node->config.core.crypto, bytes, &made_room);
     if (made_room)
-        preallocation_repeat_relief(making, now_ms);
+        preallocation_retry_emergency(making, now_ms);
     else
-        preallocation_waive_relief(making);
+        preallocation_skip_emergency(making);
     return err;
 }
 
 static bool needs_relief(struct node *node)
 {
-    if (node->making.state != PREALLOCATION_LACKS_ROOM ||
-        node->kept.log == COMPACTION_COPIES)
+    if (node->making.state != PREALLOCATION_NO_SPACE ||
+        node->kept.log == COMPACTION_ARCHIVING)
         return false;
-    if (node->kept.alone)
+    if (node->kept.no_fallback)
         return true;
     if (!has_needless(node) &&
-        compaction_wants_relief(&node->kept, node->wal, adoption_needs(&node->adoption)))
+        compaction_wants_checkpoint(&node->kept, node->wal,
+                                    adoption_needed_lsn(&node->adoption)))
         return true;
-    preallocation_waive_relief(&node->making);
+    preallocation_skip_emergency(&node->making);
     return false;
 }
 
@@ -219,19 +223,19 @@ static enum err draft(struct node *node, enum preallocation_state as, struct cor
     const struct wal_mark end = wal_mark(node->wal);
 
     assert(node_is_flushed(node) && node->making.draft == NULL);
-    return preallocation_draft(&node->making, as, core, &end, node->kept.newest + 1,
-                               &node->config.core);
+    return preallocation_begin_draft(&node->making, as, core, &end,
+                                     node->kept.highest + 1, &node->config.core);
 }
 
 /* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
 static enum err draft_adopted(struct node *node)
 {
-    assert(adoption_is_under_way(&node->adoption));
+    assert(adoption_in_progress(&node->adoption));
     if (!is_level(node))
         return ERR_OK;
-    return node->adoption.told_lsn > node->kept.last.mark.lsn
+    return node->adoption.logged_lsn > node->kept.last.mark.lsn
                ? draft(node, PREALLOCATION_ADOPTED, node->adoption.core)
-               : adoption_tell(&node->adoption, node->wal);
+               : adoption_log(&node->adoption, node->wal);
 }
 
 /* Begin the next draft, if one is due. */
@@ -239,13 +243,13 @@ static enum err draft_next(struct node *node, uint64_t now_ms)
 {
     bool relief;
 
-    if (node->adoption.phase == ADOPTION_STANDS)
+    if (node->adoption.phase == ADOPTION_CHECKPOINTED)
         return ERR_OK;
     relief = needs_relief(node);
-    if (adoption_is_under_way(&node->adoption) && !relief)
+    if (adoption_in_progress(&node->adoption) && !relief)
         return draft_adopted(node);
     return (relief || checkpoint_due(node, now_ms)) &&
-                   !preallocation_lacks_room(&node->making, now_ms)
+                   !preallocation_defer_checkpoint(&node->making, now_ms)
                ? draft(node, PREALLOCATION_CHECKPOINT, node->core)
                : ERR_OK;
 }
@@ -254,9 +258,9 @@ static enum err start_make(struct node *node, uint64_t now_ms)
 {
     enum err err = ERR_OK;
 
-    assert(!preallocation_is_under_way(&node->making));
+    assert(!preallocation_in_progress(&node->making));
     /* make_room() lets log go for the next checkpoint: that comes first. */
-    if (node->making.state == PREALLOCATION_LACKS_ROOM && node->kept.alone &&
+    if (node->making.state == PREALLOCATION_NO_SPACE && node->kept.no_fallback &&
         has_needless(node))
         return ERR_OK;
     /* A draft is of what is durable. If blocks were put off, the next call flushes them first: flush_due(). */
@@ -273,9 +277,9 @@ static bool flush_due(const struct node *node, uint64_t now_ms)
     if (node_must_seal(node))
         return true;
     return core_has_unwritten(node->core) &&
-           (!node_defers_sync(node, now_ms) || adoption_is_under_way(&node->adoption) ||
+           (!node_defers_sync(node, now_ms) || adoption_in_progress(&node->adoption) ||
             (node->making.draft == NULL &&
-             (node->making.state == PREALLOCATION_LACKS_ROOM ||
+             (node->making.state == PREALLOCATION_NO_SPACE ||
               checkpoint_due(node, now_ms))));
 }
 
@@ -296,7 +300,7 @@ static enum err maintain(struct node *node, struct node_time now)
     enum err err = end_make(node, now);
 
     if (err == ERR_OK)
-        err = retention_turn(node->keeper, now.wall_ms);
+        err = retention_enforce(node->keeper, now.wall_ms);
     if (err == ERR_OK)
         err = preallocation_encode(&node->making, slice(node));
     if (err == ERR_OK)
@@ -314,17 +318,18 @@ static enum err maintain(struct node *node, struct node_time now)
 
 bool node_has_slice(const struct node *node)
 {
-    return preallocation_encodes(&node->making) || adoption_has_slice(&node->adoption) ||
-           has_needless(node) || search_goes_on(&node->search);
+    return preallocation_is_encoding(&node->making) ||
+           adoption_has_work(&node->adoption) || has_needless(node) ||
+           search_goes_on(&node->search);
 }
 
 static uint64_t next_make(const struct node *node, uint64_t now_ms)
 {
     if (node_has_slice(node))
         return now_ms;
-    if (preallocation_is_under_way(&node->making))
+    if (preallocation_in_progress(&node->making))
         return UINT64_MAX; /* Its end calls. */
-    if (node->making.state != PREALLOCATION_NOTHING)
+    if (node->making.state != PREALLOCATION_IDLE)
         return preallocation_retry_ms(&node->making, node->wal);
     return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
 }
@@ -362,7 +367,7 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
         node_respond(node, now);
     assert(err != ERR_OK || !core_gathered(node->core));
     holes_turn(&node->holes, node->wal, now.mono_ms);
-    refusals_turn(&node->refusals, now.mono_ms);
+    rejected_checkpoints_expire(&node->refusals, now.mono_ms);
     /* After a flush peers are to hear of it at once. */
     *next_ms = flushes ? now.mono_ms : next_turn(node, now.mono_ms);
     return err;
@@ -370,18 +375,18 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
 
 void node_want_checkpoint(struct node *node)
 {
-    node->making.wanted = changed(node);
+    node->making.checkpoint_wanted = changed(node);
 }
 
 bool node_busy(const struct node *node)
 {
-    return preallocation_is_under_way(&node->making) || core_has_unwritten(node->core) ||
-           (node->making.state == PREALLOCATION_NOTHING &&
-            (node->making.wanted || node->making.draft != NULL ||
-             adoption_is_under_way(&node->adoption)));
+    return preallocation_in_progress(&node->making) || core_has_unwritten(node->core) ||
+           (node->making.state == PREALLOCATION_IDLE &&
+            (node->making.checkpoint_wanted || node->making.draft != NULL ||
+             adoption_in_progress(&node->adoption)));
 }
 
 bool node_short(const struct node *node)
 {
-    return !node->making.full && wal_room(node->wal) < BLOCK_MAX;
+    return !node->making.failing && wal_room(node->wal) < BLOCK_MAX;
 }

@@ -38,7 +38,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
                        .keeper = n->keeper,
                        .core = found.core,
                        .wal = found.wal,
-                       .kept = found.kept,
+                       .kept = found.compaction,
                        .making.disk = n->config.disk,
                        .recovered_blocks = found.blocks,
                        .made.mono_ms = now.mono_ms};
@@ -55,7 +55,7 @@ enum err node_open(const struct node_config *config, struct node_time now,
 
 void node_close(struct node *node)
 {
-    retention_end(node->keeper);
+    retention_stop_retries(node->keeper);
     preallocation_close(&node->making);
     search_clear(&node->search);
     adoption_close(&node->adoption);
@@ -79,14 +79,14 @@ const struct wal *node_wal(const struct node *node)
 
 void node_keep(struct node *node, uint64_t lsn)
 {
-    compaction_need(&node->kept, lsn);
+    compaction_set_needed(&node->kept, lsn);
 }
 
 uint64_t node_wants_back(const struct node *node)
 {
-    return node->making.lacks_segment && wal_nears_end(node->wal)
-               ? compaction_for_peers(&node->kept, node->wal,
-                                      adoption_needs(&node->adoption))
+    return node->making.segment_no_space && wal_nears_end(node->wal)
+               ? compaction_kept_for_peers(&node->kept, node->wal,
+                                           adoption_needed_lsn(&node->adoption))
                : 0;
 }
 
@@ -136,8 +136,8 @@ void node_figures(const struct node *node, struct node_figures *figures)
     figures->checkpoint_wall_ms = node->made.wall_ms;
     figures->recovered_blocks = node->recovered_blocks;
     figures->commits = node->commits;
-    memcpy(figures->stays, node->kept.stays, sizeof figures->stays);
-    figures->full = node->making.full;
+    memcpy(figures->stays, node->kept.unremovable, sizeof figures->stays);
+    figures->full = node->making.failing;
     figures->stuck = node->refusals.stuck;
     figures->stuck_stream = node->refusals.stream;
 }

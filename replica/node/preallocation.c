@@ -24,20 +24,20 @@ static size_t max_requests(uint64_t free_bytes)
     return free_bytes < LOW_SPACE_BYTES ? LOW_SPACE_REQUESTS : SIZE_MAX;
 }
 
-enum err preallocation_draft(struct preallocation *p, enum preallocation_state kind,
-                             struct core *core, const struct wal_mark *end,
-                             uint64_t number, const struct core_config *config)
+enum err preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
+                                   struct core *core, const struct wal_mark *end,
+                                   uint64_t number, const struct core_config *config)
 {
     assert(p->draft == NULL);
     assert(kind == PREALLOCATION_CHECKPOINT || kind == PREALLOCATION_ADOPTED);
-    p->draft_as = kind;
+    p->draft_kind = kind;
     p->mark = *end;
-    p->wanted = false;
+    p->checkpoint_wanted = false;
     return checkpoint_draft_new(core, max_requests(p->disk->ops->room(p->disk)), end,
                                 number, config->crypto, &config->key, &p->draft);
 }
 
-bool preallocation_encodes(const struct preallocation *p)
+bool preallocation_is_encoding(const struct preallocation *p)
 {
     return p->draft != NULL && checkpoint_draft_file(p->draft) == NULL;
 }
@@ -45,7 +45,7 @@ bool preallocation_encodes(const struct preallocation *p)
 enum err preallocation_encode(struct preallocation *p, size_t items)
 {
     enum err err =
-        preallocation_encodes(p) ? checkpoint_draft_step(p->draft, items) : ERR_OK;
+        preallocation_is_encoding(p) ? checkpoint_draft_step(p->draft, items) : ERR_OK;
 
     return err == ERR_AGAIN ? ERR_OK : err;
 }
@@ -59,69 +59,70 @@ static void drop_draft(struct preallocation *p)
 
 /* ---- file creation ---- */
 
-bool preallocation_is_under_way(const struct preallocation *p)
+bool preallocation_in_progress(const struct preallocation *p)
 {
     return p->state >= PREALLOCATION_SEGMENT;
 }
 
 uint64_t preallocation_retry_ms(const struct preallocation *p, const struct wal *wal)
 {
-    bool urgent =
-        (p->lacks_segment || p->missed > 0) && !p->takes_last && wal_nears_end(wal);
+    bool urgent = (p->segment_no_space || p->failed_checkpoint_bytes > 0) &&
+                  !p->use_reserve && wal_nears_end(wal);
 
-    assert(p->state == PREALLOCATION_FAILED || p->state == PREALLOCATION_LACKS_ROOM);
+    assert(p->state == PREALLOCATION_FAILED || p->state == PREALLOCATION_NO_SPACE);
     return p->retry_ms - (urgent ? RETRY_MS - URGENT_RETRY_MS : 0);
 }
 
 bool preallocation_may_start(const struct preallocation *p, const struct wal *wal,
                              uint64_t now_ms)
 {
-    return p->state == PREALLOCATION_NOTHING ||
-           (!preallocation_is_under_way(p) && now_ms >= preallocation_retry_ms(p, wal));
+    return p->state == PREALLOCATION_IDLE ||
+           (!preallocation_in_progress(p) && now_ms >= preallocation_retry_ms(p, wal));
 }
 
-void preallocation_hurry(struct preallocation *p, uint64_t now_ms)
+void preallocation_space_freed(struct preallocation *p, uint64_t now_ms)
 {
-    if (p->lacks_segment)
+    if (p->segment_no_space)
         p->retry_ms = now_ms;
 }
 
-bool preallocation_lacks_room(struct preallocation *p, uint64_t now_ms)
+bool preallocation_defer_checkpoint(struct preallocation *p, uint64_t now_ms)
 {
-    assert(p->draft == NULL && !preallocation_is_under_way(p));
-    if (p->missed == 0 || p->disk->ops->room(p->disk) >= p->missed)
+    assert(p->draft == NULL && !preallocation_in_progress(p));
+    if (p->failed_checkpoint_bytes == 0 ||
+        p->disk->ops->room(p->disk) >= p->failed_checkpoint_bytes)
         return false;
     p->retry_ms = now_ms + RETRY_MS;
     return true;
 }
 
-void preallocation_waive_relief(struct preallocation *p)
+void preallocation_skip_emergency(struct preallocation *p)
 {
-    assert(!preallocation_is_under_way(p));
+    assert(!preallocation_in_progress(p));
     p->state = PREALLOCATION_FAILED;
-    p->takes_last = true;
+    p->use_reserve = true;
 }
 
-void preallocation_repeat_relief(struct preallocation *p, uint64_t now_ms)
+void preallocation_retry_emergency(struct preallocation *p, uint64_t now_ms)
 {
-    assert(!preallocation_is_under_way(p));
-    p->state = PREALLOCATION_LACKS_ROOM;
+    assert(!preallocation_in_progress(p));
+    p->state = PREALLOCATION_NO_SPACE;
     p->retry_ms = now_ms;
 }
 
 enum err preallocation_start(struct preallocation *p, struct wal *wal)
 {
-    bool emergency = p->state == PREALLOCATION_LACKS_ROOM && p->draft != NULL;
+    bool emergency = p->state == PREALLOCATION_NO_SPACE && p->draft != NULL;
 
-    assert(!preallocation_is_under_way(p)); /* The disk creates one file at a time. */
+    assert(!preallocation_in_progress(p)); /* The disk creates one file at a time. */
     if (!emergency && wal_wants_segment(wal, &p->make)) {
-        p->make.spare = p->takes_last ? 0 : p->make.size / SPARE_DIVISOR;
+        p->make.spare = p->use_reserve ? 0 : p->make.size / SPARE_DIVISOR;
         p->state = PREALLOCATION_SEGMENT;
-    } else if (p->draft != NULL && !preallocation_encodes(p)) {
+    } else if (p->draft != NULL && !preallocation_is_encoding(p)) {
         p->make = *checkpoint_draft_file(p->draft);
-        p->state = emergency && p->draft_as == PREALLOCATION_CHECKPOINT
-                       ? PREALLOCATION_RELIEF
-                       : p->draft_as;
+        p->state = emergency && p->draft_kind == PREALLOCATION_CHECKPOINT
+                       ? PREALLOCATION_EMERGENCY
+                       : p->draft_kind;
     } else {
         return ERR_OK;
     }
@@ -133,56 +134,55 @@ enum err preallocation_start(struct preallocation *p, struct wal *wal)
 static void record_failure(struct preallocation *p, enum err err, const struct wal *wal,
                            uint64_t now_ms)
 {
-    p->wanted = p->wanted || p->state == PREALLOCATION_CHECKPOINT;
+    p->checkpoint_wanted = p->checkpoint_wanted || p->state == PREALLOCATION_CHECKPOINT;
     if (p->state == PREALLOCATION_SEGMENT)
-        p->lacks_segment = err == ERR_FULL;
+        p->segment_no_space = err == ERR_FULL;
     else
-        p->missed = err == ERR_FULL ? p->make.size : 0;
-    p->state = p->state == PREALLOCATION_SEGMENT ? PREALLOCATION_LACKS_ROOM
-                                                 : PREALLOCATION_FAILED;
+        p->failed_checkpoint_bytes = err == ERR_FULL ? p->make.size : 0;
+    p->state =
+        p->state == PREALLOCATION_SEGMENT ? PREALLOCATION_NO_SPACE : PREALLOCATION_FAILED;
     p->retry_ms = now_ms + RETRY_MS;
-    if (p->full)
+    if (p->failing)
         return;
-    p->full = true;
+    p->failing = true;
     log_error("cannot make %s (%" PRIu64 " KiB): %s: %s; trying again every second",
               p->make.name, p->make.size / 1024, err_name(err),
               wal_room(wal) > 0 ? "counting goes on while the log has room"
                                 : "new counts are refused until there is room");
 }
 
-enum preallocation_state preallocation_end(struct preallocation *p, const struct wal *wal,
-                                           uint64_t now_ms)
+enum preallocation_state preallocation_poll(struct preallocation *p,
+                                            const struct wal *wal, uint64_t now_ms)
 {
     const enum preallocation_state finished = p->state;
-    enum err err =
-        preallocation_is_under_way(p) ? p->disk->ops->made(p->disk) : ERR_AGAIN;
+    enum err err = preallocation_in_progress(p) ? p->disk->ops->made(p->disk) : ERR_AGAIN;
 
     if (err == ERR_AGAIN)
-        return PREALLOCATION_NOTHING;
+        return PREALLOCATION_IDLE;
     /* A checkpoint is only written from a fully encoded draft. */
     assert(finished == PREALLOCATION_SEGMENT ||
-           (p->draft != NULL && !preallocation_encodes(p)));
+           (p->draft != NULL && !preallocation_is_encoding(p)));
     if (finished != PREALLOCATION_SEGMENT)
         drop_draft(p);
     if (err != ERR_OK) {
         record_failure(p, err, wal, now_ms);
-        return PREALLOCATION_NOTHING;
+        return PREALLOCATION_IDLE;
     }
-    p->state = PREALLOCATION_NOTHING;
+    p->state = PREALLOCATION_IDLE;
     if (finished == PREALLOCATION_SEGMENT)
-        p->lacks_segment = p->takes_last = false;
+        p->segment_no_space = p->use_reserve = false;
     else
-        p->missed = 0;
-    if (p->full && finished != PREALLOCATION_RELIEF) {
+        p->failed_checkpoint_bytes = 0;
+    if (p->failing && finished != PREALLOCATION_EMERGENCY) {
         log_info("%s was made: all is well again", p->make.name);
-        p->full = false;
+        p->failing = false;
     }
     return finished;
 }
 
 void preallocation_close(struct preallocation *p)
 {
-    enum err err = preallocation_is_under_way(p) ? p->disk->ops->made(p->disk) : ERR_OK;
+    enum err err = preallocation_in_progress(p) ? p->disk->ops->made(p->disk) : ERR_OK;
 
     assert(err != ERR_AGAIN);
     drop_draft(p);

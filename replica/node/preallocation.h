@@ -21,21 +21,21 @@
  * preallocation_start() moves to one of the others. */
 enum preallocation_state {
     /* Idle: the last file was created successfully, or none has been started yet. */
-    PREALLOCATION_NOTHING,
+    PREALLOCATION_IDLE,
     /* Idle: the last creation failed and left no file behind. The next one starts no
      * earlier than preallocation_retry_ms(). */
     PREALLOCATION_FAILED,
     /* Idle: creating a segment failed. If there is a draft, it is written next, as an
      * emergency checkpoint. preallocation_skip_emergency() moves to
      * PREALLOCATION_FAILED. */
-    PREALLOCATION_LACKS_ROOM,
+    PREALLOCATION_NO_SPACE,
     /* The next log segment is being created. Ends in PREALLOCATION_IDLE or
      * PREALLOCATION_NO_SPACE. */
     PREALLOCATION_SEGMENT,
     /* In the remaining states the draft is being written, and is freed afterwards. They
      * end in PREALLOCATION_IDLE or PREALLOCATION_FAILED. */
     PREALLOCATION_CHECKPOINT,
-    PREALLOCATION_RELIEF,
+    PREALLOCATION_EMERGENCY,
     /* checkpoint of a peer's snapshot being installed (adoption.h) */
     PREALLOCATION_ADOPTED,
 };
@@ -50,38 +50,38 @@ struct preallocation {
     struct checkpoint_draft *draft;
     /* The state in which the draft will be written: PREALLOCATION_ADOPTED, or
      * PREALLOCATION_CHECKPOINT, which may turn into PREALLOCATION_EMERGENCY. */
-    enum preallocation_state draft_as;
+    enum preallocation_state draft_kind;
     /* Log position that the current or most recent draft covers. */
     struct wal_mark mark;
     /* True if a checkpoint was requested and none has been started since, or if writing
      * one failed. */
-    bool wanted;
+    bool checkpoint_wanted;
     /* Set when a file creation fails, and cleared by the next success other than an
      * emergency checkpoint. */
-    bool full;
+    bool failing;
     /* Set when a segment does not fit on the disk, and cleared when one is created. */
-    bool lacks_segment;
+    bool segment_no_space;
     /* Size in bytes of the last checkpoint if it did not fit on the disk, otherwise 0. */
-    uint64_t missed;
+    uint64_t failed_checkpoint_bytes;
     /* True if the next segment may use up all free space, because a checkpoint would not
      * free any. Normally a segment leaves a reserve, since checkpoints grow and the next
      * one must fit. */
-    bool takes_last;
+    bool use_reserve;
 };
 
 /* Starts a checkpoint draft of `core`, whose state must match the log up to `end`: it
  * must have no pending or unsynced block. No other draft may exist. `config` and `core`
  * must outlive the draft. Errors: ERR_MEMORY. */
-enum err preallocation_draft(struct preallocation *p, enum preallocation_state kind,
-                             struct core *core, const struct wal_mark *end,
-                             uint64_t number, const struct core_config *config);
+enum err preallocation_begin_draft(struct preallocation *p, enum preallocation_state kind,
+                                   struct core *core, const struct wal_mark *end,
+                                   uint64_t number, const struct core_config *config);
 /* Returns true if there is a draft that is not fully encoded yet. */
-bool preallocation_encodes(const struct preallocation *p);
+bool preallocation_is_encoding(const struct preallocation *p);
 /* Encodes up to `items` more items of the draft, if there is one. Errors: ERR_MEMORY. */
 enum err preallocation_encode(struct preallocation *p, size_t items);
 
 /* Returns true while the disk is creating a file. */
-bool preallocation_is_under_way(const struct preallocation *p);
+bool preallocation_in_progress(const struct preallocation *p);
 /* Returns the earliest time to retry after a failed creation. The delay is a second, or
  * less if the disk was full and the log is about to run out: a segment may fit where a
  * checkpoint did not, and a checkpoint may free old segments. */
@@ -95,21 +95,21 @@ bool preallocation_may_start(const struct preallocation *p, const struct wal *wa
 enum err preallocation_start(struct preallocation *p, struct wal *wal);
 /* Call this when disk space has been freed. If a segment did not fit, cancels the retry
  * delay. */
-void preallocation_hurry(struct preallocation *p, uint64_t now_ms);
+void preallocation_space_freed(struct preallocation *p, uint64_t now_ms);
 /* Returns true if the last checkpoint did not fit and still would not, so that encoding
  * another is pointless. In that case, also postpones the next attempt by a second. */
-bool preallocation_lacks_room(struct preallocation *p, uint64_t now_ms);
+bool preallocation_defer_checkpoint(struct preallocation *p, uint64_t now_ms);
 /* Call this when a checkpoint would free no space. The segment is retried instead, and
  * may use up all free space. The disk must be idle. */
-void preallocation_waive_relief(struct preallocation *p);
+void preallocation_skip_emergency(struct preallocation *p);
 /* Call this when space has been freed for the checkpoint that did not fit. An emergency
  * checkpoint is then due at once, ahead of the segment. The disk must be idle. */
-void preallocation_repeat_relief(struct preallocation *p, uint64_t now_ms);
+void preallocation_retry_emergency(struct preallocation *p, uint64_t now_ms);
 /* Checks whether the running file creation has finished. On success, returns what was
  * created: PREALLOCATION_SEGMENT, _CHECKPOINT, _EMERGENCY or _ADOPTED. Otherwise returns
  * PREALLOCATION_IDLE. A failure is logged and retried later. */
-enum preallocation_state preallocation_end(struct preallocation *p, const struct wal *wal,
-                                           uint64_t now_ms);
+enum preallocation_state preallocation_poll(struct preallocation *p,
+                                            const struct wal *wal, uint64_t now_ms);
 
 /* Frees the draft. Any file creation must have finished, because it reads the draft's
  * buffer. */

@@ -28,14 +28,14 @@ static enum err replay(void *arg, const struct wal_frame *frame)
 static void skip_checkpoint(struct recovery *r, uint64_t number, enum err err)
 {
     assert(checkpoint_is_bad(err)); /* Any other error must fail the recovery. */
-    r->kept.alone = true;
-    if (err != ERR_CORRUPT && r->unread == 0)
-        r->unread = number;
+    r->compaction.no_fallback = true;
+    if (err != ERR_CORRUPT && r->unreadable == 0)
+        r->unreadable = number;
 }
 
 /* Numbers of the checkpoints that are older than the loaded one, newest first. */
 struct older {
-    uint64_t numbers[COMPACTION_SEEN];
+    uint64_t numbers[COMPACTION_LIST_MAX];
     size_t count;
 };
 
@@ -44,19 +44,19 @@ struct older {
  * on. */
 static enum err load_checkpoint(struct recovery *r, struct older *older)
 {
-    uint64_t numbers[COMPACTION_SEEN];
+    uint64_t numbers[COMPACTION_LIST_MAX];
     size_t count;
-    enum err err = compaction_list(&r->kept, numbers, &count);
+    enum err err = compaction_list(&r->compaction, numbers, &count);
 
-    assert(count <= COMPACTION_SEEN);
+    assert(count <= COMPACTION_LIST_MAX);
     older->count = 0;
-    r->kept.newest = count > 0 ? numbers[0] : 0;
+    r->compaction.highest = count > 0 ? numbers[0] : 0;
     for (size_t i = 0; i < count && err == ERR_OK; i++) {
         r->core = core_new(&r->config->core);
         if (r->core == NULL)
             return ERR_MEMORY;
         err = checkpoint_load(r->config->disk, numbers[i], r->config->core.crypto,
-                              r->core, &r->kept.last);
+                              r->core, &r->compaction.last);
         if (err == ERR_OK) {
             older->count = count - i - 1;
             memcpy(older->numbers, numbers + i + 1, older->count * sizeof *numbers);
@@ -64,7 +64,7 @@ static enum err load_checkpoint(struct recovery *r, struct older *older)
         }
         core_free(r->core);
         r->core = NULL;
-        r->kept.last = (struct checkpoint){0};
+        r->compaction.last = (struct checkpoint){0};
         if (!checkpoint_is_bad(err) || (err == ERR_IO && MUTANT(need_newest)))
             return err;
         skip_checkpoint(r, numbers[i], err);
@@ -81,7 +81,7 @@ static enum err load_checkpoint(struct recovery *r, struct older *older)
  * to read one of them. */
 static void load_previous(struct recovery *r, const struct older *older)
 {
-    struct checkpoint *previous = &r->kept.before;
+    struct checkpoint *previous = &r->compaction.previous;
     enum err err = ERR_CORRUPT;
 
     for (size_t i = 0; i < older->count && checkpoint_is_bad(err); i++) {
@@ -101,9 +101,9 @@ static void report_unreadable(const struct recovery *r)
 {
     char name[DISK_NAME_MAX + 1];
 
-    if (r->unread == 0)
+    if (r->unreadable == 0)
         return;
-    checkpoint_name(r->unread, name);
+    checkpoint_name(r->unreadable, name);
     log_alarm(
         "%s cannot be read, and is passed over: another checkpoint or the log holds the "
         "same, so no count is lost. A new one takes its place. See to this machine's disk",
@@ -121,7 +121,8 @@ static enum err report_failure(const struct recovery *r, enum err err)
         err = ERR_CORRUPT;
     /* A newer checkpoint that could not be read might not need the corrupt or missing
      * part of the log. Report an I/O error, so that the next start tries again. */
-    if (err == ERR_CORRUPT && r->unread > r->kept.last.number && !MUTANT(give_up))
+    if (err == ERR_CORRUPT && r->unreadable > r->compaction.last.number &&
+        !MUTANT(give_up))
         err = ERR_IO;
     if (err == ERR_IO)
         log_error(
@@ -147,29 +148,31 @@ static enum err recover(struct recovery *r)
         return err;
     load_previous(r, &older);
     /* The fallback is never newer than the checkpoint that the log is replayed onto. */
-    assert(r->kept.before.number <= r->kept.last.number);
+    assert(r->compaction.previous.number <= r->compaction.last.number);
     if (MUTANT(remove_early))
-        err = compaction_remove(&r->kept, r->kept.before.number);
+        err = compaction_remove(&r->compaction, r->compaction.previous.number);
     core_defer_sorting(r->core);
     /* Without a checkpoint, the mark is zero, so the log must be complete from its
      * start. */
     if (err == ERR_OK)
-        err = wal_open(r->config->disk, r->config->segment_bytes, &r->kept.last.mark,
-                       replay, r, &r->wal);
+        err = wal_open(r->config->disk, r->config->segment_bytes,
+                       &r->compaction.last.mark, replay, r, &r->wal);
     core_finish_sorting(r->core);
     /* If the last checkpoint is ever damaged, recovery needs an older one or the complete
      * log. Neither exists here, so a new checkpoint is due. */
-    if (err == ERR_OK && r->kept.before.number == 0 && wal_first(r->wal) > 0)
-        r->kept.alone = true;
-    return err == ERR_OK ? compaction_remove(&r->kept, r->kept.before.number) : err;
+    if (err == ERR_OK && r->compaction.previous.number == 0 && wal_first(r->wal) > 0)
+        r->compaction.no_fallback = true;
+    return err == ERR_OK
+               ? compaction_remove(&r->compaction, r->compaction.previous.number)
+               : err;
 }
 
 enum err recovery_run(const struct node_config *config, struct recovery *recovery)
 {
     enum err err;
 
-    *recovery = (struct recovery){.config = config,
-                                  .kept = {.disk = config->disk, .needed = UINT64_MAX}};
+    *recovery = (struct recovery){
+        .config = config, .compaction = {.disk = config->disk, .needed_lsn = UINT64_MAX}};
     err = recover(recovery);
     if (err == ERR_OK) {
         report_unreadable(recovery);

@@ -20,12 +20,12 @@ struct recovery {
      * they have been freed. */
     struct core *core;
     struct wal *wal;
-    struct compaction kept;
+    struct compaction compaction;
     /* Number of records replayed from the log. */
     uint64_t blocks;
     /* Number of the newest checkpoint that could not be read (as opposed to being
      * corrupt), or 0. */
-    uint64_t unread;
+    uint64_t unreadable;
 };
 
 /* Recovers the node's state into *recovery. `config` must outlive *recovery. Errors: as

@@ -4,8 +4,8 @@
 
 #include "common/base/log.h"
 
-void refusals_add(struct refusals *r, enum err err, const struct id *stream,
-                  uint64_t now_ms)
+void rejected_checkpoints_add(struct rejected_checkpoints *r, enum err err,
+                              const struct id *stream, uint64_t now_ms)
 {
     /* A local failure says nothing about the peer's checkpoint. */
     assert(err != ERR_OK && err != ERR_MEMORY && err != ERR_IO);
@@ -54,7 +54,7 @@ void refusals_add(struct refusals *r, enum err err, const struct id *stream,
     }
 }
 
-void refusals_turn(struct refusals *r, uint64_t now_ms)
+void rejected_checkpoints_expire(struct rejected_checkpoints *r, uint64_t now_ms)
 {
     if (now_ms - r->last_ms > NODE_STUCK_MS)
         r->stuck = NODE_GOES_ON;

@@ -10,7 +10,7 @@
 #include "replica/node/node.h"
 
 /* Zero-initialise before use. */
-struct refusals {
+struct rejected_checkpoints {
     /* Rejections since startup, excluding checkpoints that merely held nothing new. */
     uint64_t count;
     /* Why the last checkpoint was rejected, if that needs an operator, and the stream
@@ -25,10 +25,10 @@ struct refusals {
 /* Records and logs a rejection. `err` comes from core_adopt(), core_adopt_record(),
  * core_adopt_own() or core_adopt_requests(), and `stream` is the stream that caused
  * it. */
-void refusals_add(struct refusals *r, enum err err, const struct id *stream,
-                  uint64_t now_ms);
+void rejected_checkpoints_add(struct rejected_checkpoints *r, enum err err,
+                              const struct id *stream, uint64_t now_ms);
 /* Clears `stuck` after NODE_STUCK_MS without a rejection. If the node still needed a
  * checkpoint, a peer would have offered one by then. */
-void refusals_turn(struct refusals *r, uint64_t now_ms);
+void rejected_checkpoints_expire(struct rejected_checkpoints *r, uint64_t now_ms);
 
 #endif

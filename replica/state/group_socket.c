@@ -9,8 +9,8 @@
 #include "common/ipc/ipc.h"
 #include "replica/dir/socket_dir.h"
 
-struct programs_group {
-    struct programs_group_config config;
+struct group_socket {
+    struct group_socket_config config;
     /* Settings at the time of opening. The listener points to the path in here. */
     struct conf_programs conf;
     struct programs *programs; /* NULL while the socket is closed */
@@ -19,7 +19,7 @@ struct programs_group {
 
 static void on_readable(uv_poll_t *poll, int status, int events)
 {
-    const struct programs_group *g = poll->data;
+    const struct group_socket *g = poll->data;
 
     (void)status;
     (void)events;
@@ -31,7 +31,7 @@ static void free_poll(uv_handle_t *poll)
     free(poll);
 }
 
-static enum err start_polling(struct programs_group *g)
+static enum err start_polling(struct group_socket *g)
 {
     int failed;
 
@@ -52,7 +52,7 @@ static enum err start_polling(struct programs_group *g)
 
 /* Closes the socket and unlinks its file, so that a previously configured group is not
  * left with a stale socket. */
-static void close_socket(struct programs_group *g)
+static void close_socket(struct group_socket *g)
 {
     if (g->programs == NULL)
         return;
@@ -82,15 +82,15 @@ static enum err refuse_in_use(const char *path, struct conf_error *error)
     return ERR_REFUSED;
 }
 
-enum err programs_group_try(const struct conf_programs *current,
-                            const struct conf_programs *next, struct conf_error *error)
+enum err group_socket_prepare(const struct conf_programs *current,
+                              const struct conf_programs *next, struct conf_error *error)
 {
     bool path_changes =
         current->group[0] == '\0' || strcmp(current->socket, next->socket) != 0;
 
     if (next->group[0] == '\0' || (!path_changes && current->gid == next->gid))
         return ERR_OK;
-    if (programs_folder_make(next, "", error) != ERR_OK)
+    if (socket_dir_create(next, "", error) != ERR_OK)
         return ERR_REFUSED;
     return path_changes && is_in_use(next->socket) ? refuse_in_use(next->socket, error)
                                                    : ERR_OK;
@@ -98,17 +98,17 @@ enum err programs_group_try(const struct conf_programs *current,
 
 /* Creates the directory and starts listening. On failure, the cause is either in *error
  * or already logged. */
-static enum err open_socket(struct programs_group *g, struct conf_error *error)
+static enum err open_socket(struct group_socket *g, struct conf_error *error)
 {
     const struct programs_config config = {.path = g->conf.socket,
                                            .mode = 0660,
-                                           .guest = "a program of the group",
-                                           .guests = PROGRAMS_GROUP_MAX,
+                                           .client_label = "a program of the group",
+                                           .max_clients = GROUP_SOCKET_CLIENTS_MAX,
                                            .node = g->config.node,
                                            .about = g->config.about,
                                            .for_group = true,
                                            .notes = g->conf.notes};
-    enum err err = programs_folder_make(&g->conf, "", error);
+    enum err err = socket_dir_create(&g->conf, "", error);
 
     if (err != ERR_OK)
         return err;
@@ -116,11 +116,11 @@ static enum err open_socket(struct programs_group *g, struct conf_error *error)
         return refuse_in_use(g->conf.socket, error);
     err = programs_open(&config, &g->programs);
     if (err == ERR_OK)
-        err = programs_folder_holds(&g->conf, error);
+        err = socket_dir_check_socket(&g->conf, error);
     return err == ERR_OK ? start_polling(g) : err;
 }
 
-void programs_group_set(struct programs_group *g, const struct conf_programs *conf)
+void group_socket_configure(struct group_socket *g, const struct conf_programs *conf)
 {
     struct conf_error error = {.text = "see above"};
 
@@ -142,8 +142,8 @@ void programs_group_set(struct programs_group *g, const struct conf_programs *co
     close_socket(g);
 }
 
-enum err programs_group_new(const struct programs_group_config *config,
-                            struct programs_group **group)
+enum err group_socket_new(const struct group_socket_config *config,
+                          struct group_socket **group)
 {
     *group = calloc(1, sizeof **group);
     if (*group == NULL)
@@ -152,12 +152,12 @@ enum err programs_group_new(const struct programs_group_config *config,
     return ERR_OK;
 }
 
-struct programs *programs_group(const struct programs_group *g)
+struct programs *group_socket_programs(const struct group_socket *g)
 {
     return g->programs;
 }
 
-bool programs_group_failed(const struct programs_group *g)
+bool group_socket_failed(const struct group_socket *g)
 {
     return g->programs == NULL && g->conf.group[0] != '\0';
 }

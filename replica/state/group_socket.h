@@ -10,9 +10,9 @@
 #include "common/conf/conf.h"
 #include "replica/state/programs.h"
 
-enum { PROGRAMS_GROUP_MAX = 256 }; /* maximum number of connected clients */
+enum { GROUP_SOCKET_CLIENTS_MAX = 256 }; /* maximum number of connected clients */
 
-struct programs_group_config {
+struct group_socket_config {
     uv_loop_t *loop;
     struct node *node;
     const struct control_about *about; /* see programs_config.about */
@@ -20,25 +20,25 @@ struct programs_group_config {
     void *arg;
 };
 
-struct programs_group;
+struct group_socket;
 
 /* Checks, before a reload switches from `current` to `next`, that the state process will
  * be able to open the new socket, and creates its directory. Called by the master, which
  * runs as the same user.
  * Errors: ERR_REFUSED, with the cause in *error */
-enum err programs_group_try(const struct conf_programs *current,
-                            const struct conf_programs *next, struct conf_error *error);
+enum err group_socket_prepare(const struct conf_programs *current,
+                              const struct conf_programs *next, struct conf_error *error);
 
 /* Allocates a group socket, initially closed. Errors: ERR_MEMORY. */
-enum err programs_group_new(const struct programs_group_config *config,
-                            struct programs_group **group);
+enum err group_socket_new(const struct group_socket_config *config,
+                          struct group_socket **group);
 /* Applies the settings: opens the socket at the configured path, or closes it if no group
  * is set. An open socket is kept if its path and group are unchanged and its file still
  * exists. */
-void programs_group_set(struct programs_group *g, const struct conf_programs *conf);
+void group_socket_configure(struct group_socket *g, const struct conf_programs *conf);
 /* Returns the server behind the socket, or NULL while the socket is closed. */
-struct programs *programs_group(const struct programs_group *g);
+struct programs *group_socket_programs(const struct group_socket *g);
 /* Returns true if a group is configured but its socket could not be opened. */
-bool programs_group_failed(const struct programs_group *g);
+bool group_socket_failed(const struct group_socket *g);
 
 #endif

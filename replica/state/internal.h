@@ -29,7 +29,7 @@ enum {
 struct state {
     const struct conf *conf;
     struct disk *disk;
-    struct archived_disk *archive; /* NULL: old files of the log are deleted */
+    struct archiver_disk *archive; /* NULL: old files of the log are deleted */
     struct node *node;
     struct cluster cluster;
     struct cluster_settings in_force;
@@ -61,7 +61,7 @@ struct state {
     uv_signal_t term;
     struct workers *workers;
     struct programs *control; /* tallyctl's socket */
-    struct programs_group *group;
+    struct group_socket *group;
     struct final_numbers *finals;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */

@@ -81,13 +81,13 @@ static void watch_slices(struct state *s)
 /* When there is something to do for programs, or for counts that were kept, though nothing happens. */
 static uint64_t asked_due(struct state *s, uint64_t now_ms)
 {
-    struct programs *group = programs_group(s->group);
+    struct programs *group = group_socket_programs(s->group);
     uint64_t due_ms = programs_expire(s->control, now_ms);
-    bool kept = programs_keep(s->control) || workers_keep(s->workers);
+    bool kept = programs_has_queued(s->control) || workers_has_queued(s->workers);
 
     if (group != NULL) {
         due_ms = earlier(due_ms, programs_expire(group, now_ms));
-        kept = kept || programs_keep(group);
+        kept = kept || programs_has_queued(group);
     }
     return kept && !s->waiting ? now_ms : due_ms;
 }
@@ -97,7 +97,7 @@ static uint64_t see_archive(struct state *s, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
 
-    if (s->archive != NULL && archived_disk_turn(s->archive, now_ms, &next_ms))
+    if (s->archive != NULL && archiver_disk_poll(s->archive, now_ms, &next_ms))
         node_want_checkpoint(s->node);
     return next_ms;
 }
@@ -108,7 +108,7 @@ static bool owes_answers(struct state *s)
     struct node_figures figures;
 
     node_figures(s->node, &figures);
-    return workers_keep(s->workers) ||
+    return workers_has_queued(s->workers) ||
            (figures.core.giver == GIVER_ETCD && figures.core.unnumbered > 0);
 }
 
@@ -132,13 +132,13 @@ void state_settle(struct state *s)
     uint64_t next_ms, network_ms = UINT64_MAX, finals_ms, show_ms, wait_ms;
     enum err err;
 
-    workers_send(s->workers);
+    workers_flush(s->workers);
     if (s->network != NULL)
         network_turn(s->network, now.mono_ms, &network_ms);
     network_ms = earlier(network_ms, cluster_turn(&s->cluster, now.mono_ms));
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
-    workers_send(s->workers); /* Some may have waited long enough. */
+    workers_flush(s->workers); /* Some may have waited long enough. */
     if (err != ERR_OK) {
         state_fail(s, err);
         return;
@@ -210,9 +210,9 @@ static bool is_ready(const struct state *s)
 
 static enum err ask_kept(struct state *s, struct programs *programs)
 {
-    if (programs == NULL || !programs_keep(programs) || !is_ready(s))
+    if (programs == NULL || !programs_has_queued(programs) || !is_ready(s))
         return ERR_OK;
-    return programs_ask(programs, node_time_now());
+    return programs_submit_queued(programs, node_time_now());
 }
 
 static void begin_to_stop(struct state *s)
@@ -227,12 +227,12 @@ static void begin_to_stop(struct state *s)
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
-    enum err err = is_ready(s) ? workers_ask(s->workers) : ERR_OK;
+    enum err err = is_ready(s) ? workers_submit_queued(s->workers) : ERR_OK;
 
     if (err == ERR_OK)
         err = ask_kept(s, s->control);
     if (err == ERR_OK)
-        err = ask_kept(s, programs_group(s->group));
+        err = ask_kept(s, group_socket_programs(s->group));
     if (err == ERR_OK)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))
@@ -249,11 +249,11 @@ static void commit_and_settle(struct state *s)
 static void turn(void *arg)
 {
     struct state *s = arg;
-    struct programs *group = programs_group(s->group);
-    enum err err = s->end_ms == 0 ? workers_take(s->workers, is_ready(s)) : ERR_OK;
+    struct programs *group = group_socket_programs(s->group);
+    enum err err = s->end_ms == 0 ? workers_receive(s->workers, is_ready(s)) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
-        err = programs_take(group, is_ready(s), node_time_now());
+        err = programs_receive(group, is_ready(s), node_time_now());
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
@@ -312,7 +312,7 @@ static void on_control_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
 
-    enum err err = programs_take(s->control, is_ready(s), node_time_now());
+    enum err err = programs_receive(s->control, is_ready(s), node_time_now());
 
     (void)status;
     (void)events;
@@ -368,25 +368,25 @@ static enum err open_finals(struct state *s)
 
 enum err state_open_doors(struct state *s)
 {
-    const struct programs_config control = {.path = IPC_CONTROL_PATH,
-                                            .mode = 0600,
-                                            .guest = "a program at " IPC_CONTROL_PATH,
-                                            .guests = CONTROLS_MAX,
-                                            .yields =
-                                                true, /* Root's tools get through. */
-                                            .node = s->node,
-                                            .about = &s->about};
-    const struct programs_group_config group = {.loop = &s->loop,
-                                                .node = s->node,
-                                                .about = &s->about,
-                                                .readable = turn,
-                                                .arg = s};
+    const struct programs_config control = {
+        .path = IPC_CONTROL_PATH,
+        .mode = 0600,
+        .client_label = "a program at " IPC_CONTROL_PATH,
+        .max_clients = CONTROLS_MAX,
+        .evict_idle = true, /* Root's tools get through. */
+        .node = s->node,
+        .about = &s->about};
+    const struct group_socket_config group = {.loop = &s->loop,
+                                              .node = s->node,
+                                              .about = &s->about,
+                                              .readable = turn,
+                                              .arg = s};
     enum err err = workers_open(s->node, &s->workers);
 
     if (err == ERR_OK)
         err = programs_open(&control, &s->control);
     if (err == ERR_OK)
-        err = programs_group_new(&group, &s->group);
+        err = group_socket_new(&group, &s->group);
     if (err == ERR_OK)
         err = watch(s, workers_fd(s->workers), &s->workers_readable, on_workers_readable);
     if (err == ERR_OK)
@@ -394,8 +394,8 @@ enum err state_open_doors(struct state *s)
             watch(s, programs_fd(s->control), &s->control_readable, on_control_readable);
     if (err != ERR_OK)
         return err;
-    programs_group_set(s->group, &s->conf->programs);
-    s->about.programs_failed = programs_group_failed(s->group);
+    group_socket_configure(s->group, &s->conf->programs);
+    s->about.programs_failed = group_socket_failed(s->group);
     return open_finals(s);
 }
 

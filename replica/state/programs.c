@@ -176,7 +176,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
         p->err = submit(w, p->now);
 }
 
-enum err programs_ask(struct programs *p, struct node_time now)
+enum err programs_submit_queued(struct programs *p, struct node_time now)
 {
     enum err err = ERR_OK;
 
@@ -185,7 +185,7 @@ enum err programs_ask(struct programs *p, struct node_time now)
     return err;
 }
 
-bool programs_keep(const struct programs *p)
+bool programs_has_queued(const struct programs *p)
 {
     return p->queued != NULL;
 }
@@ -242,7 +242,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     return p->accepted && p->err == ERR_OK;
 }
 
-enum err programs_take(struct programs *p, bool ready, struct node_time now)
+enum err programs_receive(struct programs *p, bool ready, struct node_time now)
 {
     const bool for_group = p->about.for_group;
     const enum conf_notes notes = p->about.notes;
@@ -264,10 +264,10 @@ enum err programs_open(const struct programs_config *config, struct programs **p
 {
     const struct door_config listener_config = {.path = config->path,
                                                 .mode = config->mode,
-                                                .guest = config->guest,
+                                                .guest = config->client_label,
                                                 .own = SP_REP,
-                                                .guests = config->guests,
-                                                .yields = config->yields,
+                                                .guests = config->max_clients,
+                                                .yields = config->evict_idle,
                                                 .receive_max = CONTROL_REQUEST_MAX,
                                                 .send_max = (size_t)2 * CONTROL_REPLY_MAX,
                                                 .no_place = CONTROL_NO_PLACE,

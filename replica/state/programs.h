@@ -19,11 +19,11 @@
 enum { PROGRAMS_COUNTS_MAX = 4096 };
 
 struct programs_config {
-    const char *path;  /* socket path; not copied */
-    mode_t mode;       /* permissions of the socket file */
-    const char *guest; /* describes a client in log messages; not copied */
-    unsigned guests;   /* maximum number of connected clients */
-    bool yields;       /* Idle clients give up their slots to others (see door_config). */
+    const char *path;         /* socket path; not copied */
+    mode_t mode;              /* permissions of the socket file */
+    const char *client_label; /* describes a client in log messages; not copied */
+    unsigned max_clients;     /* maximum number of connected clients */
+    bool evict_idle; /* Idle clients give up their slots to others (see door_config). */
     struct node *node;
     /* Node information for responses. Not copied: it is reread for each batch of
      * requests. Its for_group, notes and ask members are overridden. */
@@ -49,15 +49,15 @@ int programs_fd(const struct programs *p);
  * slow. Counts are added to the pending block, which the caller must then commit. If the
  * node is not `ready`, they are queued for programs_submit_queued().
  * Errors: as node_count() */
-enum err programs_take(struct programs *p, bool ready, struct node_time now);
+enum err programs_receive(struct programs *p, bool ready, struct node_time now);
 /* Submits the queued counts once the node is ready. The caller must then commit them.
  * Errors: as node_count(). */
-enum err programs_ask(struct programs *p, struct node_time now);
+enum err programs_submit_queued(struct programs *p, struct node_time now);
 
 /* Responds to the requests that have timed out. Returns the time of the next timeout
  * (node_time.mono_ms), or UINT64_MAX if there is none. */
 uint64_t programs_expire(struct programs *p, uint64_t now_ms);
 /* Returns true if counts are waiting for programs_submit_queued(). */
-bool programs_keep(const struct programs *p);
+bool programs_has_queued(const struct programs *p);
 
 #endif

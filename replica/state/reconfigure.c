@@ -101,9 +101,9 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
 struct retention_limits state_limits_of(const struct state *s, unsigned days,
                                         size_t bytes)
 {
-    return (struct retention_limits){.bytes = s->archive != NULL ? 0 : bytes,
-                                     .ms = days * UINT64_C(24 * 3600 * 1000),
-                                     .free = LEFT_FREE};
+    return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
+                                     .max_age_ms = days * UINT64_C(24 * 3600 * 1000),
+                                     .min_free_bytes = LEFT_FREE};
 }
 
 void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
@@ -129,8 +129,8 @@ enum err state_reload(struct state *s, const struct state_settings *new)
     keep = state_limits_of(s, new->keep_days, new->keep_bytes);
     node_set_keep(s->node, &keep);
     node_set_format(s->node, (uint8_t) new->format);
-    programs_group_set(s->group, &new->programs);
-    s->about.programs_failed = programs_group_failed(s->group);
+    group_socket_configure(s->group, &new->programs);
+    s->about.programs_failed = group_socket_failed(s->group);
     s->metrics = new->metrics;
     s->web = new->web;
     s->pages = new->pages;

@@ -24,8 +24,8 @@
 
 enum {
     /* Files that may be open: those connections, other nodes' ones, and the log's, generously. */
-    DESCRIPTORS = STATE_WORKERS_MAX + WORKERS_ADDS_MAX + CONTROLS_MAX +
-                  PROGRAMS_GROUP_MAX + NETWORK_PIPES_MAX + 256,
+    DESCRIPTORS = STATE_WORKERS_MAX + WORKERS_CTL_CLIENTS_MAX + CONTROLS_MAX +
+                  GROUP_SOCKET_CLIENTS_MAX + NETWORK_PIPES_MAX + 256,
 };
 
 /* For tallyctl: durable before it is told. */
@@ -114,7 +114,7 @@ static void configure(struct state *s, struct node_config *config)
     const struct conf *conf = s->conf;
 
     *config = (struct node_config){
-        .disk = s->archive != NULL ? archived_disk(s->archive) : s->disk,
+        .disk = s->archive != NULL ? archiver_disk_get(s->archive) : s->disk,
         .segment_bytes = conf->segment_bytes,
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
@@ -149,7 +149,7 @@ static enum err open_disk(struct state *s)
 
     if (err != ERR_OK || s->conf->archive_dir[0] == '\0')
         return err;
-    return archived_disk_open(s->disk, "log", s->conf->archive_dir, disk_notify, &s->made,
+    return archiver_disk_open(s->disk, "log", s->conf->archive_dir, disk_notify, &s->made,
                               &s->archive);
 }
 
@@ -186,7 +186,7 @@ static enum err open_node(struct state *s)
                                       .network = s->network,
                                       .cluster = &s->cluster,
                                       .peer_listen = s->in_force.listen,
-                                      .lost_zone = zone_name_known(tz) ? NULL : tz,
+                                      .lost_zone = tz_name_is_valid(tz) ? NULL : tz,
                                       .close = {close_vote, s},
                                       .retire = {retire, s},
                                       .calls = s->calls,
@@ -222,7 +222,7 @@ static void close_node(struct state *s)
 {
     node_close(s->node);
     if (s->archive != NULL)
-        archived_disk_close(s->archive);
+        archiver_disk_close(s->archive);
     disk_posix_close(s->disk);
 }
 
@@ -243,7 +243,7 @@ static int enter_cluster(struct state *s)
     close_node(s);
     err = entry_finish(figures.core.streams > 0);
     if (err == ERR_FULL)
-        room_wait();
+        disk_full_wait();
     return err == ERR_OK ? STATE_EXIT_AGAIN : exit_code(err);
 }
 
@@ -288,7 +288,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     if (err == ERR_OK)
         err = state_open_doors(s);
     if (err == ERR_FULL)
-        room_wait();
+        disk_full_wait();
     if (err != ERR_OK)
         return exit_code(err);
     state_tell_alive(s);

@@ -39,7 +39,7 @@ static bool has_zone_file(const char *tz)
     return access(path, R_OK) == 0;
 }
 
-bool zone_name_known(const char *tz)
+bool tz_name_is_valid(const char *tz)
 {
     if (tz == NULL)
         return true;

@@ -6,6 +6,6 @@
 
 /* Returns true if `tz` (see tzset(3)) names a readable zoneinfo file, is a POSIX TZ
  * string, or is NULL or empty. */
-bool zone_name_known(const char *tz);
+bool tz_name_is_valid(const char *tz);
 
 #endif

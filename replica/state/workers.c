@@ -147,7 +147,7 @@ static bool submit(void *arg, const struct msg_request *request, uint64_t comple
     return w->err == ERR_OK;
 }
 
-enum err workers_ask(struct workers *w)
+enum err workers_submit_queued(struct workers *w)
 {
     w->now = node_time_now();
     while (w->queue != NULL && w->err == ERR_OK && !node_short(w->node)) {
@@ -161,7 +161,7 @@ enum err workers_ask(struct workers *w)
     return w->err;
 }
 
-bool workers_keep(const struct workers *w)
+bool workers_has_queued(const struct workers *w)
 {
     return w->queue != NULL;
 }
@@ -224,15 +224,15 @@ static bool on_message(void *arg, uint64_t worker, const uint8_t *bytes, size_t 
     return w->err == ERR_OK;
 }
 
-enum err workers_take(struct workers *w, bool ready)
+enum err workers_receive(struct workers *w, bool ready)
 {
     w->ready = ready;
     door_take(w->listener, BATCH_MAX, on_message, w);
-    workers_send(w);
+    workers_flush(w);
     return w->err;
 }
 
-void workers_send(struct workers *w)
+void workers_flush(struct workers *w)
 {
     pending_flush(w->pending);
 }
@@ -267,8 +267,8 @@ enum err workers_open(struct node *node, struct workers **workers)
                                               .own = SP_PAIR0,
                                               .receive_max = MSG_MAX,
                                               .send_max = UNREAD_BYTES_MAX,
-                                              .guests =
-                                                  STATE_WORKERS_MAX + WORKERS_ADDS_MAX};
+                                              .guests = STATE_WORKERS_MAX +
+                                                        WORKERS_CTL_CLIENTS_MAX};
     struct workers *w = calloc(1, sizeof *w);
     const struct pending_config callbacks = {submit, current_position, send_responses,
                                              log_denied, w};

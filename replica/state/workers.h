@@ -6,7 +6,7 @@
 #include "replica/node/node.h"
 
 /* Extra connections for `tallyctl add`, which uses the workers' socket. */
-enum { WORKERS_ADDS_MAX = 64 };
+enum { WORKERS_CTL_CLIENTS_MAX = 64 };
 
 struct workers;
 
@@ -20,14 +20,14 @@ int workers_fd(const struct workers *w);
  * which the caller must then commit. If the node is not `ready`, counts are queued for
  * workers_submit_queued(), but reads are still served.
  * Errors: as node_count() */
-enum err workers_take(struct workers *w, bool ready);
+enum err workers_receive(struct workers *w, bool ready);
 /* Submits the queued counts once the node is ready. The caller must then commit them.
  * Errors: as node_count(). */
-enum err workers_ask(struct workers *w);
+enum err workers_submit_queued(struct workers *w);
 /* Returns true if counts are waiting for workers_submit_queued(). */
-bool workers_keep(const struct workers *w);
+bool workers_has_queued(const struct workers *w);
 /* Sends the buffered responses. Call this after each node_commit() and
  * node_maintain(). */
-void workers_send(struct workers *w);
+void workers_flush(struct workers *w);
 
 #endif

@@ -351,7 +351,7 @@ static enum err prepare(struct master *m)
     reload_fit_calls(conf); /* As root, who may raise the limit. */
     /* Likewise, who may give it to any group. Without it calls go on, and the state process says why. */
     if (geteuid() == 0 && conf->programs.group[0] != '\0')
-        (void)programs_folder_make(&conf->programs, conf->user, &error);
+        (void)socket_dir_create(&conf->programs, conf->user, &error);
     if (geteuid() == 0 && conf->user[0] != '\0')
         err = sandbox_become(conf->user, conf->state_dir);
     if (err == ERR_OK)
@@ -414,7 +414,7 @@ static int share_folder(const struct conf *conf)
     struct conf_error error;
 
     if (conf->programs.group[0] == '\0' ||
-        programs_folder_make(&conf->programs, conf->user, &error) == ERR_OK)
+        socket_dir_create(&conf->programs, conf->user, &error) == ERR_OK)
         return EXIT_OK;
     fprintf(stderr, "%s\n", error.text);
     return EXIT_FAILED;

@@ -143,7 +143,7 @@ enum err reload_read(const char *path, struct conf **conf, struct script_table *
         return err;
     if ((*conf)->warning.text[0] != '\0')
         log_warn("%s", (*conf)->warning.text);
-    err = programs_folder_check(*conf, error);
+    err = socket_dir_check(*conf, error);
     if (err == ERR_OK)
         err = check_password(*conf, error);
     if (err == ERR_OK)
@@ -261,7 +261,7 @@ static enum err open_new(const struct master *m, struct conf **conf,
     }
     err = reload_check_files(*conf, &error);
     if (err == ERR_OK)
-        err = programs_group_try(&m->conf->programs, &(*conf)->programs, &error);
+        err = group_socket_prepare(&m->conf->programs, &(*conf)->programs, &error);
     if (err != ERR_OK)
         log_error("%s", error.text);
     else

@@ -106,7 +106,7 @@ static void fill(struct disk *disk, const struct key_pair *key, uint64_t begin_m
                                  .segment_bytes = UINT64_C(16) << 20,
                                  .checkpoint_bytes = UINT64_C(64) << 20,
                                  .checkpoint_ms = UINT64_C(3600) * 1000,
-                                 .keep = {.bytes = 1 << 30, .ms = UINT64_MAX},
+                                 .keep = {.max_bytes = 1 << 30, .max_age_ms = UINT64_MAX},
                                  .reply = ignore_reply};
     struct node_time now = {begin_ms, begin_ms};
     struct node *node;

@@ -108,7 +108,7 @@ static enum err verify_copy(struct backup *b)
 {
     struct public_key own;
     bool known = ctl_status_key(b->status, &own);
-    enum err err = verify_report_find(b->beside, known ? &own : NULL, &b->report);
+    enum err err = verify_report_run(b->beside, known ? &own : NULL, &b->report);
 
     if (err == ERR_CORRUPT) {
         char misfit[VERIFY_REPORT_SIZE];

@@ -25,7 +25,7 @@ static struct conf *read_conf(const char *path, struct conf_error *error)
         return NULL;
     if (conf->warning.text[0] != '\0')
         ctl_complain("%s", conf->warning.text);
-    err = programs_folder_check(conf, error);
+    err = socket_dir_check(conf, error);
     if (err == ERR_OK)
         err = script_compile(conf, &scripts, error);
     if (err == ERR_OK) {
@@ -140,7 +140,7 @@ static bool check_password(const struct conf *conf)
  * without it. */
 static void warn_about_archive(const struct conf *conf)
 {
-    int error = conf->archive_dir[0] != '\0' ? archiver_look(conf->archive_dir) : 0;
+    int error = conf->archive_dir[0] != '\0' ? archiver_probe(conf->archive_dir) : 0;
 
     if (error != 0)
         ctl_complain(

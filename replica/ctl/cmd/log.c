@@ -33,9 +33,9 @@ static void print_line(const struct history_count *count)
 
     ctl_format_clock(count->block->stamp_ms, when);
     snprintf(amount, sizeof amount, "%+" PRId64, op->value);
-    printf("%s %-8s %-16.*s %6s %9" PRId64 " %-5s ", when, history_node(count, node),
-           op->key_len, op->key, history_op(op) != NULL ? history_op(op) : amount,
-           number.value,
+    printf("%s %-8s %-16.*s %6s %9" PRId64 " %-5s ", when, history_node_name(count, node),
+           op->key_len, op->key,
+           history_op_name(op) != NULL ? history_op_name(op) : amount, number.value,
            strcmp(number.status, "PROVISIONAL") == 0 ? "PROV." : number.status);
     ctl_print_text(op->text, op->text_len);
     putchar('\n');
@@ -186,9 +186,9 @@ static enum ctl_exit log_run(struct ctl *ctl)
     uint64_t limit;
     enum ctl_exit code;
 
-    if (!ctl_limit(ctl, &limit) || !history_filter_read(ctl, &history.filter))
+    if (!ctl_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
-    if (following && history.filter.to)
+    if (following && history.filter.has_until)
         return ctl_usage(
             "--follow does not end, and --until sets an end: give one of them");
     if (from != NULL && !history_place_read(from, &history.at))

@@ -197,15 +197,16 @@ static void configure(struct member *m, struct node_config *config)
 {
     const struct cluster_plan *plan = &m->cluster->plan;
 
-    *config = (struct node_config){.disk = simdisk_interface(m->disk),
-                                   .segment_bytes = WAL_SEGMENT_MIN,
-                                   .checkpoint_bytes = plan->checkpoint_bytes,
-                                   .checkpoint_ms = plan->checkpoint_ms,
-                                   .keep = {.bytes = plan->keep_bytes, .ms = UINT64_MAX},
-                                   .slice = plan->slice,
-                                   .reply = on_reply,
-                                   .reply_arg = m,
-                                   .random = draw};
+    *config = (struct node_config){
+        .disk = simdisk_interface(m->disk),
+        .segment_bytes = WAL_SEGMENT_MIN,
+        .checkpoint_bytes = plan->checkpoint_bytes,
+        .checkpoint_ms = plan->checkpoint_ms,
+        .keep = {.max_bytes = plan->keep_bytes, .max_age_ms = UINT64_MAX},
+        .slice = plan->slice,
+        .reply = on_reply,
+        .reply_arg = m,
+        .random = draw};
     config->core.crypto = m->cluster->crypto;
     config->core.key = m->cluster->keys[m->node];
     snprintf(config->core.node_name, sizeof config->core.node_name, "node-%u", m->node);

@@ -159,14 +159,15 @@ static bool ask(void *arg, const struct msg_request *ask, uint64_t ticket);
 
 static void configure(struct sim *s, struct node_config *config)
 {
-    *config = (struct node_config){.disk = simdisk_interface(s->disk),
-                                   .segment_bytes = s->plan.segment_bytes,
-                                   .checkpoint_bytes = s->plan.checkpoint_bytes,
-                                   .checkpoint_ms = s->plan.checkpoint_ms,
-                                   .keep = {.bytes = s->plan.keep_bytes, .ms = 600000},
-                                   .slice = s->plan.slice,
-                                   .reply = on_reply,
-                                   .reply_arg = s};
+    *config = (struct node_config){
+        .disk = simdisk_interface(s->disk),
+        .segment_bytes = s->plan.segment_bytes,
+        .checkpoint_bytes = s->plan.checkpoint_bytes,
+        .checkpoint_ms = s->plan.checkpoint_ms,
+        .keep = {.max_bytes = s->plan.keep_bytes, .max_age_ms = 600000},
+        .slice = s->plan.slice,
+        .reply = on_reply,
+        .reply_arg = s};
     config->core.crypto = s->crypto;
     config->core.key = s->key;
     memcpy(config->core.node_name, "sim", 4);

@@ -34,7 +34,7 @@ static void print_csv(const struct export_state *e, const struct history_count *
     id_format(&block->stream, stream);
     id_format(&op->id, id);
     ctl_format_time(block->stamp_ms, time);
-    history_node(count, node);
+    history_node_name(count, node);
     csv_escape(node, strlen(node), node_cell);
     csv_escape(op->key, op->key_len, counter);
     printf("%s,%s,%" PRIu64 ",%s,%s,%" PRId64 ",%" PRId64 ",%s,%s,", stream, node_cell,
@@ -52,7 +52,7 @@ static void print_excel(const struct history_count *count)
 
     id_format(&block->stream, stream);
     id_format(&op->id, id);
-    history_node(count, node);
+    history_node_name(count, node);
     spreadsheet_put_text(stream, ID_HEX);
     spreadsheet_put_text(node, strlen(node));
     spreadsheet_put_number((int64_t)block->number);
@@ -73,7 +73,7 @@ static bool print_count(void *arg, const struct history_count *count)
     if (e->sums.ways > 0)
         return e->alloc_ok = sums_add(&e->sums, count);
     /* Skip ops that change no total, such as retiring a counter. */
-    if (!e->json && op_amount(count->op) == 0 && history_op(count->op) != NULL)
+    if (!e->json && op_amount(count->op) == 0 && history_op_name(count->op) != NULL)
         return !ctl_out_broken();
 
     if (e->json)
@@ -117,7 +117,7 @@ static enum ctl_exit export_run(struct ctl *ctl)
     struct history history = {.ctl = ctl, .past = true};
     enum ctl_exit code;
 
-    if (!history_filter_read(ctl, &history.filter))
+    if (!history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
         return ctl_usage("--json and --format %s contradict each other", format);

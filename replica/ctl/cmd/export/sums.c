@@ -93,7 +93,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     if (groups_by(sums, SUMS_NODE)) {
         char name[NODE_NAME_MAX + 1] = "";
 
-        snprintf(key.node, sizeof key.node, "%s", history_node(count, name));
+        snprintf(key.node, sizeof key.node, "%s", history_node_name(count, name));
     }
     sum = find_or_add_sum(sums, &key);
     if (sum == NULL)

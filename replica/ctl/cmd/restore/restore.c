@@ -122,7 +122,7 @@ static enum ctl_exit tell_end(const struct restore *r, const struct verify_repor
 static enum ctl_exit verify_backup(struct restore *r)
 {
     struct verify_report report = {.reason = ""};
-    enum err err = verify_report_find(r->backup, NULL, &report);
+    enum err err = verify_report_run(r->backup, NULL, &report);
 
     if (interrupt_seen()) {
         ctl_complain("interrupted: nothing was restored");

@@ -17,7 +17,7 @@ struct verify_result {
     enum err err; /* ERR_OK, or ERR_CORRUPT if verification failed */
     struct verify_report log;
     struct duplicates duplicates; /* valid only if the log passed verification */
-    enum past past;
+    enum history_archive_status past;
     /* The archive directory that holds the corrupt file; "" if the file is in the log
      * directory. */
     char dir[PATH_MAX];
@@ -155,7 +155,7 @@ static void print_report(const struct verify_result *v, double seconds)
 static enum err check_duplicates(struct ctl *ctl, uint64_t limit,
                                  struct duplicates *duplicates)
 {
-    enum past past;
+    enum history_archive_status past;
     struct disk *disk;
     enum err err = progress_open_past(ctl, "compare numbers", true, &disk, &past);
 
@@ -170,7 +170,7 @@ static enum err check_duplicates(struct ctl *ctl, uint64_t limit,
  * Segments older than that one were not read. */
 static void locate_archive_damage(struct verify_result *v, const struct disk *archive)
 {
-    const char *damaged = disk_past_damaged(archive), *dir, *name;
+    const char *damaged = with_archive_damaged(archive), *dir, *name;
     char file[DISK_NAME_MAX + 1];
 
     if (v->err == ERR_OK && damaged != NULL) {
@@ -182,7 +182,7 @@ static void locate_archive_damage(struct verify_result *v, const struct disk *ar
         v->err = ERR_CORRUPT;
         return;
     }
-    dir = v->err != ERR_OK ? disk_past_find(archive, v->log.file, file) : NULL;
+    dir = v->err != ERR_OK ? with_archive_find(archive, v->log.file, file) : NULL;
     if (dir == NULL)
         return;
     snprintf(v->dir, sizeof v->dir, "%s", dir);
@@ -235,7 +235,7 @@ static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v
             .stream = streams_find(&history.streams, &v->duplicates.by[i].stream)};
 
         snprintf(v->node[i], sizeof v->node[i], "%s",
-                 history_node(&count, (char[NODE_NAME_MAX + 1]){0}));
+                 history_node_name(&count, (char[NODE_NAME_MAX + 1]){0}));
     }
     history_close(&history);
     return code;
@@ -264,7 +264,7 @@ static enum ctl_exit verify_run(struct ctl *ctl)
         print_report(&v, (double)(clock_mono_us() - start_us) / 1e6);
     if (!passed(&v))
         return CTL_NOT_FINE;
-    return v.past == PAST_WHOLE ? CTL_FINE : CTL_INCOMPLETE;
+    return v.past == HISTORY_ARCHIVE_COMPLETE ? CTL_FINE : CTL_INCOMPLETE;
 }
 
 const struct ctl_command ctl_verify_command = {

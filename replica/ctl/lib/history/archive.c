@@ -23,15 +23,16 @@ static void find_archive(struct ctl *ctl, char dir[PATH_MAX])
     json_decref(status);
 }
 
-enum past past_add(struct ctl *ctl, struct disk *disk, bool quiet)
+enum history_archive_status history_archive_add(struct ctl *ctl, struct disk *disk,
+                                                bool quiet)
 {
     char dir[PATH_MAX];
     const char *damaged;
     int error;
 
     find_archive(ctl, dir);
-    error = disk_past_add(disk, dir[0] != '\0' ? dir : NULL, ARCHIVE_TIMEOUT_S);
-    damaged = disk_past_damaged(disk);
+    error = with_archive_add(disk, dir[0] != '\0' ? dir : NULL, ARCHIVE_TIMEOUT_S);
+    damaged = with_archive_damaged(disk);
     if (error != 0 && !quiet)
         ctl_complain("%s%s: %s: the old log in there cannot be read",
                      dir[0] != '\0' ? "archive = " : "log", dir[0] != '\0' ? dir : "",
@@ -39,6 +40,6 @@ enum past past_add(struct ctl *ctl, struct disk *disk, bool quiet)
     else if (damaged != NULL && !quiet)
         ctl_complain("%s is damaged: it and the log before it cannot be read", damaged);
     if (error != 0)
-        return PAST_AWAY;
-    return damaged != NULL ? PAST_DAMAGED : PAST_WHOLE;
+        return HISTORY_ARCHIVE_UNREADABLE;
+    return damaged != NULL ? HISTORY_ARCHIVE_DAMAGED : HISTORY_ARCHIVE_COMPLETE;
 }

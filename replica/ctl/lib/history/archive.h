@@ -7,16 +7,17 @@
 #include "replica/ctl/lib/ctl.h"
 #include "replica/disk/disk.h"
 
-enum past {
-    PAST_WHOLE, /* Every archived segment was added, or there is no archive. */
-    PAST_AWAY,  /* The archive cannot be read. */
+enum history_archive_status {
+    HISTORY_ARCHIVE_COMPLETE, /* Every archived segment was added, or there is no archive. */
+    HISTORY_ARCHIVE_UNREADABLE, /* The archive cannot be read. */
     /* A damaged segment and all older ones are missing. with_archive_damaged() names the
      * file. */
-    PAST_DAMAGED,
+    HISTORY_ARCHIVE_DAMAGED,
 };
 
 /* Adds the retained and archived segments to a disk opened by with_archive_open(). Prints
  * any problem unless `quiet` is set. */
-enum past past_add(struct ctl *ctl, struct disk *disk, bool quiet);
+enum history_archive_status history_archive_add(struct ctl *ctl, struct disk *disk,
+                                                bool quiet);
 
 #endif

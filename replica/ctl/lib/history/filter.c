@@ -22,38 +22,38 @@ static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, boo
     return error == NULL;
 }
 
-bool history_filter_read(const struct ctl *ctl, struct history_filter *f)
+bool history_filter_parse(const struct ctl *ctl, struct history_filter *f)
 {
     const struct ctl_words *args = ctl->words;
 
     f->counter = args->option[CTL_OPT_COUNTER];
     f->node = args->option[CTL_OPT_NODE];
     f->tag = args->option[CTL_OPT_TAG];
-    if (!parse_time_option(ctl, CTL_OPT_SINCE, &f->from, &f->since_ms) ||
-        !parse_time_option(ctl, CTL_OPT_UNTIL, &f->to, &f->until_ms))
+    if (!parse_time_option(ctl, CTL_OPT_SINCE, &f->has_since, &f->since_ms) ||
+        !parse_time_option(ctl, CTL_OPT_UNTIL, &f->has_until, &f->until_ms))
         return false;
-    if (f->from && f->to && f->since_ms > f->until_ms)
+    if (f->has_since && f->has_until && f->since_ms > f->until_ms)
         ctl_complain("--since is later than --until, so there is nothing in between");
     return true;
 }
 
-bool history_time_meant(const struct history_filter *f, uint64_t ms)
+bool history_filter_matches_time(const struct history_filter *f, uint64_t ms)
 {
-    return (!f->from || ms >= f->since_ms) && (!f->to || ms < f->until_ms);
+    return (!f->has_since || ms >= f->since_ms) && (!f->has_until || ms < f->until_ms);
 }
 
-bool history_block_meant(const struct history_filter *f, const struct block *block,
-                         const struct stream *stream)
+bool history_filter_matches_block(const struct history_filter *f,
+                                  const struct block *block, const struct stream *stream)
 {
     const struct history_count count = {.block = block, .stream = stream};
     char name[NODE_NAME_MAX + 1];
 
-    if (!history_time_meant(f, block->stamp_ms))
+    if (!history_filter_matches_time(f, block->stamp_ms))
         return false;
-    return f->node == NULL || fnmatch(f->node, history_node(&count, name), 0) == 0;
+    return f->node == NULL || fnmatch(f->node, history_node_name(&count, name), 0) == 0;
 }
 
-bool history_op_meant(const struct history_filter *f, const struct op *op)
+bool history_filter_matches_op(const struct history_filter *f, const struct op *op)
 {
     char name[NAME_MAX_BYTES + 1];
 

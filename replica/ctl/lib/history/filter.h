@@ -13,22 +13,22 @@
 struct history_filter {
     const char *counter, *node;  /* shell patterns; NULL matches any name */
     const char *tag;             /* substring of the tag; NULL matches any tag */
-    bool from, to;               /* whether since_ms and until_ms are set */
+    bool has_since, has_until;   /* whether since_ms and until_ms are set */
     uint64_t since_ms, until_ms; /* range of block timestamps: [since, until) */
 };
 
 /* Parses --counter, --node, --tag, --since and --until. Prints a usage error and returns
  * false if a value is invalid. */
-bool history_filter_read(const struct ctl *ctl, struct history_filter *f);
+bool history_filter_parse(const struct ctl *ctl, struct history_filter *f);
 
 /* Returns true if the timestamp is within the filter's time range. */
-bool history_time_meant(const struct history_filter *f, uint64_t ms);
+bool history_filter_matches_time(const struct history_filter *f, uint64_t ms);
 /* Returns true if the block's timestamp and node match the filter. `stream` is NULL if
  * the block's stream is unknown. */
-bool history_block_meant(const struct history_filter *f, const struct block *block,
-                         const struct stream *stream);
+bool history_filter_matches_block(const struct history_filter *f,
+                                  const struct block *block, const struct stream *stream);
 /* Returns true if the op is a count, a correction or a retirement, and matches the
  * filter's counter and tag. */
-bool history_op_meant(const struct history_filter *f, const struct op *op);
+bool history_filter_matches_op(const struct history_filter *f, const struct op *op);
 
 #endif

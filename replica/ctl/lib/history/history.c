@@ -108,14 +108,14 @@ enum ctl_exit history_open(struct history *h)
 
 static enum ctl_exit open_files(struct history *h)
 {
-    return h->disk != NULL || disk_past_open("log", &h->disk) == ERR_OK ? CTL_FINE
-                                                                        : CTL_NOT_FINE;
+    return h->disk != NULL || with_archive_open("log", &h->disk) == ERR_OK ? CTL_FINE
+                                                                           : CTL_NOT_FINE;
 }
 
 static void close_files(struct history *h)
 {
     if (h->disk != NULL)
-        disk_past_close(h->disk);
+        with_archive_close(h->disk);
     h->disk = NULL;
 }
 
@@ -149,12 +149,12 @@ struct history_scan {
     bool wait_for_finals;
     /* Position read so far. Earlier blocks may still be buffered in `lookup`. */
     struct wal_mark read;
-    struct numbered lookup; /* used only if history->finals is set */
-    bool stopped;           /* fn returned false */
-    bool mid_block;         /* fn stopped before the block's last matching count */
+    struct number_lookup lookup; /* used only if history->finals is set */
+    bool stopped;                /* fn returned false */
+    bool mid_block;              /* fn stopped before the block's last matching count */
 };
 
-static const int64_t *final_of(const struct numbered_count *numbers, size_t op_index)
+static const int64_t *final_of(const struct number_lookup_count *numbers, size_t op_index)
 {
     return numbers != NULL && numbers[op_index].known ? &numbers[op_index].number : NULL;
 }
@@ -163,14 +163,14 @@ static const int64_t *final_of(const struct numbered_count *numbers, size_t op_i
  * r->fn does. Delivery lags one count behind the scan so that the final count can be
  * marked `last`. `numbers` has one entry per op, or is NULL. */
 static bool deliver_counts(struct history_scan *r, struct history_count *count,
-                           const struct numbered_count *numbers)
+                           const struct number_lookup_count *numbers)
 {
     struct block_cursor cursor = block_ops(count->block);
     struct op op, previous;
     uint64_t found = 0;
 
     for (size_t op_index = 0; block_next_op(&cursor, &op); op_index++) {
-        if (!history_op_meant(&r->history->filter, &op))
+        if (!history_filter_matches_op(&r->history->filter, &op))
             continue;
         if (found > 0) {
             count->op = &previous;
@@ -200,12 +200,12 @@ static void set_position(struct history *h, const struct wal_mark *mark)
 }
 
 static void deliver_block(struct history_scan *r, struct history_count *count,
-                          const struct numbered_count *numbers)
+                          const struct number_lookup_count *numbers)
 {
     struct history *h = r->history;
 
     count->stream = streams_find(&h->streams, &count->block->stream);
-    if (history_block_meant(&h->filter, count->block, count->stream) &&
+    if (history_filter_matches_block(&h->filter, count->block, count->stream) &&
         !deliver_counts(r, count, numbers)) {
         r->stopped = true;
         r->mid_block = !count->last;
@@ -241,21 +241,21 @@ static bool is_recent(const struct block *block)
 /* Returns the oldest buffered block if it can be delivered, otherwise NULL. At the end of
  * the log (`end`), blocks are delivered without their FINAL numbers, except recent ones
  * if r->wait_for_finals is set. */
-static const struct numbered_block *next_deliverable(const struct history_scan *r,
-                                                     bool end)
+static const struct number_lookup_block *next_deliverable(const struct history_scan *r,
+                                                          bool end)
 {
-    const struct numbered_block *buffered = r->lookup.first;
+    const struct number_lookup_block *buffered = r->lookup.first;
 
     if (r->stopped || buffered == NULL || buffered->after.lsn > r->deliver_limit)
         return NULL;
-    if (numbered_ready(&r->lookup) != NULL)
+    if (number_lookup_ready(&r->lookup) != NULL)
         return buffered;
     return end && !(r->wait_for_finals && is_recent(&buffered->block)) ? buffered : NULL;
 }
 
 static void deliver_buffered(struct history_scan *r, bool end)
 {
-    const struct numbered_block *buffered;
+    const struct number_lookup_block *buffered;
 
     while ((buffered = next_deliverable(r, end)) != NULL) {
         struct history_count count = {.block = &buffered->block,
@@ -263,7 +263,7 @@ static void deliver_buffered(struct history_scan *r, bool end)
                                       .after = buffered->after};
 
         deliver_block(r, &count, buffered->numbers);
-        numbered_drop(&r->lookup);
+        number_lookup_drop(&r->lookup);
     }
 }
 
@@ -271,15 +271,15 @@ static enum err buffer_block(struct history_scan *r, const struct wal_frame *fra
                              const struct wal_mark *after)
 {
     struct history *h = r->history;
-    struct numbered_block *buffered;
-    enum err err = numbered_take(&r->lookup, frame->bytes, frame->len, &buffered);
+    struct number_lookup_block *buffered;
+    enum err err = number_lookup_add(&r->lookup, frame->bytes, frame->len, &buffered);
 
     if (err != ERR_OK)
         return err;
     buffered->before = r->read;
     buffered->after = *after;
     if (!register_stream(h, &buffered->block) ||
-        !numbered_read(&r->lookup, buffered, &h->streams))
+        !number_lookup_process(&r->lookup, buffered, &h->streams))
         return ERR_MEMORY;
     deliver_buffered(r, false);
     return ERR_OK;
@@ -293,9 +293,10 @@ static bool can_skip(const struct history_scan *r, const struct wal_frame *frame
     const struct history_filter *f = &r->history->filter;
     struct block_head head;
 
-    return (f->from || f->to) && block_peek_head(frame->bytes, frame->len, &head) &&
-           head.position.number > 1 && (head.epoch == 0 || !r->history->finals) &&
-           !history_time_meant(f, head.stamp_ms);
+    return (f->has_since || f->has_until) &&
+           block_peek_head(frame->bytes, frame->len, &head) && head.position.number > 1 &&
+           (head.epoch == 0 || !r->history->finals) &&
+           !history_filter_matches_time(f, head.stamp_ms);
 }
 
 static enum err read_frame(void *arg, const struct wal_frame *frame)
@@ -402,30 +403,30 @@ static enum err validate_frame(void *arg, const struct wal_frame *frame)
 /* Returns the latest time at which the log before this segment can have been written. On
  * a node that writes no blocks of its own, this is an estimate from its peers'
  * timestamps. */
-static uint64_t written_ms(const struct history_begin *segment)
+static uint64_t written_ms(const struct history_seek_segment *segment)
 {
-    return segment->ms != UINT64_MAX ? segment->ms : segment->seen_ms;
+    return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
 }
 
 /* Builds the segment index. On failure, prints the error and returns CTL_NOT_FINE. */
-static enum ctl_exit read_index(const struct history *h, struct history_begins *index)
+static enum ctl_exit read_index(const struct history *h, struct history_seek_index *index)
 {
     struct key_pair own = {0};
     bool known = key_read(false, &own) == ERR_OK;
     enum err err;
 
     sodium_memzero(own.secret, sizeof own.secret);
-    err = history_begins_read(index, h->disk, &h->streams, known ? &own.public : NULL);
+    err = history_seek_build(index, h->disk, &h->streams, known ? &own.public : NULL);
     return err == ERR_OK ? CTL_FINE : report_read_error(err);
 }
 
 /* Returns the index of the last segment that starts at or before both `lsn` and the
  * checkpoint. Reading can start there without missing a stream, because the checkpoint
  * lists all streams that started earlier. */
-static size_t last_safe_start(const struct history *h, const struct history_begins *index,
-                              uint64_t lsn)
+static size_t last_safe_start(const struct history *h,
+                              const struct history_seek_index *index, uint64_t lsn)
 {
-    return history_begins_at(index, lsn < h->streams_lsn ? lsn : h->streams_lsn);
+    return history_seek_lsn(index, lsn < h->streams_lsn ? lsn : h->streams_lsn);
 }
 
 /* Checks that h->at, which may come from the user, is a position in this log, and
@@ -433,14 +434,14 @@ static size_t last_safe_start(const struct history *h, const struct history_begi
 static enum history_place validate_position(struct history *h)
 {
     struct validation v = {.history = h};
-    struct history_begins index = {0};
+    struct history_seek_index index = {0};
     struct wal_mark from = {0};
     enum ctl_exit code = read_index(h, &index);
     size_t i = last_safe_start(h, &index, h->at.lsn);
 
     if (i > 0)
-        from = index.list[i].mark;
-    history_begins_clear(&index);
+        from = index.segments[i].mark;
+    history_seek_clear(&index);
     if (i > 0 && from.lsn == h->at.lsn)
         return from.check == h->at.check ? HISTORY_HERE : HISTORY_ELSEWHERE;
     if (code != CTL_FINE || scan(h, i > 0 ? &from : NULL, validate_frame, &v) != CTL_FINE)
@@ -476,7 +477,7 @@ static enum history_place locate_position(struct history *h, uint64_t first,
     if (!h->begun)
         return HISTORY_HERE;
     if (h->past && h->at.lsn < first_open_lsn(h))
-        past_add(h->ctl, h->disk, false);
+        history_archive_add(h->ctl, h->disk, false);
     if ((!h->past && h->at.lsn < first) || h->at.lsn < first_open_lsn(h))
         return HISTORY_RELEASED;
     if (limit != UINT64_MAX && h->at.lsn > limit)
@@ -501,11 +502,11 @@ enum history_place history_where(struct history *h, uint64_t first, uint64_t lim
 static void report_released(const struct history *h)
 {
     char when[CTL_TIME_SIZE] = "later";
-    struct history_begins index = {0};
+    struct history_seek_index index = {0};
 
     if (read_index(h, &index) == CTL_FINE && index.count > 0)
-        ctl_format_clock(written_ms(&index.list[0]) + 1, when);
-    history_begins_clear(&index);
+        ctl_format_clock(written_ms(&index.segments[0]) + 1, when);
+    history_seek_clear(&index);
     ctl_complain("the log no longer has this position: it was released, and the log is "
                  "complete from %s on",
                  when);
@@ -524,35 +525,35 @@ static enum ctl_exit report_position(const struct history *h, enum history_place
 
 /* If the requested range may reach back before the oldest segment, prints the time from
  * which the output is complete. */
-static void report_missing(struct history *h, const struct history_begin *first)
+static void report_missing(struct history *h, const struct history_seek_segment *first)
 {
     char when[CTL_TIME_SIZE];
     uint64_t ms = written_ms(first);
 
     if (first->mark.lsn <= WAL_SEGMENT_HEADER ||
-        (h->filter.from && ms < h->filter.since_ms))
+        (h->filter.has_since && ms < h->filter.since_ms))
         return;
     ctl_format_clock(ms + 1, when);
     ctl_complain("this is complete from %s on: the log no longer has all older counts",
                  when);
-    h->lacks = h->lacks || h->filter.from;
+    h->lacks = h->lacks || h->filter.has_since;
 }
 
 /* Builds the segment index, adding retained and archived segments if the live log does
  * not reach back far enough for the query. */
-static enum ctl_exit index_for_query(struct history *h, struct history_begins *index)
+static enum ctl_exit index_for_query(struct history *h, struct history_seek_index *index)
 {
     enum ctl_exit code = read_index(h, index);
 
     if (code != CTL_FINE || !h->past || (h->recent > 0 && h->recent < index->count) ||
-        history_begins_reach(index, h->filter.from ? h->filter.since_ms : 0))
+        history_seek_covers(index, h->filter.has_since ? h->filter.since_ms : 0))
         return code;
-    if (past_add(h->ctl, h->disk, h->told) != PAST_WHOLE)
+    if (history_archive_add(h->ctl, h->disk, h->told) != HISTORY_ARCHIVE_COMPLETE)
         h->lacks = true;
     code = read_index(h, index);
     if (code == CTL_FINE && index->count > 0 && !h->told &&
-        (h->filter.from || h->recent == 0))
-        report_missing(h, &index->list[0]);
+        (h->filter.has_since || h->recent == 0))
+        report_missing(h, &index->segments[0]);
     h->told = true;
     return code;
 }
@@ -561,13 +562,13 @@ static enum ctl_exit index_for_query(struct history *h, struct history_begins *i
  * where matching counts end, if that is known. */
 static enum ctl_exit seek_start(struct history *h, uint64_t limit)
 {
-    struct history_begins index = {0};
+    struct history_seek_index index = {0};
     enum ctl_exit code = index_for_query(h, &index);
     size_t first, last, end, i;
 
     h->cut = false;
     if (code == CTL_FINE && index.count > 0) {
-        first = h->filter.from ? history_begins_since(&index, h->filter.since_ms) : 0;
+        first = h->filter.has_since ? history_seek_since(&index, h->filter.since_ms) : 0;
         last = last_safe_start(h, &index, limit - 1);
         i = h->recent > 0 && h->recent < index.count ? index.count - h->recent : 0;
         if (i < first)
@@ -575,15 +576,15 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
         if (i > last)
             i = last;
         h->cut = i > first;
-        end =
-            h->filter.to ? history_begins_until(&index, h->filter.until_ms) : index.count;
-        h->until_lsn = end < index.count && end > i ? index.list[end].mark.lsn : 0;
+        end = h->filter.has_until ? history_seek_until(&index, h->filter.until_ms)
+                                  : index.count;
+        h->until_lsn = end < index.count && end > i ? index.segments[end].mark.lsn : 0;
         if (i > 0) {
-            h->at = index.list[i].mark;
+            h->at = index.segments[i].mark;
             h->begun = h->learned = true;
         }
     }
-    history_begins_clear(&index);
+    history_seek_clear(&index);
     return code;
 }
 
@@ -595,21 +596,21 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
     struct history *h = r->history;
     char file[DISK_NAME_MAX + 1];
     const char *dir =
-        h->past && !r->stopped ? disk_past_find(h->disk, end->file, file) : NULL;
-    struct history_begins index = {0};
+        h->past && !r->stopped ? with_archive_find(h->disk, end->file, file) : NULL;
+    struct history_seek_index index = {0};
     size_t next = 0;
 
     if (dir != NULL && read_index(h, &index) == CTL_FINE)
-        next = history_begins_at(&index, r->read.lsn) + 1;
+        next = history_seek_lsn(&index, r->read.lsn) + 1;
     if (next > 0 && next < index.count) {
         ctl_complain("%s/%s cannot be read from byte %" PRIu64
                      " on: the counts behind it in this file are missing",
                      dir, file, end->offset);
         h->lacks = true;
-        r->read = *from = index.list[next].mark;
+        r->read = *from = index.segments[next].mark;
     }
     next = next < index.count ? next : 0;
-    history_begins_clear(&index);
+    history_seek_clear(&index);
     return next > 0;
 }
 
@@ -652,7 +653,7 @@ static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
      * block. */
     if (!r->stopped && r->lookup.first == NULL && r->read.lsn > h->at.lsn)
         set_position(h, &r->read);
-    numbered_clear(&r->lookup);
+    number_lookup_clear(&r->lookup);
     return code;
 }
 

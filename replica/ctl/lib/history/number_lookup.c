@@ -15,13 +15,13 @@ enum {
 
 /* The counts of one counter in one stream that no assignment has covered yet, oldest
  * first. */
-struct numbered_list {
+struct number_lookup_list {
     struct list_key {
         struct id stream;
         /* zero-padded, because the whole struct is hashed */
         char name[NAME_MAX_BYTES + 1];
     } key;
-    struct numbered_count *counts;
+    struct number_lookup_count *counts;
     UT_hash_handle hh;
 };
 
@@ -33,20 +33,20 @@ static struct list_key key_of(const struct id *stream, const struct op *op)
     return key;
 }
 
-static struct numbered_list *list_find(const struct numbered *n, const struct id *stream,
-                                       const struct op *op)
+static struct number_lookup_list *list_find(const struct number_lookup *n,
+                                            const struct id *stream, const struct op *op)
 {
     struct list_key key = key_of(stream, op);
-    struct numbered_list *list;
+    struct number_lookup_list *list;
 
     HASH_FIND(hh, n->lists, &key, sizeof key, list);
     return list;
 }
 
-static struct numbered_list *list_new(struct numbered *n, const struct id *stream,
-                                      const struct op *op)
+static struct number_lookup_list *list_new(struct number_lookup *n,
+                                           const struct id *stream, const struct op *op)
 {
-    struct numbered_list *list = calloc(1, sizeof *list);
+    struct number_lookup_list *list = calloc(1, sizeof *list);
 
     if (list == NULL)
         return NULL;
@@ -58,10 +58,10 @@ static struct numbered_list *list_new(struct numbered *n, const struct id *strea
     return NULL;
 }
 
-static bool add_unresolved(struct numbered *n, struct numbered_block *block,
-                           const struct op *op, struct numbered_count *count)
+static bool add_unresolved(struct number_lookup *n, struct number_lookup_block *block,
+                           const struct op *op, struct number_lookup_count *count)
 {
-    struct numbered_list *list = list_find(n, &block->block.stream, op);
+    struct number_lookup_list *list = list_find(n, &block->block.stream, op);
 
     if (list == NULL)
         list = list_new(n, &block->block.stream, op);
@@ -72,17 +72,17 @@ static bool add_unresolved(struct numbered *n, struct numbered_block *block,
     count->block = block;
     count->list = list;
     DL_APPEND(list->counts, count);
-    block->waiting++;
+    block->unresolved++;
     return true;
 }
 
-static void remove_unresolved(struct numbered *n, struct numbered_count *count)
+static void remove_unresolved(struct number_lookup *n, struct number_lookup_count *count)
 {
-    struct numbered_list *list = count->list;
+    struct number_lookup_list *list = count->list;
 
     DL_DELETE(list->counts, count);
     count->list = NULL;
-    count->block->waiting--;
+    count->block->unresolved--;
     if (list->counts != NULL)
         return;
     HASH_DEL(n->lists, list);
@@ -108,7 +108,7 @@ static int64_t wrapping_sub(int64_t a, int64_t b)
 
 /* Gives the count its number and steps back by its amount. Counts from an earlier epoch
  * than the assignment's are left without a number. */
-static void assign_count(struct assignment_walk *walk, struct numbered_count *count)
+static void assign_count(struct assignment_walk *walk, struct number_lookup_count *count)
 {
     if (walk->epoch == 0)
         walk->epoch = count->block->block.epoch;
@@ -120,11 +120,11 @@ static void assign_count(struct assignment_walk *walk, struct numbered_count *co
     walk->remaining = wrapping_sub(walk->remaining, count->amount);
 }
 
-static void assign_stream(struct numbered *n, struct assignment_walk *walk,
+static void assign_stream(struct number_lookup *n, struct assignment_walk *walk,
                           const struct op *op, const struct position *until)
 {
-    struct numbered_list *list = list_find(n, &until->stream, op);
-    struct numbered_count *count = list == NULL ? NULL : list->counts->prev, *older;
+    struct number_lookup_list *list = list_find(n, &until->stream, op);
+    struct number_lookup_count *count = list == NULL ? NULL : list->counts->prev, *older;
 
     for (; count != NULL; count = older) {
         older = count == list->counts ? NULL : count->prev;
@@ -135,7 +135,7 @@ static void assign_stream(struct numbered *n, struct assignment_walk *walk,
     }
 }
 
-static void apply_assignment(struct numbered *n, const struct op *op,
+static void apply_assignment(struct number_lookup *n, const struct op *op,
                              const struct streams *streams)
 {
     const struct stream *stream;
@@ -159,11 +159,11 @@ static void apply_assignment(struct numbered *n, const struct op *op,
 
 /* Returns the stream's newest unresolved count with the op's counter and request id, or
  * NULL. */
-static struct numbered_count *find_count(const struct numbered *n,
-                                         const struct id *stream, const struct op *op)
+static struct number_lookup_count *
+find_count(const struct number_lookup *n, const struct id *stream, const struct op *op)
 {
-    struct numbered_list *list = list_find(n, stream, op);
-    struct numbered_count *count = list == NULL ? NULL : list->counts->prev;
+    struct number_lookup_list *list = list_find(n, stream, op);
+    struct number_lookup_count *count = list == NULL ? NULL : list->counts->prev;
 
     while (count != NULL && !id_equal(&count->id, &op->id))
         count = count == list->counts ? NULL : count->prev;
@@ -172,10 +172,10 @@ static struct numbered_count *find_count(const struct numbered *n,
 
 /* Handles OP_REPEATED and OP_OUTVOTED. The request was counted on another node first, so
  * the local count takes the number given there, and no assignment will cover it. */
-static void apply_duplicate(struct numbered *n, const struct op *op,
+static void apply_duplicate(struct number_lookup *n, const struct op *op,
                             const struct id *stream, const struct streams *streams)
 {
-    struct numbered_count *count = find_count(n, stream, op);
+    struct number_lookup_count *count = find_count(n, stream, op);
     const struct stream *later = streams_find(streams, stream);
     struct first_number first;
 
@@ -192,15 +192,15 @@ static void apply_duplicate(struct numbered *n, const struct op *op,
 
 /* ---- blocks ---- */
 
-enum err numbered_take(struct numbered *n, const uint8_t *bytes, size_t len,
-                       struct numbered_block **block)
+enum err number_lookup_add(struct number_lookup *n, const uint8_t *bytes, size_t len,
+                           struct number_lookup_block **block)
 {
-    struct numbered_block *b = malloc(sizeof *b + len);
+    struct number_lookup_block *b = malloc(sizeof *b + len);
     enum err err;
 
     if (b == NULL)
         return ERR_MEMORY;
-    *b = (struct numbered_block){.size = sizeof *b + len};
+    *b = (struct number_lookup_block){.size = sizeof *b + len};
     memcpy(b->bytes, bytes, len);
     err = block_decode(b->bytes, len, &crypto_real, &b->block);
     if (err != ERR_OK) {
@@ -228,8 +228,8 @@ static size_t count_ops(const struct block *block)
     return ops;
 }
 
-bool numbered_read(struct numbered *n, struct numbered_block *block,
-                   const struct streams *streams)
+bool number_lookup_process(struct number_lookup *n, struct number_lookup_block *block,
+                           const struct streams *streams)
 {
     struct block_cursor cursor = block_ops(&block->block);
     size_t ops = block->block.epoch == 0 ? 0 : count_ops(&block->block);
@@ -254,18 +254,18 @@ bool numbered_read(struct numbered *n, struct numbered_block *block,
     return true;
 }
 
-const struct numbered_block *numbered_ready(const struct numbered *n)
+const struct number_lookup_block *number_lookup_ready(const struct number_lookup *n)
 {
-    return n->first != NULL && (n->first->waiting == 0 || n->size > BUFFER_BYTES_MAX)
+    return n->first != NULL && (n->first->unresolved == 0 || n->size > BUFFER_BYTES_MAX)
                ? n->first
                : NULL;
 }
 
-void numbered_drop(struct numbered *n)
+void number_lookup_drop(struct number_lookup *n)
 {
-    struct numbered_block *block = n->first;
+    struct number_lookup_block *block = n->first;
 
-    for (size_t i = 0; block->waiting > 0; i++)
+    for (size_t i = 0; block->unresolved > 0; i++)
         if (block->numbers[i].list != NULL)
             remove_unresolved(n, &block->numbers[i]);
     n->first = block->next;
@@ -276,8 +276,8 @@ void numbered_drop(struct numbered *n)
     free(block);
 }
 
-void numbered_clear(struct numbered *n)
+void number_lookup_clear(struct number_lookup *n)
 {
     while (n->first != NULL)
-        numbered_drop(n);
+        number_lookup_drop(n);
 }

@@ -158,23 +158,24 @@ static void add_size(void *arg, const char *name)
 
 /* ctl: NULL, or whose archive is added. */
 static enum err open_disk(struct progress_disk *p, const char *path, struct ctl *ctl,
-                          bool quiet, enum past *past)
+                          bool quiet, enum history_archive_status *past)
 {
-    enum err err = disk_past_open(path, &p->inner);
+    enum err err = with_archive_open(path, &p->inner);
 
     if (err != ERR_OK)
         return err;
     if (ctl != NULL)
-        *past = past_add(ctl, p->inner, quiet);
+        *past = history_archive_add(ctl, p->inner, quiet);
     if (p->progress.on_terminal)
         err = p->inner->ops->list(p->inner, add_size, p);
     if (err != ERR_OK)
-        disk_past_close(p->inner);
+        with_archive_close(p->inner);
     return err;
 }
 
 static enum err open_progress(const char *path, const char *what, struct ctl *ctl,
-                              bool quiet, struct disk **disk, enum past *past)
+                              bool quiet, struct disk **disk,
+                              enum history_archive_status *past)
 {
     struct progress_disk *p = calloc(1, sizeof *p);
     enum err err;
@@ -197,7 +198,7 @@ enum err progress_open(const char *path, const char *what, struct disk **disk)
 }
 
 enum err progress_open_past(struct ctl *ctl, const char *what, bool quiet,
-                            struct disk **disk, enum past *past)
+                            struct disk **disk, enum history_archive_status *past)
 {
     return open_progress("log", what, ctl, quiet, disk, past);
 }
@@ -212,6 +213,6 @@ void progress_close(struct disk *disk)
     struct progress_disk *p = (struct progress_disk *)disk;
 
     progress_end(&p->progress);
-    disk_past_close(p->inner);
+    with_archive_close(p->inner);
     free(p);
 }

@@ -24,9 +24,9 @@ void progress_end(struct progress *p);
  * is. Reading from it is ERR_REFUSED after interrupt_seen().
  * Errors: ERR_MEMORY, ERR_IO, ERR_NOT_FOUND: logged but for ERR_MEMORY. */
 enum err progress_open(const char *path, const char *what, struct disk **disk);
-/* The same for the log of a node, with what its archive has. *past: as past_add() returns it, which also has `quiet`. */
+/* The same for the log of a node, with what its archive has. *past: as history_archive_add() returns it, which also has `quiet`. */
 enum err progress_open_past(struct ctl *ctl, const char *what, bool quiet,
-                            struct disk **disk, enum past *past);
+                            struct disk **disk, enum history_archive_status *past);
 /* The log's disk itself, for log/with_archive.h. */
 const struct disk *progress_past(const struct disk *disk);
 /* Takes the line away again. */

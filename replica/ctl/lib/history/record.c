@@ -3,7 +3,8 @@
 #include <sodium.h>
 #include <string.h>
 
-const char *history_node(const struct history_count *count, char out[NODE_NAME_MAX + 1])
+const char *history_node_name(const struct history_count *count,
+                              char out[NODE_NAME_MAX + 1])
 {
     if (count->stream == NULL)
         return "?";
@@ -33,7 +34,7 @@ struct history_number history_number(const struct history_count *count)
     return (struct history_number){local_number(count->op), local_status(count)};
 }
 
-const char *history_op(const struct op *op)
+const char *history_op_name(const struct op *op)
 {
     switch (op->kind) {
     case OP_RETIRE:
@@ -76,14 +77,14 @@ json_t *history_json(const struct history_count *count)
 
     id_format(&block->stream, stream);
     id_format(&op->id, id);
-    json = json_pack("{s:s, s:s*, s:I, s:I, s:s%, s:I, s:I, s:s*, s:s, s:s*}", "stream",
-                     stream, "node",
-                     count->stream != NULL ? history_node(count, node) : NULL, "block",
-                     (json_int_t)block->number, "time_ms", (json_int_t)block->stamp_ms,
-                     "counter", op->key, (size_t)op->key_len, "amount",
-                     (json_int_t)op_amount(op), "number", (json_int_t)local_number(op),
-                     "numbers", count->stream != NULL ? local_status(count) : NULL, "id",
-                     id, "op", history_op(op));
+    json = json_pack(
+        "{s:s, s:s*, s:I, s:I, s:s%, s:I, s:I, s:s*, s:s, s:s*}", "stream", stream,
+        "node", count->stream != NULL ? history_node_name(count, node) : NULL, "block",
+        (json_int_t)block->number, "time_ms", (json_int_t)block->stamp_ms, "counter",
+        op->key, (size_t)op->key_len, "amount", (json_int_t)op_amount(op), "number",
+        (json_int_t)local_number(op), "numbers",
+        count->stream != NULL ? local_status(count) : NULL, "id", id, "op",
+        history_op_name(op));
     if (json != NULL)
         set_tag(json, op);
     if (json != NULL && history_is_correction(op))

@@ -37,11 +37,12 @@ struct history_number history_number(const struct history_count *count);
 json_t *history_json(const struct history_count *count);
 /* Returns "retire", "show", or "repeat" (which takes back a duplicate count). Returns
  * NULL for an ordinary count. */
-const char *history_op(const struct op *op);
+const char *history_op_name(const struct op *op);
 /* Returns true if the op is a correction or an import. Those written by the earliest
  * versions are indistinguishable from ordinary counts. */
 bool history_is_correction(const struct op *op);
 /* Returns the name of the node that made the count, or "?" if unknown. */
-const char *history_node(const struct history_count *count, char out[NODE_NAME_MAX + 1]);
+const char *history_node_name(const struct history_count *count,
+                              char out[NODE_NAME_MAX + 1]);
 
 #endif

@@ -17,42 +17,42 @@
  * without an RTC battery. */
 enum { HISTORY_SKEW_MS = 2 * 3600 * 1000 };
 
-struct history_begin {
+struct history_seek_segment {
     struct wal_mark mark; /* position of the segment's first frame */
     /* Everything before this segment was written no later than this time, by the local
      * clock. It is the timestamp of a later block of this node's own, because peers'
      * blocks can arrive late. UINT64_MAX if unknown. */
-    uint64_t ms;
+    uint64_t bound_ms;
     /* Newest timestamp among the segment's first blocks, from any node. */
-    uint64_t seen_ms;
+    uint64_t newest_ms;
 };
 
 /* A zero-initialised index is empty. */
-struct history_begins {
-    struct history_begin *list; /* oldest first */
-    size_t count, size;
-    bool alone; /* All streams belong to this node, so no block arrives late. */
+struct history_seek_index {
+    struct history_seek_segment *segments; /* oldest first */
+    size_t count, capacity;
+    bool single_node; /* All streams belong to this node, so no block arrives late. */
 };
 
 /* Builds the index from the start of each segment. `own` is this node's public key, or
  * NULL if unknown; `streams` maps each stream to its key.
  * Errors: those of wal_scan(); ERR_MEMORY */
-enum err history_begins_read(struct history_begins *index, struct disk *disk,
-                             const struct streams *streams, const struct public_key *own);
-void history_begins_clear(struct history_begins *index);
+enum err history_seek_build(struct history_seek_index *index, struct disk *disk,
+                            const struct streams *streams, const struct public_key *own);
+void history_seek_clear(struct history_seek_index *index);
 
 /* Returns true if the indexed segments contain every count made at or after since_ms. */
-bool history_begins_reach(const struct history_begins *index, uint64_t since_ms);
+bool history_seek_covers(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the segment at which to start reading in order to see every count
  * made at or after since_ms. 0 may also mean that the log does not reach back that
  * far. */
-size_t history_begins_since(const struct history_begins *index, uint64_t since_ms);
+size_t history_seek_since(const struct history_seek_index *index, uint64_t since_ms);
 /* Returns the index of the first segment from which on there is no count older than
  * until_ms. Returns index->count if there is no such segment, or if the node has peers,
  * whose blocks can arrive late. */
-size_t history_begins_until(const struct history_begins *index, uint64_t until_ms);
+size_t history_seek_until(const struct history_seek_index *index, uint64_t until_ms);
 /* Returns the index of the last segment that starts at or before `lsn`, or 0 if none
  * does. */
-size_t history_begins_at(const struct history_begins *index, uint64_t lsn);
+size_t history_seek_lsn(const struct history_seek_index *index, uint64_t lsn);
 
 #endif

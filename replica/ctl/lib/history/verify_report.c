@@ -5,8 +5,8 @@
 
 #include "replica/ctl/lib/history/progress.h"
 
-enum err verify_report_find(const char *path, const struct public_key *own,
-                            struct verify_report *report)
+enum err verify_report_run(const char *path, const struct public_key *own,
+                           struct verify_report *report)
 {
     char dir[PATH_MAX + 8];
     struct disk *disk;

@@ -9,8 +9,8 @@
 /* Verifies the whole log of the state directory or backup at `path`. `own` is passed to
  * verify_log().
  * Errors: those of verify_log(); ERR_REFUSED if interrupted (interrupt_seen()) */
-enum err verify_report_find(const char *path, const struct public_key *own,
-                            struct verify_report *report);
+enum err verify_report_run(const char *path, const struct public_key *own,
+                           struct verify_report *report);
 
 /* Formats a failure as "DIR/FILE, offset N: REASON", or as REASON alone if no single file
  * is at fault. `dir` is "log" or a directory in the archive. */

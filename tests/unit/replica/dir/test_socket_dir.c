@@ -43,10 +43,9 @@ static void at(const char *path)
 static void expect_unfit(const char *path, const char *said)
 {
     at(path);
-    cr_expect_eq(programs_folder_check(&conf, &error), ERR_REFUSED, "%s", path);
+    cr_expect_eq(socket_dir_check(&conf, &error), ERR_REFUSED, "%s", path);
     cr_expect_not_null(strstr(error.text, said), "%s: %s", path, error.text);
-    cr_expect_eq(programs_folder_make(&conf.programs, "", &error), ERR_REFUSED, "%s",
-                 path);
+    cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED, "%s", path);
 }
 
 static mode_t mode_of(const char *path)
@@ -71,16 +70,16 @@ Test(programs_folder, a_missing_one_is_made_for_the_group_whatever_the_umask)
 {
     at("run/web/socket");
     umask(0077);
-    cr_assert_eq(programs_folder_check(&conf, &error), ERR_OK, "%s", error.text);
+    cr_assert_eq(socket_dir_check(&conf, &error), ERR_OK, "%s", error.text);
     cr_expect_neq(access("run", F_OK), 0);
-    cr_assert_eq(programs_folder_make(&conf.programs, "", &error), ERR_OK);
+    cr_assert_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
     cr_expect_eq(mode_of("run"), 0755);
     cr_expect_eq(mode_of("run/web"), 02750);
     make_socket("run/web/socket");
-    cr_assert_eq(programs_folder_holds(&conf.programs, &error), ERR_OK);
+    cr_assert_eq(socket_dir_check_socket(&conf.programs, &error), ERR_OK);
     /* And once more, as after a restart. */
-    cr_expect_eq(programs_folder_check(&conf, &error), ERR_OK, "%s", error.text);
-    cr_expect_eq(programs_folder_make(&conf.programs, "", &error), ERR_OK);
+    cr_expect_eq(socket_dir_check(&conf, &error), ERR_OK, "%s", error.text);
+    cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
 }
 
 Test(programs_folder, one_that_others_may_write_to_is_refused)
@@ -92,7 +91,7 @@ Test(programs_folder, one_that_others_may_write_to_is_refused)
     expect_unfit("open/inner/socket", "open: everybody may write to it");
     cr_assert_eq(chmod("open", 01777), 0);
     at("open/inner/socket");
-    cr_expect_eq(programs_folder_make(&conf.programs, "", &error), ERR_OK);
+    cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
 }
 
 Test(programs_folder, one_that_the_group_cannot_reach_is_refused)
@@ -105,11 +104,11 @@ Test(programs_folder, one_that_was_there_is_left_as_it_is)
 {
     cr_assert_eq(mkdir("old", 0755), 0);
     at("old/socket");
-    cr_expect_eq(programs_folder_make(&conf.programs, "", &error), ERR_REFUSED);
+    cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED);
     cr_expect_eq(mode_of("old"), 0755);
     strcpy(conf.programs.socket, "/socket");
-    cr_expect_eq(programs_folder_check(&conf, &error), ERR_REFUSED);
-    cr_expect_eq(programs_folder_make(&conf.programs, "", &error), ERR_REFUSED);
+    cr_expect_eq(socket_dir_check(&conf, &error), ERR_REFUSED);
+    cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED);
 }
 
 Test(programs_folder, links_are_not_followed)
@@ -133,7 +132,7 @@ Test(programs_folder, a_group_that_there_is_not_is_refused)
 {
     at("web/socket");
     strcpy(conf.programs.group, "no-such-group");
-    cr_expect_eq(programs_folder_check(&conf, &error), ERR_NOT_FOUND);
+    cr_expect_eq(socket_dir_check(&conf, &error), ERR_NOT_FOUND);
     cr_expect_not_null(strstr(error.text, "addgroup --system no-such-group"), "%s",
                        error.text);
 }
@@ -141,5 +140,5 @@ Test(programs_folder, a_group_that_there_is_not_is_refused)
 Test(programs_folder, without_a_group_there_is_nothing_to_check)
 {
     conf.programs.group[0] = '\0';
-    cr_expect_eq(programs_folder_check(&conf, &error), ERR_OK);
+    cr_expect_eq(socket_dir_check(&conf, &error), ERR_OK);
 }

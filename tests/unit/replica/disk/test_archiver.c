@@ -38,10 +38,8 @@ static int open_folder(const char *path)
 
 static void open_archiver(void)
 {
-    archiver = (struct archiver){.log = open_folder("log"),
-                                 .folder = "archive",
-                                 .notify = notify,
-                                 .arg = &notified};
+    archiver = (struct archiver){
+        .log = open_folder("log"), .dir = "archive", .notify = notify, .arg = &notified};
 }
 
 static void close_archiver(void)
@@ -82,10 +80,10 @@ static void mount_archive(void)
 /* Until it has been taken, or refused. */
 static enum err take(const char *name)
 {
-    cr_assert(archiver_begin(&archiver, name));
-    while (!archiver_has_ended(&archiver))
+    cr_assert(archiver_start(&archiver, name));
+    while (!archiver_is_done(&archiver))
         poll(NULL, 0, 1);
-    return archiver_end(&archiver);
+    return archiver_finish(&archiver);
 }
 
 static void expect_text(const char *path, const char *text)
@@ -132,12 +130,12 @@ Test(archiver, behind_a_mount_a_file_is_copied_and_then_removed)
 {
     mount_archive();
     put_text("log/1", "old");
-    cr_assert(archiver_begin(&archiver, "1"));
+    cr_assert(archiver_start(&archiver, "1"));
     while (atomic_load(&notified) == 0)
         poll(NULL, 0, 1);
     expect_text("archive/1", "old");
     expect_text("log/1", "old");
-    cr_expect_eq(archiver_end(&archiver), ERR_OK);
+    cr_expect_eq(archiver_finish(&archiver), ERR_OK);
     cr_expect_not(temp_file_exists("log/1"));
     cr_expect_eq(count_files("archive"), 1);
     cr_expect_eq(take("1"), ERR_NOT_FOUND);
@@ -214,7 +212,7 @@ Test(archiver, a_stop_in_the_middle_of_a_copy_loses_nothing)
 
     mount_archive();
     temp_file_write("log/1", bytes, sizeof bytes, 0600);
-    cr_assert(archiver_begin(&archiver, "1"));
+    cr_assert(archiver_start(&archiver, "1"));
     close_archiver();
     cr_expect(temp_file_exists("log/1"));
     open_archiver();
@@ -227,7 +225,7 @@ Test(archiver, a_stop_in_the_middle_of_a_copy_loses_nothing)
 Test(archiver, the_log_s_own_folder_is_no_archive_and_loses_nothing)
 {
     put_text("log/1", "old");
-    archiver.folder = "log";
+    archiver.dir = "log";
     cr_expect_eq(take("1"), ERR_REFUSED);
     expect_text("log/1", "old");
 }
@@ -235,46 +233,46 @@ Test(archiver, the_log_s_own_folder_is_no_archive_and_loses_nothing)
 /* ---- a log whose archive may be away ---- */
 
 static struct disk *disk;
-static struct archived_disk *archived;
+static struct archiver_disk *archived;
 
 static void open_archived(void)
 {
     cr_assert_eq(disk_posix_open("log", notify, &notified, &disk), ERR_OK);
-    cr_assert_eq(archived_disk_open(disk, "log", "archive", notify, &notified, &archived),
+    cr_assert_eq(archiver_disk_open(disk, "log", "archive", notify, &notified, &archived),
                  ERR_OK);
 }
 
 static void close_archived(void)
 {
-    archived_disk_close(archived);
+    archiver_disk_close(archived);
     disk_posix_close(disk);
 }
 
 /* In turns, as the state process does it. Whatever a thread does has ended by the next call. */
 static enum err remove_old(const char *name)
 {
-    struct disk *with = archived_disk(archived);
+    struct disk *with = archiver_disk_get(archived);
     uint64_t next_ms;
     enum err err = ERR_AGAIN;
 
     for (int i = 0; i < 20 && err == ERR_AGAIN; i++) {
         err = with->ops->remove(with, name, true);
         poll(NULL, 0, 20);
-        archived_disk_turn(archived, 1001, &next_ms);
+        archiver_disk_poll(archived, 1001, &next_ms);
     }
     return err;
 }
 
-/* Until the look at the archive has ended. Returns what archived_disk_turn() does. */
+/* Until the look at the archive has ended. Returns what archiver_disk_poll() does. */
 static bool turn(uint64_t now_ms)
 {
     uint64_t next_ms;
     unsigned before = atomic_load(&notified);
-    bool back = archived_disk_turn(archived, now_ms, &next_ms);
+    bool back = archiver_disk_poll(archived, now_ms, &next_ms);
 
     while (atomic_load(&notified) == before)
         poll(NULL, 0, 1);
-    return archived_disk_turn(archived, now_ms, &next_ms) || back;
+    return archiver_disk_poll(archived, now_ms, &next_ms) || back;
 }
 
 static int trouble(void)
@@ -282,7 +280,7 @@ static int trouble(void)
     const char *path;
     int error = -1;
 
-    cr_expect(archived_disk_look(&path, &error));
+    cr_expect(archiver_disk_status(&path, &error));
     return error;
 }
 
@@ -296,8 +294,8 @@ Test(archiver, while_the_archive_is_away_old_files_stay_and_its_return_is_notice
     cr_expect_eq(trouble(), ENOENT);
     cr_expect_eq(remove_old("1"), ERR_REFUSED);
     cr_expect_eq(
-        archived_disk(archived)->ops->remove(archived_disk(archived), "2", false), ERR_OK,
-        "what is not for the archive goes all the same");
+        archiver_disk_get(archived)->ops->remove(archiver_disk_get(archived), "2", false),
+        ERR_OK, "what is not for the archive goes all the same");
     expect_text("log/1", "old");
     cr_assert_eq(mkdir("archive", 0700), 0);
     cr_expect(turn(10000));
@@ -351,12 +349,13 @@ Test(archiver, a_mount_that_hangs_is_named_within_seconds_and_keeps_nobody_from_
     /* This log has a folder of its own there. */
     cr_assert_eq(symlink("0123456789abcdef", "log/.archive"), 0);
     open_archived();
-    cr_expect_eq(archived_disk(archived)->ops->remove(archived_disk(archived), "1", true),
-                 ERR_AGAIN);
-    cr_expect_not(archived_disk_turn(archived, 1000, &next_ms));
+    cr_expect_eq(
+        archiver_disk_get(archived)->ops->remove(archiver_disk_get(archived), "1", true),
+        ERR_AGAIN);
+    cr_expect_not(archiver_disk_poll(archived, 1000, &next_ms));
     cr_expect_eq(trouble(), 0);
     cr_expect_leq(next_ms, 11000);
-    cr_expect_not(archived_disk_turn(archived, next_ms, &next_ms));
+    cr_expect_not(archiver_disk_poll(archived, next_ms, &next_ms));
     cr_expect_eq(trouble(), ETIMEDOUT);
     close_archived();
     expect_text("log/1", "old");
@@ -367,10 +366,10 @@ Test(archiver, a_look_at_an_archive_that_hangs_ends)
 {
     int server;
 
-    cr_expect_eq(archiver_look("nowhere"), ENOENT);
-    cr_expect_eq(archiver_look("archive"), 0);
+    cr_expect_eq(archiver_probe("nowhere"), ENOENT);
+    cr_expect_eq(archiver_probe("archive"), 0);
     server = mount_hanging();
-    cr_expect_eq(archiver_look("archive"), ETIMEDOUT);
+    cr_expect_eq(archiver_probe("archive"), ETIMEDOUT);
     close(server);
 }
 

@@ -19,7 +19,7 @@
 
 static char folder[TEMP_DIR_MAX];
 static struct disk *disk;
-static struct archived_disk *archived; /* NULL: there is no archive */
+static struct archiver_disk *archived; /* NULL: there is no archive */
 static atomic_uint notified;
 
 static void notify(void *arg)
@@ -36,14 +36,14 @@ static void open_disk(void)
 static void open_archived(void)
 {
     open_disk();
-    cr_assert_eq(archived_disk_open(disk, "log", "archive", notify, &notified, &archived),
+    cr_assert_eq(archiver_disk_open(disk, "log", "archive", notify, &notified, &archived),
                  ERR_OK);
 }
 
 static void close_disk(void)
 {
     if (archived != NULL)
-        archived_disk_close(archived);
+        archiver_disk_close(archived);
     archived = NULL;
     disk_posix_close(disk);
 }
@@ -51,13 +51,13 @@ static void close_disk(void)
 /* What no checkpoint needs. In turns, as the state process does it: a thread looks whether the archive is there. */
 static enum err remove_old(const char *name)
 {
-    struct disk *d = archived != NULL ? archived_disk(archived) : disk;
+    struct disk *d = archived != NULL ? archiver_disk_get(archived) : disk;
     uint64_t next_ms;
     enum err err;
 
     while ((err = d->ops->remove(d, name, true)) == ERR_AGAIN) {
         poll(NULL, 0, 1);
-        archived_disk_turn(archived, 1, &next_ms);
+        archiver_disk_poll(archived, 1, &next_ms);
     }
     return err;
 }

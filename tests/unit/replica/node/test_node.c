@@ -909,7 +909,7 @@ static void see_kept(void *arg, const char *name)
 {
     uint64_t number, seconds;
 
-    *(uint64_t *)arg += retention_name_read(name, &number, &seconds);
+    *(uint64_t *)arg += retention_name_parse(name, &number, &seconds);
 }
 
 static uint64_t kept_files(void)
@@ -926,7 +926,8 @@ Test(node, old_log_that_is_kept_goes_before_a_count_is_refused_or_a_peer_loses_i
     stop();
     config.core.requests = 4096;
     config.checkpoint_bytes = SEGMENT;
-    config.keep = (struct retention_limits){.bytes = 40 * SEGMENT, .ms = UINT64_MAX};
+    config.keep =
+        (struct retention_limits){.max_bytes = 40 * SEGMENT, .max_age_ms = UINT64_MAX};
     start();
     for (int i = 0; i < 12; i++)
         grow(SEGMENT);
@@ -951,8 +952,8 @@ Test(node, old_log_goes_by_size_and_by_age_and_a_clock_that_is_wrong_costs_one_f
     stop();
     config.core.requests = 4096;
     config.checkpoint_bytes = SEGMENT;
-    config.keep =
-        (struct retention_limits){.bytes = 5 * SEGMENT, .ms = UINT64_C(7200) * 1000};
+    config.keep = (struct retention_limits){.max_bytes = 5 * SEGMENT,
+                                            .max_age_ms = UINT64_C(7200) * 1000};
     start();
     for (int i = 0; i < 12; i++) {
         grow(SEGMENT);
@@ -996,7 +997,8 @@ Test(node, a_start_reads_no_old_log_that_is_kept)
 
     stop();
     config.core.requests = 4096;
-    config.keep = (struct retention_limits){.bytes = 100 * SEGMENT, .ms = UINT64_MAX};
+    config.keep =
+        (struct retention_limits){.max_bytes = 100 * SEGMENT, .max_age_ms = UINT64_MAX};
     start();
     for (int i = 0; i < 12; i++) {
         grow(SEGMENT);
@@ -1004,7 +1006,7 @@ Test(node, a_start_reads_no_old_log_that_is_kept)
     }
     read = read_by_a_start();
     cr_expect_gt(kept_files(), 8);
-    config.keep = (struct retention_limits){.bytes = 0, .free = 1};
+    config.keep = (struct retention_limits){.max_bytes = 0, .min_free_bytes = 1};
     start_over();
     cr_expect_eq(kept_files(), 0);
     cr_expect_eq(read_by_a_start(), read);

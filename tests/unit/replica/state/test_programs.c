@@ -31,8 +31,11 @@ static void dial_begin(struct dial *dial)
 
 static void begin(void)
 {
-    struct programs_config config = {
-        .path = path, .mode = 0600, .guest = "a program", .guests = 4, .about = &about};
+    struct programs_config config = {.path = path,
+                                     .mode = 0600,
+                                     .client_label = "a program",
+                                     .max_clients = 4,
+                                     .about = &about};
 
     log_init("test", LOG_LEVEL_NONE);
     node_folder_open(&folder);
@@ -74,7 +77,7 @@ static void send_request(const char *text)
 static void take(bool ready)
 {
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(programs_take(programs, ready, now()), ERR_OK);
+        cr_assert_eq(programs_receive(programs, ready, now()), ERR_OK);
 }
 
 static void expect_answer_to(struct dial *to, const char *expected)
@@ -134,12 +137,12 @@ Test(programs, while_the_node_takes_no_counts_they_are_kept_and_others_answered)
 {
     send_request(COUNT("a"));
     take(false);
-    cr_expect(programs_keep(programs));
+    cr_expect(programs_has_queued(programs));
     send_from(&other, "{\"do\": \"counters\"}");
     take(false);
     expect_answer_to(&other, "{\"counters\":[],\"more\":false}");
-    cr_assert_eq(programs_ask(programs, now()), ERR_OK);
-    cr_expect_not(programs_keep(programs));
+    cr_assert_eq(programs_submit_queued(programs, now()), ERR_OK);
+    cr_expect_not(programs_has_queued(programs));
     cr_assert_eq(node_commit(folder.node, now()), ERR_OK);
     expect_answer("{\"number\":1,\"total\":1,\"status\":\"FINAL\"}");
 }
@@ -155,7 +158,7 @@ Test(programs, who_has_waited_long_enough_is_told_what_is_known)
     expect_answer(
         "{\"status\":\"UNAVAILABLE\",\"error\":\"nothing was counted: the node takes "
         "no counts now, and tallyctl status tells why; ask again\"}");
-    cr_expect_not(programs_keep(programs));
+    cr_expect_not(programs_has_queued(programs));
     send_request(COUNT("a"));
     take(true);
     folder.now_ms += 1000;

@@ -12,9 +12,9 @@ Test(zone_name, a_zone_has_a_file_or_is_written_out)
     static const char *const bad[] = {"Europe/Berlinn", "Berlin", "+1",
                                       "<+03",           "A1",     "/no/such/file"};
 
-    cr_expect(zone_name_known(NULL));
+    cr_expect(tz_name_is_valid(NULL));
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
-        cr_expect(zone_name_known(good[i]), "%s", good[i]);
+        cr_expect(tz_name_is_valid(good[i]), "%s", good[i]);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        cr_expect_not(zone_name_known(bad[i]), "%s", bad[i]);
+        cr_expect_not(tz_name_is_valid(bad[i]), "%s", bad[i]);
 }

@@ -170,10 +170,10 @@ static struct reader exchange(const void *sent, size_t sent_len)
     cr_assert_eq(dial_send(&worker, sent, sent_len, end_ms), ERR_OK);
     do {
         cr_assert_lt(clock_mono_ms(), end_ms, "no answer");
-        cr_assert_eq(workers_take(workers, true), ERR_OK);
-        cr_assert_eq(workers_ask(workers), ERR_OK);
+        cr_assert_eq(workers_receive(workers, true), ERR_OK);
+        cr_assert_eq(workers_submit_queued(workers), ERR_OK);
         cr_assert_eq(node_commit(folder.node, node_time_now()), ERR_OK);
-        workers_send(workers);
+        workers_flush(workers);
     } while (dial_receive(&worker, &bytes, &len, clock_mono_ms() + 1) != ERR_OK);
     return reader_of(bytes, len);
 }

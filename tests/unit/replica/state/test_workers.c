@@ -68,7 +68,7 @@ static void ask(struct dial *from, enum verb verb, uint64_t question, bool resen
     cr_assert_eq(dial_connect(from, end_ms), ERR_OK);
     cr_assert_eq(dial_send(from, w.start, w.len, end_ms), ERR_OK);
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(workers_take(workers, ready), ERR_OK);
+        cr_assert_eq(workers_receive(workers, ready), ERR_OK);
 }
 
 /* The answer that has come; its question is 0 if there is none. */
@@ -99,17 +99,17 @@ static void commit(void)
     cr_assert_eq(
         node_commit(folder.node, (struct node_time){folder.now_ms, folder.now_ms}),
         ERR_OK);
-    workers_send(workers);
+    workers_flush(workers);
 }
 
 Test(workers, while_the_node_takes_no_counts_they_are_kept_and_gets_are_answered)
 {
     ask(&worker, VERB_COUNT, 1, false, false);
-    cr_expect(workers_keep(workers));
+    cr_expect(workers_has_queued(workers));
     ask(&worker, VERB_GET, 2, false, false);
     cr_expect_eq(hear(&worker, SOON_MS).correlation_id, 2);
-    cr_assert_eq(workers_ask(workers), ERR_OK);
-    cr_expect_not(workers_keep(workers));
+    cr_assert_eq(workers_submit_queued(workers), ERR_OK);
+    cr_expect_not(workers_has_queued(workers));
     commit();
     cr_expect_eq(hear(&worker, SOON_MS).number, 1);
 }

@@ -147,7 +147,7 @@ static bool see(void *arg, const struct history_count *count)
 static uint64_t read_until(uint64_t until_ms)
 {
     struct history history = {
-        .ctl = &ctl, .past = true, .filter = {.to = true, .until_ms = until_ms}};
+        .ctl = &ctl, .past = true, .filter = {.has_until = true, .until_ms = until_ms}};
     uint64_t seen = 0;
 
     cr_assert_eq(history_open(&history), CTL_FINE);
@@ -159,9 +159,10 @@ static uint64_t read_until(uint64_t until_ms)
 /* Returns how many counts there are from then on; 0: all. */
 static uint64_t read_since(uint64_t since_ms, enum ctl_exit wanted)
 {
-    struct history history = {.ctl = &ctl,
-                              .past = true,
-                              .filter = {.from = since_ms > 0, .since_ms = since_ms}};
+    struct history history = {
+        .ctl = &ctl,
+        .past = true,
+        .filter = {.has_since = since_ms > 0, .since_ms = since_ms}};
     uint64_t seen = 0;
     enum ctl_exit code;
 
@@ -274,9 +275,9 @@ Test(past, an_archive_that_hangs_keeps_nobody_waiting_for_ever)
     if (server < 0 || mount("test", "archive", "fuse", 0, options) != 0)
         cr_skip_test("there is no FUSE: %s", strerror(errno));
     move(1, "log", "all");
-    cr_assert_eq(disk_past_open("log", &disk), ERR_OK);
-    cr_expect_eq(disk_past_add(disk, "archive", 1), ETIMEDOUT);
-    disk_past_close(disk);
+    cr_assert_eq(with_archive_open("log", &disk), ERR_OK);
+    cr_expect_eq(with_archive_add(disk, "archive", 1), ETIMEDOUT);
+    with_archive_close(disk);
     close(server);
 }
 
