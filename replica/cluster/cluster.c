@@ -36,7 +36,7 @@ static enum err log_if_disk_full(enum err err)
 }
 
 /* A link cannot be set up with a key that is not a point on the Ed25519 curve. */
-bool cluster_has_good_keys(const struct roster *roster)
+bool cluster_keys_valid(const struct roster *roster)
 {
     for (size_t i = 0; i < roster->count; i++)
         if (crypto_core_ed25519_is_valid_point(roster->node[i].key.byte) == 0)
@@ -48,22 +48,23 @@ static enum err save_roster(void *arg, const struct roster *roster)
 {
     struct cluster *c = arg;
 
-    if (!cluster_has_good_keys(roster))
+    if (!cluster_keys_valid(roster))
         return ERR_MALFORMED;
-    c->certified = false;
-    return log_if_disk_full(files_put_roster(ROSTER_FILE, roster, &c->key.public));
+    c->certs_current = false;
+    return log_if_disk_full(
+        cluster_files_write_roster(ROSTER_FILE, roster, &c->key.public));
 }
 
 static enum err save_invitations(void *arg, const struct invitations *list)
 {
     (void)arg;
-    return log_if_disk_full(files_put_invitations(list));
+    return log_if_disk_full(cluster_files_write_invitations(list));
 }
 
 static enum err save_founder(void *arg, uint64_t era)
 {
     (void)arg;
-    return log_if_disk_full(files_put_founder(era));
+    return log_if_disk_full(cluster_files_write_founder(era));
 }
 
 static void send_nodes(void *arg, const struct public_key *to, const uint8_t *bytes,
@@ -80,15 +81,15 @@ static void send_nodes(void *arg, const struct public_key *to, const uint8_t *by
 static enum err load_roster(struct cluster *c)
 {
     struct public_key self;
-    enum err err = files_read_roster(ROSTER_FILE, &c->council.roster, &self);
+    enum err err = cluster_files_read_roster(ROSTER_FILE, &c->membership.roster, &self);
 
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
-    if (err == ERR_OK && cluster_has_good_keys(&c->council.roster)) {
+    if (err == ERR_OK && cluster_keys_valid(&c->membership.roster)) {
         /* The file was copied from another node, so correct its "self" line. Workers take
          * this node's name from that line, and the warden its identity. */
         if (!roster_same_key(&self, &c->key.public))
-            (void)save_roster(c, &c->council.roster);
+            (void)save_roster(c, &c->membership.roster);
         return ERR_OK;
     }
     if (err == ERR_VERSION)
@@ -105,25 +106,26 @@ static enum err load_roster(struct cluster *c)
 enum err cluster_open(struct cluster *c, const struct key_pair *key, const char *name,
                       const struct warden_status_shm *warden_shm)
 {
-    const enum err err = files_read_invitations(&c->council.invitations);
+    const enum err err = cluster_files_read_invitations(&c->membership.invitations);
 
     c->key = *key;
-    c->board = warden_shm;
-    c->council.config = (struct membership_config){.own = key->public,
-                                                   .save_roster = save_roster,
-                                                   .save_invitations = save_invitations,
-                                                   .found = save_founder,
-                                                   .send = send_nodes,
-                                                   .random = randombytes_buf,
-                                                   .arg = c};
-    snprintf(c->council.config.name, sizeof c->council.config.name, "%s", name);
-    c->guests = (struct non_members){
-        .council = &c->council, .crypto = &crypto_real, .key = &c->key};
+    c->warden_shm = warden_shm;
+    c->membership.config =
+        (struct membership_config){.own_key = key->public,
+                                   .save_roster = save_roster,
+                                   .save_invitations = save_invitations,
+                                   .save_founder = save_founder,
+                                   .send = send_nodes,
+                                   .random = randombytes_buf,
+                                   .arg = c};
+    snprintf(c->membership.config.name, sizeof c->membership.config.name, "%s", name);
+    c->non_members = (struct non_members){
+        .membership = &c->membership, .crypto = &crypto_real, .key = &c->key};
     if (err != ERR_OK && err != ERR_NOT_FOUND) {
         log_warn("the file " INVITATIONS_FILE
                  " in the state directory cannot be read: no "
                  "invitation that was made so far is good");
-        c->council.invitations.count = 0;
+        c->membership.invitations.count = 0;
     }
     return load_roster(c);
 }
@@ -132,51 +134,51 @@ enum err cluster_open(struct cluster *c, const struct key_pair *key, const char 
 
 static const struct roster_node *find_self(const struct cluster *c)
 {
-    return roster_find(&c->council.roster, &c->key.public);
+    return roster_find(&c->membership.roster, &c->key.public);
 }
 
 void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE])
 {
     if (find_self(c) != NULL)
-        roster_name(&c->council.roster, find_self(c), name);
+        roster_display_name(&c->membership.roster, find_self(c), name);
     else
-        memcpy(name, c->council.config.name, ROSTER_NAME_SIZE);
+        memcpy(name, c->membership.config.name, ROSTER_NAME_SIZE);
 }
 
-bool cluster_has_list(const struct cluster *c)
+bool cluster_has_roster(const struct cluster *c)
 {
-    return c->council.roster.count > 0;
+    return c->membership.roster.count > 0;
 }
 
-bool cluster_is_by_hand(const struct cluster *c)
+bool cluster_is_static(const struct cluster *c)
 {
-    for (size_t i = 0; i < c->written.count && !cluster_has_list(c); i++)
-        if (memcmp(c->written.peers[i].key, c->key.public.byte, PUBLIC_KEY_BYTES) != 0)
+    for (size_t i = 0; i < c->configured.count && !cluster_has_roster(c); i++)
+        if (memcmp(c->configured.peers[i].key, c->key.public.byte, PUBLIC_KEY_BYTES) != 0)
             return true;
     return false;
 }
 
 bool cluster_runs_etcd(const struct cluster *c)
 {
-    return cluster_has_list(c) && !c->written.etcd.named;
+    return cluster_has_roster(c) && !c->configured.etcd.named;
 }
 
 bool cluster_has_changed(const struct cluster *c)
 {
-    return c->followed != c->council.changes;
+    return c->applied_generation != c->membership.generation;
 }
 
 /* Returns the address at which other nodes reach this one: from the roster, or else from
  * the newest valid invitation. Returns NULL if there is neither. */
 static const char *own_address(const struct cluster *c)
 {
-    const struct invitations *list = &c->council.invitations;
+    const struct invitations *list = &c->membership.invitations;
 
     if (find_self(c) != NULL)
         return find_self(c)->address;
     for (size_t i = list->count; i > 0; i--)
-        if (invitation_lasts(&list->all[i - 1], clock_wall_ms() / 1000,
-                             INVITATION_GRACE_S))
+        if (invitation_is_valid(&list->all[i - 1], clock_wall_ms() / 1000,
+                                INVITATION_GRACE_S))
             return list->all[i - 1].address;
     return NULL;
 }
@@ -194,21 +196,21 @@ static void add_endpoint(struct conf_etcd *etcd, const struct roster_node *node)
  * restarts. */
 static void set_managed_etcd(const struct cluster *c, struct conf_etcd *etcd)
 {
-    const struct roster_node *members[ROSTER_MEMBERS];
-    const size_t count = roster_members(&c->council.roster, members);
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
+    const size_t count = roster_etcd_members(&c->membership.roster, members);
 
-    *etcd = (struct conf_etcd){.ca = ETCD_ROOTS,
-                               .cert = ETCD_OWN,
-                               .key = ETCD_OWN_KEY,
+    *etcd = (struct conf_etcd){.ca = ETCD_ROOTS_PATH,
+                               .cert = ETCD_CERT_PATH,
+                               .key = ETCD_KEY_PATH,
                                .prefix = "/tally", /* must be the same on all nodes */
-                               .wait_ms = c->written.etcd.wait_ms,
-                               .late = c->written.etcd.late,
+                               .wait_ms = c->configured.etcd.wait_ms,
+                               .late = c->configured.etcd.late,
                                .is_ours = true,
-                               .era = c->council.roster.era};
+                               .era = c->membership.roster.era};
     for (size_t i = 0; i < count; i++)
         if (members[i] != find_self(c))
             add_endpoint(etcd, members[i]);
-    if (roster_is_member(&c->council.roster, &c->key.public))
+    if (roster_is_etcd_member(&c->membership.roster, &c->key.public))
         add_endpoint(etcd, find_self(c));
 }
 
@@ -217,31 +219,32 @@ static void set_managed_etcd(const struct cluster *c, struct conf_etcd *etcd)
 static void update_certificates(struct cluster *c)
 {
     /* Someone may have deleted the etcd directory. */
-    c->certified = c->certified && access(ETCD_ROOTS, F_OK) == 0;
-    if (!c->certified && cluster_runs_etcd(c) && !membership_is_out(&c->council))
-        c->certified = log_if_disk_full(
-                           files_put_certificates(&c->council.roster, &c->key)) == ERR_OK;
+    c->certs_current = c->certs_current && access(ETCD_ROOTS_PATH, F_OK) == 0;
+    if (!c->certs_current && cluster_runs_etcd(c) &&
+        !membership_is_removed(&c->membership))
+        c->certs_current = log_if_disk_full(cluster_files_write_certificates(
+                               &c->membership.roster, &c->key)) == ERR_OK;
 }
 
 void cluster_settings(struct cluster *c, struct cluster_settings *settings)
 {
     const char *address = own_address(c);
 
-    c->followed = c->council.changes;
-    *settings = c->written;
+    c->applied_generation = c->membership.generation;
+    *settings = c->configured;
     if (settings->listen[0] == '\0' && address != NULL)
         snprintf(settings->listen, sizeof settings->listen, "%s:%u",
                  address[0] == '[' ? "[::]" : "0.0.0.0",
                  roster_port(address, PORT_PEERS));
-    if (!cluster_has_list(c))
+    if (!cluster_has_roster(c))
         return;
     if (settings->listen[0] == '\0')
         snprintf(settings->listen, sizeof settings->listen, "0.0.0.0:%d", ROSTER_PORT);
-    settings->count = membership_peers(&c->council, settings->peers);
+    settings->count = membership_peers(&c->membership, settings->peers);
     update_certificates(c);
     if (cluster_runs_etcd(c))
         set_managed_etcd(c, &settings->etcd);
-    if (!membership_is_out(&c->council))
+    if (!membership_is_removed(&c->membership))
         return;
     /* A removed node must refuse counts, because no other node would receive them.
      * Requiring more copies than any cluster has nodes achieves that. */
@@ -252,9 +255,9 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings)
 void cluster_set_network(struct cluster *c, struct network *network)
 {
     c->network = network;
-    memset(c->unreached_ms, 0, sizeof c->unreached_ms);
-    if (cluster_has_list(c)) {
-        const struct id id = roster_cluster_id(&c->council.roster);
+    memset(c->down_since_ms, 0, sizeof c->down_since_ms);
+    if (cluster_has_roster(c)) {
+        const struct id id = roster_cluster_id(&c->membership.roster);
 
         core_propose_cluster_id(c->core, &id);
     }
@@ -262,38 +265,40 @@ void cluster_set_network(struct cluster *c, struct network *network)
 
 /* ---- incoming messages ---- */
 
-void cluster_take_nodes(void *arg, const struct public_key *from,
-                        const struct link_message *message, uint64_t now_ms)
+void cluster_receive_nodes(void *arg, const struct public_key *from,
+                           const struct link_message *message, uint64_t now_ms)
 {
     static struct log_limit limit;
     struct cluster *c = arg;
     const enum err err =
-        membership_take(&c->council, from, message->payload, message->len, now_ms);
+        membership_receive(&c->membership, from, message->payload, message->len, now_ms);
     uint64_t suppressed;
 
     if ((err == ERR_MALFORMED || err == ERR_VERSION) &&
         log_limit_pass(&limit, now_ms, &suppressed))
         log_warn("peer %s sent a list of nodes that this version cannot read",
-                 roster_find(&c->council.roster, from)->name);
+                 roster_find(&c->membership.roster, from)->name);
 }
 
-bool cluster_take_guest(void *arg, const struct network_guest *incoming)
+bool cluster_receive_non_member(void *arg, const struct network_guest *incoming)
 {
     struct cluster *c = arg;
-    const struct visit msg = {.bytes = incoming->bytes,
-                              .len = incoming->len,
-                              .host = incoming->host,
-                              .cluster = core_cluster(c->core),
-                              .now = {clock_mono_ms(), clock_wall_ms() / 1000},
-                              .answer = incoming->answer,
-                              .arg = incoming->arg};
+    const struct non_member_message msg = {
+        .bytes = incoming->bytes,
+        .len = incoming->len,
+        .host = incoming->host,
+        .cluster = core_cluster(c->core),
+        .now = {clock_mono_ms(), clock_wall_ms() / 1000},
+        .respond = incoming->answer,
+        .arg = incoming->arg};
 
-    return !cluster_is_by_hand(c) && !c->enters && non_members_take(&c->guests, &msg);
+    return !cluster_is_static(c) && !c->join_staged &&
+           non_members_receive(&c->non_members, &msg);
 }
 
 /* ---- periodic work ---- */
 
-static void check_peer_connections(struct cluster *c, struct report *report,
+static void check_peer_connections(struct cluster *c, struct node_report *report,
                                    uint64_t now_ms)
 {
     size_t connected = 0;
@@ -304,14 +309,14 @@ static void check_peer_connections(struct cluster *c, struct report *report,
         network_peer(c->network, i, &peer);
         connected += peer.figures.connected;
         if (peer.direct)
-            c->unreached_ms[i] = 0;
-        else if (c->unreached_ms[i] == 0)
-            c->unreached_ms[i] = now_ms;
-        else if (now_ms - c->unreached_ms[i] >= MEMBERSHIP_HEARD_MS)
-            report_note(report, &peer.key, PORT_PEERS, false);
+            c->down_since_ms[i] = 0;
+        else if (c->down_since_ms[i] == 0)
+            c->down_since_ms[i] = now_ms;
+        else if (now_ms - c->down_since_ms[i] >= MEMBERSHIP_TIMEOUT_MS)
+            node_report_add_unreachable(report, &peer.key, PORT_PEERS, false);
     }
     if (connected > c->connected)
-        c->council.tell_ms = 0;
+        c->membership.next_gossip_ms = 0;
     c->connected = connected;
 }
 
@@ -319,7 +324,7 @@ static size_t live_nodes_before_self(const struct cluster *c)
 {
     size_t count = 0;
 
-    for (const struct roster_node *node = c->council.roster.node; node < find_self(c);
+    for (const struct roster_node *node = c->membership.roster.node; node < find_self(c);
          node++)
         count += !node->removed;
     return count;
@@ -331,52 +336,52 @@ static size_t live_nodes_before_self(const struct cluster *c)
 static bool start_epoch_if_needed(struct cluster *c, uint64_t now_ms)
 {
     if (!giver_row(core_giver(c->core))->needs_new_epoch ||
-        !etcd_bootstrap_all_use_etcd(&c->council, now_ms)) {
-        c->doubt_ms = 0;
+        !etcd_bootstrap_all_use_etcd(&c->membership, now_ms)) {
+        c->distrust_since_ms = 0;
         return false;
     }
-    if (c->doubt_ms == 0)
-        c->doubt_ms = now_ms;
-    if (now_ms - c->doubt_ms < live_nodes_before_self(c) * EPOCH_STAGGER_MS ||
-        (c->epoch_ms != 0 && now_ms - c->epoch_ms < EPOCH_BACKOFF_MS))
+    if (c->distrust_since_ms == 0)
+        c->distrust_since_ms = now_ms;
+    if (now_ms - c->distrust_since_ms < live_nodes_before_self(c) * EPOCH_STAGGER_MS ||
+        (c->last_epoch_ms != 0 && now_ms - c->last_epoch_ms < EPOCH_BACKOFF_MS))
         return false;
     log_info("%s: FINAL numbers begin anew, above all that the nodes know",
              giver_row(core_giver(c->core))->reason);
-    c->epoch_ms = now_ms;
+    c->last_epoch_ms = now_ms;
     core_new_epoch(c->core);
     return true;
 }
 
-static bool is_steady(const struct cluster *c, const struct report *report)
+static bool is_steady(const struct cluster *c, const struct node_report *report)
 {
-    return report->state == ETCD_OTHER || membership_is_out(&c->council) ||
+    return report->state == ETCD_OTHER || membership_is_removed(&c->membership) ||
            (core_giver(c->core) == GIVER_ETCD &&
             (report->state == ETCD_WORKS || report->state == ETCD_NONE));
 }
 
-uint64_t cluster_turn(struct cluster *c, uint64_t now_ms)
+uint64_t cluster_tick(struct cluster *c, uint64_t now_ms)
 {
-    struct report report = {.state = ETCD_OTHER};
+    struct node_report report = {.state = ETCD_OTHER};
     uint64_t due_ms;
 
-    if (!cluster_has_list(c) || c->network == NULL)
+    if (!cluster_has_roster(c) || c->network == NULL)
         return UINT64_MAX;
     /* Limit the rate: this function is called after every commit, up to thousands of
      * times a second. */
-    if (now_ms < c->looked_ms + POLL_MS && now_ms < c->council.tell_ms)
-        return c->looked_ms + POLL_MS;
-    c->looked_ms = now_ms;
-    if (now_ms >= c->council.tell_ms)
+    if (now_ms < c->last_tick_ms + POLL_MS && now_ms < c->membership.next_gossip_ms)
+        return c->last_tick_ms + POLL_MS;
+    c->last_tick_ms = now_ms;
+    if (now_ms >= c->membership.next_gossip_ms)
         update_certificates(c);
     if (cluster_runs_etcd(c)) {
-        warden_status_read(c->board, &c->news);
-        report = c->news.report;
+        warden_status_read(c->warden_shm, &c->warden_status);
+        report = c->warden_status.report;
     }
     report.final = core_number_status(c->core) == STATUS_FINAL;
     check_peer_connections(c, &report, now_ms);
-    due_ms = membership_turn(&c->council, &report, now_ms);
+    due_ms = membership_tick(&c->membership, &report, now_ms);
     /* A failure has been logged, and a later call retries. */
-    (void)etcd_bootstrap_turn(&c->council, now_ms);
+    (void)etcd_bootstrap_tick(&c->membership, now_ms);
     if (start_epoch_if_needed(c, now_ms) || cluster_has_changed(c))
         return now_ms;
     return is_steady(c, &report) || due_ms < now_ms + POLL_MS ? due_ms : now_ms + POLL_MS;

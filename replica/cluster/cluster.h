@@ -24,25 +24,25 @@ struct cluster_settings {
  * also access its members. */
 struct cluster {
     struct key_pair key;
-    struct membership council;
-    struct non_members guests;
-    struct cluster_settings written; /* as written in tally.conf */
-    const struct warden_status_shm *board;
-    struct warden_status news;
+    struct membership membership;
+    struct non_members non_members;
+    struct cluster_settings configured; /* as written in tally.conf */
+    const struct warden_status_shm *warden_shm;
+    struct warden_status warden_status;
     struct core *core;       /* NULL until the node is open */
     struct network *network; /* NULL until cluster_set_network() */
     /* The value of membership.generation at the last cluster_settings(). */
-    uint64_t followed;
-    bool certified;     /* etcd's TLS files match the roster */
-    bool enters;        /* cluster_join_stage() has succeeded (join.h) */
-    uint64_t looked_ms; /* when cluster_tick() last did its work */
-    size_t connected;   /* number of connected peers at the last tick */
+    uint64_t applied_generation;
+    bool certs_current;    /* etcd's TLS files match the roster */
+    bool join_staged;      /* cluster_join_stage() has succeeded (join.h) */
+    uint64_t last_tick_ms; /* when cluster_tick() last did its work */
+    size_t connected;      /* number of connected peers at the last tick */
     /* For each peer, by its index in the network: the time since which this node's
      * outgoing connection to it has been down; 0 while it is up. */
-    uint64_t unreached_ms[PEERS_MAX];
+    uint64_t down_since_ms[PEERS_MAX];
     /* The time since which this node has distrusted etcd's data (0 if it does not), and
      * the time when it last started an epoch (0 if never). */
-    uint64_t doubt_ms, epoch_ms;
+    uint64_t distrust_since_ms, last_epoch_ms;
 };
 
 /* Initialises *c and loads the roster and invitations files. *c must be zeroed, and must
@@ -55,12 +55,12 @@ void cluster_name(const struct cluster *c, char name[ROSTER_NAME_SIZE]);
 
 /* Returns true if every node key in the roster is a valid Ed25519 public key. A roster
  * that parses but fails this check is unusable. */
-bool cluster_has_good_keys(const struct roster *roster);
+bool cluster_keys_valid(const struct roster *roster);
 
-bool cluster_has_list(const struct cluster *c);
+bool cluster_has_roster(const struct cluster *c);
 /* Returns true if the cluster is configured statically: this node has no roster, and
  * tally.conf lists other nodes. */
-bool cluster_is_by_hand(const struct cluster *c);
+bool cluster_is_static(const struct cluster *c);
 /* Returns true if this node uses the etcd that Tally runs itself, rather than an external
  * one or none. */
 bool cluster_runs_etcd(const struct cluster *c);
@@ -73,12 +73,12 @@ void cluster_settings(struct cluster *c, struct cluster_settings *settings);
 void cluster_set_network(struct cluster *c, struct network *network);
 
 /* Message callbacks for struct network_config. `arg` is the struct cluster. */
-void cluster_take_nodes(void *arg, const struct public_key *from,
-                        const struct link_message *message, uint64_t now_ms);
-bool cluster_take_guest(void *arg, const struct network_guest *incoming);
+void cluster_receive_nodes(void *arg, const struct public_key *from,
+                           const struct link_message *message, uint64_t now_ms);
+bool cluster_receive_non_member(void *arg, const struct network_guest *incoming);
 
 /* Gossips with the peers, and bootstraps etcd or starts a new epoch of FINAL numbers when
  * due. Call after network_turn(). Returns the time at which to commit and call again. */
-uint64_t cluster_turn(struct cluster *c, uint64_t now_ms);
+uint64_t cluster_tick(struct cluster *c, uint64_t now_ms);
 
 #endif

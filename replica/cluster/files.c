@@ -15,13 +15,13 @@
 
 enum { ROOTS_MAX = ROSTER_MAX * CERTIFICATE_MAX };
 
-void files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE])
+void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE])
 {
-    snprintf(path, ERA_PATH_SIZE, ETCD_FOLDER "/%" PRIx64 "%s%s", era,
+    snprintf(path, ERA_PATH_SIZE, ETCD_DIR "/%" PRIx64 "%s%s", era,
              name[0] != '\0' ? "/" : "", name);
 }
 
-enum err files_read(const char *path, void *bytes, size_t size, size_t *len)
+enum err cluster_files_read(const char *path, void *bytes, size_t size, size_t *len)
 {
     FILE *file = fopen(path, "re");
     enum err err;
@@ -37,27 +37,27 @@ enum err files_read(const char *path, void *bytes, size_t size, size_t *len)
     return err;
 }
 
-enum err files_read_roster(const char *path, struct roster *roster,
-                           struct public_key *self)
+enum err cluster_files_read_roster(const char *path, struct roster *roster,
+                                   struct public_key *self)
 {
     char text[ROSTER_TEXT_MAX];
     size_t len;
-    enum err err = files_read(path, text, sizeof text, &len);
+    enum err err = cluster_files_read(path, text, sizeof text, &len);
 
     return err == ERR_OK ? roster_read(text, len, roster, self) : err;
 }
 
-enum err files_read_invitations(struct invitations *list)
+enum err cluster_files_read_invitations(struct invitations *list)
 {
     char text[INVITATIONS_TEXT_MAX];
     size_t len;
-    enum err err = files_read(INVITATIONS_FILE, text, sizeof text, &len);
+    enum err err = cluster_files_read(INVITATIONS_FILE, text, sizeof text, &len);
 
     return err == ERR_OK ? invitations_read(text, len, list) : err;
 }
 
-enum err files_put_roster(const char *name, const struct roster *roster,
-                          const struct public_key *self)
+enum err cluster_files_write_roster(const char *name, const struct roster *roster,
+                                    const struct public_key *self)
 {
     char text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
@@ -66,7 +66,7 @@ enum err files_put_roster(const char *name, const struct roster *roster,
     return state_dir_put(name, text, w.len);
 }
 
-enum err files_put_invitations(const struct invitations *list)
+enum err cluster_files_write_invitations(const struct invitations *list)
 {
     char text[INVITATIONS_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
@@ -86,7 +86,7 @@ static enum err write_if_changed(const char *name, struct writer *w)
 {
     static char on_disk[ROOTS_MAX];
     size_t len = 0;
-    const bool same = files_read(name, on_disk, sizeof on_disk, &len) == ERR_OK &&
+    const bool same = cluster_files_read(name, on_disk, sizeof on_disk, &len) == ERR_OK &&
                       len == w->len && memcmp(on_disk, w->start, len) == 0;
     const enum err err = same ? ERR_OK : state_dir_put(name, w->start, w->len);
 
@@ -96,39 +96,40 @@ static enum err write_if_changed(const char *name, struct writer *w)
     return err;
 }
 
-enum err files_put_certificates(const struct roster *roster, const struct key_pair *key)
+enum err cluster_files_write_certificates(const struct roster *roster,
+                                          const struct key_pair *key)
 {
     static char text[ROOTS_MAX];
     struct writer w = writer_of(text, sizeof text);
     char host[ROSTER_ADDRESS_SIZE];
-    enum err err = make_dir(ETCD_FOLDER);
+    enum err err = make_dir(ETCD_DIR);
 
     if (err != ERR_OK)
         return err;
     certificate_write_key(key, &w);
-    err = write_if_changed(ETCD_OWN_KEY, &w);
+    err = write_if_changed(ETCD_KEY_PATH, &w);
     if (err != ERR_OK)
         return err;
     roster_host(roster_find(roster, &key->public)->address, host);
     certificate_write_own(key, roster->era, host, &w);
-    err = write_if_changed(ETCD_OWN, &w);
+    err = write_if_changed(ETCD_CERT_PATH, &w);
     if (err != ERR_OK)
         return err;
     certificate_write_roots(roster, &w);
-    return write_if_changed(ETCD_ROOTS, &w);
+    return write_if_changed(ETCD_ROOTS_PATH, &w);
 }
 
 /* Losing the founder file in a power failure is harmless: no etcd member then has data,
  * so another era is started. */
-enum err files_put_founder(uint64_t era)
+enum err cluster_files_write_founder(uint64_t era)
 {
     char path[ERA_PATH_SIZE];
-    enum err err = make_dir(ETCD_FOLDER);
+    enum err err = make_dir(ETCD_DIR);
 
-    files_era_path(era, "", path);
+    cluster_files_era_path(era, "", path);
     if (err == ERR_OK)
         err = make_dir(path);
-    files_era_path(era, ETCD_FOUNDER, path);
+    cluster_files_era_path(era, ETCD_FOUNDER_FILE, path);
     return err == ERR_OK ? state_dir_put(path, "", 0) : err;
 }
 
@@ -141,7 +142,7 @@ static int remove_entry(const char *path, const struct stat *st, int kind,
     return remove(path);
 }
 
-enum err files_remove_tree(const char *path)
+enum err cluster_files_remove_tree(const char *path)
 {
     enum { DESCRIPTORS = 8 };
 

@@ -15,40 +15,41 @@
 #define REPLICA_CLUSTER_FILES_H
 #include "replica/membership/invitation.h"
 
-#define ETCD_FOLDER  "etcd"
-#define ETCD_ROOTS   ETCD_FOLDER "/roots.pem"
-#define ETCD_OWN     ETCD_FOLDER "/own.pem"
-#define ETCD_OWN_KEY ETCD_FOLDER "/own.key"
-#define ETCD_LOG     ETCD_FOLDER "/log"
-#define ETCD_FOUNDER "founder"
+#define ETCD_DIR          "etcd"
+#define ETCD_ROOTS_PATH   ETCD_DIR "/roots.pem"
+#define ETCD_CERT_PATH    ETCD_DIR "/own.pem"
+#define ETCD_KEY_PATH     ETCD_DIR "/own.key"
+#define ETCD_LOG_PATH     ETCD_DIR "/log"
+#define ETCD_FOUNDER_FILE "founder"
 
 /* Formats the path "etcd/ERA/NAME", or "etcd/ERA" if `name` is "". */
 enum { ERA_PATH_SIZE = 56 };
-void files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
+void cluster_files_era_path(uint64_t era, const char *name, char path[ERA_PATH_SIZE]);
 
 /* Reads a whole file of at most `size` bytes. Logs nothing.
  * Errors: ERR_NOT_FOUND, ERR_TOO_LONG, ERR_IO (with the cause in errno) */
-enum err files_read(const char *path, void *bytes, size_t size, size_t *len);
+enum err cluster_files_read(const char *path, void *bytes, size_t size, size_t *len);
 /* Reads and parses a roster file. `self` is as for roster_read().
  * Errors: those of cluster_files_read() and roster_read() */
-enum err files_read_roster(const char *path, struct roster *roster,
-                           struct public_key *self);
+enum err cluster_files_read_roster(const char *path, struct roster *roster,
+                                   struct public_key *self);
 /* Reads and parses the invitations file.
  * Errors: those of cluster_files_read() and invitations_read() */
-enum err files_read_invitations(struct invitations *list);
+enum err cluster_files_read_invitations(struct invitations *list);
 
 /* The cluster_files_write_*() functions replace their files atomically.
  * Errors: those of state_dir_put() */
-enum err files_put_roster(const char *name, const struct roster *roster,
-                          const struct public_key *self);
-enum err files_put_invitations(const struct invitations *list);
+enum err cluster_files_write_roster(const char *name, const struct roster *roster,
+                                    const struct public_key *self);
+enum err cluster_files_write_invitations(const struct invitations *list);
 /* Writes those of etcd's TLS files that do not match the roster. `key` must belong to a
  * live node of the roster. */
-enum err files_put_certificates(const struct roster *roster, const struct key_pair *key);
-enum err files_put_founder(uint64_t era);
+enum err cluster_files_write_certificates(const struct roster *roster,
+                                          const struct key_pair *key);
+enum err cluster_files_write_founder(uint64_t era);
 
 /* Removes a file, or a directory and all its contents. A missing path is not an error.
  * Errors: ERR_IO, logged */
-enum err files_remove_tree(const char *path);
+enum err cluster_files_remove_tree(const char *path);
 
 #endif

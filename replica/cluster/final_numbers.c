@@ -102,7 +102,7 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
 static void record_outcome(struct final_numbers *f, enum kv_outcome outcome)
 {
     if (outcome == KV_OK || outcome == KV_COMPACTED)
-        times_add(f->config.answers, clock_mono_us() - f->sent_us);
+        times_add(f->config.latencies, clock_mono_us() - f->sent_us);
     else
         f->failed++;
 }
@@ -113,8 +113,8 @@ static void on_response(void *arg, const struct kv_response *response)
 
     record_outcome(f, response->outcome);
     reload_password(f);
-    f->config.taken(f->config.arg,
-                    node_etcd_response(f->config.node, response, node_time_now()));
+    f->config.processed(f->config.arg,
+                        node_etcd_response(f->config.node, response, node_time_now()));
 }
 
 static void log_status_change(struct final_numbers *f)
@@ -130,7 +130,7 @@ static void log_status_change(struct final_numbers *f)
         log_warn("numbers are PROVISIONAL from now on: tallyctl status says why");
 }
 
-void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
+void final_numbers_tick(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
 {
     const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(f->config.node);
@@ -156,9 +156,9 @@ bool final_numbers_health(const struct final_numbers *f, struct etcd_health *hea
     return true;
 }
 
-const struct times *final_numbers_answers(const struct final_numbers *f)
+const struct times *final_numbers_latencies(const struct final_numbers *f)
 {
-    return f->config.answers;
+    return f->config.latencies;
 }
 
 uint64_t final_numbers_failed(const struct final_numbers *f)

@@ -16,10 +16,10 @@ struct final_numbers_config {
     uv_loop_t *loop;
     const char *conf_path; /* path of tally.conf, for error messages */
     struct node *node;
-    struct times *answers; /* receives the latency of each etcd response */
+    struct times *latencies; /* receives the latency of each etcd response */
     /* Called after each response has been processed. With ERR_OK, its effects are
      * durable. With any other `err`, the process must stop. */
-    void (*taken)(void *arg, enum err err);
+    void (*processed)(void *arg, enum err err);
     void *arg;
 };
 
@@ -34,14 +34,14 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
 
 /* Sends the next etcd request if one is due. Call after each commit, and again at
  * *next_ms, which is set to UINT64_MAX if nothing is scheduled. */
-void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms);
+void final_numbers_tick(struct final_numbers *f, struct node_time now, uint64_t *next_ms);
 
 /* Stores the health of the etcd client in *health. Returns false if etcd is not in
  * use. */
 bool final_numbers_health(const struct final_numbers *f, struct etcd_health *health);
 
 /* Returns the etcd response times: the `latencies` of struct final_numbers_config. */
-const struct times *final_numbers_answers(const struct final_numbers *f);
+const struct times *final_numbers_latencies(const struct final_numbers *f);
 /* Returns the number of etcd requests that were refused or got no response since the
  * process started. */
 uint64_t final_numbers_failed(const struct final_numbers *f);

@@ -12,10 +12,12 @@
 #include "replica/dir/dir.h"
 #include "replica/dir/key.h"
 
-static const char *const stage_files[ENTRY_WAYS] = {
-    [ENTRY_KEEP] = "entry.keep", [ENTRY_DROP] = "entry.drop", [ENTRY_ADD] = "entry.add"};
+static const char *const stage_files[CLUSTER_JOIN_MODES] = {
+    [CLUSTER_JOIN_KEEP] = "entry.keep",
+    [CLUSTER_JOIN_DROP] = "entry.drop",
+    [CLUSTER_JOIN_ADD] = "entry.add"};
 
-enum { PATH_SIZE = ENTRY_MARK_SIZE, ARCHIVES_MAX = 100 };
+enum { PATH_SIZE = CLUSTER_JOIN_MARKER_SIZE, ARCHIVES_MAX = 100 };
 
 /* A log directory without blocks is renamed to this before it is deleted, so that a crash
  * cannot leave a partly deleted log. */
@@ -23,30 +25,30 @@ enum { PATH_SIZE = ENTRY_MARK_SIZE, ARCHIVES_MAX = 100 };
 
 /* Formats the name of an archive directory: "old" for number 1, then "old2", "old3",
  * ... */
-static void archive_name(unsigned number, char name[ENTRY_ASIDE_SIZE])
+static void archive_name(unsigned number, char name[CLUSTER_JOIN_ARCHIVE_SIZE])
 {
-    snprintf(name, ENTRY_ASIDE_SIZE, "old%.0u", number > 1 ? number : 0);
+    snprintf(name, CLUSTER_JOIN_ARCHIVE_SIZE, "old%.0u", number > 1 ? number : 0);
 }
 
-enum err entry_note(const struct roster *roster, const struct public_key *self,
-                    enum entry_way mode)
+enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
+                            enum cluster_join_mode mode)
 {
-    return files_put_roster(stage_files[mode], roster, self);
+    return cluster_files_write_roster(stage_files[mode], roster, self);
 }
 
 /* Returns the mode of the staged join, or CLUSTER_JOIN_MODES if none is staged. */
-static enum entry_way staged_mode(void)
+static enum cluster_join_mode staged_mode(void)
 {
-    enum entry_way mode = ENTRY_KEEP;
+    enum cluster_join_mode mode = CLUSTER_JOIN_KEEP;
 
-    while (mode < ENTRY_WAYS && access(stage_files[mode], F_OK) != 0)
+    while (mode < CLUSTER_JOIN_MODES && access(stage_files[mode], F_OK) != 0)
         mode++;
     return mode;
 }
 
-bool entry_is_noted(void)
+bool cluster_join_is_staged(void)
 {
-    return staged_mode() != ENTRY_WAYS;
+    return staged_mode() != CLUSTER_JOIN_MODES;
 }
 
 /* ---- archiving or deleting the log ---- */
@@ -57,35 +59,36 @@ static const char *join_path(const char *dir, const char *name, char path[PATH_S
     return path;
 }
 
-bool entry_find_to_add(char dir[ENTRY_ASIDE_SIZE], char marker[ENTRY_MARK_SIZE])
+bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
+                              char marker[CLUSTER_JOIN_MARKER_SIZE])
 {
     for (unsigned i = 1; i < ARCHIVES_MAX; i++) {
         archive_name(i, dir);
-        if (access(join_path(dir, ENTRY_TO_ADD, marker), F_OK) == 0)
+        if (access(join_path(dir, CLUSTER_JOIN_MARKER, marker), F_OK) == 0)
             return true;
     }
     return false;
 }
 
 /* A mkdir() failure is ignored here: opening the log then fails and reports the cause. */
-void entry_mend(void)
+void cluster_join_repair_log_dir(void)
 {
-    if (entry_is_noted())
+    if (cluster_join_is_staged())
         (void)mkdir("log", 0700);
 }
 
 static enum err delete_log(void)
 {
-    enum err err = files_remove_tree(LOG_BEING_DELETED);
+    enum err err = cluster_files_remove_tree(LOG_BEING_DELETED);
 
     if (err == ERR_OK && rename("log", LOG_BEING_DELETED) != 0)
         err = err_errno("rename", "log");
-    return err == ERR_OK ? files_remove_tree(LOG_BEING_DELETED) : err;
+    return err == ERR_OK ? cluster_files_remove_tree(LOG_BEING_DELETED) : err;
 }
 
 /* Creates the first archive directory that does not hold a log yet. It may already exist,
  * left incomplete by a crash. */
-static enum err make_archive_dir(char dir[ENTRY_ASIDE_SIZE])
+static enum err make_archive_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
 {
     char path[PATH_SIZE];
 
@@ -109,14 +112,14 @@ static enum err sync_dir(const char *path)
 
 static enum err archive_log(bool add_totals)
 {
-    char dir[ENTRY_ASIDE_SIZE], path[PATH_SIZE];
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
     enum err err = make_archive_dir(dir);
 
     if (err == ERR_OK)
         err = state_dir_put(join_path(dir, "FORMAT", path), STATE_FORMAT,
                             sizeof STATE_FORMAT - 1);
     if (err == ERR_OK && add_totals)
-        err = state_dir_put(join_path(dir, ENTRY_TO_ADD, path), "", 0);
+        err = state_dir_put(join_path(dir, CLUSTER_JOIN_MARKER, path), "", 0);
     if (err == ERR_OK && link(KEY_FILE, join_path(dir, KEY_FILE, path)) != 0 &&
         errno != EEXIST)
         err = err_errno("make", path);
@@ -142,8 +145,8 @@ static enum err reset_log(bool has_blocks, bool add_totals)
     if (err == ERR_OK && mkdir("log", 0700) != 0)
         err = err_errno("make", "log");
     if (err == ERR_OK)
-        err = files_remove_tree(ETCD_FOLDER);
-    return err == ERR_OK ? files_remove_tree(STATE_RESTORED) : err;
+        err = cluster_files_remove_tree(ETCD_DIR);
+    return err == ERR_OK ? cluster_files_remove_tree(STATE_RESTORED) : err;
 }
 
 /* ---- completing the join ---- */
@@ -151,38 +154,38 @@ static enum err reset_log(bool has_blocks, bool add_totals)
 static enum err switch_to_next_key(const struct public_key *self)
 {
     struct key_pair next;
-    enum err err = key_read_named(ENTRY_NEXT_KEY, false, &next);
+    enum err err = key_read_named(CLUSTER_JOIN_NEXT_KEY, false, &next);
     const bool is_self = err == ERR_OK && roster_same_key(&next.public, self);
 
     sodium_memzero(&next, sizeof next);
     if (!is_self)
-        return files_remove_tree(ENTRY_NEXT_KEY);
+        return cluster_files_remove_tree(CLUSTER_JOIN_NEXT_KEY);
     log_info("this node has a new key from now on");
-    return rename(ENTRY_NEXT_KEY, KEY_FILE) == 0 ? ERR_OK
-                                                 : err_errno("replace", KEY_FILE);
+    return rename(CLUSTER_JOIN_NEXT_KEY, KEY_FILE) == 0 ? ERR_OK
+                                                        : err_errno("replace", KEY_FILE);
 }
 
-enum err entry_finish(bool has_blocks)
+enum err cluster_join_finish(bool has_blocks)
 {
-    const enum entry_way mode = staged_mode();
+    const enum cluster_join_mode mode = staged_mode();
     struct public_key self;
     struct roster roster;
     enum err err;
 
-    if (mode == ENTRY_WAYS)
+    if (mode == CLUSTER_JOIN_MODES)
         return ERR_OK;
-    err = files_read_roster(stage_files[mode], &roster, &self);
+    err = cluster_files_read_roster(stage_files[mode], &roster, &self);
     if (err != ERR_OK) {
         log_error("%s in the state directory cannot be read: remove it, and join again",
                   stage_files[mode]);
         return ERR_MALFORMED;
     }
-    if (mode != ENTRY_KEEP)
-        err = reset_log(has_blocks, mode == ENTRY_ADD);
+    if (mode != CLUSTER_JOIN_KEEP)
+        err = reset_log(has_blocks, mode == CLUSTER_JOIN_ADD);
     /* Open invitations were meant for the previous cluster, and must not admit machines
      * to the new one. */
-    if (err == ERR_OK && mode != ENTRY_KEEP)
-        err = files_remove_tree(INVITATIONS_FILE);
+    if (err == ERR_OK && mode != CLUSTER_JOIN_KEEP)
+        err = cluster_files_remove_tree(INVITATIONS_FILE);
     if (err == ERR_OK)
         err = switch_to_next_key(&self);
     if (err == ERR_OK)

@@ -10,37 +10,41 @@
 #include "replica/membership/roster.h"
 
 /* File with the new key that a cloned or removed node switches to when it joins. */
-#define ENTRY_NEXT_KEY "node.key.next"
+#define CLUSTER_JOIN_NEXT_KEY "node.key.next"
 /* Marker file in an archive directory, present until the archived totals have been added
  * to the cluster's. Archive directories hold the node's log from before a join. They are
  * named "old", "old2" and so on, and `tallyctl -d` can read them. */
-#define ENTRY_TO_ADD   "to-add"
-enum { ENTRY_ASIDE_SIZE = 16, ENTRY_MARK_SIZE = ENTRY_ASIDE_SIZE + 32 };
+#define CLUSTER_JOIN_MARKER   "to-add"
+enum {
+    CLUSTER_JOIN_ARCHIVE_SIZE = 16,
+    CLUSTER_JOIN_MARKER_SIZE = CLUSTER_JOIN_ARCHIVE_SIZE + 32
+};
 /* Looks for an archive directory whose totals have yet to be added. If there is one,
  * returns true with its name in `dir` and the path of its marker file in `marker`. */
-bool entry_find_to_add(char dir[ENTRY_ASIDE_SIZE], char marker[ENTRY_MARK_SIZE]);
+bool cluster_join_find_marker(char dir[CLUSTER_JOIN_ARCHIVE_SIZE],
+                              char marker[CLUSTER_JOIN_MARKER_SIZE]);
 
 /* What happens to the node's log when it joins. DROP and ADD both archive the log; ADD
  * also marks its totals for adding to the cluster's. */
-enum entry_way {
-    ENTRY_KEEP, /* the log already belongs to this cluster */
-    ENTRY_DROP,
-    ENTRY_ADD,
-    ENTRY_WAYS
+enum cluster_join_mode {
+    CLUSTER_JOIN_KEEP, /* the log already belongs to this cluster */
+    CLUSTER_JOIN_DROP,
+    CLUSTER_JOIN_ADD,
+    CLUSTER_JOIN_MODES
 };
 
 /* Stages a join by saving the cluster's roster in a file named after `mode`. `self` is
  * the key that the node joins with: its current key, or the one in CLUSTER_JOIN_NEXT_KEY.
  * Errors: those of state_dir_put() */
-enum err entry_note(const struct roster *roster, const struct public_key *self,
-                    enum entry_way mode);
-bool entry_is_noted(void);
+enum err cluster_join_stage(const struct roster *roster, const struct public_key *self,
+                            enum cluster_join_mode mode);
+bool cluster_join_is_staged(void);
 /* Recreates the log directory if a crash during a join left the node without one. Call
  * before opening the log. */
-void entry_mend(void);
+void cluster_join_repair_log_dir(void);
 /* Completes the staged join, if there is one. The log must be closed. `has_blocks` is
  * true if the log holds any block.
  * Errors: ERR_IO, ERR_FULL, ERR_MALFORMED; all logged */
-enum err entry_finish(bool has_blocks);
+enum err cluster_join_finish(bool has_blocks);
 
 #endif

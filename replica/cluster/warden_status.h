@@ -6,8 +6,8 @@
 #include "replica/membership/node_report.h"
 
 struct warden_status {
-    struct report report;
-    char says[400]; /* why the member is not running, for the operator; or "" */
+    struct node_report report;
+    char reason[400]; /* why the member is not running, for the operator; or "" */
 };
 
 struct warden_status_shm;

@@ -43,7 +43,7 @@ static json_t *check_available(const struct cluster *c)
     if (c == NULL)
         return control_error(
             "the node does not run. To start it, run: systemctl start tally");
-    if (c->enters)
+    if (c->join_staged)
         return json_pack("{s:s, s:b}", "error", "the node is entering a cluster", "again",
                          1);
     return NULL;
@@ -56,12 +56,12 @@ static json_t *check_can_change_roster(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
 
-    if (c == NULL || c->enters)
+    if (c == NULL || c->join_staged)
         return check_available(c);
-    if (cluster_is_by_hand(c) || membership_is_out(&c->council))
-        return control_error(cluster_is_by_hand(c) ? manual_cluster_message
-                                                   : removed_message);
-    roster = &c->council.roster;
+    if (cluster_is_static(c) || membership_is_removed(&c->membership))
+        return control_error(cluster_is_static(c) ? manual_cluster_message
+                                                  : removed_message);
+    roster = &c->membership.roster;
     for (size_t i = 0; c->network != NULL && i < network_count(c->network); i++) {
         struct network_peer peer;
 
@@ -69,7 +69,7 @@ static json_t *check_can_change_roster(const struct cluster *c, uint64_t now_ms)
         if (roster->count > 1 && roster->node[1].order == 1 && peer.figures.connected &&
             roster_is_live(roster, &peer.key) &&
             roster_find(roster, &peer.key)->order == 1 &&
-            membership_heard(&c->council, &peer.key, now_ms) == NULL)
+            membership_recent_report(&c->membership, &peer.key, now_ms) == NULL)
             return error_response(
                 json_sprintf("%s has not changed over: upgrade Tally there, and run "
                              "there: tallyctl cluster adopt",
@@ -94,12 +94,14 @@ static json_t *do_invite(const struct control_view *view, const json_t *json)
     if (refusal != NULL)
         return refusal;
     for (size_t i = 0; i < count && valid; i++)
-        valid = json_is_string(json_array_get(list, i)) &&
-                row_key(json_string_value(json_array_get(list, i)), &keys[i]);
+        valid =
+            json_is_string(json_array_get(list, i)) &&
+            line_fields_parse_key(json_string_value(json_array_get(list, i)), &keys[i]);
     if (!valid)
         return control_error(
             "expected 1 to 16 keys, and this node's address with its port");
-    err = membership_invite(&view->about.cluster->council, keys, count, address, now_s);
+    err =
+        membership_invite(&view->about.cluster->membership, keys, count, address, now_s);
     if (err == ERR_RANGE)
         return error_response(
             json_sprintf("no room: a cluster has at most %d nodes, %d with the removed "
@@ -108,7 +110,7 @@ static json_t *do_invite(const struct control_view *view, const json_t *json)
     if (err != ERR_OK)
         return save_error_response(err);
     return json_pack("{s:o}", "ends_ms",
-                     control_json_u64((now_s + INVITATION_GOOD_S) * 1000));
+                     control_json_u64((now_s + INVITATION_LIFETIME_S) * 1000));
 }
 
 /* Finds the key of the node called `name`: a live member, or an invited node that has yet
@@ -119,7 +121,7 @@ static bool find_node_key(const struct membership *c, const char *name,
     char node_name[ROSTER_NAME_SIZE];
 
     for (size_t i = 0; i < c->roster.count; i++) {
-        roster_name(&c->roster, &c->roster.node[i], node_name);
+        roster_display_name(&c->roster, &c->roster.node[i], node_name);
         *key = c->roster.node[i].key;
         if (strcmp(node_name, name) == 0 && !c->roster.node[i].removed)
             return true;
@@ -128,9 +130,9 @@ static bool find_node_key(const struct membership *c, const char *name,
     for (size_t i = 0; i < c->invitations.count; i++) {
         const struct invitation *invitation = &c->invitations.all[i];
 
-        *key = invitation->user.key;
-        if (membership_awaits(c, invitation, clock_wall_ms() / 1000) &&
-            strcmp(invitation->user.name, name) == 0)
+        *key = invitation->invitee.key;
+        if (membership_join_pending(c, invitation, clock_wall_ms() / 1000) &&
+            strcmp(invitation->invitee.name, name) == 0)
             return true;
     }
     return false;
@@ -154,7 +156,7 @@ static json_t *do_remove(const struct control_view *view, const json_t *json)
         bool was_removed = false;
 
         if (name != NULL &&
-            find_node_key(&c->council, name, &keys[count], &was_removed)) {
+            find_node_key(&c->membership, name, &keys[count], &was_removed)) {
             if (roster_same_key(&keys[count++], &c->key.public))
                 return error_response(
                     json_sprintf("%s is this node: run that on one that stays", name));
@@ -164,7 +166,7 @@ static json_t *do_remove(const struct control_view *view, const json_t *json)
                              name != NULL ? name : "without a name"));
         }
     }
-    err = membership_remove(&c->council, keys, count, clock_mono_ms());
+    err = membership_remove(&c->membership, keys, count, clock_mono_ms());
     return err == ERR_OK ? json_object() : save_error_response(err);
 }
 
@@ -181,14 +183,14 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
     json_t *refusal = check_available(c);
     enum err err;
 
-    if (refusal != NULL || cluster_has_list(c))
+    if (refusal != NULL || cluster_has_roster(c))
         return refusal != NULL ? refusal : json_object();
-    if (!cluster_is_by_hand(c))
+    if (!cluster_is_static(c))
         return control_error(
             "tally.conf names no other node. To begin a cluster, run: tallyctl "
             "cluster invite");
-    for (const struct conf_peer *p = c->written.peers;
-         p < c->written.peers + c->written.count; p++) {
+    for (const struct conf_peer *p = c->configured.peers;
+         p < c->configured.peers + c->configured.count; p++) {
         struct roster_node node = {.order = 1, .removed = p->gone};
 
         memcpy(node.key.byte, p->key, sizeof p->key);
@@ -203,14 +205,14 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
                              p->name));
         roster_put(&roster, &node);
     }
-    memcpy(self.name, c->council.config.name, sizeof self.name);
+    memcpy(self.name, c->membership.config.name, sizeof self.name);
     snprintf(self.address, sizeof self.address, "%s", string_member(json, "address"));
     if (roster_find(&roster, &self.key) == NULL && roster_address_valid(self.address))
         roster_put(&roster, &self);
     if (!roster_is_live(&roster, &self.key))
         return control_error(
             "tally.conf has no [peer] with this node's key and address: add it");
-    err = membership_merge(&c->council, &roster, clock_mono_ms());
+    err = membership_merge(&c->membership, &roster, clock_mono_ms());
     return err == ERR_OK ? json_object() : save_error_response(err);
 }
 
@@ -218,7 +220,7 @@ static json_t *do_adopt(const struct control_view *view, const json_t *json)
 
 static json_t *json_hex(const uint8_t *bytes, size_t len)
 {
-    char hex[2 * APPLICATION_MAX + 1];
+    char hex[2 * JOIN_REQUEST_MAX + 1];
 
     return json_string(sodium_bin2hex(hex, sizeof hex, bytes, len));
 }
@@ -226,9 +228,9 @@ static json_t *json_hex(const uint8_t *bytes, size_t len)
 static json_t *do_apply(const struct control_view *view, const json_t *json)
 {
     const struct cluster *c = view->about.cluster;
-    uint8_t bytes[APPLICATION_MAX];
+    uint8_t bytes[JOIN_REQUEST_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct application application = {.port = ROSTER_PORT};
+    struct join_request application = {.port = ROSTER_PORT};
     struct public_key invitation;
     struct key_pair key;
     json_t *refusal = check_available(c);
@@ -236,26 +238,26 @@ static json_t *do_apply(const struct control_view *view, const json_t *json)
 
     if (refusal != NULL)
         return refusal;
-    if (cluster_is_by_hand(c))
+    if (cluster_is_static(c))
         return control_error(
             "this node's tally.conf names other nodes. Take its sections [peer] "
             "out, and run: systemctl reload tally");
-    if (!row_key(string_member(json, "invitation"), &invitation) ||
+    if (!line_fields_parse_key(string_member(json, "invitation"), &invitation) ||
         !roster_address_valid(string_member(json, "reached")))
         return control_error(
             "expected an invitation's key, and where its node was reached");
     key = c->key;
     if (json_is_true(json_object_get(json, "new_key")))
-        err = key_read_named(ENTRY_NEXT_KEY, true, &key);
+        err = key_read_named(CLUSTER_JOIN_NEXT_KEY, true, &key);
     application.key = key.public;
     if (!json_is_true(json_object_get(json, "empty")))
         application.cluster = view->figures.core.cluster;
-    if (c->written.listen[0] != '\0')
-        application.port = (uint16_t)roster_port(c->written.listen, PORT_PEERS);
-    memcpy(application.name, c->council.config.name, sizeof application.name);
-    snprintf(application.reached, sizeof application.reached, "%s",
+    if (c->configured.listen[0] != '\0')
+        application.port = (uint16_t)roster_port(c->configured.listen, PORT_PEERS);
+    memcpy(application.name, c->membership.config.name, sizeof application.name);
+    snprintf(application.inviter_address, sizeof application.inviter_address, "%s",
              string_member(json, "reached"));
-    application_write(&application, &crypto_real, &key, &invitation, &w);
+    join_msg_write_request(&application, &crypto_real, &key, &invitation, &w);
     sodium_memzero(&key, sizeof key);
     if (err != ERR_OK)
         return save_error_response(err);
@@ -275,11 +277,12 @@ static bool share_other_node(const struct roster *a, const struct roster *b,
 
 static json_t *do_enter(const struct control_view *view, const json_t *json)
 {
-    static const char *const modes[ENTRY_WAYS] = {
-        [ENTRY_KEEP] = "keep", [ENTRY_DROP] = "drop", [ENTRY_ADD] = "add"};
+    static const char *const modes[CLUSTER_JOIN_MODES] = {[CLUSTER_JOIN_KEEP] = "keep",
+                                                          [CLUSTER_JOIN_DROP] = "drop",
+                                                          [CLUSTER_JOIN_ADD] = "add"};
     const char *nodes = string_member(json, "nodes");
     struct cluster *c = view->about.cluster;
-    enum entry_way mode = ENTRY_KEEP;
+    enum cluster_join_mode mode = CLUSTER_JOIN_KEEP;
     json_t *refusal = check_available(c);
     struct public_key self;
     struct roster roster;
@@ -287,25 +290,27 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
 
     if (refusal != NULL)
         return refusal;
-    while (mode < ENTRY_WAYS && strcmp(modes[mode], string_member(json, "log")) != 0)
+    while (mode < CLUSTER_JOIN_MODES &&
+           strcmp(modes[mode], string_member(json, "log")) != 0)
         mode++;
-    if (mode == ENTRY_WAYS || !row_key(string_member(json, "key"), &self) ||
+    if (mode == CLUSTER_JOIN_MODES ||
+        !line_fields_parse_key(string_member(json, "key"), &self) ||
         roster_read(nodes, strlen(nodes), &roster, NULL) != ERR_OK ||
-        !roster_is_live(&roster, &self) || !cluster_has_good_keys(&roster))
+        !roster_is_live(&roster, &self) || !cluster_keys_valid(&roster))
         return control_error(
             "expected a list of nodes, this node's key in it, and what becomes "
             "of its log: keep, drop or add");
     /* The node has already joined. The request may be a retry, so just merge the
      * roster. */
     if (roster_same_key(&self, &c->key.public) &&
-        roster_is_live(&c->council.roster, &self)) {
-        if (!share_other_node(&roster, &c->council.roster, &self))
+        roster_is_live(&c->membership.roster, &self)) {
+        if (!share_other_node(&roster, &c->membership.roster, &self))
             return control_error(
                 "this node has become part of another cluster meanwhile: see tallyctl cluster");
-        err = membership_merge(&c->council, &roster, clock_mono_ms());
+        err = membership_merge(&c->membership, &roster, clock_mono_ms());
     } else {
-        err = entry_note(&roster, &self, mode);
-        c->enters = err == ERR_OK;
+        err = cluster_join_stage(&roster, &self, mode);
+        c->join_staged = err == ERR_OK;
     }
     return err == ERR_OK ? json_object() : save_error_response(err);
 }

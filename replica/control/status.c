@@ -140,7 +140,7 @@ static json_t *status_etcd(const struct control_view *view)
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
         has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
         health.version, "answer_us", control_json_u64(health.answer_us), "answers",
-        control_json_times(final_numbers_answers(view->about.finals)), "failed",
+        control_json_times(final_numbers_latencies(view->about.finals)), "failed",
         control_json_u64(final_numbers_failed(view->about.finals)), "says", health.text,
         "numbers", gives_numbers, "epoch", control_json_u64(f->epoch), "doubt",
         json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));

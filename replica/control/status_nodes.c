@@ -14,7 +14,7 @@ static json_t *json_name(const struct roster *roster, const struct roster_node *
 
     if (node == NULL)
         return json_null();
-    roster_name(roster, node, name);
+    roster_display_name(roster, node, name);
     return json_string(name);
 }
 
@@ -33,9 +33,10 @@ static bool is_connected(const struct cluster *c, const struct public_key *key)
 static json_t *json_node(const struct cluster *c, const struct roster_node *node,
                          uint64_t now_ms)
 {
-    const struct roster *roster = &c->council.roster;
+    const struct roster *roster = &c->membership.roster;
     const struct roster_node *inviter = roster_find(roster, &node->inviter);
-    const struct heard *heard = membership_heard(&c->council, &node->key, now_ms);
+    const struct received_report *heard =
+        membership_recent_report(&c->membership, &node->key, now_ms);
     char key[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
 
     key_format(&node->key, key, fingerprint);
@@ -45,8 +46,8 @@ static json_t *json_node(const struct cluster *c, const struct roster_node *node
         roster_same_key(&node->key, &c->key.public), "connected",
         is_connected(c, &node->key), "invited_by",
         json_name(roster, inviter != node ? inviter : NULL), "member",
-        roster_is_member(roster, &node->key), "etcd",
-        heard != NULL ? report_state_name(heard->report.state) : NULL, "numbers",
+        roster_is_etcd_member(roster, &node->key), "etcd",
+        heard != NULL ? node_report_state_name(heard->report.state) : NULL, "numbers",
         heard != NULL
             ? status_name(heard->report.final ? STATUS_FINAL : STATUS_PROVISIONAL)
             : NULL);
@@ -57,11 +58,11 @@ static void add_closed_ports(const struct cluster *c, const struct roster_node *
 {
     static const enum roster_port ports[] = {PORT_PEERS, PORT_ETCD_CLIENTS,
                                              PORT_ETCD_MEMBERS};
-    const struct roster *roster = &c->council.roster;
+    const struct roster *roster = &c->membership.roster;
 
     for (size_t i = 0; i < sizeof ports / sizeof *ports; i++)
         if (json_array_size(list) < CLOSED_MAX &&
-            etcd_bootstrap_is_closed(&c->council, from, to, ports[i], now_ms))
+            etcd_bootstrap_port_blocked(&c->membership, from, to, ports[i], now_ms))
             json_array_append_new(
                 list, json_pack("{s:o, s:o, s:i}", "from", json_name(roster, from), "to",
                                 json_name(roster, to), "port",
@@ -73,12 +74,12 @@ static void add_closed_ports(const struct cluster *c, const struct roster_node *
  * is a roster. */
 static json_t *json_unlisted(const struct cluster *c)
 {
-    for (size_t i = 0; i < c->written.count; i++) {
+    for (size_t i = 0; i < c->configured.count; i++) {
         struct public_key key;
 
-        memcpy(key.byte, c->written.peers[i].key, sizeof key.byte);
-        if (roster_find(&c->council.roster, &key) == NULL)
-            return json_string(c->written.peers[i].name);
+        memcpy(key.byte, c->configured.peers[i].key, sizeof key.byte);
+        if (roster_find(&c->membership.roster, &key) == NULL)
+            return json_string(c->configured.peers[i].name);
     }
     return json_null();
 }
@@ -87,11 +88,11 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
     json_t *list, *closed;
-    char folder[ENTRY_ASIDE_SIZE], mark[ENTRY_MARK_SIZE];
+    char folder[CLUSTER_JOIN_ARCHIVE_SIZE], mark[CLUSTER_JOIN_MARKER_SIZE];
 
-    if (c == NULL || !cluster_has_list(c))
+    if (c == NULL || !cluster_has_roster(c))
         return json_null();
-    roster = &c->council.roster;
+    roster = &c->membership.roster;
     list = json_array();
     closed = json_array();
     for (const struct roster_node *to = roster->node; to < roster->node + roster->count;
@@ -104,7 +105,8 @@ json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
                 add_closed_ports(c, &roster->node[i], to, now_ms, closed);
     }
     return json_pack("{s:o, s:o, s:b, s:b, s:s, s:o, s:b}", "list", list, "closed",
-                     closed, "removed", membership_is_out(&c->council), "runs_etcd",
-                     cluster_runs_etcd(c), "says", c->news.says, "unlisted",
-                     json_unlisted(c), "to_add", entry_find_to_add(folder, mark));
+                     closed, "removed", membership_is_removed(&c->membership),
+                     "runs_etcd", cluster_runs_etcd(c), "says", c->warden_status.reason,
+                     "unlisted", json_unlisted(c), "to_add",
+                     cluster_join_find_marker(folder, mark));
 }

@@ -13,7 +13,7 @@ static void roster_with_self(const struct membership *m,
                              const struct invitation *invitation, struct roster *roster)
 {
     struct roster_node self = {
-        .key = m->config.own, .inviter = m->config.own, .order = 1};
+        .key = m->config.own_key, .inviter = m->config.own_key, .order = 1};
 
     *roster = m->roster;
     if (roster->count > 0)
@@ -23,12 +23,12 @@ static void roster_with_self(const struct membership *m,
     roster_put(roster, &self);
 }
 
-bool membership_awaits(const struct membership *m, const struct invitation *invitation,
-                       uint64_t now_s)
+bool membership_join_pending(const struct membership *m,
+                             const struct invitation *invitation, uint64_t now_s)
 {
-    return invitation->used_s > 0 && !membership_is_out(m) &&
-           invitation_lasts(invitation, now_s, INVITATION_GRACE_S) &&
-           roster_find(&m->roster, &invitation->user.key) == NULL;
+    return invitation->used_s > 0 && !membership_is_removed(m) &&
+           invitation_is_valid(invitation, now_s, INVITATION_GRACE_S) &&
+           roster_find(&m->roster, &invitation->invitee.key) == NULL;
 }
 
 /* Adds the nodes whose join is pending to *roster. Skips a pending join from `address`,
@@ -39,9 +39,9 @@ static void add_pending_joins(const struct membership *m, const char *address,
     for (size_t i = 0; i < m->invitations.count; i++) {
         const struct invitation *other = &m->invitations.all[i];
 
-        if (membership_awaits(m, other, now_s) &&
-            strcmp(other->user.address, address) != 0)
-            roster_put(roster, &other->user);
+        if (membership_join_pending(m, other, now_s) &&
+            strcmp(other->invitee.address, address) != 0)
+            roster_put(roster, &other->invitee);
     }
 }
 
@@ -71,7 +71,7 @@ static void choose_name(const struct roster *roster, const char *requested,
 
 static enum admission_verdict refuse_naming(const struct roster_node *node,
                                             enum admission_verdict verdict,
-                                            struct admission *response)
+                                            struct join_response *response)
 {
     memcpy(response->name, node->name, sizeof response->name);
     memcpy(response->address, node->address, sizeof response->address);
@@ -81,33 +81,35 @@ static enum admission_verdict refuse_naming(const struct roster_node *node,
 static enum admission_verdict check_invitation(const struct membership *m,
                                                const struct invitation *invitation,
                                                const struct roster_node *node,
-                                               uint64_t now_s, struct admission *response)
+                                               uint64_t now_s,
+                                               struct join_response *response)
 {
-    const bool same = roster_same_key(&invitation->user.key, &node->key) &&
-                      strcmp(invitation->user.address, node->address) == 0;
+    const bool same = roster_same_key(&invitation->invitee.key, &node->key) &&
+                      strcmp(invitation->invitee.address, node->address) == 0;
 
     response->time_s = invitation->used_s;
     if (invitation->used_s > 0 && !same && !MUTANT(invite_twice))
-        return refuse_naming(&invitation->user, ADMISSION_USED, response);
-    return invitation_lasts(invitation, now_s, 0) && !membership_is_out(m)
+        return refuse_naming(&invitation->invitee, ADMISSION_USED, response);
+    return invitation_is_valid(invitation, now_s, 0) && !membership_is_removed(m)
                ? ADMISSION_GRANTED
-               : ADMISSION_ENDED;
+               : ADMISSION_EXPIRED;
 }
 
 /* Checks a joining node for a duplicate key or address, and the roster for capacity.
  * `all` is the roster plus the nodes whose join is pending. */
 static enum admission_verdict check_node(const struct roster *all,
                                          const struct roster_node *node,
-                                         struct admission *response)
+                                         struct join_response *response)
 {
     const struct roster_node *same_key = roster_find(all, &node->key),
                              *same_address = find_live(all, "", node->address);
 
     if (same_key != NULL && !MUTANT(admit_copy))
-        return refuse_naming(
-            same_key, same_key->removed ? ADMISSION_REMOVED : ADMISSION_COPY, response);
+        return refuse_naming(same_key,
+                             same_key->removed ? ADMISSION_REMOVED : ADMISSION_KEY_IN_USE,
+                             response);
     if (same_address != NULL)
-        return refuse_naming(same_address, ADMISSION_ADDRESS, response);
+        return refuse_naming(same_address, ADMISSION_ADDRESS_IN_USE, response);
     return all->count == ROSTER_MAX || roster_live_count(all) >= ROSTER_LIVE_MAX
                ? ADMISSION_FULL
                : ADMISSION_GRANTED;
@@ -121,15 +123,16 @@ static enum err record_use(struct membership *m, size_t index,
 
     /* Revoke the machine's earlier attempt. */
     for (struct invitation *i = next.all; i < next.all + next.count; i++)
-        if (membership_awaits(m, i, used->used_s) &&
-            strcmp(i->user.address, used->user.address) == 0)
-            i->made_s = 0;
+        if (membership_join_pending(m, i, used->used_s) &&
+            strcmp(i->invitee.address, used->invitee.address) == 0)
+            i->created_s = 0;
     next.all[index] = *used;
     err = MUTANT(forget_use) ? ERR_OK : m->config.save_invitations(m->config.arg, &next);
     if (err != ERR_OK)
         return err;
     m->invitations = next;
-    log_info("%s at %s has used an invitation", used->user.name, used->user.address);
+    log_info("%s at %s has used an invitation", used->invitee.name,
+             used->invitee.address);
     return ERR_OK;
 }
 
@@ -139,9 +142,9 @@ static enum err record_use(struct membership *m, size_t index,
 static enum admission_verdict decide_admission(struct membership *m, size_t index,
                                                struct invitation *used,
                                                const char *requested, bool foreign,
-                                               struct admission *response)
+                                               struct join_response *response)
 {
-    struct roster_node *node = &used->user;
+    struct roster_node *node = &used->invitee;
     const struct roster_node *known = roster_find(&m->roster, &node->key);
     enum admission_verdict verdict;
     struct roster all;
@@ -150,7 +153,7 @@ static enum admission_verdict decide_admission(struct membership *m, size_t inde
     /* A node that is already in the roster is only fetching the roster again, so its
      * invitation need not be valid or unused. */
     if (known != NULL && !known->removed && strcmp(known->address, node->address) == 0 &&
-        !roster_same_key(&node->key, &m->config.own))
+        !roster_same_key(&node->key, &m->config.own_key))
         return foreign ? ADMISSION_FOREIGN : ADMISSION_GRANTED;
     verdict =
         check_invitation(m, &m->invitations.all[index], node, used->used_s, response);
@@ -171,25 +174,26 @@ static enum admission_verdict decide_admission(struct membership *m, size_t inde
 }
 
 void membership_admit(struct membership *m, const struct public_key *invitation,
-                      const struct application *request, const char *host,
+                      const struct join_request *request, const char *host,
                       const struct id *cluster, uint64_t now_s,
-                      struct admission *response)
+                      struct join_response *response)
 {
     const bool foreign =
         !id_is_zero(&request->cluster) && !id_equal(&request->cluster, cluster);
 
     memset(response, 0, sizeof *response);
-    response->verdict = ADMISSION_ENDED;
+    response->verdict = ADMISSION_EXPIRED;
     for (size_t i = 0; i < m->invitations.count; i++) {
         struct invitation used = m->invitations.all[i];
 
         if (!roster_same_key(&used.key, invitation))
             continue;
         used.used_s = now_s;
-        used.user = (struct roster_node){.key = request->key, .inviter = m->config.own};
-        memcpy(used.address, request->reached, sizeof used.address);
+        used.invitee =
+            (struct roster_node){.key = request->key, .inviter = m->config.own_key};
+        memcpy(used.address, request->inviter_address, sizeof used.address);
         response->verdict =
-            roster_address(host, request->port, used.user.address)
+            roster_format_address(host, request->port, used.invitee.address)
                 ? decide_admission(m, i, &used, request->name, foreign, response)
                 : ADMISSION_FAILED;
         return;
@@ -203,11 +207,11 @@ enum err membership_confirm(struct membership *m, const struct public_key *key,
         const struct invitation *invitation = &m->invitations.all[i];
         struct roster next;
 
-        if (!membership_awaits(m, invitation, now.wall_s) ||
-            !roster_same_key(&invitation->user.key, key))
+        if (!membership_join_pending(m, invitation, now.wall_s) ||
+            !roster_same_key(&invitation->invitee.key, key))
             continue;
         roster_with_self(m, invitation, &next);
-        roster_put(&next, &invitation->user);
+        roster_put(&next, &invitation->invitee);
         return membership_merge(m, &next, now.mono_ms);
     }
     return ERR_OK;

@@ -87,10 +87,10 @@ static void write_pem(const char *label, const struct writer *der, struct writer
 
     sodium_bin2base64(text, sizeof text, der->start, der->len,
                       sodium_base64_VARIANT_ORIGINAL);
-    row_write(w, "-----BEGIN %s-----\n", label);
+    line_fields_printf(w, "-----BEGIN %s-----\n", label);
     for (size_t at = 0; at < strlen(text); at += LINE)
-        row_write(w, "%.*s\n", LINE, text + at);
-    row_write(w, "-----END %s-----\n", label);
+        line_fields_printf(w, "%.*s\n", LINE, text + at);
+    line_fields_printf(w, "-----END %s-----\n", label);
     sodium_memzero(text, sizeof text);
 }
 

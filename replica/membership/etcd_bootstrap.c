@@ -15,7 +15,7 @@ struct summary {
     uint16_t min_version;
 };
 
-static void add_report(struct summary *s, const struct report *report)
+static void add_report(struct summary *s, const struct node_report *report)
 {
     s->works = s->works || report->state == ETCD_WORKS || report->state == ETCD_RESTARTS;
     s->full = s->full || report->state == ETCD_FULL;
@@ -26,17 +26,17 @@ static void add_report(struct summary *s, const struct report *report)
     s->usable_voters += report->voters > 0 && report->state != ETCD_FAILS;
     if (report->voters > s->voters)
         s->voters = report->voters;
-    if (report->needs > s->min_version)
-        s->min_version = report->needs;
+    if (report->min_version > s->min_version)
+        s->min_version = report->min_version;
 }
 
 static struct summary summarize_reports(const struct membership *m, uint64_t now_ms)
 {
-    struct summary s = {.complete = m->roster.count > 0 && !membership_is_out(m)};
+    struct summary s = {.complete = m->roster.count > 0 && !membership_is_removed(m)};
 
     for (size_t i = 0; i < m->roster.count; i++) {
-        const struct heard *received =
-            membership_heard(m, &m->roster.node[i].key, now_ms);
+        const struct received_report *received =
+            membership_recent_report(m, &m->roster.node[i].key, now_ms);
 
         if (m->roster.node[i].removed || (received == NULL && MUTANT(begin_apart)))
             continue;
@@ -53,14 +53,16 @@ static struct summary summarize_reports(const struct membership *m, uint64_t now
 /* Chooses the node that bootstraps etcd: the one with the oldest etcd version, because a
  * member cannot join a cluster of a newer version. Returns NULL if no node can run
  * etcd. */
-static const struct heard *choose_founder(const struct membership *m, uint64_t now_ms)
+static const struct received_report *choose_founder(const struct membership *m,
+                                                    uint64_t now_ms)
 {
-    const struct roster_node *members[ROSTER_MEMBERS];
-    const size_t count = roster_members(&m->roster, members);
-    const struct heard *best = NULL;
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
+    const size_t count = roster_etcd_members(&m->roster, members);
+    const struct received_report *best = NULL;
 
     for (size_t i = 0; i < count; i++) {
-        const struct heard *received = membership_heard(m, &members[i]->key, now_ms);
+        const struct received_report *received =
+            membership_recent_report(m, &members[i]->key, now_ms);
 
         if (received == NULL || received->report.version == 0 ||
             received->report.state == ETCD_BLOCKED)
@@ -74,7 +76,8 @@ static const struct heard *choose_founder(const struct membership *m, uint64_t n
 
 /* Returns the reason why etcd has to be bootstrapped, or NULL if there is none. */
 static const char *bootstrap_reason(const struct membership *m, const struct summary *s,
-                                    const struct heard *founder, uint64_t now_ms)
+                                    const struct received_report *founder,
+                                    uint64_t now_ms)
 {
     if (m->roster.era == 0)
         return "the cluster has none yet";
@@ -87,7 +90,7 @@ static const char *bootstrap_reason(const struct membership *m, const struct sum
         return NULL;
     if (2 * s->usable_voters <= s->voters && !MUTANT(wait_for_lost))
         return "most of its members are removed, or have lost their data";
-    if (m->idle_ms != 0 && now_ms - m->idle_ms >= ETCD_BOOTSTRAP_IDLE_MS)
+    if (m->etcd_down_ms != 0 && now_ms - m->etcd_down_ms >= ETCD_BOOTSTRAP_OUTAGE_MS)
         return "it has not worked for ten minutes, though all nodes run";
     return NULL;
 }
@@ -106,9 +109,9 @@ static enum err start_era(struct membership *m, const char *reason, uint64_t now
     log_write(m->roster.era == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
               "etcd begins %son this node: %s", m->roster.era == 0 ? "" : "anew ",
               reason);
-    m->founded_ms = now_ms;
-    m->anew_ms = m->idle_ms = 0;
-    err = m->config.found(m->config.arg, next.era);
+    m->bootstrapped_ms = now_ms;
+    m->bootstrap_needed_ms = m->etcd_down_ms = 0;
+    err = m->config.save_founder(m->config.arg, next.era);
     return err == ERR_OK ? membership_merge(m, &next, now_ms) : err;
 }
 
@@ -118,21 +121,23 @@ static void track_since(uint64_t *since_ms, bool condition, uint64_t now_ms)
     *since_ms = !condition ? 0 : *since_ms != 0 ? *since_ms : now_ms;
 }
 
-enum err etcd_bootstrap_turn(struct membership *m, uint64_t now_ms)
+enum err etcd_bootstrap_tick(struct membership *m, uint64_t now_ms)
 {
     const struct summary s = summarize_reports(m, now_ms);
-    const struct heard *founder = s.complete ? choose_founder(m, now_ms) : NULL;
+    const struct received_report *founder = s.complete ? choose_founder(m, now_ms) : NULL;
     const char *reason = NULL;
 
     if (s.works && !s.full)
-        m->founded_ms = 0;
-    track_since(&m->idle_ms, s.complete && !s.works && !s.blocked, now_ms);
-    if (founder != NULL && roster_same_key(&founder->key, &m->config.own))
+        m->bootstrapped_ms = 0;
+    track_since(&m->etcd_down_ms, s.complete && !s.works && !s.blocked, now_ms);
+    if (founder != NULL && roster_same_key(&founder->key, &m->config.own_key))
         reason = bootstrap_reason(m, &s, founder, now_ms);
-    track_since(&m->anew_ms, reason != NULL, now_ms);
+    track_since(&m->bootstrap_needed_ms, reason != NULL, now_ms);
     if (reason == NULL ||
-        (m->roster.era > 0 && now_ms - m->anew_ms < ETCD_BOOTSTRAP_SURE_MS) ||
-        (m->founded_ms != 0 && now_ms - m->founded_ms < ETCD_BOOTSTRAP_PAUSE_MS))
+        (m->roster.era > 0 &&
+         now_ms - m->bootstrap_needed_ms < ETCD_BOOTSTRAP_CONFIRM_MS) ||
+        (m->bootstrapped_ms != 0 &&
+         now_ms - m->bootstrapped_ms < ETCD_BOOTSTRAP_BACKOFF_MS))
         return ERR_OK;
     return start_era(m, reason, now_ms);
 }
@@ -144,20 +149,22 @@ bool etcd_bootstrap_all_use_etcd(const struct membership *m, uint64_t now_ms)
     return s.complete && s.works;
 }
 
-bool etcd_bootstrap_is_closed(const struct membership *m, const struct roster_node *from,
-                              const struct roster_node *to, enum roster_port port,
-                              uint64_t now_ms)
+bool etcd_bootstrap_port_blocked(const struct membership *m,
+                                 const struct roster_node *from,
+                                 const struct roster_node *to, enum roster_port port,
+                                 uint64_t now_ms)
 {
-    const struct heard *reporter = membership_heard(m, &from->key, now_ms),
-                       *target = membership_heard(m, &to->key, now_ms);
-    struct knock ports;
+    const struct received_report *reporter =
+                                     membership_recent_report(m, &from->key, now_ms),
+                                 *target = membership_recent_report(m, &to->key, now_ms);
+    struct unreachable_ports ports;
 
     /* If `to` has only just come up, the report of `from` may still describe the time
      * when `to` was down. */
     if (reporter == NULL || target == NULL ||
-        now_ms - target->since_ms < MEMBERSHIP_HEARD_MS)
+        now_ms - target->up_since_ms < MEMBERSHIP_TIMEOUT_MS)
         return false;
-    ports = report_knock(&reporter->report, &to->key);
-    return (ports.silent & 1U << port) != 0 ||
+    ports = node_report_unreachable(&reporter->report, &to->key);
+    return (ports.timed_out & 1U << port) != 0 ||
            ((ports.refused & 1U << port) != 0 && target->report.state == ETCD_WORKS);
 }

@@ -16,19 +16,19 @@
 enum {
     /* A reason to bootstrap again must persist this long, because reports arrive with a
      * delay. */
-    ETCD_BOOTSTRAP_SURE_MS = 3000,
+    ETCD_BOOTSTRAP_CONFIRM_MS = 3000,
     /* Minimum interval between two bootstraps by one node, if etcd has not worked in
      * between. */
-    ETCD_BOOTSTRAP_PAUSE_MS = 30000,
+    ETCD_BOOTSTRAP_BACKOFF_MS = 30000,
     /* etcd is also bootstrapped again if it has been down this long for no known reason.
      * A member with an 8 GiB database starts in less time. */
-    ETCD_BOOTSTRAP_IDLE_MS = 10 * 60 * 1000,
+    ETCD_BOOTSTRAP_OUTAGE_MS = 10 * 60 * 1000,
 };
 
 /* Starts a new era if one is needed and this node is the chosen founder. Call after
  * membership_tick().
  * Errors: those of the save_founder() and save_roster() callbacks */
-enum err etcd_bootstrap_turn(struct membership *m, uint64_t now_ms);
+enum err etcd_bootstrap_tick(struct membership *m, uint64_t now_ms);
 
 /* Returns true if all live nodes are reporting and use the current era's etcd, and at
  * least one etcd member works. A new epoch of FINAL numbers can then be started. */
@@ -36,8 +36,9 @@ bool etcd_bootstrap_all_use_etcd(const struct membership *m, uint64_t now_ms);
 
 /* Returns true if a firewall appears to block `port` between two nodes: `to` is running,
  * but `from` reports that it cannot connect to that port. */
-bool etcd_bootstrap_is_closed(const struct membership *m, const struct roster_node *from,
-                              const struct roster_node *to, enum roster_port port,
-                              uint64_t now_ms);
+bool etcd_bootstrap_port_blocked(const struct membership *m,
+                                 const struct roster_node *from,
+                                 const struct roster_node *to, enum roster_port port,
+                                 uint64_t now_ms);
 
 #endif

@@ -17,7 +17,7 @@ enum {
 
 /* ---- tokens ---- */
 
-static void encode_token(const struct invitation_word *token,
+static void encode_token(const struct invitation_token *token,
                          uint8_t bytes[PAYLOAD_BYTES + CHECKSUM_BYTES])
 {
     uint8_t hash[crypto_generichash_BYTES];
@@ -30,8 +30,8 @@ static void encode_token(const struct invitation_word *token,
 
 /* The default port is omitted, and with it the brackets around an IPv6 address, which a
  * shell would treat as a glob pattern. */
-void invitation_write_word(const struct invitation_word *token,
-                           char text[INVITATION_WORD_SIZE])
+void invitation_write_token(const struct invitation_token *token,
+                            char text[INVITATION_TOKEN_SIZE])
 {
     uint8_t bytes[PAYLOAD_BYTES + CHECKSUM_BYTES];
     size_t len;
@@ -43,7 +43,7 @@ void invitation_write_word(const struct invitation_word *token,
     len = strlen(text);
     text[len++] = '/';
     encode_token(token, bytes);
-    sodium_bin2base64(text + len, INVITATION_WORD_SIZE - len, bytes, sizeof bytes,
+    sodium_bin2base64(text + len, INVITATION_TOKEN_SIZE - len, bytes, sizeof bytes,
                       BASE64);
 }
 
@@ -67,14 +67,15 @@ static bool read_address(const char *text, const char *slash,
         return false;
     memcpy(typed, from, (size_t)(slash - from));
     memcpy(address, typed, sizeof typed);
-    return roster_address_valid(address) || roster_address(typed, ROSTER_PORT, address);
+    return roster_address_valid(address) ||
+           roster_format_address(typed, ROSTER_PORT, address);
 }
 
-enum err invitation_read_word(const char *text, struct invitation_word *token)
+enum err invitation_read_token(const char *text, struct invitation_token *token)
 {
     const char *slash = strrchr(text, '/');
     uint8_t bytes[PAYLOAD_BYTES + CHECKSUM_BYTES], expected[sizeof bytes];
-    char base64[INVITATION_WORD_SIZE];
+    char base64[INVITATION_TOKEN_SIZE];
     size_t count = 0, len;
 
     if (slash == NULL || !read_address(text, slash, token->address))
@@ -92,7 +93,7 @@ enum err invitation_read_word(const char *text, struct invitation_word *token)
     return memcmp(bytes, expected, sizeof bytes) == 0 ? ERR_OK : ERR_MALFORMED;
 }
 
-void invitation_key_pair(const struct invitation_word *token, struct key_pair *pair)
+void invitation_key_pair(const struct invitation_token *token, struct key_pair *pair)
 {
     static const uint8_t purpose[] = "tally invitation 1";
     uint8_t seed[crypto_sign_SEEDBYTES];
@@ -105,52 +106,53 @@ void invitation_key_pair(const struct invitation_word *token, struct key_pair *p
 
 /* ---- invitations stored by the inviting node ---- */
 
-bool invitation_lasts(const struct invitation *invitation, uint64_t now_s,
-                      uint64_t grace_s)
+bool invitation_is_valid(const struct invitation *invitation, uint64_t now_s,
+                         uint64_t grace_s)
 {
-    return invitation->made_s > 0 && now_s + CLOCK_SLACK_S >= invitation->made_s &&
-           (now_s < invitation->made_s + INVITATION_GOOD_S + grace_s ||
+    return invitation->created_s > 0 && now_s + CLOCK_SLACK_S >= invitation->created_s &&
+           (now_s < invitation->created_s + INVITATION_LIFETIME_S + grace_s ||
             MUTANT(invite_for_ever));
 }
 
 void invitations_write(const struct invitations *list, struct writer *w)
 {
-    row_write(w, "tally invitations 1\n");
+    line_fields_printf(w, "tally invitations 1\n");
     for (const struct invitation *i = list->all; i < list->all + list->count; i++) {
-        row_write(w, i->used_s > 0 ? "used" : "open");
-        row_write_key(w, &i->key);
-        row_write(w, " %" PRIu64 " %s", i->made_s, i->address);
+        line_fields_printf(w, i->used_s > 0 ? "used" : "open");
+        line_fields_write_key(w, &i->key);
+        line_fields_printf(w, " %" PRIu64 " %s", i->created_s, i->address);
         if (i->used_s > 0) {
-            row_write(w, " %" PRIu64, i->used_s);
-            roster_write_node(&i->user, w);
+            line_fields_printf(w, " %" PRIu64, i->used_s);
+            roster_write_node(&i->invitee, w);
         } else {
-            row_write(w, "\n");
+            line_fields_printf(w, "\n");
         }
     }
 }
 
-static bool parse_line(const struct row *line, struct invitation *i)
+static bool parse_line(const struct line_fields *line, struct invitation *i)
 {
-    const bool used = row_is(line, "used", 5 + ROSTER_NODE_WORDS);
+    const bool used = line_fields_match(line, "used", 5 + ROSTER_NODE_FIELDS);
 
-    memcpy(i->address, line->word[3], sizeof i->address);
-    return (used || row_is(line, "open", 4)) && row_key(line->word[1], &i->key) &&
-           row_number(line->word[2], INT64_MAX, &i->made_s) &&
+    memcpy(i->address, line->field[3], sizeof i->address);
+    return (used || line_fields_match(line, "open", 4)) &&
+           line_fields_parse_key(line->field[1], &i->key) &&
+           line_fields_parse_number(line->field[2], INT64_MAX, &i->created_s) &&
            roster_address_valid(i->address) &&
-           (!used || (row_number(line->word[4], INT64_MAX, &i->used_s) && i->used_s > 0 &&
-                      roster_read_node(line, &i->user)));
+           (!used || (line_fields_parse_number(line->field[4], INT64_MAX, &i->used_s) &&
+                      i->used_s > 0 && roster_read_node(line, &i->invitee)));
 }
 
 enum err invitations_read(const void *text, size_t len, struct invitations *list)
 {
     struct reader r = reader_of(text, len);
-    struct row line;
+    struct line_fields line;
 
     memset(list, 0, sizeof *list);
-    if (!row_read(&r, &line) || !row_is(&line, "tally", 3) ||
-        strcmp(line.word[1], "invitations") != 0 || strcmp(line.word[2], "1") != 0)
+    if (!line_fields_read(&r, &line) || !line_fields_match(&line, "tally", 3) ||
+        strcmp(line.field[1], "invitations") != 0 || strcmp(line.field[2], "1") != 0)
         return ERR_MALFORMED;
-    while (row_read(&r, &line))
+    while (line_fields_read(&r, &line))
         if (list->count == INVITATIONS_MAX ||
             !parse_line(&line, &list->all[list->count++]))
             return ERR_MALFORMED;

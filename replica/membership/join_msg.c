@@ -41,9 +41,9 @@ static struct hash signed_hash(const struct crypto *crypto, const uint8_t *bytes
     return hash;
 }
 
-void application_write(const struct application *request, const struct crypto *crypto,
-                       const struct key_pair *key, const struct public_key *invitation,
-                       struct writer *w)
+void join_msg_write_request(const struct join_request *request,
+                            const struct crypto *crypto, const struct key_pair *key,
+                            const struct public_key *invitation, struct writer *w)
 {
     const size_t from = w->len;
     uint8_t signature[SIGNATURE_BYTES];
@@ -53,15 +53,16 @@ void application_write(const struct application *request, const struct crypto *c
     write_bytes(w, request->cluster.byte, sizeof request->cluster.byte);
     write_u16(w, request->port);
     write_string(w, request->name);
-    write_string(w, request->reached);
+    write_string(w, request->inviter_address);
     hash = signed_hash(crypto, w->start + from, w->len - from, invitation);
     crypto->sign(signature, &hash, key);
     write_bytes(w, signature, sizeof signature);
 }
 
-enum err application_read(const uint8_t *bytes, size_t len, const struct crypto *crypto,
-                          const struct public_key *invitation,
-                          struct application *request)
+enum err join_msg_read_request(const uint8_t *bytes, size_t len,
+                               const struct crypto *crypto,
+                               const struct public_key *invitation,
+                               struct join_request *request)
 {
     struct reader r = reader_of(bytes, len);
     const uint8_t *signature;
@@ -71,10 +72,10 @@ enum err application_read(const uint8_t *bytes, size_t len, const struct crypto 
     read_copy(&r, request->cluster.byte, sizeof request->cluster.byte);
     request->port = read_u16(&r);
     read_string(&r, request->name, sizeof request->name);
-    read_string(&r, request->reached, sizeof request->reached);
+    read_string(&r, request->inviter_address, sizeof request->inviter_address);
     signature = read_bytes(&r, SIGNATURE_BYTES);
     if (!reader_done(&r) || !name_valid(request->name, strlen(request->name)) ||
-        !roster_address_valid(request->reached))
+        !roster_address_valid(request->inviter_address))
         return ERR_MALFORMED;
     hash = signed_hash(crypto, bytes, len - SIGNATURE_BYTES, invitation);
     return crypto->verify(signature, &hash, &request->key) || MUTANT(trust_applicant)
@@ -82,7 +83,7 @@ enum err application_read(const uint8_t *bytes, size_t len, const struct crypto 
                : ERR_REFUSED;
 }
 
-void admission_write(const struct admission *response, struct writer *w)
+void join_msg_write_response(const struct join_response *response, struct writer *w)
 {
     write_u8(w, (uint8_t)response->verdict);
     write_u64(w, response->time_s);
@@ -92,7 +93,8 @@ void admission_write(const struct admission *response, struct writer *w)
         roster_write(&response->roster, NULL, w);
 }
 
-enum err admission_read(const uint8_t *bytes, size_t len, struct admission *response)
+enum err join_msg_read_response(const uint8_t *bytes, size_t len,
+                                struct join_response *response)
 {
     struct reader r = reader_of(bytes, len);
     const uint8_t verdict = read_u8(&r);

@@ -10,30 +10,31 @@
 #include "replica/membership/roster.h"
 
 enum {
-    APPLICATION_MAX = 320,                 /* maximum encoded size in bytes */
-    ADMISSION_MAX = 192 + ROSTER_TEXT_MAX, /* maximum encoded size in bytes */
+    JOIN_REQUEST_MAX = 320,                    /* maximum encoded size in bytes */
+    JOIN_RESPONSE_MAX = 192 + ROSTER_TEXT_MAX, /* maximum encoded size in bytes */
 };
 
-struct application {
+struct join_request {
     struct public_key key;
     struct id cluster; /* that the joining node's counts belong to; zero if none */
     uint16_t port;     /* on which the joining node will listen for peers */
     char name[ROSTER_NAME_SIZE];
     /* The address at which the joining machine reached the inviting node. */
-    char reached[ROSTER_ADDRESS_SIZE];
+    char inviter_address[ROSTER_ADDRESS_SIZE];
 };
 
 /* Encodes a join request and signs it with `key`, to prove that the machine owns that
  * key. The signature is valid only with this invitation. */
-void application_write(const struct application *request, const struct crypto *crypto,
-                       const struct key_pair *key, const struct public_key *invitation,
-                       struct writer *w);
+void join_msg_write_request(const struct join_request *request,
+                            const struct crypto *crypto, const struct key_pair *key,
+                            const struct public_key *invitation, struct writer *w);
 /* Decodes a join request and verifies its signature.
  * Errors: ERR_MALFORMED
  *         ERR_REFUSED    the signature is invalid */
-enum err application_read(const uint8_t *bytes, size_t len, const struct crypto *crypto,
-                          const struct public_key *invitation,
-                          struct application *request);
+enum err join_msg_read_request(const uint8_t *bytes, size_t len,
+                               const struct crypto *crypto,
+                               const struct public_key *invitation,
+                               struct join_request *request);
 
 /* The inviting node's decision. The values are sent over the network, so never reuse one.
  * Only ADMISSION_GRANTED consumes the invitation. `name`, `address` and `time_s` below
@@ -41,25 +42,26 @@ enum err application_read(const uint8_t *bytes, size_t len, const struct crypto 
 enum admission_verdict {
     ADMISSION_GRANTED = 1,
     ADMISSION_USED = 2, /* node `name` at `address` used the invitation at `time_s` */
-    ADMISSION_ENDED = 3,
-    ADMISSION_COPY = 4,    /* live node `name` has the same key */
-    ADMISSION_REMOVED = 5, /* the key belongs to removed node `name` */
-    ADMISSION_FOREIGN = 6, /* the machine has counts from outside this cluster */
-    ADMISSION_ADDRESS = 7, /* node `name` already has `address` */
-    ADMISSION_FULL = 8,    /* the roster is full */
-    ADMISSION_FAILED = 9,  /* disk error on the inviter, or an unusable address */
+    ADMISSION_EXPIRED = 3,
+    ADMISSION_KEY_IN_USE = 4,     /* live node `name` has the same key */
+    ADMISSION_REMOVED = 5,        /* the key belongs to removed node `name` */
+    ADMISSION_FOREIGN = 6,        /* the machine has counts from outside this cluster */
+    ADMISSION_ADDRESS_IN_USE = 7, /* node `name` already has `address` */
+    ADMISSION_FULL = 8,           /* the roster is full */
+    ADMISSION_FAILED = 9,         /* disk error on the inviter, or an unusable address */
 };
 
-struct admission {
+struct join_response {
     enum admission_verdict verdict;
     uint64_t time_s; /* wall-clock time when the invitation was used */
     char name[ROSTER_NAME_SIZE], address[ROSTER_ADDRESS_SIZE];
     struct roster roster; /* includes the new node; only with ADMISSION_GRANTED */
 };
 
-void admission_write(const struct admission *response, struct writer *w);
+void join_msg_write_response(const struct join_response *response, struct writer *w);
 /* Decodes the response to a join request.
  * Errors: ERR_MALFORMED, ERR_VERSION */
-enum err admission_read(const uint8_t *bytes, size_t len, struct admission *response);
+enum err join_msg_read_response(const uint8_t *bytes, size_t len,
+                                struct join_response *response);
 
 #endif

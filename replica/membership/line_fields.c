@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-bool row_read(struct reader *r, struct row *line)
+bool line_fields_read(struct reader *r, struct line_fields *line)
 {
     size_t len = 0;
 
@@ -18,11 +18,11 @@ bool row_read(struct reader *r, struct row *line)
         if (byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n') {
             line->count += len > 0;
             len = 0;
-        } else if (byte < ' ' || byte > '~' || line->count == ROW_WORDS ||
-                   len == ROW_WORD_SIZE - 1) {
+        } else if (byte < ' ' || byte > '~' || line->count == LINE_FIELDS_MAX ||
+                   len == LINE_FIELD_SIZE - 1) {
             r->bad = true;
         } else {
-            line->word[line->count][len++] = (char)byte;
+            line->field[line->count][len++] = (char)byte;
         }
         if (byte == '\n' && line->count > 0)
             return true;
@@ -31,12 +31,12 @@ bool row_read(struct reader *r, struct row *line)
     return false;
 }
 
-bool row_is(const struct row *line, const char *first, size_t count)
+bool line_fields_match(const struct line_fields *line, const char *first, size_t count)
 {
-    return line->count == count && strcmp(line->word[0], first) == 0;
+    return line->count == count && strcmp(line->field[0], first) == 0;
 }
 
-bool row_number(const char *field, uint64_t max, uint64_t *number)
+bool line_fields_parse_number(const char *field, uint64_t max, uint64_t *number)
 {
     if (field[0] == '\0' || field[strspn(field, "0123456789")] != '\0')
         return false;
@@ -45,16 +45,16 @@ bool row_number(const char *field, uint64_t max, uint64_t *number)
     return errno == 0 && *number <= max;
 }
 
-bool row_key(const char *field, struct public_key *key)
+bool line_fields_parse_key(const char *field, struct public_key *key)
 {
     return strlen(field) == 2 * sizeof key->byte &&
            sodium_hex2bin(key->byte, sizeof key->byte, field, strlen(field), NULL, NULL,
                           NULL) == 0;
 }
 
-void row_write(struct writer *w, const char *format, ...)
+void line_fields_printf(struct writer *w, const char *format, ...)
 {
-    char text[4 * ROW_WORD_SIZE];
+    char text[4 * LINE_FIELD_SIZE];
     va_list args;
 
     va_start(args, format);
@@ -63,9 +63,10 @@ void row_write(struct writer *w, const char *format, ...)
     write_bytes(w, text, strlen(text));
 }
 
-void row_write_key(struct writer *w, const struct public_key *key)
+void line_fields_write_key(struct writer *w, const struct public_key *key)
 {
     char hex[2 * sizeof key->byte + 1];
 
-    row_write(w, " %s", sodium_bin2hex(hex, sizeof hex, key->byte, sizeof key->byte));
+    line_fields_printf(w, " %s",
+                       sodium_bin2hex(hex, sizeof hex, key->byte, sizeof key->byte));
 }

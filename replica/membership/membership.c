@@ -7,36 +7,38 @@
 
 /* ---- queries ---- */
 
-bool membership_is_out(const struct membership *m)
+bool membership_is_removed(const struct membership *m)
 {
-    return m->dismissed ||
-           (m->roster.count > 0 && !roster_is_live(&m->roster, &m->config.own));
+    return m->removal_unsaved ||
+           (m->roster.count > 0 && !roster_is_live(&m->roster, &m->config.own_key));
 }
 
-static const struct heard *find_report(const struct membership *m,
-                                       const struct public_key *key)
+static const struct received_report *find_report(const struct membership *m,
+                                                 const struct public_key *key)
 {
-    for (size_t i = 0; i < m->heard_count; i++)
-        if (roster_same_key(&m->heard[i].key, key))
-            return &m->heard[i];
+    for (size_t i = 0; i < m->report_count; i++)
+        if (roster_same_key(&m->reports[i].key, key))
+            return &m->reports[i];
     return NULL;
 }
 
-const struct heard *membership_heard(const struct membership *m,
-                                     const struct public_key *key, uint64_t now_ms)
+const struct received_report *membership_recent_report(const struct membership *m,
+                                                       const struct public_key *key,
+                                                       uint64_t now_ms)
 {
-    const struct heard *received = find_report(m, key);
+    const struct received_report *received = find_report(m, key);
 
-    return received != NULL && now_ms - received->last_ms < MEMBERSHIP_HEARD_MS ? received
-                                                                                : NULL;
+    return received != NULL && now_ms - received->received_ms < MEMBERSHIP_TIMEOUT_MS
+               ? received
+               : NULL;
 }
 
 static bool is_live_or_lingering(const struct membership *m, const struct public_key *key)
 {
-    const struct heard *received = find_report(m, key);
+    const struct received_report *received = find_report(m, key);
 
     return roster_is_live(&m->roster, key) ||
-           (received != NULL && received->linger_ms != 0);
+           (received != NULL && received->linger_until_ms != 0);
 }
 
 /* Concurrent joins at different nodes can produce more live peers than the CONF_PEERS_MAX
@@ -50,12 +52,12 @@ size_t membership_peers(const struct membership *m,
         const struct roster_node *node = &m->roster.node[i];
         struct conf_peer *peer = &peers[count];
 
-        if (roster_same_key(&node->key, &m->config.own))
+        if (roster_same_key(&node->key, &m->config.own_key))
             continue;
         *peer = (struct conf_peer){.gone = !is_live_or_lingering(m, &node->key) ||
-                                           !is_live_or_lingering(m, &m->config.own) ||
+                                           !is_live_or_lingering(m, &m->config.own_key) ||
                                            live == CONF_PEERS_MAX};
-        roster_name(&m->roster, node, peer->name);
+        roster_display_name(&m->roster, node, peer->name);
         memcpy(peer->address, node->address, sizeof peer->address);
         memcpy(peer->key, node->key.byte, sizeof peer->key);
         live += !peer->gone;
@@ -76,7 +78,8 @@ static void on_node_merged(struct membership *m, const struct roster *next,
 {
     const struct roster_node *known = roster_find(&m->roster, &node->key),
                              *inviter = roster_find(next, &node->inviter);
-    const struct heard *received = membership_heard(m, &node->key, now_ms);
+    const struct received_report *received =
+        membership_recent_report(m, &node->key, now_ms);
 
     if (known == NULL && !node->removed && inviter != NULL && inviter != node)
         log_info("node %s at %s has joined, invited by %s", node->name, node->address,
@@ -85,7 +88,7 @@ static void on_node_merged(struct membership *m, const struct roster *next,
         return;
     log_info("node %s at %s was removed from the cluster", node->name, node->address);
     if (received != NULL)
-        m->heard[received - m->heard].linger_ms = now_ms + MEMBERSHIP_LINGER_MS;
+        m->reports[received - m->reports].linger_until_ms = now_ms + MEMBERSHIP_LINGER_MS;
 }
 
 enum err membership_merge(struct membership *m, const struct roster *other,
@@ -100,18 +103,18 @@ enum err membership_merge(struct membership *m, const struct roster *other,
     /* If the merge removes this node, honour the removal even though it could not be
      * saved: the other nodes continue without this one either way, and will send the
      * removal again. */
-    if (err != ERR_OK && !membership_is_out(m) && is_removed(&next, &m->config.own) &&
-        !MUTANT(stay_unsaved)) {
-        m->dismissed = true;
-        m->changes++;
+    if (err != ERR_OK && !membership_is_removed(m) &&
+        is_removed(&next, &m->config.own_key) && !MUTANT(stay_unsaved)) {
+        m->removal_unsaved = true;
+        m->generation++;
     }
     if (err != ERR_OK && !MUTANT(use_unsaved))
         return err;
     for (size_t i = 0; i < next.count; i++)
         on_node_merged(m, &next, &next.node[i], now_ms);
     m->roster = next;
-    m->changes++;
-    m->tell_ms = 0;
+    m->generation++;
+    m->next_gossip_ms = 0;
     return ERR_OK;
 }
 
@@ -120,7 +123,7 @@ static size_t count_open_invitations(const struct membership *m, uint64_t now_s)
     size_t count = 0;
 
     for (size_t i = 0; i < m->invitations.count; i++)
-        count += invitation_lasts(&m->invitations.all[i], now_s, INVITATION_GRACE_S);
+        count += invitation_is_valid(&m->invitations.all[i], now_s, INVITATION_GRACE_S);
     return count;
 }
 
@@ -132,7 +135,7 @@ static void evict_expired(struct invitations *list, uint64_t now_s)
 
     if (list->count < INVITATIONS_MAX)
         return;
-    while (invitation_lasts(&list->all[i], now_s, INVITATION_GRACE_S))
+    while (invitation_is_valid(&list->all[i], now_s, INVITATION_GRACE_S))
         i++;
     list->count--;
     memmove(&list->all[i], &list->all[i + 1], (list->count - i) * sizeof *list->all);
@@ -145,21 +148,21 @@ enum err membership_invite(struct membership *m, const struct public_key *keys,
     struct invitations next = m->invitations;
     enum err err;
 
-    if (membership_is_out(m))
+    if (membership_is_removed(m))
         return ERR_REFUSED;
     if (live + count > ROSTER_LIVE_MAX || m->roster.count + count > ROSTER_MAX ||
         count_open_invitations(m, now_s) + count > INVITATIONS_MAX)
         return ERR_RANGE;
     for (size_t i = 0; i < count; i++) {
         evict_expired(&next, now_s);
-        next.all[next.count] = (struct invitation){.key = keys[i], .made_s = now_s};
+        next.all[next.count] = (struct invitation){.key = keys[i], .created_s = now_s};
         memcpy(next.all[next.count++].address, address, strlen(address));
     }
     err = m->config.save_invitations(m->config.arg, &next);
     if (err != ERR_OK)
         return err;
     m->invitations = next;
-    m->changes++;
+    m->generation++;
     return ERR_OK;
 }
 
@@ -172,10 +175,10 @@ static enum err revoke_pending_joins(struct membership *m, const struct public_k
 
     for (struct invitation *i = next.all; i < next.all + next.count; i++) {
         for (size_t k = 0; k < count; k++) {
-            if (i->used_s == 0 || !roster_same_key(&i->user.key, &keys[k]) ||
+            if (i->used_s == 0 || !roster_same_key(&i->invitee.key, &keys[k]) ||
                 roster_find(&m->roster, &keys[k]) != NULL)
                 continue;
-            i->made_s = 0;
+            i->created_s = 0;
             any = true;
         }
     }
@@ -201,21 +204,22 @@ enum err membership_remove(struct membership *m, const struct public_key *keys,
 /* ---- gossip with peers ---- */
 
 static void record_report(struct membership *m, const struct public_key *key,
-                          const struct report *report, uint64_t now_ms)
+                          const struct node_report *report, uint64_t now_ms)
 {
-    const struct heard *known = find_report(m, key);
-    struct heard *received;
+    const struct received_report *known = find_report(m, key);
+    struct received_report *received;
 
-    if (known == NULL && m->heard_count == ROSTER_MAX)
+    if (known == NULL && m->report_count == ROSTER_MAX)
         return;
-    received = &m->heard[known != NULL ? (size_t)(known - m->heard) : m->heard_count++];
-    if (known == NULL || now_ms - received->last_ms >= MEMBERSHIP_HEARD_MS) {
-        received->since_ms = now_ms;
-        m->tell_ms = 0; /* Gossip at once: the peer may lack our report, too. */
+    received =
+        &m->reports[known != NULL ? (size_t)(known - m->reports) : m->report_count++];
+    if (known == NULL || now_ms - received->received_ms >= MEMBERSHIP_TIMEOUT_MS) {
+        received->up_since_ms = now_ms;
+        m->next_gossip_ms = 0; /* Gossip at once: the peer may lack our report, too. */
     }
     received->key = *key;
     received->report = *report;
-    received->last_ms = now_ms;
+    received->received_ms = now_ms;
 }
 
 /* Handles a roster from a node that this node has removed. If two nodes removed each
@@ -226,25 +230,25 @@ static enum err resolve_mutual_removal(struct membership *m,
                                        const struct public_key *from,
                                        const struct roster *theirs, uint64_t now_ms)
 {
-    if (!is_removed(theirs, &m->config.own) ||
-        memcmp(&m->config.own, from, sizeof *from) < 0 || MUTANT(quarrel))
+    if (!is_removed(theirs, &m->config.own_key) ||
+        memcmp(&m->config.own_key, from, sizeof *from) < 0 || MUTANT(quarrel))
         return ERR_OK;
-    return membership_remove(m, &m->config.own, 1, now_ms);
+    return membership_remove(m, &m->config.own_key, 1, now_ms);
 }
 
 /* Only senders in this node's roster are accepted. A statically configured node ([peer]
  * sections in tally.conf) has no roster and so accepts none: nobody can add a node to its
  * cluster remotely. */
-enum err membership_take(struct membership *m, const struct public_key *from,
-                         const uint8_t *bytes, size_t len, uint64_t now_ms)
+enum err membership_receive(struct membership *m, const struct public_key *from,
+                            const uint8_t *bytes, size_t len, uint64_t now_ms)
 {
     struct roster theirs;
-    struct report report;
+    struct node_report report;
     enum err err;
 
     if (!is_live_or_lingering(m, from) && !MUTANT(hear_removed))
         return ERR_OK;
-    err = report_read(bytes, len, &report, &theirs);
+    err = node_report_read(bytes, len, &report, &theirs);
     if (err != ERR_OK)
         return err;
     if (!roster_is_live(&m->roster, from) && !MUTANT(hear_removed))
@@ -253,58 +257,59 @@ enum err membership_take(struct membership *m, const struct public_key *from,
     return membership_merge(m, &theirs, now_ms);
 }
 
-void membership_write_farewell(const struct membership *m, const struct public_key *to,
-                               struct writer *w)
+void membership_write_removal_notice(const struct membership *m,
+                                     const struct public_key *to, struct writer *w)
 {
     const struct roster only = {.count = 1, .node = {*roster_find(&m->roster, to)}};
 
-    report_write(&(struct report){.state = ETCD_UNKNOWN}, &only, w);
+    node_report_write(&(struct node_report){.state = ETCD_UNKNOWN}, &only, w);
 }
 
-static bool same_report(const struct report *a, const struct report *b)
+static bool same_report(const struct node_report *a, const struct node_report *b)
 {
-    uint8_t bytes[2][REPORT_MAX];
-    struct writer first = writer_of(bytes[0], REPORT_MAX),
-                  second = writer_of(bytes[1], REPORT_MAX);
+    uint8_t bytes[2][NODE_REPORT_MAX];
+    struct writer first = writer_of(bytes[0], NODE_REPORT_MAX),
+                  second = writer_of(bytes[1], NODE_REPORT_MAX);
 
-    report_write(a, NULL, &first);
-    report_write(b, NULL, &second);
+    node_report_write(a, NULL, &first);
+    node_report_write(b, NULL, &second);
     return first.len == second.len && memcmp(bytes[0], bytes[1], first.len) == 0;
 }
 
-static void gossip(struct membership *m, const struct report *own, uint64_t now_ms)
+static void gossip(struct membership *m, const struct node_report *own, uint64_t now_ms)
 {
     uint8_t bytes[NODES_MESSAGE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    m->tell_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + MEMBERSHIP_TELL_MS;
-    if (!is_live_or_lingering(m, &m->config.own))
+    m->next_gossip_ms = MUTANT(tell_once) ? UINT64_MAX : now_ms + MEMBERSHIP_GOSSIP_MS;
+    if (!is_live_or_lingering(m, &m->config.own_key))
         return;
-    report_write(own, &m->roster, &w);
+    node_report_write(own, &m->roster, &w);
     for (size_t i = 0; i < m->roster.count; i++) {
         const struct public_key *key = &m->roster.node[i].key;
 
-        if (is_live_or_lingering(m, key) && !roster_same_key(key, &m->config.own))
+        if (is_live_or_lingering(m, key) && !roster_same_key(key, &m->config.own_key))
             m->config.send(m->config.arg, key, bytes, w.len);
     }
 }
 
-uint64_t membership_turn(struct membership *m, const struct report *own, uint64_t now_ms)
+uint64_t membership_tick(struct membership *m, const struct node_report *own,
+                         uint64_t now_ms)
 {
-    const struct heard *before = find_report(m, &m->config.own);
+    const struct received_report *before = find_report(m, &m->config.own_key);
 
     if (m->roster.count == 0)
         return UINT64_MAX;
     if (before != NULL && !same_report(&before->report, own))
-        m->tell_ms = 0;
-    record_report(m, &m->config.own, own, now_ms);
-    for (struct heard *r = m->heard; r < m->heard + m->heard_count; r++) {
-        if (r->linger_ms != 0 && now_ms >= r->linger_ms) {
-            r->linger_ms = 0;
-            m->changes++;
+        m->next_gossip_ms = 0;
+    record_report(m, &m->config.own_key, own, now_ms);
+    for (struct received_report *r = m->reports; r < m->reports + m->report_count; r++) {
+        if (r->linger_until_ms != 0 && now_ms >= r->linger_until_ms) {
+            r->linger_until_ms = 0;
+            m->generation++;
         }
     }
-    if (now_ms >= m->tell_ms)
+    if (now_ms >= m->next_gossip_ms)
         gossip(m, own, now_ms);
-    return m->tell_ms;
+    return m->next_gossip_ms;
 }

@@ -16,16 +16,16 @@
 
 enum {
     /* Interval between messages to each peer while nothing changes. */
-    MEMBERSHIP_TELL_MS = 2000,
+    MEMBERSHIP_GOSSIP_MS = 2000,
     /* A node counts as running for this long after its last report. */
-    MEMBERSHIP_HEARD_MS = 5000,
+    MEMBERSHIP_TIMEOUT_MS = 5000,
     /* A node that is running when it is removed remains a peer for this long, so that it
      * can learn of its removal, stop counting, and send its last counts. */
     MEMBERSHIP_LINGER_MS = 5000,
 };
 
 struct membership_config {
-    struct public_key own;
+    struct public_key own_key;
     char name[ROSTER_NAME_SIZE]; /* this node's name if it founds a cluster */
     /* Each save callback either writes its file durably, or leaves the file unchanged and
      * returns an error. */
@@ -33,7 +33,7 @@ struct membership_config {
     enum err (*save_invitations)(void *arg, const struct invitations *list);
     /* Durably records that this node's etcd member may bootstrap `era` as its only
      * member. */
-    enum err (*found)(void *arg, uint64_t era);
+    enum err (*save_founder)(void *arg, uint64_t era);
     /* Sends a LINK_NODES message to a peer. Delivery is not guaranteed. */
     void (*send)(void *arg, const struct public_key *to, const uint8_t *bytes,
                  size_t len);
@@ -42,13 +42,13 @@ struct membership_config {
 };
 
 /* The latest report from one node, and when it arrived. */
-struct heard {
+struct received_report {
     struct public_key key;
-    struct report report;
-    uint64_t last_ms;  /* arrival of the latest report; 0 if there is none */
-    uint64_t since_ms; /* reports have arrived without a timeout since then */
+    struct node_report report;
+    uint64_t received_ms; /* arrival of the latest report; 0 if there is none */
+    uint64_t up_since_ms; /* reports have arrived without a timeout since then */
     /* A removed node remains a peer until this time; 0 if it is not lingering. */
-    uint64_t linger_ms;
+    uint64_t linger_until_ms;
 };
 
 /* To initialise, zero the struct and set config, roster and invitations. After that,
@@ -57,19 +57,19 @@ struct membership {
     struct membership_config config;
     struct roster roster;
     struct invitations invitations;
-    bool dismissed; /* this node was removed, but could not save that roster */
-    struct heard heard[ROSTER_MAX]; /* includes this node's own */
-    size_t heard_count;
+    bool removal_unsaved; /* this node was removed, but could not save that roster */
+    struct received_report reports[ROSTER_MAX]; /* includes this node's own */
+    size_t report_count;
     /* Incremented whenever the roster or the result of membership_peers() may have
      * changed. */
-    uint64_t changes;
-    uint64_t tell_ms; /* when to send to the peers next; 0 means at once */
+    uint64_t generation;
+    uint64_t next_gossip_ms; /* when to send to the peers next; 0 means at once */
     /* The time since which etcd has needed a new era, and the time since which it has
      * been down although all nodes run. Each is 0 while its condition is false. */
-    uint64_t anew_ms, idle_ms;
+    uint64_t bootstrap_needed_ms, etcd_down_ms;
     /* When this node last bootstrapped etcd; 0 if it never did, or etcd has worked
      * since. */
-    uint64_t founded_ms;
+    uint64_t bootstrapped_ms;
 };
 
 struct membership_time {
@@ -80,11 +80,12 @@ struct membership_time {
 
 /* Returns true if this node has been removed from its cluster: it has a roster, but is
  * not a live node in it. */
-bool membership_is_out(const struct membership *m);
+bool membership_is_removed(const struct membership *m);
 /* Returns the latest report of the node with this key, or NULL if none has arrived within
  * MEMBERSHIP_TIMEOUT_MS. */
-const struct heard *membership_heard(const struct membership *m,
-                                     const struct public_key *key, uint64_t now_ms);
+const struct received_report *membership_recent_report(const struct membership *m,
+                                                       const struct public_key *key,
+                                                       uint64_t now_ms);
 /* Fills `peers` with the other nodes of the roster, in the form of tally.conf's [peer
  * NAME] sections. Returns their number. */
 size_t membership_peers(const struct membership *m,
@@ -115,13 +116,13 @@ enum err membership_merge(struct membership *m, const struct roster *other,
  * in the response. `cluster` is this node's cluster id, or all zero if it has none
  * yet. */
 void membership_admit(struct membership *m, const struct public_key *invitation,
-                      const struct application *request, const char *host,
+                      const struct join_request *request, const char *host,
                       const struct id *cluster, uint64_t now_s,
-                      struct admission *response);
+                      struct join_response *response);
 /* Returns true if the invitation was used, and the invitee has not yet connected with its
  * own key but is still allowed to. */
-bool membership_awaits(const struct membership *m, const struct invitation *invitation,
-                       uint64_t now_s);
+bool membership_join_pending(const struct membership *m,
+                             const struct invitation *invitation, uint64_t now_s);
 /* Call when a node has authenticated with `key`. If that node's join is pending, this
  * completes the join by adding the node to the roster.
  * Errors: those of save_roster() */
@@ -132,14 +133,15 @@ enum err membership_confirm(struct membership *m, const struct public_key *key,
 
 /* Handles a LINK_NODES message: records the sender's report and merges its roster.
  * Errors: ERR_MALFORMED, ERR_VERSION, and those of save_roster() */
-enum err membership_take(struct membership *m, const struct public_key *from,
-                         const uint8_t *bytes, size_t len, uint64_t now_ms);
+enum err membership_receive(struct membership *m, const struct public_key *from,
+                            const uint8_t *bytes, size_t len, uint64_t now_ms);
 /* Writes a LINK_NODES message that notifies node `to` of its removal. The roster in the
  * message holds only that node's entry. */
-void membership_write_farewell(const struct membership *m, const struct public_key *to,
-                               struct writer *w);
+void membership_write_removal_notice(const struct membership *m,
+                                     const struct public_key *to, struct writer *w);
 /* Records this node's current report `own`, and sends it with the roster to all peers if
  * that is due. Returns the latest time at which to call again. */
-uint64_t membership_turn(struct membership *m, const struct report *own, uint64_t now_ms);
+uint64_t membership_tick(struct membership *m, const struct node_report *own,
+                         uint64_t now_ms);
 
 #endif

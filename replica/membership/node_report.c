@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-const char *report_state_name(enum etcd_state state)
+const char *node_report_state_name(enum etcd_state state)
 {
 #define MEMBER_STATE_NAME(name, text) text,
     static const char *const names[] = {MEMBER_STATES(MEMBER_STATE_NAME)};
@@ -10,55 +10,61 @@ const char *report_state_name(enum etcd_state state)
     return names[state];
 }
 
-static size_t find_unreachable(const struct report *report, const struct public_key *node)
+static size_t find_unreachable(const struct node_report *report,
+                               const struct public_key *node)
 {
     size_t i = 0;
 
-    while (i < report->knock_count &&
-           memcmp(report->knocks[i].hint, node->byte, REPORT_HINT_BYTES) != 0)
+    while (i < report->unreachable_count &&
+           memcmp(report->unreachable[i].key_prefix, node->byte,
+                  NODE_REPORT_PREFIX_BYTES) != 0)
         i++;
     return i;
 }
 
-void report_note(struct report *report, const struct public_key *node,
-                 enum roster_port port, bool refused)
+void node_report_add_unreachable(struct node_report *report,
+                                 const struct public_key *node, enum roster_port port,
+                                 bool refused)
 {
     const size_t i = find_unreachable(report, node);
 
     if (i == ROSTER_LIVE_MAX)
         return;
-    if (i == report->knock_count) {
-        report->knocks[report->knock_count++] = (struct knock){.silent = 0};
-        memcpy(report->knocks[i].hint, node->byte, REPORT_HINT_BYTES);
+    if (i == report->unreachable_count) {
+        report->unreachable[report->unreachable_count++] =
+            (struct unreachable_ports){.timed_out = 0};
+        memcpy(report->unreachable[i].key_prefix, node->byte, NODE_REPORT_PREFIX_BYTES);
     }
-    *(refused ? &report->knocks[i].refused : &report->knocks[i].silent) |=
+    *(refused ? &report->unreachable[i].refused : &report->unreachable[i].timed_out) |=
         (uint8_t)(1U << port);
 }
 
-struct knock report_knock(const struct report *report, const struct public_key *node)
+struct unreachable_ports node_report_unreachable(const struct node_report *report,
+                                                 const struct public_key *node)
 {
     const size_t i = find_unreachable(report, node);
 
-    return i < report->knock_count ? report->knocks[i] : (struct knock){.silent = 0};
+    return i < report->unreachable_count ? report->unreachable[i]
+                                         : (struct unreachable_ports){.timed_out = 0};
 }
 
-void report_write(const struct report *report, const struct roster *roster,
-                  struct writer *w)
+void node_report_write(const struct node_report *report, const struct roster *roster,
+                       struct writer *w)
 {
-    uint8_t bytes[REPORT_MAX];
+    uint8_t bytes[NODE_REPORT_MAX];
     struct writer body = writer_of(bytes, sizeof bytes);
 
     write_u8(&body, (uint8_t)report->state);
     write_u8(&body, report->final);
     write_u64(&body, report->era);
     write_u16(&body, report->version);
-    write_u16(&body, report->needs);
+    write_u16(&body, report->min_version);
     write_u8(&body, report->voters);
-    write_u8(&body, report->knock_count);
-    for (size_t i = 0; i < report->knock_count; i++) {
-        write_bytes(&body, report->knocks[i].hint, REPORT_HINT_BYTES);
-        write_u8(&body, report->knocks[i].silent);
-        write_u8(&body, report->knocks[i].refused);
+    write_u8(&body, report->unreachable_count);
+    for (size_t i = 0; i < report->unreachable_count; i++) {
+        write_bytes(&body, report->unreachable[i].key_prefix, NODE_REPORT_PREFIX_BYTES);
+        write_u8(&body, report->unreachable[i].timed_out);
+        write_u8(&body, report->unreachable[i].refused);
     }
     write_u16(w, (uint16_t)body.len);
     write_bytes(w, bytes, body.len);
@@ -66,8 +72,8 @@ void report_write(const struct report *report, const struct roster *roster,
         roster_write(roster, NULL, w);
 }
 
-enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
-                     struct roster *roster)
+enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *report,
+                          struct roster *roster)
 {
     struct reader all = reader_of(bytes, len), r;
     const size_t body_len = read_u16(&all);
@@ -78,19 +84,19 @@ enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
         return ERR_MALFORMED;
     r = reader_of(body, body_len);
     state = read_u8(&r);
-    *report = (struct report){.state = state < ETCD_STATES ? state : ETCD_UNKNOWN};
+    *report = (struct node_report){.state = state < ETCD_STATES ? state : ETCD_UNKNOWN};
     report->final = read_bool(&r);
     report->era = read_u64(&r);
     report->version = read_u16(&r);
-    report->needs = read_u16(&r);
+    report->min_version = read_u16(&r);
     report->voters = read_u8(&r);
-    report->knock_count = read_u8(&r);
-    if (report->knock_count > ROSTER_LIVE_MAX)
+    report->unreachable_count = read_u8(&r);
+    if (report->unreachable_count > ROSTER_LIVE_MAX)
         return ERR_MALFORMED;
-    for (size_t i = 0; i < report->knock_count; i++) {
-        read_copy(&r, report->knocks[i].hint, REPORT_HINT_BYTES);
-        report->knocks[i].silent = read_u8(&r);
-        report->knocks[i].refused = read_u8(&r);
+    for (size_t i = 0; i < report->unreachable_count; i++) {
+        read_copy(&r, report->unreachable[i].key_prefix, NODE_REPORT_PREFIX_BYTES);
+        report->unreachable[i].timed_out = read_u8(&r);
+        report->unreachable[i].refused = read_u8(&r);
     }
     return r.bad ? ERR_MALFORMED : roster_read(all.at, all.left, roster, NULL);
 }

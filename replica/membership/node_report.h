@@ -28,49 +28,51 @@ enum etcd_state { MEMBER_STATES(MEMBER_STATE) ETCD_STATES };
 #undef MEMBER_STATE
 
 enum {
-    REPORT_HINT_BYTES = 8,
+    NODE_REPORT_PREFIX_BYTES = 8,
     /* Maximum encoded size of a report, in bytes. */
-    REPORT_MAX = 2 + 16 + ROSTER_LIVE_MAX * (REPORT_HINT_BYTES + 2),
-    NODES_MESSAGE_MAX = REPORT_MAX + ROSTER_TEXT_MAX,
+    NODE_REPORT_MAX = 2 + 16 + ROSTER_LIVE_MAX * (NODE_REPORT_PREFIX_BYTES + 2),
+    NODES_MESSAGE_MAX = NODE_REPORT_MAX + ROSTER_TEXT_MAX,
 };
 
 /* The ports of another node that the reporting node could not connect to. The masks have
  * one bit per port: 1 << enum roster_port. */
-struct knock {
-    uint8_t hint[REPORT_HINT_BYTES]; /* first bytes of that node's key */
-    uint8_t silent;                  /* ports that did not respond */
+struct unreachable_ports {
+    uint8_t key_prefix[NODE_REPORT_PREFIX_BYTES]; /* first bytes of that node's key */
+    uint8_t timed_out;                            /* ports that did not respond */
     uint8_t refused; /* ports that refused: no listener, or a firewall reject */
 };
 
-struct report {
+struct node_report {
     enum etcd_state state;
-    bool final;       /* the node's callers get FINAL numbers */
-    uint64_t era;     /* the etcd era that the other fields refer to */
-    uint16_t version; /* of the etcd binary: 304 for 3.4.23; 0 if not installed */
-    uint16_t needs;   /* oldest etcd version that can join; 0 if unknown */
+    bool final;           /* the node's callers get FINAL numbers */
+    uint64_t era;         /* the etcd era that the other fields refer to */
+    uint16_t version;     /* of the etcd binary: 304 for 3.4.23; 0 if not installed */
+    uint16_t min_version; /* oldest etcd version that can join; 0 if unknown */
     /* Number of voting etcd members, as last seen by this node's member; 0 if that member
      * is not a voter or has no data. */
     uint8_t voters;
-    uint8_t knock_count;
-    struct knock knocks[ROSTER_LIVE_MAX];
+    uint8_t unreachable_count;
+    struct unreachable_ports unreachable[ROSTER_LIVE_MAX];
 };
 
 /* Returns the name of the state as a static string. */
-const char *report_state_name(enum etcd_state state);
+const char *node_report_state_name(enum etcd_state state);
 
 /* Records that `port` of `node` refused a connection or, if !refused, did not respond. */
-void report_note(struct report *report, const struct public_key *node,
-                 enum roster_port port, bool refused);
+void node_report_add_unreachable(struct node_report *report,
+                                 const struct public_key *node, enum roster_port port,
+                                 bool refused);
 /* Returns the ports of `node` that the report lists as unreachable; all zero if it lists
  * none. */
-struct knock report_knock(const struct report *report, const struct public_key *node);
+struct unreachable_ports node_report_unreachable(const struct node_report *report,
+                                                 const struct public_key *node);
 
 /* Encodes a LINK_NODES message, or only its report if `roster` is NULL. */
-void report_write(const struct report *report, const struct roster *roster,
-                  struct writer *w);
+void node_report_write(const struct node_report *report, const struct roster *roster,
+                       struct writer *w);
 /* Decodes a LINK_NODES message.
  * Errors: ERR_MALFORMED, ERR_VERSION */
-enum err report_read(const uint8_t *bytes, size_t len, struct report *report,
-                     struct roster *roster);
+enum err node_report_read(const uint8_t *bytes, size_t len, struct node_report *report,
+                          struct roster *roster);
 
 #endif

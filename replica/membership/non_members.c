@@ -7,7 +7,8 @@
 
 enum sender_kind { UNKNOWN_SENDER, INVITED, JOIN_PENDING, REMOVED };
 
-static bool has_key_prefix(const struct visit *msg, const struct public_key *key)
+static bool has_key_prefix(const struct non_member_message *msg,
+                           const struct public_key *key)
 {
     return msg->len >= LINK_HINT_BYTES &&
            memcmp(msg->bytes, key->byte, LINK_HINT_BYTES) == 0;
@@ -15,7 +16,8 @@ static bool has_key_prefix(const struct visit *msg, const struct public_key *key
 
 /* Classifies the claimed sender of a message by the key prefix in its header, and stores
  * the full key in *key. The claim is not authenticated yet. */
-static enum sender_kind find_sender(const struct membership *m, const struct visit *msg,
+static enum sender_kind find_sender(const struct membership *m,
+                                    const struct non_member_message *msg,
                                     struct public_key *key)
 {
     for (size_t i = 0; i < m->invitations.count; i++) {
@@ -24,8 +26,9 @@ static enum sender_kind find_sender(const struct membership *m, const struct vis
         *key = invitation->key;
         if (has_key_prefix(msg, key))
             return INVITED;
-        *key = invitation->user.key;
-        if (has_key_prefix(msg, key) && membership_awaits(m, invitation, msg->now.wall_s))
+        *key = invitation->invitee.key;
+        if (has_key_prefix(msg, key) &&
+            membership_join_pending(m, invitation, msg->now.wall_s))
             return JOIN_PENDING;
     }
     for (size_t i = 0; i < m->roster.count; i++) {
@@ -49,79 +52,80 @@ static struct link *get_link(struct non_members *nm, const struct public_key *ke
     nm->next = (nm->next + 1) % NON_MEMBERS_MAX;
     if (*entry != NULL)
         link_free(*entry);
-    nm->council->config.random(&run, sizeof run);
-    nm->council->config.random(&challenge, sizeof challenge);
+    nm->membership->config.random(&run, sizeof run);
+    nm->membership->config.random(&challenge, sizeof challenge);
     *entry = link_new(nm->crypto, nm->key, key, &run, &challenge);
     return *entry;
 }
 
-static void send_response(struct link *link, const struct visit *msg, uint8_t type,
-                          const struct writer *w)
+static void send_response(struct link *link, const struct non_member_message *msg,
+                          uint8_t type, const struct writer *w)
 {
-    uint8_t sealed[ADMISSION_MAX + LINK_OVERHEAD];
+    uint8_t sealed[JOIN_RESPONSE_MAX + LINK_OVERHEAD];
 
-    assert(!w->full && w->len <= ADMISSION_MAX);
-    msg->answer(msg->arg, sealed, link_seal(link, type, w->start, w->len, sealed));
+    assert(!w->full && w->len <= JOIN_RESPONSE_MAX);
+    msg->respond(msg->arg, sealed, link_seal(link, type, w->start, w->len, sealed));
 }
 
-static void send_hello_if_needed(struct link *link, const struct visit *msg)
+static void send_hello_if_needed(struct link *link, const struct non_member_message *msg)
 {
     uint8_t sealed[LINK_OVERHEAD + LINK_HELLO_BYTES];
 
     if (link_wants_hello(link))
-        msg->answer(msg->arg, sealed, link_seal_hello(link, sealed));
+        msg->respond(msg->arg, sealed, link_seal_hello(link, sealed));
 }
 
 static bool handle_join_request(struct non_members *nm, struct link *link,
                                 const struct public_key *invitation,
                                 const struct link_message *opened,
-                                const struct visit *msg)
+                                const struct non_member_message *msg)
 {
-    uint8_t bytes[ADMISSION_MAX];
+    uint8_t bytes[JOIN_RESPONSE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct application request;
-    struct admission response;
+    struct join_request request;
+    struct join_response response;
 
     if (opened->type != LINK_JOIN ||
-        application_read(opened->payload, opened->len, nm->crypto, invitation,
-                         &request) != ERR_OK)
+        join_msg_read_request(opened->payload, opened->len, nm->crypto, invitation,
+                              &request) != ERR_OK)
         return false;
-    membership_admit(nm->council, invitation, &request, msg->host, &msg->cluster,
+    membership_admit(nm->membership, invitation, &request, msg->host, &msg->cluster,
                      msg->now.wall_s, &response);
-    admission_write(&response, &w);
+    join_msg_write_response(&response, &w);
     send_response(link, msg, LINK_ANSWER, &w);
     return true;
 }
 
 static void send_removal_notice(const struct non_members *nm, struct link *link,
-                                const struct public_key *key, const struct visit *msg)
+                                const struct public_key *key,
+                                const struct non_member_message *msg)
 {
-    uint8_t bytes[ADMISSION_MAX];
+    uint8_t bytes[JOIN_RESPONSE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    membership_write_farewell(nm->council, key, &w);
+    membership_write_removal_notice(nm->membership, key, &w);
     send_response(link, msg, LINK_NODES, &w);
 }
 
-bool non_members_take(struct non_members *nm, const struct visit *msg)
+bool non_members_receive(struct non_members *nm, const struct non_member_message *msg)
 {
     struct link_message opened;
     enum link_verdict verdict;
     struct public_key key;
     struct id fresh;
-    const enum sender_kind kind = find_sender(nm->council, msg, &key);
+    const enum sender_kind kind = find_sender(nm->membership, msg, &key);
     struct link *link = kind != UNKNOWN_SENDER ? get_link(nm, &key) : NULL;
 
     if (link == NULL)
         return false;
-    nm->council->config.random(&fresh, sizeof fresh);
+    nm->membership->config.random(&fresh, sizeof fresh);
     verdict = link_open(link, msg->bytes, msg->len, &fresh, msg->now.mono_ms, &opened);
     if (verdict == LINK_FORGED)
         return false;
     /* If the roster cannot be saved, the error has been logged, and the joining node
      * retries with its next HELLO. */
     if (kind == JOIN_PENDING)
-        return membership_confirm(nm->council, &key, msg->now) == ERR_OK;
+        return membership_confirm(nm->membership, &key, msg->now) == ERR_OK;
     send_hello_if_needed(link, msg);
     if (kind == REMOVED && verdict != LINK_STALE && link_up(link))
         send_removal_notice(nm, link, &key, msg);

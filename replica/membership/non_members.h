@@ -13,7 +13,7 @@ enum { NON_MEMBERS_MAX = 2 * INVITATIONS_MAX + ROSTER_MAX };
 
 /* To initialise, zero the struct and set membership, crypto and key. */
 struct non_members {
-    struct membership *council;
+    struct membership *membership;
     const struct crypto *crypto;
     const struct key_pair *key;
     struct link *link[NON_MEMBERS_MAX];
@@ -21,20 +21,20 @@ struct non_members {
 };
 
 /* An encrypted message whose sender is not a peer. */
-struct visit {
+struct non_member_message {
     uint8_t *bytes; /* decrypted in place */
     size_t len;
     const char *host;  /* the sender's IP address */
     struct id cluster; /* this node's cluster id; all zero if it has none yet */
     struct membership_time now;
     /* Sends an encrypted response over the connection on which the message arrived. */
-    void (*answer)(void *arg, const uint8_t *bytes, size_t len);
+    void (*respond)(void *arg, const uint8_t *bytes, size_t len);
     void *arg;
 };
 
 /* Handles one message. Returns false if the sender is unknown, or the message is forged,
  * replayed or otherwise rejected. */
-bool non_members_take(struct non_members *nm, const struct visit *msg);
+bool non_members_receive(struct non_members *nm, const struct non_member_message *msg);
 void non_members_clear(struct non_members *nm);
 
 #endif

@@ -43,8 +43,8 @@ size_t roster_live_count(const struct roster *roster)
     return count;
 }
 
-void roster_name(const struct roster *roster, const struct roster_node *node,
-                 char name[ROSTER_NAME_SIZE])
+void roster_display_name(const struct roster *roster, const struct roster_node *node,
+                         char name[ROSTER_NAME_SIZE])
 {
     const uint8_t *key = node->key.byte;
 
@@ -72,22 +72,22 @@ static bool shares_host(const struct roster_node *node,
     return false;
 }
 
-size_t roster_members(const struct roster *roster,
-                      const struct roster_node *members[ROSTER_MEMBERS])
+size_t roster_etcd_members(const struct roster *roster,
+                           const struct roster_node *members[ROSTER_ETCD_MEMBERS])
 {
     size_t count = 0;
 
-    for (size_t i = 0; i < roster->count && count < ROSTER_MEMBERS; i++)
+    for (size_t i = 0; i < roster->count && count < ROSTER_ETCD_MEMBERS; i++)
         if (!roster->node[i].removed && !shares_host(&roster->node[i], members, count))
             members[count++] = &roster->node[i];
     return count == 2 ? 1 : count; /* With two, either failure loses quorum. */
 }
 
-bool roster_is_member(const struct roster *roster, const struct public_key *key)
+bool roster_is_etcd_member(const struct roster *roster, const struct public_key *key)
 {
-    const struct roster_node *members[ROSTER_MEMBERS];
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
 
-    for (size_t i = roster_members(roster, members); i > 0; i--)
+    for (size_t i = roster_etcd_members(roster, members); i > 0; i--)
         if (roster_same_key(&members[i - 1]->key, key))
             return true;
     return false;
@@ -201,7 +201,8 @@ void roster_host(const char *address, char host[ROSTER_ADDRESS_SIZE])
              (int)(strrchr(address, ':') - address) - 2 * brackets, address + brackets);
 }
 
-bool roster_address(const char *host, unsigned port, char address[ROSTER_ADDRESS_SIZE])
+bool roster_format_address(const char *host, unsigned port,
+                           char address[ROSTER_ADDRESS_SIZE])
 {
     return snprintf(address, ROSTER_ADDRESS_SIZE,
                     strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host,
@@ -219,24 +220,24 @@ void roster_url(const char *address, enum roster_port port, char url[ROSTER_URL_
 
 void roster_write_node(const struct roster_node *node, struct writer *w)
 {
-    row_write(w, " %" PRIu32 " %s %s", node->order, node->name, node->address);
-    row_write_key(w, &node->key);
-    row_write_key(w, &node->inviter);
-    row_write(w, "\n");
+    line_fields_printf(w, " %" PRIu32 " %s %s", node->order, node->name, node->address);
+    line_fields_write_key(w, &node->key);
+    line_fields_write_key(w, &node->inviter);
+    line_fields_printf(w, "\n");
 }
 
-bool roster_read_node(const struct row *line, struct roster_node *node)
+bool roster_read_node(const struct line_fields *line, struct roster_node *node)
 {
-    const char(*field)[ROW_WORD_SIZE] = &line->word[line->count - ROSTER_NODE_WORDS];
+    const char(*field)[LINE_FIELD_SIZE] = &line->field[line->count - ROSTER_NODE_FIELDS];
     const size_t name_len = strlen(field[1]);
     uint64_t order;
 
-    assert(line->count >= ROSTER_NODE_WORDS);
+    assert(line->count >= ROSTER_NODE_FIELDS);
     *node = (struct roster_node){.removed = false};
-    if (!row_number(field[0], INT32_MAX, &order) || order == 0 ||
+    if (!line_fields_parse_number(field[0], INT32_MAX, &order) || order == 0 ||
         name_len >= ROSTER_NAME_SIZE || !name_valid(field[1], name_len) ||
-        !roster_address_valid(field[2]) || !row_key(field[3], &node->key) ||
-        !row_key(field[4], &node->inviter))
+        !roster_address_valid(field[2]) || !line_fields_parse_key(field[3], &node->key) ||
+        !line_fields_parse_key(field[4], &node->inviter))
         return false;
     node->order = (uint32_t)order;
     memcpy(node->name, field[1], name_len);
@@ -247,29 +248,29 @@ bool roster_read_node(const struct row *line, struct roster_node *node)
 void roster_write(const struct roster *roster, const struct public_key *self,
                   struct writer *w)
 {
-    row_write(w, "tally nodes 1\nera %" PRIu64 "\n", roster->era);
+    line_fields_printf(w, "tally nodes 1\nera %" PRIu64 "\n", roster->era);
     if (self != NULL) {
-        row_write(w, "self");
-        row_write_key(w, self);
-        row_write(w, "\n");
+        line_fields_printf(w, "self");
+        line_fields_write_key(w, self);
+        line_fields_printf(w, "\n");
     }
     for (size_t i = 0; i < roster->count; i++) {
-        row_write(w, roster->node[i].removed ? "removed" : "node");
+        line_fields_printf(w, roster->node[i].removed ? "removed" : "node");
         roster_write_node(&roster->node[i], w);
     }
 }
 
-static bool parse_line(const struct row *line, struct roster *roster,
+static bool parse_line(const struct line_fields *line, struct roster *roster,
                        struct public_key *self)
 {
-    const bool removed = row_is(line, "removed", 1 + ROSTER_NODE_WORDS);
+    const bool removed = line_fields_match(line, "removed", 1 + ROSTER_NODE_FIELDS);
     struct roster_node node;
 
-    if (row_is(line, "era", 2))
-        return row_number(line->word[1], INT64_MAX, &roster->era);
-    if (row_is(line, "self", 2))
-        return row_key(line->word[1], self);
-    if ((!removed && !row_is(line, "node", 1 + ROSTER_NODE_WORDS)) ||
+    if (line_fields_match(line, "era", 2))
+        return line_fields_parse_number(line->field[1], INT64_MAX, &roster->era);
+    if (line_fields_match(line, "self", 2))
+        return line_fields_parse_key(line->field[1], self);
+    if ((!removed && !line_fields_match(line, "node", 1 + ROSTER_NODE_FIELDS)) ||
         !roster_read_node(line, &node) || roster->count == ROSTER_MAX)
         return false;
     node.removed = removed;
@@ -282,15 +283,15 @@ enum err roster_read(const void *text, size_t len, struct roster *roster,
 {
     struct reader r = reader_of(text, len);
     struct public_key parsed_self = {{0}};
-    struct row line;
+    struct line_fields line;
 
     memset(roster, 0, sizeof *roster);
-    if (!row_read(&r, &line) || !row_is(&line, "tally", 3) ||
-        strcmp(line.word[1], "nodes") != 0)
+    if (!line_fields_read(&r, &line) || !line_fields_match(&line, "tally", 3) ||
+        strcmp(line.field[1], "nodes") != 0)
         return ERR_MALFORMED;
-    if (strcmp(line.word[2], "1") != 0)
+    if (strcmp(line.field[2], "1") != 0)
         return ERR_VERSION;
-    while (row_read(&r, &line))
+    while (line_fields_read(&r, &line))
         if (!parse_line(&line, roster, &parsed_self))
             return ERR_MALFORMED;
     if (self != NULL)

@@ -18,7 +18,7 @@
 enum {
     ROSTER_MAX = CONF_MEMBERS_MAX, /* nodes, including removed ones */
     ROSTER_LIVE_MAX = CONF_PEERS_MAX,
-    ROSTER_MEMBERS = 3, /* maximum number of nodes that run etcd */
+    ROSTER_ETCD_MEMBERS = 3, /* maximum number of nodes that run etcd */
     ROSTER_NAME_SIZE = CONF_PEER_NAME_MAX + 1,
     ROSTER_ADDRESS_SIZE = CONF_ADDRESS_MAX + 1,
     ROSTER_TEXT_MAX = (ROSTER_MAX + 1) * 320, /* size of the text form in bytes */
@@ -63,14 +63,14 @@ bool roster_merge(struct roster *roster, const struct roster *other);
 /* Writes the name under which `node`, an entry of this roster, is shown to the operator.
  * Two nodes can get the same name if they join concurrently through different nodes. The
  * later one then has the first bytes of its key appended. */
-void roster_name(const struct roster *roster, const struct roster_node *node,
-                 char name[ROSTER_NAME_SIZE]);
+void roster_display_name(const struct roster *roster, const struct roster_node *node,
+                         char name[ROSTER_NAME_SIZE]);
 /* Selects the nodes that should run an etcd member: the first three live nodes on
  * distinct hosts, or only the first if there are fewer than three. Returns their
  * number. */
-size_t roster_members(const struct roster *roster,
-                      const struct roster_node *members[ROSTER_MEMBERS]);
-bool roster_is_member(const struct roster *roster, const struct public_key *key);
+size_t roster_etcd_members(const struct roster *roster,
+                           const struct roster_node *members[ROSTER_ETCD_MEMBERS]);
+bool roster_is_etcd_member(const struct roster *roster, const struct public_key *key);
 /* Returns the id that the cluster gets if no node has counted anything yet. The id does
  * not change when nodes join. */
 struct id roster_cluster_id(const struct roster *roster);
@@ -83,7 +83,8 @@ void roster_host(const char *address, char host[ROSTER_ADDRESS_SIZE]);
 unsigned roster_port(const char *address, enum roster_port port);
 /* Formats a host and a port as "host:port". Returns false if the result is not a valid
  * address. */
-bool roster_address(const char *host, unsigned port, char address[ROSTER_ADDRESS_SIZE]);
+bool roster_format_address(const char *host, unsigned port,
+                           char address[ROSTER_ADDRESS_SIZE]);
 /* Formats the URL of one of a node's ports, such as "https://192.0.2.1:4576". */
 enum { ROSTER_URL_SIZE = ROSTER_ADDRESS_SIZE + 16 };
 void roster_url(const char *address, enum roster_port port, char url[ROSTER_URL_SIZE]);
@@ -100,8 +101,8 @@ enum err roster_read(const void *text, size_t len, struct roster *roster,
 
 /* Write and parse a node as the last ROSTER_NODE_FIELDS fields of a line.
  * roster_read_node() returns false if the fields are invalid. */
-enum { ROSTER_NODE_WORDS = 5 };
+enum { ROSTER_NODE_FIELDS = 5 };
 void roster_write_node(const struct roster_node *node, struct writer *w);
-bool roster_read_node(const struct row *line, struct roster_node *node);
+bool roster_read_node(const struct line_fields *line, struct roster_node *node);
 
 #endif

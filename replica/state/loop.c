@@ -135,7 +135,7 @@ void state_settle(struct state *s)
     workers_flush(s->workers);
     if (s->network != NULL)
         network_turn(s->network, now.mono_ms, &network_ms);
-    network_ms = earlier(network_ms, cluster_turn(&s->cluster, now.mono_ms));
+    network_ms = earlier(network_ms, cluster_tick(&s->cluster, now.mono_ms));
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
     workers_flush(s->workers); /* Some may have waited long enough. */
@@ -147,7 +147,7 @@ void state_settle(struct state *s)
         uv_stop(&s->loop);
         return;
     }
-    final_numbers_turn(s->finals, now, &finals_ms);
+    final_numbers_tick(s->finals, now, &finals_ms);
     watch_slices(s);
     show_ms = state_publish(s, now.mono_ms);
     wait_before_counts(s, now.mono_ms);
@@ -237,7 +237,7 @@ static void commit_and_settle(struct state *s)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))
         err = state_follow_cluster(s, false);
-    if (s->cluster.enters)
+    if (s->cluster.join_staged)
         begin_to_stop(s);
     if (err != ERR_OK)
         state_fail(s, err);
@@ -354,8 +354,9 @@ static enum err open_finals(struct state *s)
     const struct final_numbers_config config = {.loop = &s->loop,
                                                 .conf_path = s->conf->path,
                                                 .node = s->node,
-                                                .answers = &gauges_times(s->gauges)->etcd,
-                                                .taken = on_numbers,
+                                                .latencies =
+                                                    &gauges_times(s->gauges)->etcd,
+                                                .processed = on_numbers,
                                                 .arg = s};
 
     s->finals = final_numbers_new(&config);

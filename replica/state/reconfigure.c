@@ -17,7 +17,7 @@ enum { LEFT_FREE = 512 * 1024 * 1024 };
 
 static uint8_t bits_for_master(const struct state *s)
 {
-    return (uint8_t)((cluster_has_list(&s->cluster) ? STATE_HAS_LIST : 0) |
+    return (uint8_t)((cluster_has_roster(&s->cluster) ? STATE_HAS_LIST : 0) |
                      (cluster_runs_etcd(&s->cluster) ? STATE_RUNS_ETCD : 0));
 }
 
@@ -42,8 +42,8 @@ static enum err open_network(struct state *s)
                                           .join_wait_ms = s->conf->join_ms,
                                           .readable = s->on_readable,
                                           .arg = s,
-                                          .nodes = cluster_take_nodes,
-                                          .guest = cluster_take_guest,
+                                          .nodes = cluster_receive_nodes,
+                                          .guest = cluster_receive_non_member,
                                           .cluster = &s->cluster};
     enum err err = network_open(&config, clock_mono_ms(), &s->network);
 
@@ -109,7 +109,7 @@ struct retention_limits state_limits_of(const struct state *s, unsigned days,
 void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
                         const struct conf_peer *peers, size_t count)
 {
-    struct cluster_settings *written = &s->cluster.written;
+    struct cluster_settings *written = &s->cluster.configured;
 
     memcpy(written->listen, s->conf->peer_listen, sizeof written->listen);
     written->copies = copies;

@@ -161,7 +161,7 @@ static enum err open_node(struct state *s)
     struct node_config config;
     enum err err;
 
-    entry_mend();
+    cluster_join_repair_log_dir();
     err = open_disk(s);
     if (err != ERR_OK)
         return err;
@@ -177,7 +177,7 @@ static enum err open_node(struct state *s)
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
     s->etcd_due_ms = clock_mono_ms() + earlier(s->conf->etcd.wait_ms, ETCD_MS);
-    if (err == ERR_OK && !entry_is_noted())
+    if (err == ERR_OK && !cluster_join_is_staged())
         err = state_set_peers(s);
     s->about = (struct control_about){.node_name = s->name,
                                       .key = config.core.key.public,
@@ -241,7 +241,7 @@ static int enter_cluster(struct state *s)
             return STATE_EXIT_FAILED;
     }
     close_node(s);
-    err = entry_finish(figures.core.streams > 0);
+    err = cluster_join_finish(figures.core.streams > 0);
     if (err == ERR_FULL)
         disk_full_wait();
     return err == ERR_OK ? STATE_EXIT_AGAIN : exit_code(err);
@@ -283,7 +283,7 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     err = state_open_loop(s);
     if (err == ERR_OK)
         err = open_node(s);
-    if (err == ERR_OK && entry_is_noted())
+    if (err == ERR_OK && cluster_join_is_staged())
         return enter_cluster(s);
     if (err == ERR_OK)
         err = state_open_doors(s);
@@ -301,5 +301,5 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
         return s->exit_code;
     close_node(s);
     log_info("stopped, with all on disk");
-    return s->cluster.enters ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
+    return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
 }

@@ -26,7 +26,7 @@ enum {
 static const struct member_status *status_of(const struct warden *w,
                                              const struct roster_node *node)
 {
-    return &w->look.of[node - w->roster.node];
+    return &w->probe.status[node - w->roster.node];
 }
 
 /* Posts {"<name>":"<id>"} to `path` on the etcd leader. `id` is a member id, a lease id
@@ -38,19 +38,19 @@ static bool post_to_leader(struct warden *w, const char *path, const char *name,
     json_t *response;
 
     snprintf(body, sizeof body, "{\"%s\":\"%" PRIu64 "\"}", name, id);
-    response = look_ask(w->reach, w->look.leader, path, body);
+    response = warden_probe_request(w->requests, w->probe.leader, path, body);
     json_decref(response);
     return response != NULL;
 }
 
 /* ---- restart lock: one node at a time ---- */
 
-void steps_end_turn(struct warden *w)
+void warden_release_restart_lock(struct warden *w)
 {
     /* If the revocation fails, the lease expires by itself. */
-    if (w->turn != 0 && w->look.leader != NULL)
-        (void)post_to_leader(w, "/v3/lease/revoke", "ID", w->turn);
-    w->turn = 0;
+    if (w->restart_lease != 0 && w->probe.leader != NULL)
+        (void)post_to_leader(w, "/v3/lease/revoke", "ID", w->restart_lease);
+    w->restart_lease = 0;
 }
 
 static bool acquire_restart_lock(struct warden *w)
@@ -59,54 +59,55 @@ static bool acquire_restart_lock(struct warden *w)
     json_t *response;
     bool acquired;
 
-    steps_end_turn(w);
+    warden_release_restart_lock(w);
     snprintf(body, sizeof body, "{\"TTL\":\"%d\"}", RESTART_LOCK_TTL_S);
-    response = look_ask(w->reach, w->look.leader, "/v3/lease/grant", body);
-    w->turn = member_status_number(response, "ID");
+    response =
+        warden_probe_request(w->requests, w->probe.leader, "/v3/lease/grant", body);
+    w->restart_lease = member_status_number(response, "ID");
     json_decref(response);
-    if (w->turn == 0)
+    if (w->restart_lease == 0)
         return false;
     snprintf(body, sizeof body,
              "{\"compare\":[{\"key\":\"" RESTART_LOCK_KEY
              "\",\"target\":\"VERSION\",\"version\":\"0\"}],"
              "\"success\":[{\"requestPut\":{\"key\":\"" RESTART_LOCK_KEY
              "\",\"lease\":\"%" PRIu64 "\"}}]}",
-             w->turn);
-    response = look_ask(w->reach, w->look.leader, "/v3/kv/txn", body);
+             w->restart_lease);
+    response = warden_probe_request(w->requests, w->probe.leader, "/v3/kv/txn", body);
     acquired = json_is_true(json_object_get(response, "succeeded"));
     json_decref(response);
     if (!acquired)
-        steps_end_turn(w);
+        warden_release_restart_lock(w);
     return acquired;
 }
 
 /* ---- the member's process and data ---- */
 
-void steps_note_voters(struct warden *w, uint8_t voters)
+void warden_save_voters(struct warden *w, uint8_t voters)
 {
     char path[ERA_PATH_SIZE], text[8];
 
     if (voters == w->voters)
         return;
-    files_era_path(w->era, VOTERS_FILE, path);
+    cluster_files_era_path(w->era, VOTERS_FILE, path);
     w->voters = voters;
     /* A failed write is tolerated: at worst, the missing file causes an unnecessary
      * bootstrap of etcd. */
     (void)state_dir_put(path, text, (size_t)snprintf(text, sizeof text, "%u\n", voters));
 }
 
-void steps_read_voters(struct warden *w)
+void warden_load_voters(struct warden *w)
 {
     char path[ERA_PATH_SIZE], text[8] = "";
     uint64_t voters = 0;
     size_t len;
 
-    files_era_path(w->era, VOTERS_FILE, path);
+    cluster_files_era_path(w->era, VOTERS_FILE, path);
     w->voters = 0;
-    if (files_read(path, text, sizeof text - 1, &len) != ERR_OK)
+    if (cluster_files_read(path, text, sizeof text - 1, &len) != ERR_OK)
         return;
     text[strcspn(text, "\n")] = '\0';
-    if (row_number(text, UINT8_MAX, &voters))
+    if (line_fields_parse_number(text, UINT8_MAX, &voters))
         w->voters = (uint8_t)voters;
 }
 
@@ -127,8 +128,8 @@ static bool is_specific_ip(const char *host)
  * The member binds to its node's address where possible, so that it cannot start on a
  * clone of the machine: two processes voting as one member would corrupt etcd. Behind
  * NAT, peer-listen supplies the machine's local address. */
-static struct program_start make_config(const struct warden *w,
-                                        char bind_host[ROSTER_ADDRESS_SIZE])
+static struct warden_process_config make_config(const struct warden *w,
+                                                char bind_host[ROSTER_ADDRESS_SIZE])
 {
     roster_host(w->conf->peer_listen[0] != '\0' ? w->conf->peer_listen : w->self->address,
                 bind_host);
@@ -136,18 +137,18 @@ static struct program_start make_config(const struct warden *w,
         roster_host(w->self->address, bind_host);
     if (!is_specific_ip(bind_host))
         snprintf(bind_host, ROSTER_ADDRESS_SIZE, "0.0.0.0");
-    return (struct program_start){.state_dir = w->conf->state_dir,
-                                  .bound = bind_host,
-                                  .self = w->self,
-                                  .era = w->era};
+    return (struct warden_process_config){.state_dir = w->conf->state_dir,
+                                          .bind_host = bind_host,
+                                          .self = w->self,
+                                          .era = w->era};
 }
 
-void steps_see_way(struct warden *w)
+void warden_check_startable(struct warden *w)
 {
     char bind_host[ROSTER_ADDRESS_SIZE];
-    const struct program_start config = make_config(w, bind_host);
+    const struct warden_process_config config = make_config(w, bind_host);
 
-    w->blocked = w->pid == 0 && !program_may_start(&config, w->says);
+    w->blocked = w->pid == 0 && !warden_process_can_start(&config, w->reason);
 }
 
 /* Starts this node's etcd member. `others` is the leader's status if the member is
@@ -160,40 +161,40 @@ static void start_member(struct warden *w, const struct step *step,
     char members[(MEMBER_STATUS_MEMBERS_MAX + 1) * (ROSTER_URL_SIZE + 24)],
         dir[ERA_PATH_SIZE];
     struct writer list = writer_of(members, sizeof members);
-    struct program_start config = make_config(w, bind_host);
+    struct warden_process_config config = make_config(w, bind_host);
     pid_t pid;
 
     member_status_name_of(&w->self->key, name);
     roster_url(w->self->address, PORT_ETCD_MEMBERS, url);
-    row_write(&list, "%s=%s", name, url);
+    line_fields_printf(&list, "%s=%s", name, url);
     for (size_t i = 0; others != NULL && i < others->count; i++)
-        if (!member_status_is_of(&others->members[i], w->self))
-            row_write(&list, ",other-%zu=%.*s", i,
-                      (int)strcspn(others->members[i].url, ",\n"),
-                      others->members[i].url);
+        if (!member_status_belongs_to(&others->members[i], w->self))
+            line_fields_printf(&list, ",other-%zu=%.*s", i,
+                               (int)strcspn(others->members[i].url, ",\n"),
+                               others->members[i].url);
     write_u8(&list, '\0');
     config.members = members;
-    config.founds = step->kind == STEP_FOUND;
-    files_era_path(w->era, "", dir);
+    config.bootstrap = step->kind == STEP_BOOTSTRAP;
+    cluster_files_era_path(w->era, "", dir);
     if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
         err_errno("make", dir);
         return;
     }
-    if (config.founds)
-        steps_note_voters(w, 1);
-    pid = program_start(&w->program, &config);
+    if (config.bootstrap)
+        warden_save_voters(w, 1);
+    pid = warden_process_start(&w->binary, &config);
     if (pid < 0)
         return;
     w->pid = pid;
-    w->loaded = w->there;
+    w->loaded = w->current;
     log_write(w->failures > 0 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO,
-              "%s starts as process %d: %s", w->program.path, (int)pid, step->why);
+              "%s starts as process %d: %s", w->binary.path, (int)pid, step->reason);
 }
 
 static void transfer_leadership(struct warden *w)
 {
     for (size_t i = 0; i < w->roster.count; i++) {
-        const struct member_status *other = &w->look.of[i];
+        const struct member_status *other = &w->probe.status[i];
 
         if (other->leader == 0 || other->learner || &w->roster.node[i] == w->self)
             continue;
@@ -203,13 +204,13 @@ static void transfer_leadership(struct warden *w)
     }
 }
 
-void steps_end_member(struct warden *w)
+void warden_stop_member(struct warden *w)
 {
     if (w->pid == 0)
         return;
-    if (w->self != NULL && w->look.leader == w->self)
+    if (w->self != NULL && w->probe.leader == w->self)
         transfer_leadership(w);
-    program_end(w->pid);
+    warden_process_stop(w->pid);
     w->pid = 0;
 }
 
@@ -218,11 +219,11 @@ static void wipe(struct warden *w, const char *why)
     char dir[ERA_PATH_SIZE];
 
     log_warn("this node's member of etcd gives up its data: %s", why);
-    steps_end_member(w);
-    files_era_path(w->era, "", dir);
-    (void)files_remove_tree(dir);
+    warden_stop_member(w);
+    cluster_files_era_path(w->era, "", dir);
+    (void)cluster_files_remove_tree(dir);
     w->voters = 0;
-    w->start_ms = clock_mono_ms() + REJOIN_DELAY_MS;
+    w->next_start_ms = clock_mono_ms() + REJOIN_DELAY_MS;
 }
 
 /* ---- etcd membership changes ---- */
@@ -233,58 +234,59 @@ static void add_self_as_learner(struct warden *w)
 
     roster_url(w->self->address, PORT_ETCD_MEMBERS, url);
     snprintf(body, sizeof body, "{\"peerURLs\":[\"%s\"],\"isLearner\":true}", url);
-    json_decref(look_ask(w->reach, w->look.leader, "/v3/cluster/member/add", body));
+    json_decref(warden_probe_request(w->requests, w->probe.leader,
+                                     "/v3/cluster/member/add", body));
 }
 
 static void change_member(struct warden *w, const struct step *step, const char *path,
                           const char *outcome)
 {
-    const struct member_status *leader = status_of(w, w->look.leader);
+    const struct member_status *leader = status_of(w, w->probe.leader);
 
     if (!post_to_leader(w, path, "ID", step->member))
         return;
     for (size_t i = 0; i < leader->count; i++)
         if (leader->members[i].id == step->member)
             log_info("the member of etcd at %s %s: %s", leader->members[i].url, outcome,
-                     step->why);
+                     step->reason);
 }
 
 static bool may_start(const struct warden *w)
 {
-    return w->program.version > 0 && clock_mono_ms() >= w->start_ms;
+    return w->binary.version > 0 && clock_mono_ms() >= w->next_start_ms;
 }
 
-void steps_do(struct warden *w, const struct step *step)
+void warden_execute_step(struct warden *w, const struct step *step)
 {
     /* Without a usable binary, the member could not start again. */
-    if (step->kind == STEP_RESTART && w->program.version == 0)
+    if (step->kind == STEP_RESTART && w->binary.version == 0)
         return;
-    if (step->in_turn && !acquire_restart_lock(w))
+    if (step->needs_lock && !acquire_restart_lock(w))
         return;
     switch (step->kind) {
-    case STEP_REST:
+    case STEP_NONE:
         break;
     case STEP_ADD:
         if (may_start(w))
             add_self_as_learner(w);
         break;
-    case STEP_FOUND:
+    case STEP_BOOTSTRAP:
     case STEP_JOIN:
     case STEP_RESUME:
         if (may_start(w))
             start_member(w, step,
-                         step->kind == STEP_JOIN ? status_of(w, w->look.leader) : NULL);
+                         step->kind == STEP_JOIN ? status_of(w, w->probe.leader) : NULL);
         break;
     case STEP_RESTART:
-        steps_end_member(w);
+        warden_stop_member(w);
         start_member(w, step, NULL);
         break;
     case STEP_LEAVE:
         if (post_to_leader(w, "/v3/cluster/member/remove", "ID", step->member))
-            wipe(w, step->why);
+            wipe(w, step->reason);
         break;
     case STEP_WIPE:
-        wipe(w, step->why);
+        wipe(w, step->reason);
         break;
     case STEP_REMOVE:
         change_member(w, step, "/v3/cluster/member/remove", "is removed");
@@ -294,7 +296,7 @@ void steps_do(struct warden *w, const struct step *step)
         /* Failure is harmless: etcd may already have auto-compacted past this
          * revision. */
         (void)post_to_leader(w, "/v3/kv/compaction", "revision",
-                             status_of(w, w->look.leader)->revision - PLAN_HISTORY);
+                             status_of(w, w->probe.leader)->revision - PLAN_HISTORY);
         break;
     case STEP_PROMOTE:
         change_member(w, step, "/v3/cluster/member/promote", "has a vote now");

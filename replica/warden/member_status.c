@@ -14,7 +14,8 @@ uint64_t member_status_number(const json_t *object, const char *name)
 {
     uint64_t number;
 
-    return row_number(text_or_empty(json_object_get(object, name)), UINT64_MAX, &number)
+    return line_fields_parse_number(text_or_empty(json_object_get(object, name)),
+                                    UINT64_MAX, &number)
                ? number
                : 0;
 }
@@ -38,8 +39,8 @@ static void parse_member(const json_t *json, struct member *member)
              text_or_empty(json_array_get(json_object_get(json, "peerURLs"), 0)));
 }
 
-void member_status_read(const json_t *status_json, const json_t *members_json,
-                        struct member_status *status)
+void member_status_parse(const json_t *status_json, const json_t *members_json,
+                         struct member_status *status)
 {
     const json_t *errors = json_object_get(status_json, "errors"),
                  *list = json_object_get(members_json, "members");
@@ -49,7 +50,7 @@ void member_status_read(const json_t *status_json, const json_t *members_json,
         member_status_number(json_object_get(status_json, "header"), "member_id");
     status->revision =
         member_status_number(json_object_get(status_json, "header"), "revision");
-    status->bytes = member_status_number(status_json, "dbSizeInUse");
+    status->db_bytes = member_status_number(status_json, "dbSizeInUse");
     status->leader = member_status_number(status_json, "leader");
     status->learner = json_is_true(json_object_get(status_json, "isLearner"));
     for (size_t i = 0; i < json_array_size(errors); i++)
@@ -66,7 +67,7 @@ void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_
     sodium_bin2hex(name, MEMBER_NAME_SIZE, node->byte, MEMBER_NAME_SIZE / 2);
 }
 
-bool member_status_is_of(const struct member *member, const struct roster_node *node)
+bool member_status_belongs_to(const struct member *member, const struct roster_node *node)
 {
     char name[MEMBER_NAME_SIZE], url[ROSTER_URL_SIZE];
 
@@ -80,7 +81,7 @@ const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node)
 {
     for (size_t i = 0; i < status->count; i++)
-        if (member_status_is_of(&status->members[i], node))
+        if (member_status_belongs_to(&status->members[i], node))
             return &status->members[i];
     return NULL;
 }

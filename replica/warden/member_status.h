@@ -23,7 +23,7 @@ struct member_status {
     uint64_t id;
     uint64_t leader; /* the leader's id; 0 if the member knows no leader */
     /* The database's current revision, and its size in bytes without free pages. */
-    uint64_t revision, bytes;
+    uint64_t revision, db_bytes;
     bool learner;
     bool full;    /* some member's database has reached its quota (NOSPACE alarm) */
     size_t count; /* of `members`; 0 if no list was returned, as by a learner */
@@ -32,8 +32,8 @@ struct member_status {
 
 /* Fills *status from the responses to a status request and a member list request. Either
  * response may be NULL. */
-void member_status_read(const json_t *status_json, const json_t *members_json,
-                        struct member_status *status);
+void member_status_parse(const json_t *status_json, const json_t *members_json,
+                         struct member_status *status);
 /* Returns the 64-bit integer field `name` of an etcd response, or 0 if it is missing or
  * invalid. */
 uint64_t member_status_number(const json_t *object, const char *name);
@@ -46,7 +46,8 @@ void member_status_name_of(const struct public_key *node, char name[MEMBER_NAME_
 /* Returns true if `member` is the etcd member of `node`. Compares names, because a
  * replacement machine may reuse an address. Only a member that has no name yet is matched
  * by URL. */
-bool member_status_is_of(const struct member *member, const struct roster_node *node);
+bool member_status_belongs_to(const struct member *member,
+                              const struct roster_node *node);
 /* Returns the entry for `node` in the member list, or NULL. */
 const struct member *member_status_find(const struct member_status *status,
                                         const struct roster_node *node);

@@ -22,10 +22,10 @@ enum {
     /* How long a stale member delays its restart while there is no leader, and while
      * another voter is down, respectively. */
     PLAN_LEADERLESS_MS = 3000,
-    PLAN_PATIENCE_MS = 10000,
+    PLAN_DEGRADED_MS = 10000,
     /* A learner blocks all other joins, so it is removed after being unreachable for
      * PLAN_LEARNER_UNREACHABLE_MS, or if it has not caught up within PLAN_LEARNER_MS. */
-    PLAN_LEARNER_AWAY_MS = 20000,
+    PLAN_LEARNER_UNREACHABLE_MS = 20000,
     PLAN_LEARNER_MS = 15 * 60 * 1000,
     /* etcd keeps one day of history, in which a retried request id finds its original
      * number. Once the database reaches PLAN_LARGE_BYTES, the history is compacted to
@@ -39,33 +39,33 @@ enum {
 struct plan_view {
     const struct roster *roster;
     const struct roster_node *self; /* this node's roster entry; must be live */
-    bool runs, has_data;
-    bool founds; /* this node may bootstrap the current era */
+    bool running, has_data;
+    bool is_founder; /* this node may bootstrap the current era */
     /* The member cannot start. This machine may be a clone, with the real member running
      * elsewhere, so no step is taken. */
     bool blocked;
     bool stale; /* certificates or binary changed since the member started */
     /* The member's revisions are lower than another member's (etcd/revision_skew.h). */
-    bool lower;
-    bool all_work;  /* all other voters respond and know a leader */
-    bool ways_open; /* this node can connect to the leader's etcd peer port */
+    bool revision_lags;
+    bool others_healthy;   /* all other voters respond and know a leader */
+    bool leader_reachable; /* this node can connect to the leader's etcd peer port */
     unsigned failures;
     /* How long the member has been stale, how long etcd has had a learner, and how long
      * that learner has been unreachable. */
-    uint64_t stale_ms, learner_ms, learner_away_ms;
-    uint64_t compacted_ms; /* time since this node's last STEP_COMPACT */
+    uint64_t stale_ms, learner_ms, learner_unreachable_ms;
+    uint64_t since_compaction_ms; /* time since this node's last STEP_COMPACT */
     /* The leader's status, including its member list; NULL if no leader responds. */
     const struct member_status *leader;
-    bool leads; /* this node's member is the leader */
+    bool is_leader; /* this node's member is the leader */
 };
 
 struct step {
     enum {
-        STEP_REST,
-        STEP_FOUND,  /* start as the only member of a new etcd cluster */
-        STEP_ADD,    /* ask the leader to add this node's member as a learner */
-        STEP_JOIN,   /* start the member that STEP_ADD added */
-        STEP_RESUME, /* start the member with its existing data */
+        STEP_NONE,
+        STEP_BOOTSTRAP, /* start as the only member of a new etcd cluster */
+        STEP_ADD,       /* ask the leader to add this node's member as a learner */
+        STEP_JOIN,      /* start the member that STEP_ADD added */
+        STEP_RESUME,    /* start the member with its existing data */
         STEP_RESTART,
         STEP_WIPE,    /* stop the member and delete its data */
         STEP_LEAVE,   /* remove this node's own `member` from etcd, then wipe it */
@@ -74,8 +74,8 @@ struct step {
         STEP_COMPACT, /* discard all but the last PLAN_HISTORY revisions */
     } kind;
     uint64_t member;
-    bool in_turn;    /* run only while holding the cluster-wide restart lock */
-    const char *why; /* reason for the log; a static string */
+    bool needs_lock;    /* run only while holding the cluster-wide restart lock */
+    const char *reason; /* reason for the log; a static string */
 };
 
 struct step plan_next(const struct plan_view *v);

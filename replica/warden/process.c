@@ -47,12 +47,12 @@ static const char fixed_env[] =
     "ETCD_CLIENT_CERT_AUTH=true\n"
     "ETCD_PEER_CLIENT_CERT_AUTH=true\n"
     "ETCD_EXPERIMENTAL_PEER_SKIP_CLIENT_SAN_VERIFICATION=true\n"
-    "ETCD_TRUSTED_CA_FILE=" ETCD_ROOTS "\n"
-    "ETCD_PEER_TRUSTED_CA_FILE=" ETCD_ROOTS "\n"
-    "ETCD_CERT_FILE=" ETCD_OWN "\n"
-    "ETCD_PEER_CERT_FILE=" ETCD_OWN "\n"
-    "ETCD_KEY_FILE=" ETCD_OWN_KEY "\n"
-    "ETCD_PEER_KEY_FILE=" ETCD_OWN_KEY "\n"
+    "ETCD_TRUSTED_CA_FILE=" ETCD_ROOTS_PATH "\n"
+    "ETCD_PEER_TRUSTED_CA_FILE=" ETCD_ROOTS_PATH "\n"
+    "ETCD_CERT_FILE=" ETCD_CERT_PATH "\n"
+    "ETCD_PEER_CERT_FILE=" ETCD_CERT_PATH "\n"
+    "ETCD_KEY_FILE=" ETCD_KEY_PATH "\n"
+    "ETCD_PEER_KEY_FILE=" ETCD_KEY_PATH "\n"
     /* Keep one day of history, in which a retried request id finds its original number. 8
      * GiB is the largest quota that etcd recommends. */
     "ETCD_AUTO_COMPACTION_RETENTION=24h\n"
@@ -84,7 +84,7 @@ _Noreturn static void exec_child(char *const *argv, char *const *envp, int out,
     sigemptyset(&none);
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent &&
         sigprocmask(SIG_SETMASK, &none, NULL) == 0 && dup2(out, STDOUT_FILENO) >= 0 &&
-        dup2(out, STDERR_FILENO) >= 0 && landlock_enter(argv[0], ETCD_FOLDER))
+        dup2(out, STDERR_FILENO) >= 0 && landlock_enter(argv[0], ETCD_DIR))
         execve(argv[0], argv, envp);
     dprintf(out, "cannot run %s: %s\n", argv[0], strerror(errno));
     _exit(EXIT_FAILURE);
@@ -92,7 +92,8 @@ _Noreturn static void exec_child(char *const *argv, char *const *envp, int out,
 
 /* Starts etcd and returns its pid, or -1. `option` is its only argument, or NULL for
  * none. `env` holds its environment as NAME=VALUE lines, and is split in place. */
-static pid_t spawn(const struct program *binary, const char *option, char *env, int out)
+static pid_t spawn(const struct warden_binary *binary, const char *option, char *env,
+                   int out)
 {
     char *argv[] = {(char *)binary->path, (char *)option, NULL}, *envp[ENV_MAX + 1];
     const pid_t parent = getpid();
@@ -110,7 +111,7 @@ static pid_t spawn(const struct program *binary, const char *option, char *env, 
     return pid;
 }
 
-void program_end(pid_t pid)
+void warden_process_stop(pid_t pid)
 {
     enum { POLL_MS = 10 };
 
@@ -126,9 +127,9 @@ void program_end(pid_t pid)
 
 /* Copies the first line of `text`, replacing all but printable ASCII with '?', because
  * the result goes into JSON and to terminals. */
-static void copy_first_line(const char *text, char line[PROGRAM_SAYS_SIZE])
+static void copy_first_line(const char *text, char line[WARDEN_REASON_SIZE])
 {
-    snprintf(line, PROGRAM_SAYS_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
+    snprintf(line, WARDEN_REASON_SIZE, "%.*s", (int)strcspn(text, "\n"), text);
     for (char *c = line; *c != '\0'; c++)
         if (*c < ' ' || *c > '~')
             *c = '?';
@@ -136,7 +137,7 @@ static void copy_first_line(const char *text, char line[PROGRAM_SAYS_SIZE])
 
 /* ---- the etcd binary ---- */
 
-static void query_version(struct program *binary)
+static void query_version(struct warden_binary *binary)
 {
     static const char prefix[] = "etcd Version: ";
     char env[] = ARCH_ENV, text[1024] = "";
@@ -160,27 +161,27 @@ static void query_version(struct program *binary)
     }
     close(output.fd);
     if (pid > 0)
-        program_end(pid);
+        warden_process_stop(pid);
     version = strstr(text, prefix);
     binary->version =
         version != NULL ? member_status_version(version + sizeof prefix - 1) : 0;
-    copy_first_line(text, binary->says);
+    copy_first_line(text, binary->output);
 }
 
-void program_find(struct program *binary)
+void warden_process_find(struct warden_binary *binary)
 {
     const struct stat before = binary->file;
 
     if (!file_exists_in_path("etcd", binary->path) ||
         stat(binary->path, &binary->file) != 0) {
-        *binary = (struct program){.found = binary->found};
+        *binary = (struct warden_binary){.generation = binary->generation};
         return;
     }
     if (binary->file.st_ino == before.st_ino &&
         binary->file.st_mtime == before.st_mtime &&
         binary->file.st_size == before.st_size && binary->version > 0)
         return;
-    binary->found++;
+    binary->generation++;
     query_version(binary);
 }
 
@@ -209,36 +210,37 @@ static int try_bind(const char *host, unsigned port)
     return error;
 }
 
-bool program_may_start(const struct program_start *config, char reason[PROGRAM_SAYS_SIZE])
+bool warden_process_can_start(const struct warden_process_config *config,
+                              char reason[WARDEN_REASON_SIZE])
 {
     struct statvfs disk;
 
     for (enum roster_port port = PORT_ETCD_CLIENTS; port <= PORT_ETCD_MEMBERS; port++) {
         const unsigned number = roster_port(config->self->address, port);
-        const int error = try_bind(config->bound, number);
+        const int error = try_bind(config->bind_host, number);
 
         if (error == 0)
             continue;
         if (error == EADDRNOTAVAIL)
             snprintf(
-                reason, PROGRAM_SAYS_SIZE,
+                reason, WARDEN_REASON_SIZE,
                 "this machine does not have the node's address, %.46s. It may be a copy. "
                 "Behind NAT, write its own address into peer-listen of tally.conf",
-                config->bound);
+                config->bind_host);
         else
-            snprintf(reason, PROGRAM_SAYS_SIZE, "it cannot listen on port %u: %s", number,
-                     strerror(error));
+            snprintf(reason, WARDEN_REASON_SIZE, "it cannot listen on port %u: %s",
+                     number, strerror(error));
         return false;
     }
     if (statvfs(".", &disk) != 0 ||
         (uint64_t)disk.f_bavail * disk.f_frsize >= FREE_SPACE_MIN)
         return true;
-    snprintf(reason, PROGRAM_SAYS_SIZE, "it needs %d MiB of free disk",
+    snprintf(reason, WARDEN_REASON_SIZE, "it needs %d MiB of free disk",
              FREE_SPACE_MIN >> 20);
     return false;
 }
 
-static void print_urls(FILE *out, const struct program_start *config,
+static void print_urls(FILE *out, const struct warden_process_config *config,
                        enum roster_port port, const char *listen_var,
                        const char *advertise_var)
 {
@@ -247,17 +249,17 @@ static void print_urls(FILE *out, const struct program_start *config,
     roster_url(config->self->address, port, url);
     fprintf(out, "%s=%s\n", advertise_var, url);
     fprintf(out,
-            strchr(config->bound, ':') != NULL ? "%s=https://[%s]:%u\n"
-                                               : "%s=https://%s:%u\n",
-            listen_var, config->bound, roster_port(config->self->address, port));
+            strchr(config->bind_host, ':') != NULL ? "%s=https://[%s]:%u\n"
+                                                   : "%s=https://%s:%u\n",
+            listen_var, config->bind_host, roster_port(config->self->address, port));
 }
 
-static void print_env(FILE *out, const struct program_start *config)
+static void print_env(FILE *out, const struct warden_process_config *config)
 {
     char name[MEMBER_NAME_SIZE], dir[ERA_PATH_SIZE];
 
     member_status_name_of(&config->self->key, name);
-    files_era_path(config->era, "data", dir);
+    cluster_files_era_path(config->era, "data", dir);
     fputs(fixed_env, out);
     fprintf(out, "ETCD_NAME=%s\nETCD_DATA_DIR=%s/%s\n", name, config->state_dir, dir);
     print_urls(out, config, PORT_ETCD_CLIENTS, "ETCD_LISTEN_CLIENT_URLS",
@@ -267,10 +269,11 @@ static void print_env(FILE *out, const struct program_start *config)
     fprintf(out,
             "ETCD_INITIAL_CLUSTER=%s\nETCD_INITIAL_CLUSTER_STATE=%s\n"
             "ETCD_INITIAL_CLUSTER_TOKEN=tally-%" PRIx64 "\n",
-            config->members, config->founds ? "new" : "existing", config->era);
+            config->members, config->bootstrap ? "new" : "existing", config->era);
 }
 
-pid_t program_start(const struct program *binary, const struct program_start *config)
+pid_t warden_process_start(const struct warden_binary *binary,
+                           const struct warden_process_config *config)
 {
     char *env = NULL;
     size_t len;
@@ -282,10 +285,11 @@ pid_t program_start(const struct program *binary, const struct program_start *co
         return -1;
     print_env(out, config);
     /* Keep the previous log, if there is one. */
-    (void)rename(ETCD_LOG, ETCD_LOG ".before");
-    log = open(ETCD_LOG, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
+    (void)rename(ETCD_LOG_PATH, ETCD_LOG_PATH ".before");
+    log =
+        open(ETCD_LOG_PATH, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (log < 0)
-        err_errno("make", ETCD_LOG);
+        err_errno("make", ETCD_LOG_PATH);
     if (fclose(out) == 0 && log >= 0)
         pid = spawn(binary, NULL, env, log);
     if (log >= 0)
@@ -296,12 +300,12 @@ pid_t program_start(const struct program *binary, const struct program_start *co
 
 /* ---- etcd's log file ---- */
 
-void program_last_words(char reason[PROGRAM_SAYS_SIZE])
+void warden_process_exit_reason(char reason[WARDEN_REASON_SIZE])
 {
     static const char *const patterns[] = {"\"level\":\"fatal\"", "\"level\":\"panic\"",
                                            "panic: "};
     static char text[64 * 1024];
-    const int fd = open(ETCD_LOG, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    const int fd = open(ETCD_LOG_PATH, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     const off_t size = fd >= 0 ? lseek(fd, 0, SEEK_END) : 0, max_len = sizeof text - 1;
     ssize_t len =
         fd >= 0 ? pread(fd, text, (size_t)max_len, size > max_len ? size - max_len : 0)
@@ -321,10 +325,11 @@ void program_last_words(char reason[PROGRAM_SAYS_SIZE])
     copy_first_line(message != NULL ? message + sizeof "\"msg\":" - 1 : line, reason);
 }
 
-void program_bound_log(void)
+void warden_process_trim_log(void)
 {
     struct stat log;
 
-    if (stat(ETCD_LOG, &log) == 0 && log.st_size > LOG_MAX && truncate(ETCD_LOG, 0) != 0)
-        err_errno("empty", ETCD_LOG);
+    if (stat(ETCD_LOG_PATH, &log) == 0 && log.st_size > LOG_MAX &&
+        truncate(ETCD_LOG_PATH, 0) != 0)
+        err_errno("empty", ETCD_LOG_PATH);
 }

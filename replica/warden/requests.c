@@ -17,7 +17,7 @@
 
 enum { SIGNAL_POLL_MS = 20 };
 
-struct reach {
+struct warden_requests {
     uv_loop_t loop;
     uv_timer_t tick;    /* wakes the loop to check for SIGTERM */
     struct web *http;   /* HTTP client; NULL until first needed */
@@ -26,8 +26,8 @@ struct reach {
 };
 
 struct in_flight {
-    struct reach *requests;
-    struct question_to_member *request;
+    struct warden_requests *requests;
+    struct member_request *request;
 };
 
 static void on_tick(uv_timer_t *timer)
@@ -35,9 +35,9 @@ static void on_tick(uv_timer_t *timer)
     (void)timer;
 }
 
-struct reach *reach_new(void)
+struct warden_requests *warden_requests_new(void)
 {
-    struct reach *r = calloc(1, sizeof *r);
+    struct warden_requests *r = calloc(1, sizeof *r);
 
     if (r == NULL || uv_loop_init(&r->loop) != 0) {
         free(r);
@@ -48,7 +48,7 @@ struct reach *reach_new(void)
     return r;
 }
 
-void reach_forget(struct reach *r)
+void warden_requests_disconnect(struct warden_requests *r)
 {
     if (r->http != NULL)
         web_free(r->http);
@@ -57,7 +57,7 @@ void reach_forget(struct reach *r)
 }
 
 /* Returns true only once: on the first call that finds SIGTERM pending. */
-static bool is_interrupted(struct reach *r)
+static bool is_interrupted(struct warden_requests *r)
 {
     sigset_t pending;
 
@@ -67,7 +67,7 @@ static bool is_interrupted(struct reach *r)
     return true;
 }
 
-bool reach_is_ending(struct reach *r)
+bool warden_requests_stopping(struct warden_requests *r)
 {
     return is_interrupted(r) || r->stopping;
 }
@@ -80,7 +80,7 @@ static void on_response(void *arg, const struct web_reply *response)
 
     pending->requests->outstanding--;
     if (response->trouble == TROUBLE_NONE && response->status == 200)
-        pending->request->answer = json_loadb(response->body, response->len, 0, NULL);
+        pending->request->response = json_loadb(response->body, response->len, 0, NULL);
     else if (response->trouble == TROUBLE_NONE)
         log_debug("%s%s: %.*s", pending->request->address, pending->request->path,
                   (int)response->len, response->len > 0 ? response->body : "");
@@ -91,30 +91,32 @@ static void on_response(void *arg, const struct web_reply *response)
 
 static void send_request(struct in_flight *pending)
 {
-    const struct question_to_member *request = pending->request;
+    const struct member_request *request = pending->request;
     char url[ROSTER_URL_SIZE];
     const struct web_question http_request = {
         .endpoint = url,
         .path = request->path,
         .body = request->body != NULL ? strdup(request->body) : NULL,
-        .limit_ms = REACH_MS};
+        .limit_ms = WARDEN_REQUESTS_TIMEOUT_MS};
 
     roster_url(request->address, PORT_ETCD_CLIENTS, url);
     pending->requests->outstanding +=
         web_ask(pending->requests->http, &http_request, on_response, pending) == ERR_OK;
 }
 
-void reach_ask(struct reach *r, struct question_to_member *list, size_t count)
+void warden_requests_send(struct warden_requests *r, struct member_request *list,
+                          size_t count)
 {
-    static const struct web_files files = {ETCD_ROOTS, ETCD_OWN, ETCD_OWN_KEY};
-    struct in_flight pending[REACH_MAX];
+    static const struct web_files files = {ETCD_ROOTS_PATH, ETCD_CERT_PATH,
+                                           ETCD_KEY_PATH};
+    struct in_flight pending[WARDEN_REQUESTS_MAX];
 
-    assert(count <= REACH_MAX);
+    assert(count <= WARDEN_REQUESTS_MAX);
     if (r->http == NULL)
         r->http = web_new(&r->loop, &files);
     uv_update_time(&r->loop);
     for (size_t i = 0; i < count; i++) {
-        list[i].answer = NULL;
+        list[i].response = NULL;
         pending[i] = (struct in_flight){r, &list[i]};
         if (r->http != NULL)
             send_request(&pending[i]);
@@ -122,7 +124,7 @@ void reach_ask(struct reach *r, struct question_to_member *list, size_t count)
     while (r->outstanding > 0) {
         uv_run(&r->loop, UV_RUN_ONCE);
         if (is_interrupted(r))
-            reach_forget(r);
+            warden_requests_disconnect(r);
     }
 }
 
@@ -130,7 +132,7 @@ void reach_ask(struct reach *r, struct question_to_member *list, size_t count)
 
 /* Starts a non-blocking connect and returns the socket. Returns -1 if the attempt has
  * already failed, with the outcome in check->result. */
-static int start_check(struct port_try *check)
+static int start_check(struct port_check *check)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICSERV};
@@ -140,13 +142,13 @@ static int start_check(struct port_try *check)
 
     roster_host(check->node->address, host);
     snprintf(port, sizeof port, "%u", roster_port(check->node->address, check->port));
-    check->result = TRY_SILENT;
+    check->result = CHECK_TIMED_OUT;
     if (getaddrinfo(host, port, &hints, &ai) != 0)
         return -1;
     fd = socket(ai->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd >= 0 && connect(fd, ai->ai_addr, ai->ai_addrlen) != 0 &&
         errno != EINPROGRESS) {
-        check->result = errno == ECONNREFUSED ? TRY_REFUSED : TRY_SILENT;
+        check->result = errno == ECONNREFUSED ? CHECK_REFUSED : CHECK_TIMED_OUT;
         close(fd);
         fd = -1;
     }
@@ -154,33 +156,35 @@ static int start_check(struct port_try *check)
     return fd;
 }
 
-static void finish_check(struct port_try *check, struct pollfd *polled)
+static void finish_check(struct port_check *check, struct pollfd *polled)
 {
     int error = ETIMEDOUT;
     socklen_t len = sizeof error;
 
     if (polled->revents != 0)
         getsockopt(polled->fd, SOL_SOCKET, SO_ERROR, &error, &len);
-    check->result = error == 0              ? TRY_OPEN
-                    : error == ECONNREFUSED ? TRY_REFUSED
-                                            : TRY_SILENT;
+    check->result = error == 0              ? CHECK_OPEN
+                    : error == ECONNREFUSED ? CHECK_REFUSED
+                                            : CHECK_TIMED_OUT;
     close(polled->fd);
     polled->fd = -1;
 }
 
-void reach_try(struct reach *r, struct port_try *list, size_t count)
+void warden_requests_check_ports(struct warden_requests *r, struct port_check *list,
+                                 size_t count)
 {
-    struct pollfd polled[REACH_MAX];
+    struct pollfd polled[WARDEN_REQUESTS_MAX];
     uint64_t deadline_ms;
     size_t outstanding = 0;
 
-    assert(count <= REACH_MAX);
+    assert(count <= WARDEN_REQUESTS_MAX);
     for (size_t i = 0; i < count; i++) {
         polled[i] = (struct pollfd){.fd = start_check(&list[i]), .events = POLLOUT};
         outstanding += polled[i].fd >= 0;
     }
-    for (deadline_ms = clock_mono_ms() + REACH_MS; outstanding > 0;) {
-        const bool expired = reach_is_ending(r) || clock_mono_ms() >= deadline_ms;
+    for (deadline_ms = clock_mono_ms() + WARDEN_REQUESTS_TIMEOUT_MS; outstanding > 0;) {
+        const bool expired =
+            warden_requests_stopping(r) || clock_mono_ms() >= deadline_ms;
 
         poll(polled, count, expired ? 0 : SIGNAL_POLL_MS);
         for (size_t i = 0; i < count; i++) {

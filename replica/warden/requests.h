@@ -9,32 +9,34 @@
 
 #include "replica/membership/roster.h"
 
-enum { REACH_MS = 1000, REACH_MAX = 2 * ROSTER_MAX };
+enum { WARDEN_REQUESTS_TIMEOUT_MS = 1000, WARDEN_REQUESTS_MAX = 2 * ROSTER_MAX };
 
-struct reach;
+struct warden_requests;
 
 /* Creates a client that authenticates with the TLS files of cluster/files.h. Returns NULL
  * if out of memory. */
-struct reach *reach_new(void);
+struct warden_requests *warden_requests_new(void);
 /* Closes all connections and abandons the requests in flight. */
-void reach_forget(struct reach *r);
+void warden_requests_disconnect(struct warden_requests *r);
 /* Returns true once SIGTERM has arrived. SIGTERM interrupts only one batch: later ones,
  * such as requests during shutdown, get the full timeout. */
-bool reach_is_ending(struct reach *r);
+bool warden_requests_stopping(struct warden_requests *r);
 
-struct question_to_member {
+struct member_request {
     const char *address; /* "host:port" of the member's node, as in the roster */
     const char *path;
     const char *body; /* POST body; NULL for a GET */
-    json_t *answer;   /* owned by the caller; NULL on timeout or error */
+    json_t *response; /* owned by the caller; NULL on timeout or error */
 };
-void reach_ask(struct reach *r, struct question_to_member *list, size_t count);
+void warden_requests_send(struct warden_requests *r, struct member_request *list,
+                          size_t count);
 
-struct port_try {
+struct port_check {
     const struct roster_node *node;
     enum roster_port port;
-    enum { TRY_OPEN, TRY_REFUSED, TRY_SILENT } result;
+    enum { CHECK_OPEN, CHECK_REFUSED, CHECK_TIMED_OUT } result;
 };
-void reach_try(struct reach *r, struct port_try *list, size_t count);
+void warden_requests_check_ports(struct warden_requests *r, struct port_check *list,
+                                 size_t count);
 
 #endif

@@ -37,7 +37,7 @@ struct loop_state {
     struct warden w;
     struct warden_status status;
     /* Result of the last port check. Only its list of unreachable ports is used. */
-    struct report ports;
+    struct node_report ports;
     uint64_t changed_ms; /* when the roster or the member's state last changed */
     uint64_t next_full_check_ms;
     /* When the member became stale, when a learner appeared, and when that learner became
@@ -53,7 +53,7 @@ static bool era_has(uint64_t era, const char *name)
 {
     char path[ERA_PATH_SIZE];
 
-    files_era_path(era, name, path);
+    cluster_files_era_path(era, name, path);
     return access(path, F_OK) == 0;
 }
 
@@ -61,16 +61,16 @@ static bool era_has(uint64_t era, const char *name)
  * state process creates an era's directory before it saves the roster with that era. */
 static void remove_eras_before(uint64_t era)
 {
-    DIR *dir = opendir(ETCD_FOLDER);
+    DIR *dir = opendir(ETCD_DIR);
     const struct dirent *entry;
     char path[ERA_PATH_SIZE], *end;
 
     while (dir != NULL && (entry = readdir(dir)) != NULL) {
         const uint64_t entry_era = strtoull(entry->d_name, &end, 16);
 
-        files_era_path(entry_era, "", path);
+        cluster_files_era_path(entry_era, "", path);
         if (*end == '\0' && entry_era < era)
-            (void)files_remove_tree(path);
+            (void)cluster_files_remove_tree(path);
     }
     if (dir != NULL)
         closedir(dir);
@@ -80,15 +80,15 @@ static void switch_era(struct loop_state *s, uint64_t era)
 {
     struct warden *w = &s->w;
 
-    w->look.leader = NULL;
-    steps_end_member(w);
-    reach_forget(w->reach);
+    w->probe.leader = NULL;
+    warden_stop_member(w);
+    warden_requests_disconnect(w->requests);
     remove_eras_before(era);
     w->era = era;
-    w->start_ms = w->turn = 0;
+    w->next_start_ms = w->restart_lease = 0;
     w->failures = 0;
-    steps_read_voters(w);
-    s->status.report.needs = 0;
+    warden_load_voters(w);
+    s->status.report.min_version = 0;
     s->revision_lags = false;
 }
 
@@ -101,8 +101,8 @@ static bool check_roots(struct warden *w)
     size_t len;
 
     certificate_write_roots(&w->roster, &roots);
-    crypto_real.hash(&w->there.roots, wanted, roots.len);
-    return files_read(ETCD_ROOTS, on_disk, sizeof on_disk, &len) == ERR_OK &&
+    crypto_real.hash(&w->current.roots, wanted, roots.len);
+    return cluster_files_read(ETCD_ROOTS_PATH, on_disk, sizeof on_disk, &len) == ERR_OK &&
            len == roots.len && memcmp(on_disk, wanted, len) == 0;
 }
 
@@ -115,19 +115,19 @@ static bool read_files(struct loop_state *s)
     struct public_key self;
     struct roster roster;
 
-    if (files_read_roster(ROSTER_FILE, &roster, &self) != ERR_OK)
+    if (cluster_files_read_roster(ROSTER_FILE, &roster, &self) != ERR_OK)
         return false;
     w->roster = roster;
-    w->look.leader = NULL;
+    w->probe.leader = NULL;
     w->self = roster_is_live(&roster, &self) ? roster_find(&w->roster, &self) : NULL;
     if (w->self == NULL || roster.era != w->era)
         switch_era(s, w->self != NULL ? roster.era : UINT64_MAX);
     if (w->self == NULL)
         return false;
-    program_find(&w->program);
-    w->there.program = w->program.found;
+    warden_process_find(&w->binary);
+    w->current.binary_generation = w->binary.generation;
     s->has_data = era_has(w->era, "data/member/wal");
-    s->is_founder = era_has(w->era, ETCD_FOUNDER);
+    s->is_founder = era_has(w->era, ETCD_FOUNDER_FILE);
     return check_roots(w);
 }
 
@@ -146,11 +146,11 @@ static void reap(struct warden *w, uint64_t now_ms)
         log_warn("etcd (pid %d) was ended by SIG%s", (int)w->pid,
                  sigabbrev_np(WTERMSIG(status)));
     } else {
-        program_last_words(w->says);
+        warden_process_exit_reason(w->reason);
         log_write(w->failures < PLAN_FAILURES ? LOG_LEVEL_WARN : LOG_LEVEL_DEBUG,
-                  "etcd (pid %d) has ended: %s", (int)w->pid, w->says);
+                  "etcd (pid %d) has ended: %s", (int)w->pid, w->reason);
         w->failures++;
-        w->start_ms =
+        w->next_start_ms =
             now_ms +
             UINT64_C(1000) * (w->failures < BACKOFF_MAX_S ? w->failures : BACKOFF_MAX_S);
     }
@@ -159,13 +159,13 @@ static void reap(struct warden *w, uint64_t now_ms)
 
 static const struct member_status *own_status(const struct warden *w)
 {
-    return &w->look.of[w->self - w->roster.node];
+    return &w->probe.status[w->self - w->roster.node];
 }
 
 static bool has_or_needs_member(const struct loop_state *s)
 {
     return s->w.pid != 0 || s->has_data || s->is_founder ||
-           roster_is_member(&s->w.roster, &s->w.self->key);
+           roster_is_etcd_member(&s->w.roster, &s->w.self->key);
 }
 
 static enum etcd_state member_state(const struct loop_state *s)
@@ -179,9 +179,9 @@ static enum etcd_state member_state(const struct loop_state *s)
         return own->learner ? ETCD_LEARNS : ETCD_FULL;
     if (w->pid != 0 && own->leader != 0)
         return s->stale_since_ms != 0 ? ETCD_RESTARTS : ETCD_WORKS;
-    if (w->pid == 0 && w->program.path[0] == '\0')
+    if (w->pid == 0 && w->binary.path[0] == '\0')
         return ETCD_MISSING;
-    if (w->pid == 0 && (w->blocked || w->program.version == 0))
+    if (w->pid == 0 && (w->blocked || w->binary.version == 0))
         return ETCD_BLOCKED;
     if (w->failures >= PLAN_FAILURES)
         return ETCD_FAILS;
@@ -197,34 +197,35 @@ static void on_member_working(struct loop_state *s, bool full_check)
     char path[ERA_PATH_SIZE];
 
     w->failures = 0;
-    steps_end_turn(w);
-    files_era_path(w->era, ETCD_FOUNDER, path);
+    warden_release_restart_lock(w);
+    cluster_files_era_path(w->era, ETCD_FOUNDER_FILE, path);
     if (s->is_founder)
-        (void)files_remove_tree(path);
+        (void)cluster_files_remove_tree(path);
     if (!full_check && s->healthy)
         return;
-    s->status.report.needs = look_at_version(w->reach, w->self);
+    s->status.report.min_version = warden_probe_cluster_version(w->requests, w->self);
     if (full_check)
-        s->revision_lags = look_is_lower(w->reach, &w->look, &w->roster, w->self);
+        s->revision_lags =
+            warden_probe_revision_lags(w->requests, &w->probe, &w->roster, w->self);
 }
 
 /* Checks the other nodes' etcd ports. A port is reported as unreachable only after it has
  * failed twice in a row. */
 static void check_ports(struct loop_state *s)
 {
-    struct report current = {.knock_count = 0}, *published = &s->status.report;
+    struct node_report current = {.unreachable_count = 0}, *published = &s->status.report;
 
-    look_at_ports(s->w.reach, &s->w.roster, s->w.self, &current);
-    published->knock_count = 0;
+    warden_probe_ports(s->w.requests, &s->w.roster, s->w.self, &current);
+    published->unreachable_count = 0;
     for (const struct roster_node *n = s->w.roster.node;
          n < s->w.roster.node + s->w.roster.count; n++) {
-        const struct knock last = report_knock(&s->ports, &n->key);
-        struct knock both = report_knock(&current, &n->key);
+        const struct unreachable_ports last = node_report_unreachable(&s->ports, &n->key);
+        struct unreachable_ports both = node_report_unreachable(&current, &n->key);
 
-        both.silent &= last.silent;
+        both.timed_out &= last.timed_out;
         both.refused &= last.refused;
-        if ((both.silent | both.refused) != 0)
-            published->knocks[published->knock_count++] = both;
+        if ((both.timed_out | both.refused) != 0)
+            published->unreachable[published->unreachable_count++] = both;
     }
     s->ports = current;
 }
@@ -235,17 +236,17 @@ static void observe(struct loop_state *s, uint64_t now_ms)
     const bool full_check = now_ms >= s->next_full_check_ms;
     const struct member_status *own = own_status(w);
 
-    memset(&w->look, 0, sizeof w->look);
+    memset(&w->probe, 0, sizeof w->probe);
     if (w->era > 0 && has_or_needs_member(s))
-        look_at_members(w->reach, &w->roster, &w->look);
+        warden_probe_members(w->requests, &w->roster, &w->probe);
     if (full_check)
         s->next_full_check_ms = now_ms + FULL_CHECK_MS;
     if (w->era > 0 && (full_check || !s->healthy))
         check_ports(s);
     if (has_or_needs_member(s))
-        steps_see_way(w);
+        warden_check_startable(w);
     if (own->count > 0 && !own->learner)
-        steps_note_voters(w, (uint8_t)member_status_voters(own));
+        warden_save_voters(w, (uint8_t)member_status_voters(own));
     if (w->pid != 0 && own->leader != 0 && !own->learner)
         on_member_working(s, full_check);
     else
@@ -256,23 +257,23 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
                            uint64_t now_ms)
 {
     const struct warden *w = &s->w;
-    struct report *report = &s->status.report;
+    struct node_report *report = &s->status.report;
     const enum etcd_state state = member_state(s);
 
     if (state != report->state)
         s->changed_ms = now_ms;
     report->state = state;
     report->era = w->era;
-    report->version = w->program.version;
+    report->version = w->binary.version;
     report->voters = s->is_founder ? 1 : s->has_data ? w->voters : 0;
     if (state != ETCD_WORKS && state != ETCD_RESTARTS)
-        report->needs = 0;
-    s->status.says[0] = '\0';
-    if (state == ETCD_BLOCKED && w->program.version == 0)
-        snprintf(s->status.says, sizeof s->status.says, "%.100s --version says: %s",
-                 w->program.path, w->program.says);
+        report->min_version = 0;
+    s->status.reason[0] = '\0';
+    if (state == ETCD_BLOCKED && w->binary.version == 0)
+        snprintf(s->status.reason, sizeof s->status.reason, "%.100s --version says: %s",
+                 w->binary.path, w->binary.output);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
-        snprintf(s->status.says, sizeof s->status.says, "%s", w->says);
+        snprintf(s->status.reason, sizeof s->status.reason, "%s", w->reason);
     warden_status_publish(shm, &s->status);
 }
 
@@ -289,61 +290,63 @@ static uint64_t track_duration(uint64_t *since_ms, bool condition, uint64_t now_
 static bool is_peer_port_unreachable(const struct loop_state *s,
                                      const struct roster_node *node)
 {
-    const struct knock ports = report_knock(&s->ports, &node->key);
+    const struct unreachable_ports ports = node_report_unreachable(&s->ports, &node->key);
 
-    return ((ports.silent | ports.refused) & 1U << PORT_ETCD_MEMBERS) != 0;
+    return ((ports.timed_out | ports.refused) & 1U << PORT_ETCD_MEMBERS) != 0;
 }
 
 static void track_learner(struct loop_state *s, struct plan_view *view, uint64_t now_ms)
 {
     const struct roster *roster = &s->w.roster;
     const bool any =
-        view->leads && member_status_voters(view->leader) < view->leader->count;
+        view->is_leader && member_status_voters(view->leader) < view->leader->count;
     bool reached = false;
 
     for (size_t i = 0; any && i < roster->count; i++) {
         const struct member *member = member_status_find(view->leader, &roster->node[i]);
 
         reached = reached || (member != NULL && member->learner &&
-                              roster_is_member(roster, &roster->node[i].key) &&
+                              roster_is_etcd_member(roster, &roster->node[i].key) &&
                               !is_peer_port_unreachable(s, &roster->node[i]));
     }
     view->learner_ms = track_duration(&s->learner_since_ms, any, now_ms);
-    view->learner_away_ms =
+    view->learner_unreachable_ms =
         track_duration(&s->unreachable_since_ms, any && !reached, now_ms);
 }
 
 static struct step choose_step(struct loop_state *s, uint64_t now_ms)
 {
     const struct warden *w = &s->w;
-    const struct roster_node *leader = w->look.leader;
+    const struct roster_node *leader = w->probe.leader;
     struct plan_view view = {
         .roster = &w->roster,
         .self = w->self,
-        .runs = w->pid != 0,
+        .running = w->pid != 0,
         .has_data = s->has_data,
-        .founds = s->is_founder,
-        .stale = w->pid != 0 && (!hash_equal(&w->loaded.roots, &w->there.roots) ||
-                                 w->loaded.program != w->there.program),
-        .lower = s->revision_lags,
+        .is_founder = s->is_founder,
+        .stale =
+            w->pid != 0 && (!hash_equal(&w->loaded.roots, &w->current.roots) ||
+                            w->loaded.binary_generation != w->current.binary_generation),
+        .revision_lags = s->revision_lags,
         .blocked = w->blocked,
-        .compacted_ms = s->w.compacted_ms == 0 ? UINT64_MAX : now_ms - s->w.compacted_ms,
+        .since_compaction_ms =
+            s->w.compacted_ms == 0 ? UINT64_MAX : now_ms - s->w.compacted_ms,
         .failures = w->failures};
     struct step step;
 
     if (leader != NULL) {
-        view.leader = &w->look.of[leader - w->roster.node];
-        view.leads = leader == w->self;
-        view.all_work = look_all_work(&w->look, &w->roster, w->self);
-        view.ways_open = !is_peer_port_unreachable(s, leader);
+        view.leader = &w->probe.status[leader - w->roster.node];
+        view.is_leader = leader == w->self;
+        view.others_healthy = warden_probe_others_healthy(&w->probe, &w->roster, w->self);
+        view.leader_reachable = !is_peer_port_unreachable(s, leader);
     }
     view.stale_ms = track_duration(&s->stale_since_ms, view.stale, now_ms);
     track_learner(s, &view, now_ms);
     step = plan_next(&view);
-    s->healthy = step.kind == STEP_REST && !view.stale && s->ports.knock_count == 0 &&
-                 s->learner_since_ms == 0 &&
+    s->healthy = step.kind == STEP_NONE && !view.stale &&
+                 s->ports.unreachable_count == 0 && s->learner_since_ms == 0 &&
                  (s->status.report.state == ETCD_NONE ||
-                  (s->status.report.state == ETCD_WORKS && view.all_work));
+                  (s->status.report.state == ETCD_WORKS && view.others_healthy));
     return step;
 }
 
@@ -371,7 +374,8 @@ static void sleep_until_due(struct loop_state *s, const struct stat *roster_stat
     sigemptyset(&signals);
     sigaddset(&signals, SIGCHLD);
     sigaddset(&signals, SIGTERM);
-    while (clock_mono_ms() - now_ms < pause_ms && !reach_is_ending(s->w.reach)) {
+    while (clock_mono_ms() - now_ms < pause_ms &&
+           !warden_requests_stopping(s->w.requests)) {
         const int signo = sigtimedwait(&signals, NULL, &slice);
 
         /* Keep SIGTERM pending for warden_requests_stopping(). */
@@ -398,12 +402,12 @@ static void run_iteration(struct loop_state *s, struct warden_status_shm *shm)
         return;
     }
     observe(s, clock_mono_ms());
-    if (reach_is_ending(s->w.reach))
+    if (warden_requests_stopping(s->w.requests))
         return;
     step = choose_step(s, clock_mono_ms());
-    steps_do(&s->w, &step);
+    warden_execute_step(&s->w, &step);
     publish_status(s, shm, clock_mono_ms());
-    program_bound_log();
+    warden_process_trim_log();
 }
 
 int warden_main(const struct conf *conf, struct warden_status_shm *shm)
@@ -412,18 +416,18 @@ int warden_main(const struct conf *conf, struct warden_status_shm *shm)
     struct warden *w = &loop.w;
 
     w->conf = conf;
-    w->reach = reach_new();
-    if (w->reach == NULL || sodium_init() < 0) {
+    w->requests = warden_requests_new();
+    if (w->requests == NULL || sodium_init() < 0) {
         log_error("cannot start: out of memory");
         return EXIT_FAILURE;
     }
-    while (!reach_is_ending(w->reach)) {
+    while (!warden_requests_stopping(w->requests)) {
         struct stat roster_stat = {0};
 
         (void)stat(ROSTER_FILE, &roster_stat);
         run_iteration(&loop, shm);
         sleep_until_due(&loop, &roster_stat);
     }
-    steps_end_member(w);
+    warden_stop_member(w);
     return EXIT_SUCCESS;
 }

@@ -50,13 +50,13 @@ bool reload_take_list(struct conf *conf)
     const bool was_listed = conf->listed;
     struct public_key self;
 
-    conf->listed = files_read_roster(ROSTER_FILE, &roster, &self) == ERR_OK;
+    conf->listed = cluster_files_read_roster(ROSTER_FILE, &roster, &self) == ERR_OK;
     if (conf->listed)
         node = roster_find(&roster, &self);
     memcpy(name, conf->node_name, sizeof name);
     memcpy(conf->node_name, conf->own_name, sizeof name);
     if (node != NULL)
-        roster_name(&roster, node, conf->node_name);
+        roster_display_name(&roster, node, conf->node_name);
     return conf->listed != was_listed || strcmp(name, conf->node_name) != 0;
 }
 

@@ -468,7 +468,7 @@ static void warden_ended(struct master *m, int status, uint64_t now)
     const struct process process = m->warden.now;
 
     m->warden.now.pid = 0;
-    warden_status_publish(m->warden_board, &(struct warden_status){.says = ""});
+    warden_status_publish(m->warden_board, &(struct warden_status){.reason = ""});
     if (!m->warden_ends && warden_wanted(m))
         start_later(&m->warden, &process, status, now);
     m->warden_ends = false;

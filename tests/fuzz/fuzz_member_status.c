@@ -24,17 +24,17 @@ static struct plan_view view_of(unsigned bits, const struct member_status *sight
 
     return (struct plan_view){.roster = &roster,
                               .self = &roster.node[live[bits & 3]],
-                              .runs = bits >> 2 & 1,
+                              .running = bits >> 2 & 1,
                               .has_data = bits >> 3 & 1,
-                              .founds = bits >> 4 & 1,
+                              .is_founder = bits >> 4 & 1,
                               .stale = bits >> 5 & 1,
-                              .lower = bits >> 6 & 1,
-                              .all_work = bits >> 7 & 1,
-                              .ways_open = bits >> 8 & 1,
+                              .revision_lags = bits >> 6 & 1,
+                              .others_healthy = bits >> 7 & 1,
+                              .leader_reachable = bits >> 8 & 1,
                               .failures = (bits >> 9 & 1) * PLAN_FAILURES,
-                              .leads = (bits >> 10 & 1) && sight->count > 0,
+                              .is_leader = (bits >> 10 & 1) && sight->count > 0,
                               .stale_ms = lasted_ms,
-                              .learner_away_ms = lasted_ms,
+                              .learner_unreachable_ms = lasted_ms,
                               .leader = sight->count > 0 ? sight : NULL};
 }
 
@@ -43,19 +43,19 @@ static bool fits(const struct plan_view *v, const struct step *step)
 {
     const struct member *own =
         v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
-    const bool empty = !v->runs && !v->has_data;
+    const bool empty = !v->running && !v->has_data;
 
     switch (step->kind) {
-    case STEP_FOUND:
-        return empty && v->founds;
+    case STEP_BOOTSTRAP:
+        return empty && v->is_founder;
     case STEP_ADD:
-        return empty && own == NULL && roster_is_member(&roster, &v->self->key);
+        return empty && own == NULL && roster_is_etcd_member(&roster, &v->self->key);
     case STEP_JOIN:
         return empty && own != NULL && own->learner;
     case STEP_RESUME:
-        return !v->runs && v->has_data;
+        return !v->running && v->has_data;
     case STEP_RESTART:
-        return v->runs && v->stale;
+        return v->running && v->stale;
     case STEP_WIPE:
         return v->leader != NULL && own == NULL;
     case STEP_LEAVE:
@@ -63,8 +63,8 @@ static bool fits(const struct plan_view *v, const struct step *step)
     case STEP_REMOVE:
     case STEP_PROMOTE:
     case STEP_COMPACT:
-        return v->runs && v->leads;
-    case STEP_REST:
+        return v->running && v->is_leader;
+    case STEP_NONE:
         break;
     }
     return true;
@@ -83,7 +83,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (text == NULL)
         return 0;
     answers = json_loads(text, 0, NULL);
-    member_status_read(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
+    member_status_parse(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
     view = view_of(bits, &sight);
     step = plan_next(&view);
     if (member_status_version(text) > 9999 || sight.count > MEMBER_STATUS_MEMBERS_MAX ||

@@ -45,8 +45,8 @@ static void use_node(const struct roster *roster, const struct roster_node *node
     char name[ROSTER_NAME_SIZE], url[ROSTER_URL_SIZE];
 
     expect(roster_find(roster, &node->key) == node);
-    expect(!node->removed || !roster_is_member(roster, &node->key));
-    roster_name(roster, node, name);
+    expect(!node->removed || !roster_is_etcd_member(roster, &node->key));
+    roster_display_name(roster, node, name);
     roster_url(node->address, PORT_ETCD_MEMBERS, url);
     expect(name[0] != '\0' && roster_port(url, PORT_PEERS) <= UINT16_MAX);
 }
@@ -117,20 +117,20 @@ static void try_invitations(const uint8_t *data, size_t size)
     for (size_t i = 0; i < list.count; i++) {
         const struct invitation *a = &list.all[i], *b = &again.all[i];
 
-        expect(roster_same_key(&a->key, &b->key) && a->made_s == b->made_s &&
+        expect(roster_same_key(&a->key, &b->key) && a->created_s == b->created_s &&
                a->used_s == b->used_s && strcmp(a->address, b->address) == 0 &&
-               same_node(&a->user, &b->user));
+               same_node(&a->invitee, &b->invitee));
     }
 }
 
 static void try_word(const uint8_t *data, size_t size)
 {
-    char *typed = strndup((const char *)data, size), text[INVITATION_WORD_SIZE];
-    struct invitation_word word, again;
+    char *typed = strndup((const char *)data, size), text[INVITATION_TOKEN_SIZE];
+    struct invitation_token word, again;
 
-    if (typed != NULL && invitation_read_word(typed, &word) == ERR_OK) {
-        invitation_write_word(&word, text);
-        expect(invitation_read_word(text, &again) == ERR_OK);
+    if (typed != NULL && invitation_read_token(typed, &word) == ERR_OK) {
+        invitation_write_token(&word, text);
+        expect(invitation_read_token(text, &again) == ERR_OK);
         expect(roster_same_key(&word.inviter, &again.inviter) &&
                memcmp(word.secret, again.secret, sizeof word.secret) == 0);
         /* The port may have been typed with zeros before it. */
@@ -147,25 +147,26 @@ static void try_word(const uint8_t *data, size_t size)
 static void try_application(const uint8_t *data, size_t size)
 {
     static const struct key_pair key;
-    struct writer w = room(APPLICATION_MAX);
-    struct application application;
+    struct writer w = room(JOIN_REQUEST_MAX);
+    struct join_request application;
 
-    if (application_read(data, size, &weak_crypto, &key.public, &application) != ERR_OK)
+    if (join_msg_read_request(data, size, &weak_crypto, &key.public, &application) !=
+        ERR_OK)
         return;
-    application_write(&application, &weak_crypto, &key, &key.public, &w);
+    join_msg_write_request(&application, &weak_crypto, &key, &key.public, &w);
     expect(!w.full && w.len == size &&
            memcmp(w.start, data, size - SIGNATURE_BYTES) == 0);
 }
 
 static void try_admission(const uint8_t *data, size_t size)
 {
-    struct writer w = room(ADMISSION_MAX);
-    struct admission a, again;
+    struct writer w = room(JOIN_RESPONSE_MAX);
+    struct join_response a, again;
 
-    if (admission_read(data, size, &a) != ERR_OK)
+    if (join_msg_read_response(data, size, &a) != ERR_OK)
         return;
-    admission_write(&a, &w);
-    expect(!w.full && admission_read(w.start, w.len, &again) == ERR_OK);
+    join_msg_write_response(&a, &w);
+    expect(!w.full && join_msg_read_response(w.start, w.len, &again) == ERR_OK);
     expect(a.verdict == again.verdict && a.time_s == again.time_s &&
            strcmp(a.name, again.name) == 0 && strcmp(a.address, again.address) == 0);
     if (a.verdict == ADMISSION_GRANTED)
@@ -176,18 +177,19 @@ static void try_report(const uint8_t *data, size_t size)
 {
     struct writer w = room(NODES_MESSAGE_MAX);
     struct roster roster, roster_again;
-    struct report a, b;
+    struct node_report a, b;
 
-    if (report_read(data, size, &a, &roster) != ERR_OK)
+    if (node_report_read(data, size, &a, &roster) != ERR_OK)
         return;
-    expect(report_state_name(a.state)[0] != '\0');
-    report_note(&a, &roster.node[0].key, PORT_ETCD_CLIENTS, true);
-    report_write(&a, &roster, &w);
-    expect(!w.full && report_read(w.start, w.len, &b, &roster_again) == ERR_OK);
+    expect(node_report_state_name(a.state)[0] != '\0');
+    node_report_add_unreachable(&a, &roster.node[0].key, PORT_ETCD_CLIENTS, true);
+    node_report_write(&a, &roster, &w);
+    expect(!w.full && node_report_read(w.start, w.len, &b, &roster_again) == ERR_OK);
     expect(a.state == b.state && a.final == b.final && a.era == b.era &&
-           a.version == b.version && a.needs == b.needs && a.voters == b.voters &&
-           a.knock_count == b.knock_count &&
-           memcmp(a.knocks, b.knocks, a.knock_count * sizeof *a.knocks) == 0);
+           a.version == b.version && a.min_version == b.min_version &&
+           a.voters == b.voters && a.unreachable_count == b.unreachable_count &&
+           memcmp(a.unreachable, b.unreachable,
+                  a.unreachable_count * sizeof *a.unreachable) == 0);
     expect_same_list(&roster, &roster_again);
 }
 

@@ -22,7 +22,7 @@ struct connection {
 
 static void take_answer(void *arg, const uint8_t *bytes, size_t len)
 {
-    static uint8_t opened[ADMISSION_MAX + LINK_OVERHEAD];
+    static uint8_t opened[JOIN_RESPONSE_MAX + LINK_OVERHEAD];
     struct connection *c = arg;
     struct link_message message;
     struct id fresh;
@@ -39,14 +39,14 @@ static void take_answer(void *arg, const uint8_t *bytes, size_t len)
 struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
                                const char *host, const struct writer *application)
 {
-    uint8_t bytes[LINK_OVERHEAD + APPLICATION_MAX];
+    uint8_t bytes[LINK_OVERHEAD + JOIN_REQUEST_MAX];
     struct connection c = {.world = to->world};
-    struct visit visit = {.bytes = bytes,
-                          .host = host,
-                          .cluster = own_cluster,
-                          .now = joins_time(to),
-                          .answer = take_answer,
-                          .arg = &c};
+    struct non_member_message visit = {.bytes = bytes,
+                                       .host = host,
+                                       .cluster = own_cluster,
+                                       .now = joins_time(to),
+                                       .respond = take_answer,
+                                       .arg = &c};
     struct id ids[2];
 
     trace_actor(to->actor);
@@ -60,7 +60,7 @@ struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
                 link_seal(c.link, LINK_JOIN, application->start, application->len, bytes);
         else
             break;
-        non_members_take(&to->guests, &visit);
+        non_members_receive(&to->guests, &visit);
     }
     link_free(c.link);
     joins_follow(to);
@@ -114,17 +114,17 @@ static struct joins_invitation *invite(struct joins *w, struct machine *m)
 
 /* Returns false if no answer came. */
 static bool send_application(const struct joins_try *try, const struct key_pair *signer,
-                             struct admission *admission)
+                             struct join_response *admission)
 {
     struct machine *inviter = try->invitation->inviter;
     struct key_pair key = try->invitation->key;
-    uint8_t bytes[APPLICATION_MAX];
+    uint8_t bytes[JOIN_REQUEST_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
     struct joins_reply reply;
 
     if (try->cheat == CHEAT_STRANGER)
         rng_bytes(&inviter->world->rng, &key, sizeof key);
-    application_write(&try->application, &crypto_fast, signer, &key.public, &w);
+    join_msg_write_request(&try->application, &crypto_fast, signer, &key.public, &w);
     reply = joins_visit(inviter, &key, try->from->host, &w);
     joins_check_invitations(inviter);
     if (try->cheat == CHEAT_STRANGER && reply.any)
@@ -133,7 +133,8 @@ static bool send_application(const struct joins_try *try, const struct key_pair 
         broken("machine %u does not answer an application", inviter->number);
     if (reply.message.type != LINK_ANSWER)
         return false;
-    if (admission_read(reply.message.payload, reply.message.len, admission) != ERR_OK)
+    if (join_msg_read_response(reply.message.payload, reply.message.len, admission) !=
+        ERR_OK)
         broken("the answer of machine %u cannot be read", inviter->number);
     joins_check_admission(try, admission);
     return true;
@@ -160,13 +161,13 @@ static void apply(struct machine *m, struct joins_invitation *invitation,
                             .application = {.key = signer.public, .port = ROSTER_PORT},
                             .cheat = cheat,
                             .from = m};
-    struct admission admission;
+    struct join_response admission;
     unsigned verdict;
 
     if (!joins_reach(m, inviter))
         return;
     snprintf(try.application.name, sizeof try.application.name, "%s", m->name);
-    memcpy(try.application.reached, inviter->address, sizeof inviter->address);
+    memcpy(try.application.inviter_address, inviter->address, sizeof inviter->address);
     if (cheat == CHEAT_FOREIGN || rng_chance(&w->rng, 1, 4))
         try.application.cluster = cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
     if (cheat == CHEAT_FORGED)

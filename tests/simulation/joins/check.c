@@ -35,7 +35,7 @@ static void check_names(const struct machine *m)
     for (size_t i = 0; i < roster->count; i++) {
         if (roster->node[i].removed)
             continue;
-        roster_name(roster, &roster->node[i], names[count]);
+        roster_display_name(roster, &roster->node[i], names[count]);
         for (size_t k = 0; k < count; k++)
             if (strcmp(names[k], names[count]) == 0)
                 broken("machine %u shows two nodes as %s", m->number, names[k]);
@@ -75,7 +75,7 @@ void joins_check_invitations(const struct machine *m)
 
 static bool is_past(const struct joins_invitation *i)
 {
-    return joins_time(i->inviter).wall_s >= i->made_s + INVITATION_GOOD_S;
+    return joins_time(i->inviter).wall_s >= i->made_s + INVITATION_LIFETIME_S;
 }
 
 static void check_granted(const struct joins_try *try, const struct roster *roster)
@@ -102,7 +102,8 @@ static void check_granted(const struct joins_try *try, const struct roster *rost
     i->user = *key;
 }
 
-void joins_check_admission(const struct joins_try *try, const struct admission *admission)
+void joins_check_admission(const struct joins_try *try,
+                           const struct join_response *admission)
 {
     const struct joins_invitation *i = try->invitation;
     const enum admission_verdict verdict = admission->verdict;
@@ -112,8 +113,8 @@ void joins_check_admission(const struct joins_try *try, const struct admission *
     if (verdict == ADMISSION_GRANTED)
         check_granted(try, &admission->roster);
     if ((verdict == ADMISSION_USED && !i->used) ||
-        (verdict == ADMISSION_ENDED && !i->used && !is_past(i) &&
-         !membership_is_out(&i->inviter->council)) ||
+        (verdict == ADMISSION_EXPIRED && !i->used && !is_past(i) &&
+         !membership_is_removed(&i->inviter->council)) ||
         (verdict == ADMISSION_FOREIGN && try->cheat != CHEAT_FOREIGN) ||
         (verdict == ADMISSION_FAILED &&
          i->inviter->disk_fails_ms <= i->inviter->world->now_ms) ||
@@ -128,7 +129,7 @@ void joins_check_admission(const struct joins_try *try, const struct admission *
 static bool is_known_to_work(const struct machine *m, const struct machine *other)
 {
     return other->works_ms != 0 && other->data != NULL &&
-           m->world->now_ms - other->works_ms > JOINS_LATE_MS + MEMBERSHIP_HEARD_MS &&
+           m->world->now_ms - other->works_ms > JOINS_LATE_MS + MEMBERSHIP_TIMEOUT_MS &&
            other->data->era == m->council.roster.era && !other->data->full &&
            other->data->version <= m->version;
 }
@@ -144,7 +145,7 @@ void joins_check_era(const struct machine *m)
         if ((m->live & other->bit) == 0)
             continue;
         if (other != m &&
-            (heard_ms == 0 || m->world->now_ms - heard_ms >= MEMBERSHIP_HEARD_MS))
+            (heard_ms == 0 || m->world->now_ms - heard_ms >= MEMBERSHIP_TIMEOUT_MS))
             broken("machine %u begins an era, and does not hear machine %u", m->number,
                    other->number);
         if (is_known_to_work(m, other))

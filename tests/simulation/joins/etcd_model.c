@@ -62,7 +62,7 @@ static void lead(struct machine *m)
     uint16_t least = UINT16_MAX;
 
     set_voters(m, etcd->voters & ~m->removed);
-    if (size_of(etcd->voters & m->wanted) == ROSTER_MEMBERS)
+    if (size_of(etcd->voters & m->wanted) == ROSTER_ETCD_MEMBERS)
         set_voters(m, etcd->voters & ~(m->live & ~m->wanted));
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if ((etcd->voters & other->bit) != 0 && other->version < least)
@@ -94,10 +94,10 @@ static void follow(struct machine *m)
     }
 }
 
-struct report joins_etcd_turn(struct machine *m)
+struct node_report joins_etcd_turn(struct machine *m)
 {
     struct joins *w = m->world;
-    struct report report = {.era = m->council.roster.era, .version = m->version};
+    struct node_report report = {.era = m->council.roster.era, .version = m->version};
     const bool acts = rng_chance(&w->rng, 1, 3);
 
     if (m->data != NULL && (m->data->era != report.era || !joins_is_node(m))) {
@@ -114,7 +114,7 @@ struct report joins_etcd_turn(struct machine *m)
         m->works_ms = m->works_ms != 0 ? m->works_ms : w->now_ms;
         m->voters = (uint8_t)size_of(m->data->voters);
         report.state = m->data->full ? ETCD_FULL : ETCD_WORKS;
-        report.needs = m->data->full ? 0 : m->data->version;
+        report.min_version = m->data->full ? 0 : m->data->version;
     } else {
         m->works_ms = 0;
         report.state = m->data != NULL ? ETCD_STARTS : ETCD_WAITS;

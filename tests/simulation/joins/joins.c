@@ -17,11 +17,11 @@ enum {
     TURN_MS = 250,
     FIRST_WALL_S = 1800000000,
     TIDY_MS = 20000, /* between two looks of a person, after the faults */
-    /* After the faults, all has to be well within so long. ETCD_BOOTSTRAP_IDLE_MS would hide a cause that the steward misses. */
+    /* After the faults, all has to be well within so long. ETCD_BOOTSTRAP_OUTAGE_MS would hide a cause that the steward misses. */
     SETTLE_MS = 3 * 60 * 1000,
     STAYS_MS = JOINS_LATE_MS + 1000, /* and it has to stay so for so long */
 };
-static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_IDLE_MS, "see above");
+static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_OUTAGE_MS, "see above");
 static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
 
 #define JOINS_FAULT_NAME(name, text) {#name, text},
@@ -153,16 +153,16 @@ static void draw_secret(void *to, size_t len)
 static void read_sets(struct machine *m)
 {
     const struct roster *roster = &m->council.roster;
-    const struct roster_node *members[ROSTER_MEMBERS];
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
     struct conf_peer peers[CONF_MEMBERS_MAX];
     struct public_key key;
 
-    m->followed = m->council.changes;
+    m->followed = m->council.generation;
     m->live = m->removed = m->peers = m->wanted = 0;
     for (const struct roster_node *n = roster->node; n < roster->node + roster->count;
          n++)
         *(n->removed ? &m->removed : &m->live) |= joins_find(m->world, &n->key)->bit;
-    for (size_t i = roster_members(roster, members); i > 0; i--)
+    for (size_t i = roster_etcd_members(roster, members); i > 0; i--)
         m->wanted |= joins_find(m->world, &members[i - 1]->key)->bit;
     for (size_t i = membership_peers(&m->council, peers); i > 0; i--) {
         memcpy(key.byte, peers[i - 1].key, sizeof key.byte);
@@ -173,7 +173,7 @@ static void read_sets(struct machine *m)
 
 void joins_follow(struct machine *m)
 {
-    if (m->followed == m->council.changes)
+    if (m->followed == m->council.generation)
         return;
     joins_check_roster(m);
     read_sets(m);
@@ -188,16 +188,16 @@ static void start(struct machine *m)
     non_members_clear(&m->guests);
     memset(c, 0, sizeof *c);
     memset(m->heard_ms, 0, sizeof m->heard_ms);
-    c->config = (struct membership_config){.own = m->key.public,
+    c->config = (struct membership_config){.own_key = m->key.public,
                                            .save_roster = save_roster,
                                            .save_invitations = save_invitations,
-                                           .found = found,
+                                           .save_founder = found,
                                            .send = send_list,
                                            .random = draw_secret,
                                            .arg = m};
     snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
     m->guests =
-        (struct non_members){.council = c, .crypto = &crypto_fast, .key = &m->key};
+        (struct non_members){.membership = c, .crypto = &crypto_fast, .key = &m->key};
     if ((m->roster_len > 0 &&
          roster_read(m->roster_text, m->roster_len, &c->roster, NULL) != ERR_OK) ||
         (m->invitations_len > 0 &&
@@ -230,7 +230,7 @@ static void stop(struct machine *m, uint64_t for_ms)
 
 static void take_turn(struct machine *m)
 {
-    struct report report;
+    struct node_report report;
 
     if (!m->runs && !m->dead && m->start_ms <= m->world->now_ms)
         start(m);
@@ -238,9 +238,9 @@ static void take_turn(struct machine *m)
         return;
     trace_actor(m->actor);
     report = joins_etcd_turn(m);
-    membership_turn(&m->council, &report, joins_time(m).mono_ms);
+    membership_tick(&m->council, &report, joins_time(m).mono_ms);
     /* The steward tries again if the disk has failed. */
-    (void)etcd_bootstrap_turn(&m->council, joins_time(m).mono_ms);
+    (void)etcd_bootstrap_tick(&m->council, joins_time(m).mono_ms);
     joins_follow(m);
 }
 
@@ -248,19 +248,19 @@ static void take_turn(struct machine *m)
 
 static bool lingers(const struct machine *m, const struct machine *other)
 {
-    for (size_t i = 0; i < m->council.heard_count; i++)
-        if (roster_same_key(&m->council.heard[i].key, &other->key.public))
-            return m->council.heard[i].linger_ms != 0;
+    for (size_t i = 0; i < m->council.report_count; i++)
+        if (roster_same_key(&m->council.reports[i].key, &other->key.public))
+            return m->council.reports[i].linger_until_ms != 0;
     return false;
 }
 
 /* True if this LINK_NODES has the machine as removed. */
 static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
 {
-    struct report report;
+    struct node_report report;
     struct roster roster;
 
-    return report_read(bytes, len, &report, &roster) == ERR_OK &&
+    return node_report_read(bytes, len, &report, &roster) == ERR_OK &&
            roster_find(&roster, &m->key.public) != NULL &&
            !roster_is_live(&roster, &m->key.public);
 }
@@ -268,7 +268,7 @@ static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
 static void take_list(struct machine *m, const struct machine *from, const uint8_t *bytes,
                       size_t len)
 {
-    const uint64_t changes = m->council.changes;
+    const uint64_t changes = m->council.generation;
     /* Of two nodes that remove each other at once, the one with the greater key listens. */
     const bool listens = (m->live & from->bit) != 0 ||
                          (lingers(m, from) && memcmp(&m->key.public, &from->key.public,
@@ -277,13 +277,13 @@ static void take_list(struct machine *m, const struct machine *from, const uint8
     enum err err;
 
     trace_actor(m->actor);
-    err = membership_take(&m->council, &from->key.public, bytes, len,
-                          joins_time(m).mono_ms);
+    err = membership_receive(&m->council, &from->key.public, bytes, len,
+                             joins_time(m).mono_ms);
     if (err != ERR_OK && !disk_fails(m))
         broken("machine %u cannot take the list of machine %u", m->number, from->number);
-    if (goes && !membership_is_out(&m->council))
+    if (goes && !membership_is_removed(&m->council))
         broken("machine %u hears that it is removed, and goes on", m->number);
-    if ((m->live & from->bit) == 0 && !goes && m->council.changes != changes)
+    if ((m->live & from->bit) == 0 && !goes && m->council.generation != changes)
         broken("machine %u is removed, and has changed the list of machine %u",
                from->number, m->number);
     m->heard_ms[from->number] = m->world->now_ms;
@@ -309,7 +309,7 @@ static void deliver(struct joins *w)
 {
     size_t kept = 0;
 
-    /* Nothing is sent meanwhile: only membership_turn() sends. */
+    /* Nothing is sent meanwhile: only membership_tick() sends. */
     for (const struct joins_flight *f = w->flight; f < w->flight + w->flight_count; f++) {
         if (f->due_ms > w->now_ms) {
             w->flight[kept++] = *f;
@@ -347,7 +347,8 @@ static void move_clock(struct machine *m)
     struct joins *w = m->world;
 
     if (rng_chance(&w->rng, 1, 2))
-        w->skipped_s += rng_between(&w->rng, 1, INVITATION_GOOD_S + INVITATION_GRACE_S);
+        w->skipped_s +=
+            rng_between(&w->rng, 1, INVITATION_LIFETIME_S + INVITATION_GRACE_S);
     else
         m->behind_s = rng_below(&w->rng, 200);
     trace(TRACE_CLOCK, joins_time(m).wall_s, 0);
@@ -400,7 +401,7 @@ static void make_machine(struct joins *w, unsigned number)
     draw_secret(&m->key, sizeof m->key);
     snprintf(m->actor, sizeof m->actor, "m%u", number % JOINS_MACHINES);
     snprintf(m->host, sizeof m->host, "192.0.2.%u", host + 1);
-    roster_address(m->host, ROSTER_PORT, m->address);
+    roster_format_address(m->host, ROSTER_PORT, m->address);
 }
 
 static void turn(struct joins *w)
@@ -449,7 +450,7 @@ static void settle(struct joins *w)
             joins_people_tidy(w);
         amiss = joins_unsettled(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_misleads(w))
-            limit_ms += ETCD_BOOTSTRAP_IDLE_MS;
+            limit_ms += ETCD_BOOTSTRAP_OUTAGE_MS;
         if (amiss != NULL && w->now_ms - calm_ms > limit_ms) {
             describe(w);
             broken("long after the last fault, machine %u %s", number, amiss);

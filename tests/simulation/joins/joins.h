@@ -157,8 +157,8 @@ void joins_people_tidy(struct joins *w);
 /* ---- etcd_model.c ---- */
 
 /* One turn of the machine's member. Returns what the node reports. */
-struct report joins_etcd_turn(struct machine *m);
-/* True if a node reports voters that are out of date. The steward may then see no cause, and waits for ETCD_BOOTSTRAP_IDLE_MS. */
+struct node_report joins_etcd_turn(struct machine *m);
+/* True if a node reports voters that are out of date. The steward may then see no cause, and waits for ETCD_BOOTSTRAP_OUTAGE_MS. */
 bool joins_etcd_misleads(const struct joins *w);
 
 /* ---- check.c: these end the history if a promise is broken ---- */
@@ -167,7 +167,7 @@ enum joins_cheat { CHEAT_NONE, CHEAT_COPY, CHEAT_FOREIGN, CHEAT_FORGED, CHEAT_ST
 
 struct joins_try {
     struct joins_invitation *invitation;
-    struct application application;
+    struct join_request application;
     enum joins_cheat cheat;
     const struct machine *from;
 };
@@ -178,7 +178,7 @@ void joins_check_roster(const struct machine *m);
 void joins_check_invitations(const struct machine *m);
 /* After the inviter has answered. */
 void joins_check_admission(const struct joins_try *try,
-                           const struct admission *admission);
+                           const struct join_response *admission);
 /* Before the machine begins an era. */
 void joins_check_era(const struct machine *m);
 /* Returns NULL if all is as it has to be without faults, else what is not, and at which machine. */

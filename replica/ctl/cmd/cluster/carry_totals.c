@@ -24,7 +24,8 @@ typedef enum ctl_exit page_fn(void *arg, const json_t *counters, const char *las
  * passes it to `fn` unless that is NULL. `after` is the cursor: the listing starts after
  * this name, and it advances with each page. */
 static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BYTES + 1],
-                                   struct cluster_totals *totals, page_fn *fn, void *arg)
+                                   struct ctl_cluster_totals *totals, page_fn *fn,
+                                   void *arg)
 {
     enum ctl_exit code = CTL_FINE;
 
@@ -55,7 +56,7 @@ static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BY
     return code;
 }
 
-enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals)
+enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals)
 {
     char after[NAME_MAX_BYTES + 1] = "";
 
@@ -69,7 +70,7 @@ struct carry {
     const char *new_cluster;      /* id of the cluster that the node has joined */
     /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
      * added. */
-    char marker[ENTRY_MARK_SIZE];
+    char marker[CLUSTER_JOIN_MARKER_SIZE];
     struct asked batch[BATCH_SIZE];
     size_t count;
 };
@@ -150,7 +151,7 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
  * directory. The first request loads the archive into memory, after which this function
  * changes back to the running node's directory. */
 static enum ctl_exit add_archive(const char *dir, struct carry *carry,
-                                 struct cluster_totals *added)
+                                 struct ctl_cluster_totals *added)
 {
     const int cwd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum ctl_exit code = CTL_NOT_FINE;
@@ -159,7 +160,7 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry,
     char after[NAME_MAX_BYTES + 1] = "";
     size_t len;
     const bool loaded =
-        files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
+        cluster_files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
         ctl_node_open(&old, dir, "") == ERR_OK &&
         ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
@@ -177,14 +178,15 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry,
     return code;
 }
 
-enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added)
+enum ctl_exit ctl_cluster_add_totals(const json_t *status,
+                                     struct ctl_cluster_totals *added)
 {
     static struct carry carry;
-    char dir[ENTRY_ASIDE_SIZE];
+    char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
     enum ctl_exit code = CTL_FINE;
 
     carry.new_cluster = json_get_text(status, "cluster", "none");
-    while (code == CTL_FINE && entry_find_to_add(dir, carry.marker)) {
+    while (code == CTL_FINE && cluster_join_find_marker(dir, carry.marker)) {
         code = add_archive(dir, &carry, added);
         if (code == CTL_FINE && unlink(carry.marker) != 0) {
             err_errno("remove", carry.marker);

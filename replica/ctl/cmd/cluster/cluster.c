@@ -123,14 +123,14 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
 
     if (ctl->words->args > 1)
         return ctl_usage("%.64s is one word too many", ctl->words->arg[1]);
-    if (!cluster_own_address(ctl, status, address))
+    if (!ctl_cluster_own_address(ctl, status, address))
         return CTL_NOT_FINE;
     code = ctl_request(ctl, json_pack("{s:s, s:s}", "do", "adopt", "address", address),
                        &response);
     if (code != CTL_FINE)
         return code;
     json_decref(response);
-    cluster_install_etcd(ctl);
+    ctl_cluster_install_etcd(ctl);
     if (ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "node", json_object_get(status, "node")));
     else
@@ -151,8 +151,8 @@ static const struct subcommand {
     uint64_t options;
 } subcommands[] = {
     {"list", list_nodes, 0},
-    {"invite", cluster_invite, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
-    {"join", cluster_join, TAKES(ADD) | TAKES(DROP) | TAKES(NO_INSTALL)},
+    {"invite", ctl_cluster_invite, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
+    {"join", ctl_cluster_join, TAKES(ADD) | TAKES(DROP) | TAKES(NO_INSTALL)},
     {"remove", remove_nodes, 0},
     {"adopt", adopt, TAKES(ADDRESS) | TAKES(NO_INSTALL)},
 };

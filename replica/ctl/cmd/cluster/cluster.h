@@ -8,44 +8,47 @@
 
 /* The invite and join subcommands. `status` is the node's response to a "status" request
  * made when the command started. */
-enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status);
-enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status);
+enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status);
+enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status);
 
 /* ---- local_host.c: the local machine ---- */
 
 /* Determines the address at which other nodes reach this one. Uses the first of:
  * --address, the roster, peer-listen, the best address of a network interface. Prints an
  * error and returns false if there is no valid address. */
-bool cluster_own_address(const struct ctl *ctl, const json_t *status,
-                         char address[ROSTER_ADDRESS_SIZE]);
+bool ctl_cluster_own_address(const struct ctl *ctl, const json_t *status,
+                             char address[ROSTER_ADDRESS_SIZE]);
 /* Writes the host part of peer-listen, or "" if the node listens on all addresses. */
-void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE]);
+void ctl_cluster_listen_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE]);
 /* Installs Debian's etcd package if etcd is needed and missing, asking first if stdin is
  * a terminal. Prints a warning if it does not get installed, unless --no-install was
  * given. */
-void cluster_install_etcd(const struct ctl *ctl);
+void ctl_cluster_install_etcd(const struct ctl *ctl);
 
 /* ---- handshake.c: the connection to the inviting node ---- */
 
 /* Connects to the inviting node at `address`, from the local address `from` unless that
  * is "". Stores the numeric remote address in `remote` and the local IP address in
  * `local`. Returns the socket, or prints an error and returns -1. */
-int cluster_connect(const char *address, const char *from,
-                    char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE]);
+int ctl_cluster_connect(const char *address, const char *from,
+                        char remote[ROSTER_ADDRESS_SIZE],
+                        char local[ROSTER_ADDRESS_SIZE]);
 /* Sends an encoded join request over a socket from ctl_cluster_connect(), and waits for
  * the response. Prints an error and returns false if no usable response arrives. */
-bool cluster_apply(int fd, const struct invitation_word *token, const uint8_t *request,
-                   size_t len, struct admission *response);
+bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
+                              const uint8_t *request, size_t len,
+                              struct join_response *response);
 
 /* ---- carry_totals.c: counts from before the join ---- */
 
-struct cluster_totals {
+struct ctl_cluster_totals {
     uint64_t counters;
     int64_t sum; /* sum of the counters' totals; INT64_MAX on overflow */
 };
-enum ctl_exit cluster_sum_totals(struct ctl *ctl, struct cluster_totals *totals);
+enum ctl_exit ctl_cluster_sum_totals(struct ctl *ctl, struct ctl_cluster_totals *totals);
 /* Adds the totals of every archived log that is marked for it (cluster/join.h) to the
  * cluster's totals. Safe to run again after an interruption. */
-enum ctl_exit cluster_add_totals(const json_t *status, struct cluster_totals *added);
+enum ctl_exit ctl_cluster_add_totals(const json_t *status,
+                                     struct ctl_cluster_totals *added);
 
 #endif

@@ -88,8 +88,8 @@ static void print_connect_error(const char *address, const char *host, int error
     fprintf(stderr, "If a firewall is, then %s\n", advice);
 }
 
-int cluster_connect(const char *address, const char *from,
-                    char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
+int ctl_cluster_connect(const char *address, const char *from,
+                        char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICSERV};
@@ -113,7 +113,7 @@ int cluster_connect(const char *address, const char *from,
         return -1;
     socket_host(fd, false, host);
     socket_host(fd, true, local);
-    if (roster_address(host, roster_port(address, PORT_PEERS), remote))
+    if (roster_format_address(host, roster_port(address, PORT_PEERS), remote))
         return fd;
     ctl_complain("%s is no address that all nodes can use: give that node's with "
                  "tallyctl cluster invite --address",
@@ -128,7 +128,7 @@ struct session {
     int fd;
     struct link *link;
     uint64_t deadline_ms;
-    uint8_t bytes[CONNECTION_HEAD + LINK_OVERHEAD + ADMISSION_MAX];
+    uint8_t bytes[CONNECTION_HEAD + LINK_OVERHEAD + JOIN_RESPONSE_MAX];
 };
 
 /* Receives exactly `len` bytes.
@@ -184,7 +184,7 @@ static bool exchange_greetings(struct session *s)
  * arrives.
  * Errors: ERR_IO if no response arrives, and those of join_msg_read_response() */
 static enum err exchange_join(struct session *s, const uint8_t *request, size_t len,
-                              struct admission *response)
+                              struct join_response *response)
 {
     uint8_t *out = s->bytes + CONNECTION_HEAD;
     enum err err = ERR_AGAIN;
@@ -206,13 +206,14 @@ static enum err exchange_join(struct session *s, const uint8_t *request, size_t 
             link_open(s->link, s->bytes, got, &fresh, clock_mono_ms(), &message) ==
                 LINK_TAKEN &&
             message.type == LINK_ANSWER)
-            return admission_read(message.payload, message.len, response);
+            return join_msg_read_response(message.payload, message.len, response);
     }
     return err;
 }
 
-bool cluster_apply(int fd, const struct invitation_word *token, const uint8_t *request,
-                   size_t len, struct admission *response)
+bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
+                              const uint8_t *request, size_t len,
+                              struct join_response *response)
 {
     struct session s = {.fd = fd,
                         .deadline_ms = clock_mono_ms() + TIMEOUT_S * UINT64_C(1000)};

@@ -22,15 +22,16 @@ static bool parse_count(const struct ctl *ctl, size_t *count)
     return true;
 }
 
-static void add_invitation(struct invitation_word *token, json_t *keys, json_t *tokens)
+static void add_invitation(struct invitation_token *token, json_t *keys, json_t *tokens)
 {
-    char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE], text[INVITATION_WORD_SIZE];
+    char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE],
+        text[INVITATION_TOKEN_SIZE];
     struct key_pair pair;
 
     randombytes_buf(token->secret, sizeof token->secret);
     invitation_key_pair(token, &pair);
     key_format(&pair.public, hex, fingerprint);
-    invitation_write_word(token, text);
+    invitation_write_token(token, text);
     json_array_append_new(keys, json_string(hex));
     json_array_append_new(tokens, json_string(text));
 }
@@ -74,16 +75,16 @@ static enum ctl_exit check_listening(struct ctl *ctl)
     return code;
 }
 
-enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status)
+enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
 {
-    struct invitation_word token;
+    struct invitation_token token;
     json_t *keys, *tokens, *response = NULL;
     enum ctl_exit code;
     size_t count;
 
     if (!parse_count(ctl, &count))
         return CTL_USAGE;
-    if (!cluster_own_address(ctl, status, token.address) ||
+    if (!ctl_cluster_own_address(ctl, status, token.address) ||
         !ctl_status_key(status, &token.inviter))
         return CTL_NOT_FINE;
     keys = json_array();
@@ -97,7 +98,7 @@ enum ctl_exit cluster_invite(struct ctl *ctl, const json_t *status)
     if (code == CTL_FINE)
         code = check_listening(ctl);
     if (code == CTL_FINE)
-        cluster_install_etcd(ctl);
+        ctl_cluster_install_etcd(ctl);
     if (code == CTL_FINE && ctl->json)
         ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", tokens, "ends_ms",
                                      json_object_get(response, "ends_ms")));

@@ -29,7 +29,7 @@ enum {
 struct join {
     struct ctl *ctl;
     const json_t *status; /* the node's status before the join */
-    struct invitation_word token;
+    struct invitation_token token;
     bool add, drop;
     bool has_blocks;    /* the node's log holds blocks */
     bool has_roster;    /* the node already has a roster */
@@ -39,7 +39,7 @@ struct join {
     bool new_key, without_counts;
     char local_host[ROSTER_ADDRESS_SIZE];
     char key[KEY_HEX_SIZE]; /* the public key in the join request, in hex */
-    struct admission response;
+    struct join_response response;
 };
 
 /* ---- reading the token ---- */
@@ -58,7 +58,7 @@ static enum ctl_exit read_token(struct join *j)
     while (words->args == 1 && strchr(line, '/') == NULL &&
            fgets(line, sizeof line, stdin) != NULL && !isatty(STDIN_FILENO))
         ;
-    if (invitation_read_word(line, &j->token) == ERR_OK)
+    if (invitation_read_token(line, &j->token) == ERR_OK)
         return CTL_FINE;
     ctl_complain(
         line[strspn(line, " \r\n")] == '\0'
@@ -88,7 +88,7 @@ static const char *inspect_roster(struct join *j)
     {
         struct public_key key;
 
-        if (row_key(json_get_text(node, "key", ""), &key) &&
+        if (line_fields_parse_key(json_get_text(node, "key", ""), &key) &&
             roster_same_key(&key, &j->token.inviter))
             j->knows_inviter = true;
         if (!json_get_true(node, "self") && other == NULL)
@@ -99,9 +99,9 @@ static const char *inspect_roster(struct join *j)
 
 static enum ctl_exit require_add_or_drop(struct join *j)
 {
-    struct cluster_totals totals = {0};
+    struct ctl_cluster_totals totals = {0};
 
-    if (cluster_sum_totals(j->ctl, &totals) != CTL_FINE)
+    if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_FINE)
         return CTL_NOT_FINE;
     ctl_complain(
         "this node has counted %" PRId64 " by itself, in %" PRIu64 " counter%s. With "
@@ -133,7 +133,7 @@ static enum ctl_exit check_local_node(struct join *j)
 /* ---- requesting admission ---- */
 
 static enum ctl_exit make_join_request(struct join *j, const char *inviter_address,
-                                       uint8_t bytes[APPLICATION_MAX], size_t *len)
+                                       uint8_t bytes[JOIN_REQUEST_MAX], size_t *len)
 {
     char invitation[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
     struct key_pair pair;
@@ -152,7 +152,7 @@ static enum ctl_exit make_join_request(struct join *j, const char *inviter_addre
         return code;
     hex = json_get_text(response, "application", "");
     snprintf(j->key, sizeof j->key, "%s", json_get_text(response, "key", ""));
-    if (sodium_hex2bin(bytes, APPLICATION_MAX, hex, strlen(hex), NULL, len, NULL) != 0)
+    if (sodium_hex2bin(bytes, JOIN_REQUEST_MAX, hex, strlen(hex), NULL, len, NULL) != 0)
         code = CTL_NOT_FINE;
     json_decref(response);
     return code;
@@ -161,23 +161,24 @@ static enum ctl_exit make_join_request(struct join *j, const char *inviter_addre
 static enum ctl_exit request_admission(struct join *j)
 {
     char from[ROSTER_ADDRESS_SIZE], inviter_address[ROSTER_ADDRESS_SIZE];
-    uint8_t request[APPLICATION_MAX];
+    uint8_t request[JOIN_REQUEST_MAX];
     enum ctl_exit code;
     size_t len;
     int fd;
 
-    cluster_bound_host(j->status, from);
-    fd = cluster_connect(j->token.address, from, inviter_address, j->local_host);
+    ctl_cluster_listen_host(j->status, from);
+    fd = ctl_cluster_connect(j->token.address, from, inviter_address, j->local_host);
     if (fd < 0)
         return CTL_NOT_FINE;
     code = make_join_request(j, inviter_address, request, &len);
-    if (code == CTL_FINE && !cluster_apply(fd, &j->token, request, len, &j->response))
+    if (code == CTL_FINE &&
+        !ctl_cluster_request_join(fd, &j->token, request, len, &j->response))
         code = CTL_NOT_FINE;
     close(fd);
     return code;
 }
 
-static void print_refusal(const struct admission *response)
+static void print_refusal(const struct join_response *response)
 {
     char host[ROSTER_ADDRESS_SIZE] = "?", when[CTL_TIME_SIZE];
 
@@ -191,11 +192,11 @@ static void print_refusal(const struct admission *response)
             "inviting node: tallyctl cluster remove %s",
             response->name, host, strchr(when, ' ') + 1, response->name);
         break;
-    case ADMISSION_ENDED:
+    case ADMISSION_EXPIRED:
         ctl_complain(
             "this invitation has ended. Make another one: tallyctl cluster invite");
         break;
-    case ADMISSION_COPY:
+    case ADMISSION_KEY_IN_USE:
         ctl_complain(
             "this machine has the key of %s (%s): it is that node, or a copy of it. With "
             "--drop it joins with a new key, and without its counts",
@@ -207,7 +208,7 @@ static void print_refusal(const struct admission *response)
             "a new key, and gets the counts from the cluster",
             response->name);
         break;
-    case ADMISSION_ADDRESS:
+    case ADMISSION_ADDRESS_IN_USE:
         ctl_complain(
             "%s has this machine's address, %s. If this machine replaces it, run on "
             "another node: tallyctl cluster remove %s. Then type this line again",
@@ -232,8 +233,8 @@ static bool needs_new_key(const struct join *j)
     const enum admission_verdict verdict = j->response.verdict;
 
     return !j->new_key &&
-           (verdict == ADMISSION_COPY || verdict == ADMISSION_REMOVED ||
-            (verdict == ADMISSION_USED && access(ENTRY_NEXT_KEY, F_OK) == 0));
+           (verdict == ADMISSION_KEY_IN_USE || verdict == ADMISSION_REMOVED ||
+            (verdict == ADMISSION_USED && access(CLUSTER_JOIN_NEXT_KEY, F_OK) == 0));
 }
 
 /* Requests admission, at first with the node's current key and counts. If the refusal
@@ -269,7 +270,8 @@ static void warn_about_nat(const struct join *j)
     char host[ROSTER_ADDRESS_SIZE];
     struct public_key key;
 
-    self = row_key(j->key, &key) ? roster_find(&j->response.roster, &key) : NULL;
+    self = line_fields_parse_key(j->key, &key) ? roster_find(&j->response.roster, &key)
+                                               : NULL;
     if (self == NULL)
         return;
     roster_host(self->address, host);
@@ -426,7 +428,7 @@ static json_t *wait_until_healthy(struct join *j, json_t **status)
 /* ---- output ---- */
 
 static void print_joined(const struct join *j, const json_t *status,
-                         const struct cluster_totals *added)
+                         const struct ctl_cluster_totals *added)
 {
     const char *separator = " ";
     const json_t *node;
@@ -460,12 +462,12 @@ static void print_outcome(const json_t *status, const json_t *problems)
 
 static enum ctl_exit finish_join(struct join *j, json_t **status)
 {
-    struct cluster_totals added = {0};
+    struct ctl_cluster_totals added = {0};
     enum ctl_exit code = wait_until_caught_up(j, status);
     json_t *problems;
 
     if (code == CTL_FINE)
-        code = cluster_add_totals(*status, &added);
+        code = ctl_cluster_add_totals(*status, &added);
     if (code != CTL_FINE)
         return code;
     poll_status(j, status);
@@ -484,7 +486,7 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
     return code;
 }
 
-enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status)
+enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
 {
     static struct join j;
     json_t *latest = NULL;
@@ -504,7 +506,7 @@ enum ctl_exit cluster_join(struct ctl *ctl, const json_t *status)
     if (code != CTL_FINE)
         return code;
     warn_about_nat(&j);
-    cluster_install_etcd(ctl);
+    ctl_cluster_install_etcd(ctl);
     code = send_roster_to_node(&j);
     if (code == CTL_FINE)
         code = finish_join(&j, &latest);

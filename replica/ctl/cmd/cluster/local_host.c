@@ -70,7 +70,7 @@ static bool find_best_address(char host[ROSTER_ADDRESS_SIZE])
     return best != NULL;
 }
 
-void cluster_bound_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
+void ctl_cluster_listen_host(const json_t *status, char host[ROSTER_ADDRESS_SIZE])
 {
     roster_host(json_get_text(status, "peer_listen", "0.0.0.0:0"), host);
     if (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0)
@@ -90,8 +90,8 @@ static const char *address_in_roster(const json_t *status)
     return NULL;
 }
 
-bool cluster_own_address(const struct ctl *ctl, const json_t *status,
-                         char address[ROSTER_ADDRESS_SIZE])
+bool ctl_cluster_own_address(const struct ctl *ctl, const json_t *status,
+                             char address[ROSTER_ADDRESS_SIZE])
 {
     const char *given = ctl->words->option[CTL_OPT_ADDRESS],
                *listen = json_get_text(status, "peer_listen", NULL);
@@ -104,14 +104,14 @@ bool cluster_own_address(const struct ctl *ctl, const json_t *status,
         memcpy(address, given, strlen(given) + 1);
         return true;
     }
-    cluster_bound_host(status, host);
+    ctl_cluster_listen_host(status, host);
     if (given == NULL && host[0] == '\0' && !find_best_address(host)) {
         ctl_complain(
             "this machine has no address but loopback: connect it to a network, or "
             "name one with --address");
         return false;
     }
-    if (roster_address(given != NULL ? given : host, port, address))
+    if (roster_format_address(given != NULL ? given : host, port, address))
         return true;
     ctl_complain(
         "%.128s with port %u: expected an address of this machine, such as 192.0.2.1, "
@@ -199,7 +199,7 @@ static bool has_external_etcd(const struct ctl *ctl)
     return named;
 }
 
-void cluster_install_etcd(const struct ctl *ctl)
+void ctl_cluster_install_etcd(const struct ctl *ctl)
 {
     if (ctl->words->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
         has_external_etcd(ctl))

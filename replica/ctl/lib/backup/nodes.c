@@ -31,7 +31,7 @@ enum err backup_copy_nodes(const char *dir, const struct public_key *key,
     enum err err;
 
     snprintf(path, sizeof path, "%s/" ROSTER_FILE, dir);
-    err = files_read_roster(path, &roster, &self);
+    err = cluster_files_read_roster(path, &roster, &self);
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
     if (err != ERR_OK) {

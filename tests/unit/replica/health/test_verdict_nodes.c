@@ -16,15 +16,16 @@ static struct membership council;
 /* Both have been heard for long, and the first one does not reach the second one's port for members. */
 static void knock(bool refused)
 {
-    council.heard_count = 2;
-    council.heard[0] = (struct heard){.key = from.key, .last_ms = NOW_MS};
-    council.heard[1] = (struct heard){.key = to.key, .last_ms = NOW_MS};
-    report_note(&council.heard[0].report, &to.key, PORT_ETCD_MEMBERS, refused);
+    council.report_count = 2;
+    council.reports[0] = (struct received_report){.key = from.key, .received_ms = NOW_MS};
+    council.reports[1] = (struct received_report){.key = to.key, .received_ms = NOW_MS};
+    node_report_add_unreachable(&council.reports[0].report, &to.key, PORT_ETCD_MEMBERS,
+                                refused);
 }
 
 static bool is_closed(void)
 {
-    return etcd_bootstrap_is_closed(&council, &from, &to, PORT_ETCD_MEMBERS, NOW_MS);
+    return etcd_bootstrap_port_blocked(&council, &from, &to, PORT_ETCD_MEMBERS, NOW_MS);
 }
 
 Test(closed, a_silent_port_is_closed_in_that_direction_only)
@@ -32,17 +33,17 @@ Test(closed, a_silent_port_is_closed_in_that_direction_only)
     knock(false);
     cr_assert(is_closed());
     cr_assert_not(
-        etcd_bootstrap_is_closed(&council, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
+        etcd_bootstrap_port_blocked(&council, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
     cr_assert_not(
-        etcd_bootstrap_is_closed(&council, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
+        etcd_bootstrap_port_blocked(&council, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
 }
 
 Test(closed, a_port_that_refuses_is_closed_only_if_etcd_works_behind_it)
 {
     knock(true);
-    council.heard[1].report.state = ETCD_WAITS;
+    council.reports[1].report.state = ETCD_WAITS;
     cr_assert_not(is_closed());
-    council.heard[1].report.state = ETCD_WORKS;
+    council.reports[1].report.state = ETCD_WORKS;
     cr_assert(is_closed());
 }
 
@@ -50,11 +51,11 @@ Test(closed, no_firewall_is_blamed_if_a_node_is_down_or_has_just_come_back)
 {
     for (size_t i = 0; i < 2; i++) {
         knock(false);
-        council.heard[i].last_ms = NOW_MS - MEMBERSHIP_HEARD_MS;
+        council.reports[i].received_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS;
         cr_assert_not(is_closed());
     }
     knock(false);
-    council.heard[1].since_ms = NOW_MS - MEMBERSHIP_HEARD_MS + 1;
+    council.reports[1].up_since_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS + 1;
     cr_assert_not(is_closed());
 }
 

@@ -46,27 +46,27 @@ Test(roster,
     char name[ROSTER_NAME_SIZE];
 
     put(&roster, 4, "b", "192.0.2.4:4574");
-    roster_name(&roster, &roster.node[1], name);
+    roster_display_name(&roster, &roster.node[1], name);
     cr_assert_str_eq(name, "b");
-    roster_name(&roster, &roster.node[3], name);
+    roster_display_name(&roster, &roster.node[3], name);
     cr_assert_str_eq(name, "b-040000");
     roster.node[1].removed = true;
-    roster_name(&roster, &roster.node[3], name);
+    roster_display_name(&roster, &roster.node[3], name);
     cr_assert_str_eq(name, "b");
 }
 
 Test(roster, etcd_has_three_members_on_three_machines_or_else_one)
 {
-    const struct roster_node *members[ROSTER_MEMBERS];
+    const struct roster_node *members[ROSTER_ETCD_MEMBERS];
     struct roster roster = three();
 
-    cr_assert_eq(roster_members(&roster, members), 3);
+    cr_assert_eq(roster_etcd_members(&roster, members), 3);
     roster.node[0].removed = true;
     put(&roster, 4, "d", "c.example:6000");
-    cr_assert_eq(roster_members(&roster, members), 1);
+    cr_assert_eq(roster_etcd_members(&roster, members), 1);
     cr_assert_str_eq(members[0]->name, "b");
     put(&roster, 5, "e", "192.0.2.5:4574");
-    cr_assert_eq(roster_members(&roster, members), 3);
+    cr_assert_eq(roster_etcd_members(&roster, members), 3);
     cr_assert_str_eq(members[2]->name, "e");
 }
 
@@ -103,25 +103,25 @@ Test(roster, an_address_leaves_room_for_the_ports_of_etcd)
 
 /* ---- the word ---- */
 
-static const struct invitation_word made = {.inviter = {{0xfb, 0xff, 7}},
-                                            .secret = {1, 2, 3}};
+static const struct invitation_token made = {.inviter = {{0xfb, 0xff, 7}},
+                                             .secret = {1, 2, 3}};
 
 /* Static. */
 static const char *word_of(const char *address)
 {
-    static char text[INVITATION_WORD_SIZE];
-    struct invitation_word word = made;
+    static char text[INVITATION_TOKEN_SIZE];
+    struct invitation_token word = made;
 
     snprintf(word.address, sizeof word.address, "%s", address);
-    invitation_write_word(&word, text);
+    invitation_write_token(&word, text);
     return text;
 }
 
 static void expect_read(const char *text, const char *address)
 {
-    struct invitation_word word;
+    struct invitation_token word;
 
-    cr_assert_eq(invitation_read_word(text, &word), ERR_OK, "%s", text);
+    cr_assert_eq(invitation_read_token(text, &word), ERR_OK, "%s", text);
     cr_assert_str_eq(word.address, address);
     cr_assert(roster_same_key(&word.inviter, &made.inviter));
     cr_assert_arr_eq(word.secret, made.secret, sizeof word.secret);
@@ -157,7 +157,7 @@ Test(word, it_may_be_pasted_with_its_command_in_quotes_or_wrapped)
         {"join\u00a0", "\u200b", ""},
         {"  ", "\r\n    ", " \r\n"}};
     const char *word = word_of("192.0.2.1:4574");
-    char text[2 * INVITATION_WORD_SIZE];
+    char text[2 * INVITATION_TOKEN_SIZE];
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         snprintf(text, sizeof text, "%s%.40s%s%.60s%s", cases[i][0], word, cases[i][1],
@@ -168,7 +168,7 @@ Test(word, it_may_be_pasted_with_its_command_in_quotes_or_wrapped)
 
 Test(word, people_may_write_another_address_before_it)
 {
-    char text[INVITATION_WORD_SIZE];
+    char text[INVITATION_TOKEN_SIZE];
 
     snprintf(text, sizeof text, "other.example:6000%s",
              strchr(word_of("192.0.2.1:4574"), '/'));
@@ -178,29 +178,31 @@ Test(word, people_may_write_another_address_before_it)
 Test(word, it_is_refused_if_it_is_cut_off_mistyped_or_has_no_address)
 {
     const char *whole = word_of("192.0.2.1:4574"), *slash = strchr(whole, '/');
-    char text[INVITATION_WORD_SIZE];
-    struct invitation_word word;
+    char text[INVITATION_TOKEN_SIZE];
+    struct invitation_token word;
 
-    cr_assert_eq(invitation_read_word(slash, &word), ERR_MALFORMED);
-    cr_assert_eq(invitation_read_word(slash + 1, &word), ERR_MALFORMED);
+    cr_assert_eq(invitation_read_token(slash, &word), ERR_MALFORMED);
+    cr_assert_eq(invitation_read_token(slash + 1, &word), ERR_MALFORMED);
     for (size_t i = 0; whole[i] != '\0'; i++) {
         memcpy(text, whole, sizeof text);
         text[i] = whole[i] == 'Q' ? 'g' : 'Q';
-        cr_assert(whole + i < slash || invitation_read_word(text, &word) == ERR_MALFORMED,
+        cr_assert(whole + i < slash ||
+                      invitation_read_token(text, &word) == ERR_MALFORMED,
                   "%s", text);
         text[i] = '\0';
-        cr_assert_eq(invitation_read_word(text, &word), ERR_MALFORMED, "%s", text);
+        cr_assert_eq(invitation_read_token(text, &word), ERR_MALFORMED, "%s", text);
     }
 }
 
 Test(invitation, it_lasts_one_hour_and_bears_a_clock_that_is_set_back_a_little)
 {
-    const struct invitation invitation = {.made_s = 10000}, withdrawn = {.made_s = 0};
+    const struct invitation invitation = {.created_s = 10000},
+                            withdrawn = {.created_s = 0};
 
-    cr_assert(invitation_lasts(&invitation, 13599, 0));
-    cr_assert_not(invitation_lasts(&invitation, 13600, 0));
-    cr_assert(invitation_lasts(&invitation, 13600, INVITATION_GRACE_S));
-    cr_assert(invitation_lasts(&invitation, 9700, 0));
-    cr_assert_not(invitation_lasts(&invitation, 9699, 0));
-    cr_assert_not(invitation_lasts(&withdrawn, 1, 0));
+    cr_assert(invitation_is_valid(&invitation, 13599, 0));
+    cr_assert_not(invitation_is_valid(&invitation, 13600, 0));
+    cr_assert(invitation_is_valid(&invitation, 13600, INVITATION_GRACE_S));
+    cr_assert(invitation_is_valid(&invitation, 9700, 0));
+    cr_assert_not(invitation_is_valid(&invitation, 9699, 0));
+    cr_assert_not(invitation_is_valid(&withdrawn, 1, 0));
 }

@@ -39,12 +39,12 @@ static void begin(unsigned self, const char *kinds)
     set_members(kinds);
     view = (struct plan_view){.roster = &roster,
                               .self = &roster.node[self - 1],
-                              .runs = runs,
+                              .running = runs,
                               .has_data = runs,
-                              .all_work = true,
-                              .ways_open = true,
+                              .others_healthy = true,
+                              .leader_reachable = true,
                               .leader = &leader,
-                              .leads = self == 1 && runs};
+                              .is_leader = self == 1 && runs};
 }
 
 #define EXPECT(step, id)                             \
@@ -57,7 +57,7 @@ Test(plan, nobody_does_anything_while_all_is_well)
 {
     for (unsigned self = 1; self <= 4; self++) {
         begin(self, "vvv-");
-        EXPECT(STEP_REST, 0);
+        EXPECT(STEP_NONE, 0);
     }
 }
 
@@ -67,9 +67,9 @@ Test(plan, only_the_founder_starts_without_a_leader_and_without_data)
 {
     begin(1, "----");
     view.leader = NULL;
-    EXPECT(STEP_REST, 0);
-    view.founds = true;
-    EXPECT(STEP_FOUND, 0);
+    EXPECT(STEP_NONE, 0);
+    view.is_founder = true;
+    EXPECT(STEP_BOOTSTRAP, 0);
     view.has_data = true;
     EXPECT(STEP_RESUME, 0);
 }
@@ -78,10 +78,10 @@ Test(plan, a_node_adds_its_member_if_it_reaches_the_leader_and_nobody_else_learn
 {
     begin(2, "v---");
     EXPECT(STEP_ADD, 0);
-    view.ways_open = false;
-    EXPECT(STEP_REST, 0);
+    view.leader_reachable = false;
+    EXPECT(STEP_NONE, 0);
     begin(2, "v-l-");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
     begin(2, "va--");
     EXPECT(STEP_JOIN, 0);
 }
@@ -89,7 +89,7 @@ Test(plan, a_node_adds_its_member_if_it_reaches_the_leader_and_nobody_else_learn
 Test(plan, a_member_that_has_lost_its_data_leaves_first)
 {
     begin(2, "vvv-");
-    view.runs = view.has_data = false;
+    view.running = view.has_data = false;
     EXPECT(STEP_LEAVE, 2);
     set_members("vlv-");
     EXPECT(STEP_LEAVE, 2);
@@ -98,7 +98,7 @@ Test(plan, a_member_that_has_lost_its_data_leaves_first)
 Test(plan, data_that_does_not_start_is_given_up_only_if_the_others_work)
 {
     begin(2, "vvv-");
-    view.runs = false;
+    view.running = false;
     view.failures = PLAN_FAILURES - 1;
     EXPECT(STEP_RESUME, 0);
     view.failures++;
@@ -112,7 +112,7 @@ Test(plan, a_member_that_the_leader_no_longer_lists_is_wiped)
     begin(2, "vvv-");
     set_members("v-v-");
     EXPECT(STEP_WIPE, 0);
-    view.runs = false;
+    view.running = false;
     EXPECT(STEP_WIPE, 0);
 }
 
@@ -121,25 +121,25 @@ Test(plan, a_member_that_the_leader_no_longer_lists_is_wiped)
 Test(plan, the_leader_promotes_a_learner_that_has_started_but_restarts_first)
 {
     begin(1, "va--");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
     set_members("vl--");
     EXPECT(STEP_PROMOTE, 2);
     view.stale = true;
     EXPECT(STEP_RESTART, 0);
-    cr_assert_not(plan_next(&view).in_turn);
+    cr_assert_not(plan_next(&view).needs_lock);
     begin(3, "vlv-");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(plan, the_leader_removes_the_member_of_a_removed_node)
 {
     begin(1, "vvv-");
     roster.node[2].removed = true;
-    view.all_work = false;
+    view.others_healthy = false;
     EXPECT(STEP_REMOVE, 3);
     view.self = &roster.node[1];
-    view.leads = false;
-    EXPECT(STEP_REST, 0);
+    view.is_leader = false;
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(plan, a_new_machine_at_the_address_of_a_removed_one_keeps_its_learner)
@@ -148,7 +148,7 @@ Test(plan, a_new_machine_at_the_address_of_a_removed_one_keeps_its_learner)
     roster.node[2].removed = true;
     snprintf(roster.node[3].address, ROSTER_ADDRESS_SIZE, "192.0.2.3:4574");
     set_members("vv-a");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
     set_members("vvv-");
     EXPECT(STEP_REMOVE, 3);
 }
@@ -157,18 +157,18 @@ Test(plan, a_leader_whose_list_is_late_keeps_a_member_that_it_does_not_know)
 {
     begin(1, "vvvv");
     roster.count = 3;
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(plan, a_learner_that_is_away_or_slow_is_removed)
 {
     begin(1, "va--");
-    view.learner_away_ms = PLAN_LEARNER_AWAY_MS - 1;
+    view.learner_unreachable_ms = PLAN_LEARNER_UNREACHABLE_MS - 1;
     view.learner_ms = PLAN_LEARNER_MS - 1;
-    EXPECT(STEP_REST, 0);
-    view.learner_away_ms++;
+    EXPECT(STEP_NONE, 0);
+    view.learner_unreachable_ms++;
     EXPECT(STEP_REMOVE, 2);
-    view.learner_away_ms = 0;
+    view.learner_unreachable_ms = 0;
     view.learner_ms++;
     EXPECT(STEP_REMOVE, 2);
 }
@@ -177,10 +177,10 @@ Test(plan, a_fourth_member_is_removed_only_when_three_others_vote_and_work)
 {
     begin(1, "vvvv");
     EXPECT(STEP_REMOVE, 4);
-    view.all_work = false;
-    EXPECT(STEP_REST, 0);
+    view.others_healthy = false;
+    EXPECT(STEP_NONE, 0);
     begin(1, "vvav");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
 }
 
 /* ---- a member that runs ---- */
@@ -190,10 +190,10 @@ Test(plan, a_stale_member_restarts_in_turn_and_waits_a_while_for_one_that_is_dow
     begin(2, "vvv-");
     view.stale = true;
     EXPECT(STEP_RESTART, 0);
-    cr_assert(plan_next(&view).in_turn);
-    view.all_work = false;
-    view.stale_ms = PLAN_PATIENCE_MS - 1;
-    EXPECT(STEP_REST, 0);
+    cr_assert(plan_next(&view).needs_lock);
+    view.others_healthy = false;
+    view.stale_ms = PLAN_DEGRADED_MS - 1;
+    EXPECT(STEP_NONE, 0);
     view.stale_ms++;
     EXPECT(STEP_RESTART, 0);
 }
@@ -204,43 +204,43 @@ Test(plan, a_stale_member_without_a_leader_waits_a_while_and_needs_no_turn)
     view.stale = true;
     view.leader = NULL;
     view.stale_ms = PLAN_LEADERLESS_MS - 1;
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
     view.stale_ms++;
     EXPECT(STEP_RESTART, 0);
-    cr_assert_not(plan_next(&view).in_turn);
+    cr_assert_not(plan_next(&view).needs_lock);
 }
 
 Test(plan, a_member_with_lower_revisions_leaves_only_if_two_others_work)
 {
     begin(2, "vvv-");
-    view.lower = true;
+    view.revision_lags = true;
     EXPECT(STEP_LEAVE, 2);
-    cr_assert(plan_next(&view).in_turn);
+    cr_assert(plan_next(&view).needs_lock);
     set_members("vv--");
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
     set_members("vvv-");
-    view.all_work = false;
-    EXPECT(STEP_REST, 0);
+    view.others_healthy = false;
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(plan, a_node_whose_member_cannot_start_changes_nothing_for_it_may_be_a_copy)
 {
     begin(2, "vvv-");
-    view.runs = view.has_data = false;
+    view.running = view.has_data = false;
     EXPECT(STEP_LEAVE, 2);
     view.blocked = true;
-    EXPECT(STEP_REST, 0);
+    EXPECT(STEP_NONE, 0);
 }
 
 Test(plan, the_leader_cuts_the_history_of_a_large_database_and_not_too_often)
 {
     begin(1, "vvv-");
     leader.revision = PLAN_HISTORY + 1;
-    leader.bytes = PLAN_LARGE_BYTES - 1;
-    view.compacted_ms = PLAN_COMPACT_MS;
-    EXPECT(STEP_REST, 0);
-    leader.bytes++;
+    leader.db_bytes = PLAN_LARGE_BYTES - 1;
+    view.since_compaction_ms = PLAN_COMPACT_MS;
+    EXPECT(STEP_NONE, 0);
+    leader.db_bytes++;
     EXPECT(STEP_COMPACT, 0);
-    view.compacted_ms--;
-    EXPECT(STEP_REST, 0);
+    view.since_compaction_ms--;
+    EXPECT(STEP_NONE, 0);
 }
