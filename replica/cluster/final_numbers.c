@@ -40,7 +40,7 @@ static void reload_password(struct final_numbers *f)
     char password[CONF_PASSWORD_MAX + 1];
     struct conf_error error;
 
-    if (etcd_health(f->etcd).trouble != TROUBLE_PASSWORD ||
+    if (etcd_health(f->etcd).error != ETCD_ERR_PASSWORD ||
         conf_etcd_password(f->config.conf_path, &f->settings, password, &error) != ERR_OK)
         return;
     if (strcmp(password, f->password) != 0) {
@@ -65,7 +65,7 @@ static enum err open_etcd(struct final_numbers *f)
                                  .ca = null_if_empty(s->ca),
                                  .cert = null_if_empty(s->cert),
                                  .key = null_if_empty(s->key),
-                                 .is_ours = s->is_ours};
+                                 .managed = s->is_ours};
     struct conf_error error;
 
     for (size_t i = 0; i < s->endpoint_count; i++)
@@ -141,7 +141,7 @@ void final_numbers_tick(struct final_numbers *f, struct node_time now, uint64_t 
         return;
     if (node_etcd_request(f->config.node, now, &request)) {
         f->sent_us = clock_mono_us();
-        if (etcd_ask(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
+        if (etcd_send(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
             core_etcd_response(core, &unknown);
     }
     *next_ms = core_etcd_request_due(core);

@@ -52,8 +52,8 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_close_request = {
-    .name = "close", .answer = do_close, .members = {"name", "forget"}};
+    .name = "close", .handler = do_close, .members = {"name", "forget"}};
 const struct control_request control_checkpoint_request = {.name = "checkpoint",
-                                                           .answer = do_checkpoint};
+                                                           .handler = do_checkpoint};
 const struct control_request control_epoch_request = {.name = "epoch",
-                                                      .answer = do_epoch};
+                                                      .handler = do_epoch};

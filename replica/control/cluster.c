@@ -316,14 +316,14 @@ static json_t *do_enter(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_invite_request = {
-    .name = "invite", .answer = do_invite, .members = {"keys", "address"}};
+    .name = "invite", .handler = do_invite, .members = {"keys", "address"}};
 const struct control_request control_remove_request = {
-    .name = "remove", .answer = do_remove, .members = {"names"}};
+    .name = "remove", .handler = do_remove, .members = {"names"}};
 const struct control_request control_adopt_request = {
-    .name = "adopt", .answer = do_adopt, .members = {"address"}};
+    .name = "adopt", .handler = do_adopt, .members = {"address"}};
 const struct control_request control_apply_request = {
     .name = "apply",
-    .answer = do_apply,
+    .handler = do_apply,
     .members = {"invitation", "reached", "new_key", "empty"}};
 const struct control_request control_enter_request = {
-    .name = "enter", .answer = do_enter, .members = {"nodes", "key", "log"}};
+    .name = "enter", .handler = do_enter, .members = {"nodes", "key", "log"}};

@@ -55,7 +55,7 @@ static void set_result(json_t *json_response, const struct verb_spec *verb,
         json_object_set_new(json_response, "value", json_text(&response->text));
 }
 
-char *control_component_reply(uint8_t verb, const struct msg_response *response)
+char *control_component_format_response(uint8_t verb, const struct msg_response *response)
 {
     const struct verb_spec *row = component_verb(verb);
     const bool succeeded = status_has_number(response->status);
@@ -101,7 +101,7 @@ static json_t *invalid_response(const char *message)
 static json_t *do_read(const struct control_view *view, const json_t *json)
 {
     const struct verb_spec *verb = component_verb_by_name(request_name(json));
-    struct control_given options;
+    struct control_options options;
     struct msg_response response;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
@@ -109,7 +109,7 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
     if (!is_allowed(view, CONF_NOTES_READ))
         return forbidden_response(CONF_NOTES_READ);
-    if (!control_given_read(json, verb, &options, error) ||
+    if (!control_options_read(json, verb, &options, error) ||
         !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     core_set_wall(view->core, clock_wall_ms());
@@ -123,15 +123,15 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
 {
     const struct verb_spec *verb = component_verb_by_name(request_name(json));
     const struct control_ask *node = &view->about.ask;
-    struct control_given options;
+    struct control_options options;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
     if (!is_allowed(view, CONF_NOTES_WRITE))
         return forbidden_response(CONF_NOTES_WRITE);
-    if (!control_given_read(json, verb, &options, error) ||
-        !control_given_wait(json, &wait_ms, error) ||
+    if (!control_options_read(json, verb, &options, error) ||
+        !control_options_read_wait(json, &wait_ms, error) ||
         !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     if (node->run == NULL)
@@ -295,16 +295,16 @@ bool control_component_request(const char *name, struct control_request *request
         return false;
     if (verb == NULL)
         *request =
-            (struct control_request){.answer = do_list, .members = {"after", "name"}};
+            (struct control_request){.handler = do_list, .members = {"after", "name"}};
     else if (!verb->writes)
-        *request = (struct control_request){.answer = do_read};
+        *request = (struct control_request){.handler = do_read};
     else
         *request = (struct control_request){
-            .answer = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
+            .handler = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
     request->name = name;
     request->verb = verb;
     /* API clients may use only notes, the one component that [programs] has a setting
      * for. */
-    request->for_group = component == &notes_component ? request->answer : NULL;
+    request->group_handler = component == &notes_component ? request->handler : NULL;
     return true;
 }

@@ -104,7 +104,8 @@ static json_t *unknown_member(const struct control_request *row, const json_t *o
 static json_t *answer_row(const struct control_view *view,
                           const struct control_request *row, const json_t *json)
 {
-    control_answer_fn *answer = view->about.for_group ? row->for_group : row->answer;
+    control_handler_fn *answer =
+        view->about.for_group ? row->group_handler : row->handler;
     json_t *error;
 
     if (answer == NULL)

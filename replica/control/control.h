@@ -149,7 +149,7 @@ struct control_close {
     void *arg;
 };
 
-/* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_component_reply()'s,
+/* Asks the node what writes: a count, or a note. The answer to the request is control_count_format_response()'s or control_component_format_response()'s,
  * once the node has one. The texts of *ask are good until this returns. */
 struct control_ask {
     void (*run)(void *arg, const struct msg_request *request, unsigned wait_ms);

@@ -15,12 +15,12 @@ static bool set_error(char error[VERB_ERROR_SIZE], const char *message)
     return false;
 }
 
-bool control_count_read(const json_t *json, struct control_given *options,
-                        struct msg_request *request, unsigned *wait_ms,
-                        char error[VERB_ERROR_SIZE])
+bool control_count_parse(const json_t *json, struct control_options *options,
+                         struct msg_request *request, unsigned *wait_ms,
+                         char error[VERB_ERROR_SIZE])
 {
-    if (!control_given_read(json, &verb_specs[VERB_COUNT], options, error) ||
-        !control_given_wait(json, wait_ms, error) ||
+    if (!control_options_read(json, &verb_specs[VERB_COUNT], options, error) ||
+        !control_options_read_wait(json, wait_ms, error) ||
         !verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_API, &options->given,
                             request, error))
         return false;
@@ -53,20 +53,20 @@ static const char *failure_message(const struct msg_response *response)
     }
 }
 
-size_t control_count_reply(const struct msg_response *response,
-                           char text[CONTROL_COUNT_REPLY_SIZE])
+size_t control_count_format_response(const struct msg_response *response,
+                                     char text[CONTROL_COUNT_RESPONSE_SIZE])
 {
     const char *status = status_name(response->status);
     int len;
 
     if (status_has_number(response->status))
         len =
-            snprintf(text, CONTROL_COUNT_REPLY_SIZE,
+            snprintf(text, CONTROL_COUNT_RESPONSE_SIZE,
                      "{\"number\":%" PRId64 ",\"total\":%" PRId64 ",\"status\":\"%s\"%s}",
                      response->number, response->total, status,
                      response->repeat ? ",\"repeat\":true" : "");
     else
-        len = snprintf(text, CONTROL_COUNT_REPLY_SIZE,
+        len = snprintf(text, CONTROL_COUNT_RESPONSE_SIZE,
                        "{\"status\":\"%s\",\"error\":\"%s\"}", status,
                        failure_message(response));
     return (size_t)len;
@@ -82,12 +82,12 @@ static json_t *invalid_response(const char *message)
 static json_t *do_count(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
-    struct control_given options;
+    struct control_options options;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
-    if (!control_count_read(json, &options, &request, &wait_ms, error))
+    if (!control_count_parse(json, &options, &request, &wait_ms, error))
         return invalid_response(error);
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");
@@ -96,7 +96,7 @@ static json_t *do_count(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_count_request = {.name = "count",
-                                                      .answer = do_count,
-                                                      .for_group = do_count,
+                                                      .handler = do_count,
+                                                      .group_handler = do_count,
                                                       .verb = &verb_specs[VERB_COUNT],
                                                       .members = {"wait"}};

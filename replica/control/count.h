@@ -13,19 +13,19 @@ enum {
     CONTROL_WAIT_MS = 10000, /* default if the request has no "wait" */
 };
 
-enum { CONTROL_COUNT_REPLY_SIZE = 256 }; /* bytes, including the NUL */
+enum { CONTROL_COUNT_RESPONSE_SIZE = 256 }; /* bytes, including the NUL */
 
 struct json_t;
 
 /* Parses a "count" request into *request, except for request->heard, and *wait_ms.
  * Returns false if it is invalid; `error` then says what is wrong and what was
  * expected. */
-bool control_count_read(const struct json_t *json, struct control_given *options,
-                        struct msg_request *request, unsigned *wait_ms,
-                        char error[VERB_ERROR_SIZE]);
+bool control_count_parse(const struct json_t *json, struct control_options *options,
+                         struct msg_request *request, unsigned *wait_ms,
+                         char error[VERB_ERROR_SIZE]);
 
 /* Formats the JSON response to a count, and returns its length. */
-size_t control_count_reply(const struct msg_response *response,
-                           char text[CONTROL_COUNT_REPLY_SIZE]);
+size_t control_count_format_response(const struct msg_response *response,
+                                     char text[CONTROL_COUNT_RESPONSE_SIZE]);
 
 #endif

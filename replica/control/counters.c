@@ -77,12 +77,12 @@ static const struct item *find_item(const struct control_view *view, const char 
 static json_t *get_quota(const struct control_view *view, const json_t *json)
 {
     const struct verb_spec *verb = &verb_specs[VERB_GET];
-    struct control_given options;
+    struct control_options options;
     struct msg_response response;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
 
-    if (!control_given_read(json, verb, &options, error) ||
+    if (!control_options_read(json, verb, &options, error) ||
         !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
@@ -225,12 +225,14 @@ static json_t *do_retire(const struct control_view *view, const json_t *json)
                      item_is_hidden(item) != was_hidden);
 }
 
-const struct control_request control_get_request = {
-    .name = "get", .answer = do_get, .for_group = do_get, .verb = &verb_specs[VERB_GET]};
+const struct control_request control_get_request = {.name = "get",
+                                                    .handler = do_get,
+                                                    .group_handler = do_get,
+                                                    .verb = &verb_specs[VERB_GET]};
 const struct control_request control_counters_request = {
     .name = "counters",
-    .answer = do_counters,
-    .for_group = do_counters,
+    .handler = do_counters,
+    .group_handler = do_counters,
     .members = {"prefix", "after", "limit", "names", "all"}};
 const struct control_request control_retire_request = {
-    .name = "retire", .answer = do_retire, .members = {"name", "undo", "reason"}};
+    .name = "retire", .handler = do_retire, .members = {"name", "undo", "reason"}};

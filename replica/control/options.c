@@ -9,7 +9,7 @@
 /* Converts an option's JSON value to the text it would have on tallyctl's command line.
  * Returns false if the value has the wrong JSON type. */
 static bool read_member(const json_t *value, enum verb_option option,
-                        struct control_given *options, struct voter_text *text)
+                        struct control_options *options, struct voter_text *text)
 {
     const struct verb_option_spec *row = &verb_options[option];
     char *digits = options->digits[option];
@@ -37,15 +37,15 @@ static struct voter_text string_member(const json_t *json, const char *member)
                                .len = json_string_length(value)};
 }
 
-bool control_given_read(const json_t *json, const struct verb_spec *verb,
-                        struct control_given *options, char error[VERB_ERROR_SIZE])
+bool control_options_read(const json_t *json, const struct verb_spec *verb,
+                          struct control_options *options, char error[VERB_ERROR_SIZE])
 {
     struct control_settings settings = {.country = 0};
 
     *options =
-        (struct control_given){.given = {.name = string_member(json, verb->name_member),
-                                         .value = string_member(json, "value")}};
-    (void)control_settings_look(&settings);
+        (struct control_options){.given = {.name = string_member(json, verb->name_member),
+                                           .value = string_member(json, "value")}};
+    (void)control_settings_read(&settings);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
         const struct verb_option_spec *row = &verb_options[o];
         struct voter_text *text = &options->given.option[o];
@@ -64,8 +64,8 @@ bool control_given_read(const json_t *json, const struct verb_spec *verb,
     return true;
 }
 
-bool control_given_wait(const json_t *json, unsigned *wait_ms,
-                        char error[VERB_ERROR_SIZE])
+bool control_options_read_wait(const json_t *json, unsigned *wait_ms,
+                               char error[VERB_ERROR_SIZE])
 {
     const json_t *value = json_object_get(json, "wait");
     json_int_t wait = value != NULL ? json_integer_value(value) : CONTROL_WAIT_MS;

@@ -6,7 +6,7 @@
 
 struct json_t;
 
-struct control_given {
+struct control_options {
     /* its strings point into the JSON request or into `digits` */
     struct verb_args given;
     char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
@@ -14,13 +14,13 @@ struct control_given {
 
 /* Extracts the verb's arguments and options from the JSON request. Returns false if an
  * option has the wrong type; `error` then says what was expected. */
-bool control_given_read(const struct json_t *json, const struct verb_spec *verb,
-                        struct control_given *options, char error[VERB_ERROR_SIZE]);
+bool control_options_read(const struct json_t *json, const struct verb_spec *verb,
+                          struct control_options *options, char error[VERB_ERROR_SIZE]);
 
 /* Reads "wait", the time the client waits for its response; the default is
  * CONTROL_WAIT_MS. Returns false, with a message in `error`, if it is not an integer in
  * the allowed range. */
-bool control_given_wait(const struct json_t *json, unsigned *wait_ms,
-                        char error[VERB_ERROR_SIZE]);
+bool control_options_read_wait(const struct json_t *json, unsigned *wait_ms,
+                               char error[VERB_ERROR_SIZE]);
 
 #endif

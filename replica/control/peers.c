@@ -52,4 +52,4 @@ static json_t *do_peers(const struct control_view *view, const json_t *json)
 }
 
 const struct control_request control_peers_request = {.name = "peers",
-                                                      .answer = do_peers};
+                                                      .handler = do_peers};

@@ -11,7 +11,7 @@
 
 /* Handles a request. Returns the response, or NULL if out of memory or if the response is
  * sent later, once a write has completed. */
-typedef json_t *control_answer_fn(const struct control_view *view, const json_t *json);
+typedef json_t *control_handler_fn(const struct control_view *view, const json_t *json);
 
 enum { CONTROL_MEMBERS_MAX = 5 };
 
@@ -19,7 +19,7 @@ struct control_request {
     const char *name; /* the value of the request's "do" member */
     /* Handlers for the control socket and for the API clients' socket ([programs]).
      * `group_handler` is NULL if API clients may not make this request. */
-    control_answer_fn *answer, *for_group;
+    control_handler_fn *handler, *group_handler;
     /* the verb whose options the request accepts, or NULL */
     const struct verb_spec *verb;
     /* JSON members accepted in addition to "do" and the verb's options. */

@@ -25,7 +25,7 @@ enum err control_settings_map(void)
     return ERR_OK;
 }
 
-void control_settings_tell(const struct control_settings *settings)
+void control_settings_publish(const struct control_settings *settings)
 {
     unsigned next = atomic_load(&shared->generation) + 1;
 
@@ -33,7 +33,7 @@ void control_settings_tell(const struct control_settings *settings)
     atomic_store(&shared->generation, next);
 }
 
-bool control_settings_look(struct control_settings *settings)
+bool control_settings_read(struct control_settings *settings)
 {
     unsigned generation = shared != NULL ? atomic_load(&shared->generation) : 0;
 

@@ -132,18 +132,18 @@ static json_t *status_etcd(const struct control_view *view)
 
     if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
         return json_null();
-    has_error = health.trouble != TROUBLE_NONE;
+    has_error = health.error != ETCD_ERR_NONE;
     /* Check etcd_fails as well: a member that has lost quorum still responds to some
      * requests, and so can look healthy. */
     gives_numbers = f->giver == GIVER_ETCD && !has_error && !f->etcd_fails;
     return json_pack(
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
         has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
-        health.version, "answer_us", control_json_u64(health.answer_us), "answers",
+        health.version, "answer_us", control_json_u64(health.latency_us), "answers",
         control_json_times(final_numbers_latencies(view->about.finals)), "failed",
-        control_json_u64(final_numbers_failed(view->about.finals)), "says", health.text,
-        "numbers", gives_numbers, "epoch", control_json_u64(f->epoch), "doubt",
-        json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
+        control_json_u64(final_numbers_failed(view->about.finals)), "says",
+        health.message, "numbers", gives_numbers, "epoch", control_json_u64(f->epoch),
+        "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }
 
 /* Returns the state of the log archive, or JSON null if old log files are deleted
@@ -180,7 +180,7 @@ static int status_cluster(json_t *status, const struct control_view *view)
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",
         view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
-        control_nodes(view->about.cluster, view->about.now_ms));
+        control_status_nodes(view->about.cluster, view->about.now_ms));
     failed = json_object_update(status, more);
     json_decref(more);
     return failed;
@@ -197,15 +197,16 @@ static int status_settings(json_t *status)
 {
     struct control_settings settings;
 
-    if (!control_settings_look(&settings))
+    if (!control_settings_read(&settings))
         return 0;
-    return json_object_set_new(
-        status, "settings",
-        json_pack("{s:o, s:i, s:o, s:b}", "counters", control_json_u64(settings.counters),
-                  "country", (int)settings.country, "waiting",
-                  settings.waiting[0] != '\0' ? json_string(settings.waiting)
-                                              : json_null(),
-                  "refused", settings.refused));
+    return json_object_set_new(status, "settings",
+                               json_pack("{s:o, s:i, s:o, s:b}", "counters",
+                                         control_json_u64(settings.max_counters),
+                                         "country", (int)settings.country, "waiting",
+                                         settings.needs_restart[0] != '\0'
+                                             ? json_string(settings.needs_restart)
+                                             : json_null(),
+                                         "refused", settings.reload_failed));
 }
 
 static json_t *json_log(const struct node_figures *f)
@@ -283,7 +284,7 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
     if (status == NULL || statistics == NULL || status_node(status, &view->about) != 0 ||
         json_object_update(status, statistics) != 0 ||
         status_cluster(status, view) != 0 ||
-        control_calls_set(status, &view->about.calls, view->about.now_ms) != 0 ||
+        control_status_add_calls(status, &view->about.calls, view->about.now_ms) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         status_settings(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
@@ -306,4 +307,4 @@ static json_t *do_short_status(const struct control_view *view, const json_t *js
 }
 
 const struct control_request control_status_request = {
-    .name = "status", .answer = do_status, .for_group = do_short_status};
+    .name = "status", .handler = do_status, .group_handler = do_short_status};

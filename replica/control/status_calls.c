@@ -31,8 +31,9 @@ static json_t *json_address(const struct in6_addr *address)
 static json_t *json_workers(const struct control_calls *c)
 {
     return json_pack("{s:o, s:o, s:o, s:o}", "wanted", control_json_u64(c->workers),
-                     "taking", control_json_u64(c->taking), "busy",
-                     control_json_u64(c->busy), "lacking", control_json_u64(c->lacking));
+                     "taking", control_json_u64(c->accepting), "busy",
+                     control_json_u64(c->busy), "lacking",
+                     control_json_u64(c->exhausted));
 }
 
 static json_t *json_old_workers(const struct control_old_workers *old, uint64_t now_ms)
@@ -52,8 +53,8 @@ static json_t *json_old_workers(const struct control_old_workers *old, uint64_t 
     return all;
 }
 
-int control_calls_set(json_t *status, const struct control_calls_source *source,
-                      uint64_t now_ms)
+int control_status_add_calls(json_t *status, const struct control_calls_source *source,
+                             uint64_t now_ms)
 {
     struct control_calls c = {.open = 0};
     json_t *calls;
@@ -64,14 +65,14 @@ int control_calls_set(json_t *status, const struct control_calls_source *source,
     calls = json_pack(
         "{s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "open",
         control_json_u64(c.open), "stopping", c.stopping, "workers", json_workers(&c),
-        "taken", control_json_u64(c.taken), "refused", control_json_u64(c.refused),
+        "taken", control_json_u64(c.accepted), "refused", control_json_u64(c.refused),
         "refused_ms",
         c.refused_ms == 0 ? json_null() : control_json_u64(now_ms - c.refused_ms),
         "refused_from", c.refused_ms == 0 ? json_null() : json_address(&c.refused_from),
         "failed", control_json_u64(c.failed), "resends", control_json_u64(c.resends),
         "workers_started", control_json_u64(c.workers_started), "states_started",
         control_json_u64(c.states_started), "counts", control_json_u64(c.counts),
-        "answers", control_json_times(&c.answers), "old_workers",
+        "answers", control_json_times(&c.latency), "old_workers",
         json_old_workers(&c.old, now_ms));
     return json_object_set_new(status, "calls", calls);
 }

@@ -31,8 +31,8 @@ struct control_calls {
     bool stopping; /* the node is shutting down and refuses new calls */
     /* Numbers of workers: configured; and, among those that are listening, accepting
      * calls, at their call limit, and out of file descriptors or memory. */
-    uint64_t workers, taking, busy, lacking;
-    uint64_t taken, refused; /* FastAGI connections accepted and refused */
+    uint64_t workers, accepting, busy, exhausted;
+    uint64_t accepted, refused; /* FastAGI connections accepted and refused */
     /* When the current allow list last refused a connection, from clock_mono_ms(); 0 if
      * it has refused none. */
     uint64_t refused_ms;
@@ -41,7 +41,7 @@ struct control_calls {
     uint64_t resends; /* requests resent after reconnecting to the state process */
     uint64_t workers_started, states_started;
     uint64_t counts;      /* count requests sent to the state process */
-    struct times answers; /* latency histogram of the count requests */
+    struct times latency; /* latency histogram of the count requests */
 };
 struct control_calls_source {
     void (*read)(const void *arg, struct control_calls *calls);
@@ -51,7 +51,7 @@ struct control_calls_source {
 json_t *control_json_times(const struct times *times);
 /* Adds the "calls" member to `status`, unless source->read is NULL. `now_ms` is from
  * clock_mono_ms(). Returns 0, or -1 if out of memory. */
-int control_calls_set(json_t *status, const struct control_calls_source *source,
-                      uint64_t now_ms);
+int control_status_add_calls(json_t *status, const struct control_calls_source *source,
+                             uint64_t now_ms);
 
 #endif

@@ -84,7 +84,7 @@ static json_t *json_unlisted(const struct cluster *c)
     return json_null();
 }
 
-json_t *control_nodes(const struct cluster *c, uint64_t now_ms)
+json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms)
 {
     const struct roster *roster;
     json_t *list, *closed;

@@ -8,6 +8,6 @@
 
 /* Returns the roster and each node's state, or JSON null if `c` is NULL or the node has
  * no roster. */
-json_t *control_nodes(const struct cluster *c, uint64_t now_ms);
+json_t *control_status_nodes(const struct cluster *c, uint64_t now_ms);
 
 #endif

@@ -9,60 +9,67 @@ enum {
     RECHECK_INTERVAL_MS = 60000, /* interval between checks while there is a warning */
 };
 
-static void on_metrics(void *arg, const struct web_reply *response)
+static void on_metrics(void *arg, const struct etcd_http_response *response)
 {
-    struct advice *diag = arg;
-    const char *previous = diag->of_database;
+    struct etcd_diagnostics *diag = arg;
+    const char *previous = diag->database_warning;
 
-    if (response->trouble != TROUBLE_NONE || response->status != 200)
+    if (response->error != ETCD_ERR_NONE || response->status != 200)
         return;
-    diag->of_database =
-        health_of_database(response->body, response->len, clock_wall_ms());
-    if (*diag->of_database != '\0' && diag->of_database != previous)
-        log_warn("etcd: %s: %s", diag->url, diag->of_database);
+    diag->database_warning =
+        etcd_health_check_database(response->body, response->len, clock_wall_ms());
+    if (*diag->database_warning != '\0' && diag->database_warning != previous)
+        log_warn("etcd: %s: %s", diag->url, diag->database_warning);
 }
 
-static void fetch(struct advice *diag, const char *path, web_done *done)
+static void fetch(struct etcd_diagnostics *diag, const char *path,
+                  etcd_http_done_fn *done)
 {
-    const struct web_question request = {
-        .endpoint = diag->url, .path = path, .limit_ms = TIMEOUT_MS};
+    const struct etcd_http_request request = {
+        .endpoint = diag->url, .path = path, .timeout_ms = TIMEOUT_MS};
 
     /* If memory runs out, the next periodic check repeats the request. */
-    (void)web_ask(diag->web, &request, done, diag);
+    (void)etcd_http_send(diag->http, &request, done, diag);
 }
 
-static void on_version(void *arg, const struct web_reply *response)
+static void on_version(void *arg, const struct etcd_http_response *response)
 {
-    struct advice *diag = arg;
-    const char *previous = diag->of_version;
+    struct etcd_diagnostics *diag = arg;
+    const char *previous = diag->version_warning;
 
-    if (response->trouble != TROUBLE_NONE ||
-        !etcd_text_version(response->body, response->len, diag->version))
+    if (response->error != ETCD_ERR_NONE ||
+        !etcd_json_decode_version(response->body, response->len, diag->version))
         return;
-    diag->too_old =
-        trouble_of_version(diag->version, &diag->of_version) == TROUBLE_VERSION;
+    diag->too_old = etcd_error_check_version(diag->version, &diag->version_warning) ==
+                    ETCD_ERR_VERSION;
     if (diag->too_old)
-        health_note(diag->health, diag->url, TROUBLE_VERSION, diag->version, false);
-    if (*diag->of_version != '\0' && diag->of_version != previous)
+        etcd_health_record(diag->health, diag->url, ETCD_ERR_VERSION, diag->version,
+                           false);
+    if (*diag->version_warning != '\0' && diag->version_warning != previous)
         log_warn("etcd: %s has version %s: %s", diag->url, diag->version,
-                 diag->of_version);
+                 diag->version_warning);
     fetch(diag, "/metrics", on_metrics);
 }
 
-void advice_refresh(struct advice *diag)
+void etcd_diagnostics_refresh(struct etcd_diagnostics *diag)
 {
-    const bool healthy = *diag->of_version == '\0' && *diag->of_database == '\0';
+    const bool healthy =
+        *diag->version_warning == '\0' && *diag->database_warning == '\0';
     uint64_t now_ms = clock_mono_ms();
 
-    if (diag->asked_ms != 0 &&
-        now_ms - diag->asked_ms < (healthy ? CHECK_INTERVAL_MS : RECHECK_INTERVAL_MS))
+    if (diag->checked_ms != 0 &&
+        now_ms - diag->checked_ms < (healthy ? CHECK_INTERVAL_MS : RECHECK_INTERVAL_MS))
         return;
-    diag->asked_ms = now_ms;
+    diag->checked_ms = now_ms;
     fetch(diag, "/version", on_version);
 }
 
-struct advice advice_new(const char *url, struct web *http, struct health *health)
+struct etcd_diagnostics etcd_diagnostics_new(const char *url, struct etcd_http *http,
+                                             struct etcd_health_tracker *health)
 {
-    return (struct advice){
-        .url = url, .web = http, .health = health, .of_version = "", .of_database = ""};
+    return (struct etcd_diagnostics){.url = url,
+                                     .http = http,
+                                     .health = health,
+                                     .version_warning = "",
+                                     .database_warning = ""};
 }

@@ -9,21 +9,22 @@
 #include "replica/etcd/http.h"
 #include "replica/etcd/json.h"
 
-struct advice {
+struct etcd_diagnostics {
     const char *url;
-    struct web *web;
-    struct health *health;          /* notified if the version is too old */
-    char version[ETCD_VERSION_MAX]; /* "" if not known yet */
+    struct etcd_http *http;
+    struct etcd_health_tracker *health;  /* notified if the version is too old */
+    char version[ETCD_JSON_VERSION_MAX]; /* "" if not known yet */
     bool too_old;
     /* Warnings for the operator, as static strings; "" if no action is needed. */
-    const char *of_version, *of_database;
-    uint64_t asked_ms; /* time of the last check; 0 forces a new check */
+    const char *version_warning, *database_warning;
+    uint64_t checked_ms; /* time of the last check; 0 forces a new check */
 };
 
-struct advice advice_new(const char *url, struct web *http, struct health *health);
+struct etcd_diagnostics etcd_diagnostics_new(const char *url, struct etcd_http *http,
+                                             struct etcd_health_tracker *health);
 
 /* Fetches /version and /metrics in the background if a check is due. Call whenever the
  * endpoint has responded. */
-void advice_refresh(struct advice *diag);
+void etcd_diagnostics_refresh(struct etcd_diagnostics *diag);
 
 #endif

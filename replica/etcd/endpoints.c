@@ -13,120 +13,123 @@ enum {
 
 /* Probes the members' revisions, unless the last probe started less than interval_ms
  * ago. */
-static void probe_if_due(struct endpoints *e, uint64_t interval_ms)
+static void probe_if_due(struct etcd_endpoints *e, uint64_t interval_ms)
 {
     uint64_t now_ms = clock_mono_ms();
 
-    if (e->looked_ms != 0 && now_ms - e->looked_ms < interval_ms)
+    if (e->probed_ms != 0 && now_ms - e->probed_ms < interval_ms)
         return;
-    e->looked_ms = now_ms;
-    members_look(e->members);
+    e->probed_ms = now_ms;
+    etcd_skew_probe(e->skew);
 }
 
-static void fail_over(struct endpoints *e)
+static void fail_over(struct etcd_endpoints *e)
 {
-    bool allow_skewed = clock_mono_ms() - e->failing_ms >= ALLOW_SKEWED_MS;
+    bool allow_skewed = clock_mono_ms() - e->failing_since_ms >= ALLOW_SKEWED_MS;
 
-    e->used = allow_skewed ? (e->used + 1) % e->count : members_next(e->members, e->used);
+    e->current = allow_skewed ? (e->current + 1) % e->count
+                              : etcd_skew_next_endpoint(e->skew, e->current);
 }
 
-void endpoints_learn(struct endpoints *e, size_t endpoint,
-                     const struct web_reply *response, enum trouble error,
-                     const char *detail, bool writes)
+void etcd_endpoints_record(struct etcd_endpoints *e, size_t endpoint,
+                           const struct etcd_http_response *response,
+                           enum etcd_error error, const char *detail, bool writes)
 {
-    struct advice *diag = &e->list[endpoint];
+    struct etcd_diagnostics *diag = &e->list[endpoint];
 
     /* Before 3.4, etcd's JSON gateway used other URL paths, so an old server looks like
      * one with the gateway disabled. */
-    if (error == TROUBLE_GATEWAY && diag->too_old)
-        error = TROUBLE_VERSION;
-    health_note(&e->health, diag->url, error, detail, writes);
-    e->reached = response->trouble == TROUBLE_NONE;
+    if (error == ETCD_ERR_GATEWAY && diag->too_old)
+        error = ETCD_ERR_VERSION;
+    etcd_health_record(&e->health, diag->url, error, detail, writes);
+    e->reached = response->error == ETCD_ERR_NONE;
     if (!e->reached) {
         /* The server may come back with another version, so check it again then. */
-        diag->asked_ms = 0;
+        diag->checked_ms = 0;
     } else {
-        e->answer_us = response->took_us;
-        advice_refresh(diag);
+        e->latency_us = response->latency_us;
+        etcd_diagnostics_refresh(diag);
     }
-    if (!trouble_is_local(error)) {
-        e->failing_ms = 0;
+    if (!etcd_error_is_local(error)) {
+        e->failing_since_ms = 0;
         probe_if_due(e, PROBE_INTERVAL_MS);
         return;
     }
-    if (e->failing_ms == 0)
-        e->failing_ms = clock_mono_ms();
+    if (e->failing_since_ms == 0)
+        e->failing_since_ms = clock_mono_ms();
     probe_if_due(e, PROBE_RETRY_MS);
-    if (endpoint == e->used)
+    if (endpoint == e->current)
         fail_over(e);
 }
 
-bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool new_connection)
+bool etcd_endpoints_await_probe(struct etcd_endpoints *e, size_t endpoint,
+                                bool new_connection)
 {
-    if (!new_connection && !members_is_lower(e->members, endpoint))
+    if (!new_connection && !etcd_skew_is_lower(e->skew, endpoint))
         return false;
     probe_if_due(e, RESTART_MIN_MS);
-    return members_are_awaited(e->members);
+    return etcd_skew_is_probing(e->skew);
 }
 
-bool endpoints_is_wrong(const struct endpoints *e, size_t endpoint)
+bool etcd_endpoints_is_skewed(const struct etcd_endpoints *e, size_t endpoint)
 {
-    return members_better(e->members, endpoint) != endpoint;
+    return etcd_skew_preferred_endpoint(e->skew, endpoint) != endpoint;
 }
 
 static void on_probe_done(void *arg)
 {
-    struct endpoints *e = arg;
+    struct etcd_endpoints *e = arg;
 
-    e->used = members_better(e->members, e->used);
-    e->seen(e->arg);
+    e->current = etcd_skew_preferred_endpoint(e->skew, e->current);
+    e->on_probe(e->arg);
 }
 
 /* Returns the most urgent message for the operator: a request error, then revision skew,
  * then the database and version warnings. */
-static const char *health_message(const struct endpoints *e)
+static const char *health_message(const struct etcd_endpoints *e)
 {
-    const struct advice *diag = &e->list[e->used];
-    const char *skew_warning = members_text(e->members);
+    const struct etcd_diagnostics *diag = &e->list[e->current];
+    const char *skew_warning = etcd_skew_warning(e->skew);
 
-    if (e->health.trouble != TROUBLE_NONE || e->health.is_ours)
-        return e->health.text;
+    if (e->health.error != ETCD_ERR_NONE || e->health.managed)
+        return e->health.message;
     if (*skew_warning != '\0')
         return skew_warning;
-    return *diag->of_database != '\0' ? diag->of_database : diag->of_version;
+    return *diag->database_warning != '\0' ? diag->database_warning
+                                           : diag->version_warning;
 }
 
-struct etcd_health endpoints_health(const struct endpoints *e)
+struct etcd_health etcd_endpoints_health(const struct etcd_endpoints *e)
 {
     return (struct etcd_health){
         .reached = e->reached,
-        .endpoint = e->list[e->used].url,
-        .answer_us = e->answer_us,
-        .version = e->list[e->used].version,
-        .trouble = e->health.trouble,
-        .text = health_message(e),
+        .endpoint = e->list[e->current].url,
+        .latency_us = e->latency_us,
+        .version = e->list[e->current].version,
+        .error = e->health.error,
+        .message = health_message(e),
     };
 }
 
-bool endpoints_init(struct endpoints *e, const struct etcd_config *config,
-                    struct web *http, char *const *token, void (*on_probe)(void *arg),
-                    void *arg)
+bool etcd_endpoints_init(struct etcd_endpoints *e, const struct etcd_config *config,
+                         struct etcd_http *http, char *const *token,
+                         void (*on_probe)(void *arg), void *arg)
 {
-    *e =
-        (struct endpoints){.count = config->endpoint_count, .seen = on_probe, .arg = arg};
+    *e = (struct etcd_endpoints){
+        .count = config->endpoint_count, .on_probe = on_probe, .arg = arg};
     for (size_t i = 0; i < e->count; i++)
-        e->list[i] = advice_new(config->endpoints[i], http, &e->health);
-    e->health.is_ours = config->is_ours;
-    e->members = members_new(&(struct members_config){.web = http,
-                                                      .endpoints = config->endpoints,
-                                                      .count = e->count,
-                                                      .token = token,
-                                                      .seen = on_probe_done,
-                                                      .arg = e});
-    return e->members != NULL;
+        e->list[i] = etcd_diagnostics_new(config->endpoints[i], http, &e->health);
+    e->health.managed = config->managed;
+    e->skew = etcd_skew_new(&(struct etcd_skew_config){.http = http,
+                                                       .endpoints = config->endpoints,
+                                                       .count = e->count,
+                                                       .token = token,
+                                                       .on_probe = on_probe_done,
+                                                       .arg = e});
+    return e->skew != NULL;
 }
 
-void endpoints_end(struct endpoints *e)
+void etcd_endpoints_destroy(struct etcd_endpoints *e)
 {
-    members_free(e->members);
+    etcd_skew_free(e->skew);
 }

@@ -16,48 +16,49 @@
 #include "replica/etcd/http.h"
 #include "replica/etcd/revision_skew.h"
 
-struct endpoints {
-    struct members *members;
-    struct advice list[ETCD_ENDPOINTS_MAX];
+struct etcd_endpoints {
+    struct etcd_skew *skew;
+    struct etcd_diagnostics list[ETCD_ENDPOINTS_MAX];
     size_t count;
-    size_t used;        /* index of the endpoint in use */
-    uint64_t looked_ms; /* start of the last revision probe; 0 if there was none */
+    size_t current;     /* index of the endpoint in use */
+    uint64_t probed_ms; /* start of the last revision probe; 0 if there was none */
     /* Time since which every request has failed; 0 if requests are not failing. */
-    uint64_t failing_ms;
-    struct health health;
+    uint64_t failing_since_ms;
+    struct etcd_health_tracker health;
     bool reached;
-    uint64_t answer_us;
-    void (*seen)(void *arg);
+    uint64_t latency_us;
+    void (*on_probe)(void *arg);
     void *arg;
 };
 
 /* Initializes *e, which must not be moved afterwards. `on_probe` is called whenever the
  * revision probe of a member ends. `token`, `http` and the endpoint strings must outlive
  * *e. Returns false if out of memory. */
-bool endpoints_init(struct endpoints *e, const struct etcd_config *config,
-                    struct web *http, char *const *token, void (*on_probe)(void *arg),
-                    void *arg);
+bool etcd_endpoints_init(struct etcd_endpoints *e, const struct etcd_config *config,
+                         struct etcd_http *http, char *const *token,
+                         void (*on_probe)(void *arg), void *arg);
 
 /* Call only after etcd_http_free(), which cancels the probes in flight. */
-void endpoints_end(struct endpoints *e);
+void etcd_endpoints_destroy(struct etcd_endpoints *e);
 
 /* Records the outcome of a request to `endpoint`, and fails over if another endpoint may
  * do better. `detail` is the message from etcd or libcurl. `writes` is true if the
  * request was a write. */
-void endpoints_learn(struct endpoints *e, size_t endpoint,
-                     const struct web_reply *response, enum trouble error,
-                     const char *detail, bool writes);
+void etcd_endpoints_record(struct etcd_endpoints *e, size_t endpoint,
+                           const struct etcd_http_response *response,
+                           enum etcd_error error, const char *detail, bool writes);
 
 /* Returns true if a response must be held until a probe of the members' revisions has
  * finished; starts the probe if necessary. `new_connection` is true for the first
  * response on a connection: the member may have just restarted, which is when its
  * revision can drop. */
-bool endpoints_must_look(struct endpoints *e, size_t endpoint, bool new_connection);
+bool etcd_endpoints_await_probe(struct etcd_endpoints *e, size_t endpoint,
+                                bool new_connection);
 
 /* Returns true if responses from this endpoint must be discarded, because its member has
  * lower revisions than another member that is available. */
-bool endpoints_is_wrong(const struct endpoints *e, size_t endpoint);
+bool etcd_endpoints_is_skewed(const struct etcd_endpoints *e, size_t endpoint);
 
-struct etcd_health endpoints_health(const struct endpoints *e);
+struct etcd_health etcd_endpoints_health(const struct etcd_endpoints *e);
 
 #endif

@@ -23,9 +23,9 @@ enum {
 
 struct etcd {
     struct etcd_config config;
-    struct web_files tls;
-    struct web *http;
-    struct endpoints endpoints;
+    struct etcd_http_tls tls;
+    struct etcd_http *http;
+    struct etcd_endpoints endpoints;
     char *token; /* auth token; NULL before login, "" if etcd has auth disabled */
     uint64_t token_ms;
     bool renewing;
@@ -39,15 +39,15 @@ struct etcd {
 struct request {
     struct etcd *etcd;
     size_t endpoint;
-    struct etcd_shape shape;
+    struct etcd_json_shape shape;
     char *body; /* NULL once it has been passed to the HTTP client */
     uint64_t deadline_ms;
     bool new_token; /* a token was fetched specifically for this request */
     bool failed;    /* failed before being sent; `outcome` says how */
     enum kv_outcome outcome;
     bool held; /* the response has arrived and waits for a revision probe */
-    struct etcd_text_answer decoded;
-    etcd_done *done;
+    struct etcd_json_response decoded;
+    etcd_done_fn *done;
     void *arg;
     struct request *prev, *next;
 };
@@ -57,7 +57,7 @@ struct request {
 static void free_request(struct request *request)
 {
     DL_DELETE(request->etcd->requests, request);
-    etcd_text_free(&request->decoded);
+    etcd_json_response_free(&request->decoded);
     free(request->body);
     free(request);
 }
@@ -106,9 +106,9 @@ static void clear_token(struct etcd *etcd)
  * a denied member list: some etcd versions allow it only to root, and FINAL numbers do
  * not depend on it. */
 static bool affects_health(const struct request *request,
-                           const struct etcd_text_answer *decoded)
+                           const struct etcd_json_response *decoded)
 {
-    if (request->shape.kind == KV_MEMBERS && decoded->trouble == TROUBLE_PERMISSION)
+    if (request->shape.kind == KV_MEMBERS && decoded->error == ETCD_ERR_PERMISSION)
         return false;
     return !decoded->token_refused || request->new_token ||
            request->etcd->config.user == NULL;
@@ -118,10 +118,10 @@ static bool affects_health(const struct request *request,
  * member with skewed revisions becomes KV_UNKNOWN: the request may have been applied. */
 static void deliver_response(struct request *request)
 {
-    if (endpoints_is_wrong(&request->etcd->endpoints, request->endpoint))
+    if (etcd_endpoints_is_skewed(&request->etcd->endpoints, request->endpoint))
         complete_with(request, KV_UNKNOWN);
     else
-        complete(request, &request->decoded.answer);
+        complete(request, &request->decoded.kv);
 }
 
 static void deliver_held_responses(struct etcd *etcd)
@@ -147,7 +147,7 @@ static void on_probe_done(void *arg)
 {
     struct etcd *etcd = arg;
 
-    if (!members_are_awaited(etcd->endpoints.members))
+    if (!etcd_skew_is_probing(etcd->endpoints.skew))
         deliver_held_responses(etcd);
 }
 
@@ -160,29 +160,29 @@ static void hold_response(struct request *request)
         uv_timer_start(hold_timer, on_hold_timeout, PROBE_WAIT_MS, 0);
 }
 
-static void on_response(void *arg, const struct web_reply *response)
+static void on_response(void *arg, const struct etcd_http_response *response)
 {
     struct request *request = arg;
     struct etcd *etcd = request->etcd;
-    struct etcd_text_answer *decoded = &request->decoded;
+    struct etcd_json_response *decoded = &request->decoded;
 
-    if (response->trouble != TROUBLE_NONE) {
-        endpoints_learn(&etcd->endpoints, request->endpoint, response, response->trouble,
-                        response->error, false);
+    if (response->error != ETCD_ERR_NONE) {
+        etcd_endpoints_record(&etcd->endpoints, request->endpoint, response,
+                              response->error, response->message, false);
         complete_with(request, response->sent ? KV_UNKNOWN : KV_REFUSED);
         return;
     }
-    etcd_text_read(&request->shape, response->status, response->body, response->len,
-                   decoded);
+    etcd_json_decode_response(&request->shape, response->status, response->body,
+                              response->len, decoded);
     if (decoded->token_refused)
         clear_token(etcd);
     if (affects_health(request, decoded))
-        endpoints_learn(&etcd->endpoints, request->endpoint, response, decoded->trouble,
-                        decoded->error, request->shape.writes);
+        etcd_endpoints_record(&etcd->endpoints, request->endpoint, response,
+                              decoded->error, decoded->message, request->shape.writes);
     /* If the request had to log in first, the login may have opened the new
      * connection. */
-    if (endpoints_must_look(&etcd->endpoints, request->endpoint,
-                            response->connected || request->new_token))
+    if (etcd_endpoints_await_probe(&etcd->endpoints, request->endpoint,
+                                   response->new_connection || request->new_token))
         hold_response(request);
     else
         deliver_response(request);
@@ -190,7 +190,7 @@ static void on_response(void *arg, const struct web_reply *response)
 
 static const char *current_url(const struct etcd *etcd)
 {
-    return etcd->config.endpoints[etcd->endpoints.used];
+    return etcd->config.endpoints[etcd->endpoints.current];
 }
 
 static uint64_t time_left(const struct request *request)
@@ -203,15 +203,16 @@ static uint64_t time_left(const struct request *request)
 static void send_request(struct request *request)
 {
     struct etcd *etcd = request->etcd;
-    const struct web_question http_request = {.endpoint = current_url(etcd),
-                                              .path = etcd_text_path(&request->shape),
-                                              .body = request->body,
-                                              .token = etcd->token,
-                                              .limit_ms = time_left(request)};
+    const struct etcd_http_request http_request = {.endpoint = current_url(etcd),
+                                                   .path =
+                                                       etcd_json_path(&request->shape),
+                                                   .body = request->body,
+                                                   .token = etcd->token,
+                                                   .timeout_ms = time_left(request)};
 
     request->body = NULL;
-    request->endpoint = etcd->endpoints.used;
-    if (web_ask(etcd->http, &http_request, on_response, request) != ERR_OK)
+    request->endpoint = etcd->endpoints.current;
+    if (etcd_http_send(etcd->http, &http_request, on_response, request) != ERR_OK)
         fail_async(request, KV_REFUSED);
 }
 
@@ -220,20 +221,21 @@ static void send_request(struct request *request)
 /* Stores the token from a login response. Returns false, and records the error, if the
  * login failed. */
 static bool store_token(struct etcd *etcd, size_t endpoint,
-                        const struct web_reply *response)
+                        const struct etcd_http_response *response)
 {
-    struct etcd_text_answer failure = {.trouble = response->trouble};
+    struct etcd_json_response failure = {.error = response->error};
     char *token;
 
-    if (response->trouble != TROUBLE_NONE) {
-        endpoints_learn(&etcd->endpoints, endpoint, response, response->trouble,
-                        response->error, false);
+    if (response->error != ETCD_ERR_NONE) {
+        etcd_endpoints_record(&etcd->endpoints, endpoint, response, response->error,
+                              response->message, false);
         return false;
     }
-    token = etcd_text_token(response->status, response->body, response->len, &failure);
+    token =
+        etcd_json_decode_token(response->status, response->body, response->len, &failure);
     if (token == NULL) {
-        endpoints_learn(&etcd->endpoints, endpoint, response, failure.trouble,
-                        failure.error, false);
+        etcd_endpoints_record(&etcd->endpoints, endpoint, response, failure.error,
+                              failure.message, false);
         return false;
     }
     clear_token(etcd);
@@ -242,7 +244,7 @@ static bool store_token(struct etcd *etcd, size_t endpoint,
     return true;
 }
 
-static void on_login(void *arg, const struct web_reply *response)
+static void on_login(void *arg, const struct etcd_http_response *response)
 {
     struct request *request = arg;
 
@@ -253,7 +255,7 @@ static void on_login(void *arg, const struct web_reply *response)
         complete_with(request, KV_REFUSED);
 }
 
-static void on_renewal(void *arg, const struct web_reply *response)
+static void on_renewal(void *arg, const struct etcd_http_response *response)
 {
     struct etcd *etcd = arg;
 
@@ -261,16 +263,18 @@ static void on_renewal(void *arg, const struct web_reply *response)
     store_token(etcd, etcd->renew_endpoint, response);
 }
 
-static enum err log_in(struct etcd *etcd, uint64_t timeout_ms, web_done *done, void *arg)
+static enum err log_in(struct etcd *etcd, uint64_t timeout_ms, etcd_http_done_fn *done,
+                       void *arg)
 {
-    const struct web_question http_request = {
+    const struct etcd_http_request http_request = {
         .endpoint = current_url(etcd),
         .path = "/v3/auth/authenticate",
-        .body = etcd_text_login(etcd->config.user, etcd->config.password),
-        .limit_ms = timeout_ms};
+        .body = etcd_json_encode_login(etcd->config.user, etcd->config.password),
+        .timeout_ms = timeout_ms};
 
-    return http_request.body == NULL ? ERR_MEMORY
-                                     : web_ask(etcd->http, &http_request, done, arg);
+    return http_request.body == NULL
+               ? ERR_MEMORY
+               : etcd_http_send(etcd->http, &http_request, done, arg);
 }
 
 /* Returns true if a request can be sent without logging in first. Starts a background
@@ -284,7 +288,7 @@ static bool check_token(struct etcd *etcd)
     if (etcd->token == NULL || age >= TOKEN_MAX_AGE_MS)
         return false;
     if (age >= TOKEN_RENEW_MS && !etcd->renewing) {
-        etcd->renew_endpoint = etcd->endpoints.used;
+        etcd->renew_endpoint = etcd->endpoints.current;
         etcd->renewing = log_in(etcd, RENEW_TIMEOUT_MS, on_renewal, etcd) == ERR_OK;
     }
     return true;
@@ -296,7 +300,7 @@ static bool check_token(struct etcd *etcd)
  * memory. */
 static bool start_request(struct request *request, const struct kv_request *kv)
 {
-    request->body = etcd_text_request(kv, &request->shape);
+    request->body = etcd_json_encode_request(kv, &request->shape);
     if (request->body == NULL)
         return false;
     if (!check_token(request->etcd))
@@ -305,20 +309,20 @@ static bool start_request(struct request *request, const struct kv_request *kv)
     return true;
 }
 
-enum err etcd_ask(struct etcd *etcd, const struct kv_request *kv, uint64_t timeout_ms,
-                  etcd_done *done, void *arg)
+enum err etcd_send(struct etcd *etcd, const struct kv_request *kv, uint64_t timeout_ms,
+                   etcd_done_fn *done, void *arg)
 {
     struct request *request = calloc(1, sizeof *request);
 
     if (request == NULL)
         return ERR_MEMORY;
     request->etcd = etcd;
-    request->endpoint = etcd->endpoints.used;
+    request->endpoint = etcd->endpoints.current;
     request->deadline_ms = clock_mono_ms() + timeout_ms;
     request->done = done;
     request->arg = arg;
     DL_APPEND(etcd->requests, request);
-    if (!etcd_text_fits(kv))
+    if (!etcd_json_fits(kv))
         fail_async(request, KV_TOO_LARGE);
     else if (!start_request(request, kv))
         fail_async(request, KV_REFUSED);
@@ -327,7 +331,7 @@ enum err etcd_ask(struct etcd *etcd, const struct kv_request *kv, uint64_t timeo
 
 struct etcd_health etcd_health(const struct etcd *etcd)
 {
-    return endpoints_health(&etcd->endpoints);
+    return etcd_endpoints_health(&etcd->endpoints);
 }
 
 /* Returns true if `url` is exactly "http://host:port" or "https://host:port". */
@@ -362,14 +366,14 @@ static bool open_http(struct etcd *etcd)
 {
     const struct etcd_config *config = &etcd->config;
 
-    etcd->tls = (struct web_files){config->ca, config->cert, config->key};
-    etcd->http = web_new(config->loop, &etcd->tls);
+    etcd->tls = (struct etcd_http_tls){config->ca, config->cert, config->key};
+    etcd->http = etcd_http_new(config->loop, &etcd->tls);
     if (etcd->http == NULL)
         return false;
-    if (endpoints_init(&etcd->endpoints, config, etcd->http, &etcd->token, on_probe_done,
-                       etcd))
+    if (etcd_endpoints_init(&etcd->endpoints, config, etcd->http, &etcd->token,
+                            on_probe_done, etcd))
         return true;
-    web_free(etcd->http);
+    etcd_http_free(etcd->http);
     return false;
 }
 
@@ -413,8 +417,8 @@ void etcd_free(struct etcd *etcd)
 {
     struct request *request, *next;
 
-    web_free(etcd->http);
-    endpoints_end(&etcd->endpoints);
+    etcd_http_free(etcd->http);
+    etcd_endpoints_destroy(&etcd->endpoints);
     DL_FOREACH_SAFE(etcd->requests, request, next)
     free_request(request);
     clear_token(etcd);

@@ -35,7 +35,7 @@ struct etcd_config {
     const char *cert, *key;
     /* Tally runs this etcd itself, so error messages suggest no remedy to the
      * operator. */
-    bool is_ours;
+    bool managed;
 };
 
 struct etcd;
@@ -48,25 +48,25 @@ enum err etcd_new(const struct etcd_config *config, struct etcd **etcd);
 
 /* Completion callback. The response is valid only until it returns. It may call
  * etcd_send(), but not etcd_free(). */
-typedef void etcd_done(void *arg, const struct kv_response *response);
+typedef void etcd_done_fn(void *arg, const struct kv_response *response);
 
 /* Sends a request; the caller may free it as soon as this returns. `done` is called
  * exactly once, from the loop and never from within this call: with the response, or with
  * KV_UNKNOWN or KV_REFUSED after timeout_ms. A request that exceeds KV_OPS_MAX or
  * KV_BYTES_MAX is not sent, and completes with KV_TOO_LARGE.
  * Errors: ERR_MEMORY  `done` will not be called */
-enum err etcd_ask(struct etcd *etcd, const struct kv_request *request,
-                  uint64_t timeout_ms, etcd_done *done, void *arg);
+enum err etcd_send(struct etcd *etcd, const struct kv_request *request,
+                   uint64_t timeout_ms, etcd_done_fn *done, void *arg);
 
 struct etcd_health {
     bool reached;         /* the last request got a response, even if it was an error */
     const char *endpoint; /* URL of the endpoint in use */
-    uint64_t answer_us;   /* latency of the last response; 0 before the first */
+    uint64_t latency_us;  /* latency of the last response; 0 before the first */
     const char *version;  /* etcd version at that endpoint; "" if not known yet */
-    enum trouble trouble;
+    enum etcd_error error;
     /* Message for the operator: an error and its remedy, or a warning; "" if there is
      * neither. */
-    const char *text;
+    const char *message;
 };
 
 /* Returns the current health. Its strings are valid until the loop runs again. */

@@ -13,33 +13,35 @@ enum {
     COMPACTION_DUE_S = 3 * 86400,
 };
 
-static void record_success(struct health *health, const char *endpoint, bool writes)
+static void record_success(struct etcd_health_tracker *health, const char *endpoint,
+                           bool writes)
 {
     /* A successful read does not clear an error that only affects writes. */
-    if (trouble_is_of_writing(health->trouble) && !writes)
+    if (etcd_error_is_write_only(health->error) && !writes)
         return;
-    if (health->trouble != TROUBLE_NONE || health->endpoint != endpoint)
+    if (health->error != ETCD_ERR_NONE || health->endpoint != endpoint)
         log_info("etcd answers at %s", endpoint);
-    *health = (struct health){.is_ours = health->is_ours, .endpoint = endpoint};
+    *health =
+        (struct etcd_health_tracker){.managed = health->managed, .endpoint = endpoint};
 }
 
-void health_note(struct health *health, const char *endpoint, enum trouble error,
-                 const char *detail, bool writes)
+void etcd_health_record(struct etcd_health_tracker *health, const char *endpoint,
+                        enum etcd_error error, const char *detail, bool writes)
 {
     const uint32_t bit = UINT32_C(1) << error;
 
-    if (error == TROUBLE_NONE) {
+    if (error == ETCD_ERR_NONE) {
         record_success(health, endpoint, writes);
         return;
     }
-    health->trouble = error;
+    health->error = error;
     health->endpoint = endpoint;
-    (health->is_ours ? trouble_name : trouble_explain)(error, endpoint, detail,
-                                                       health->text);
-    if ((health->told & bit) == 0)
-        log_write(health->is_ours ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "etcd: %s",
-                  health->text);
-    health->told |= bit;
+    (health->managed ? etcd_error_describe : etcd_error_explain)(error, endpoint, detail,
+                                                                 health->message);
+    if ((health->logged & bit) == 0)
+        log_write(health->managed ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "etcd: %s",
+                  health->message);
+    health->logged |= bit;
 }
 
 /* Returns the value on the Prometheus line "NAME VALUE", or 0 if there is no such
@@ -59,7 +61,7 @@ static double metric_value(const char *text, size_t len, const char *name)
     return strtod(value, NULL);
 }
 
-const char *health_of_database(const char *text, size_t len, uint64_t now_ms)
+const char *etcd_health_check_database(const char *text, size_t len, uint64_t now_ms)
 {
     double bytes = metric_value(text, len, "etcd_mvcc_db_total_size_in_bytes");
     double limit = metric_value(text, len, "etcd_server_quota_backend_bytes");
@@ -68,7 +70,7 @@ const char *health_of_database(const char *text, size_t len, uint64_t now_ms)
 
     if (limit > 0 && bytes * 100 > limit * NEARLY_FULL_PERCENT)
         return "its database is nearly full, and etcd writes nothing once it is. Where URL is "
-               "that of a member, run " TROUBLE_MAKE_ROOM
+               "that of a member, run " ETCD_RECLAIM_COMMANDS
                ", and start etcd with --auto-compaction-retention=24h and a larger "
                "--quota-backend-bytes";
     /* The compact revision is -1 if etcd has never compacted. */

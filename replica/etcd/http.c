@@ -11,9 +11,9 @@
 #include "common/base/clock.h"
 #include "common/base/tcp_mss.h"
 
-struct web {
+struct etcd_http {
     uv_loop_t *loop;
-    const struct web_files *tls;
+    const struct etcd_http_tls *tls;
     CURLM *multi;
     uv_timer_t timer; /* libcurl's single timer for all requests */
     struct transfer *transfers;
@@ -22,11 +22,11 @@ struct web {
 
 /* One HTTP request in flight. */
 struct transfer {
-    struct web *http;
+    struct etcd_http *http;
     CURL *easy;
     struct curl_slist *headers;
     char *body;
-    web_done *done;
+    etcd_http_done_fn *done;
     void *arg;
     uint64_t started_us;
     unsigned send_attempts; /* how many times libcurl has started to send it */
@@ -38,47 +38,47 @@ struct transfer {
 
 struct socket_watcher {
     uv_poll_t poll;
-    struct web *http;
+    struct etcd_http *http;
     curl_socket_t socket;
 };
 
 /* ---- error classification ---- */
 
-static enum trouble classify_connect_error(const struct transfer *transfer)
+static enum etcd_error classify_connect_error(const struct transfer *transfer)
 {
     long error = 0;
 
     curl_easy_getinfo(transfer->easy, CURLINFO_OS_ERRNO, &error);
-    return error == ECONNREFUSED ? TROUBLE_REFUSED : TROUBLE_UNREACHABLE;
+    return error == ECONNREFUSED ? ETCD_ERR_REFUSED : ETCD_ERR_UNREACHABLE;
 }
 
 /* Classifies an error after the handshake. With TLS 1.3, the server's rejection of a
  * client certificate arrives only after the client has started to send. */
-static enum trouble classify_transfer_error(const struct transfer *transfer)
+static enum etcd_error classify_transfer_error(const struct transfer *transfer)
 {
-    return strstr(transfer->message, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
-                                                            : TROUBLE_BROKEN;
+    return strstr(transfer->message, "certificate") != NULL ? ETCD_ERR_CLIENT_CERT
+                                                            : ETCD_ERR_BROKEN;
 }
 
-static enum trouble classify_error(const struct transfer *transfer, CURLcode code)
+static enum etcd_error classify_error(const struct transfer *transfer, CURLcode code)
 {
     switch (code) {
     case CURLE_OK:
-        return TROUBLE_NONE;
+        return ETCD_ERR_NONE;
     case CURLE_COULDNT_RESOLVE_HOST:
-        return TROUBLE_NAME;
+        return ETCD_ERR_DNS;
     case CURLE_COULDNT_CONNECT:
         return classify_connect_error(transfer);
     case CURLE_OPERATION_TIMEDOUT:
-        return TROUBLE_LATE;
+        return ETCD_ERR_TIMEOUT;
     case CURLE_PEER_FAILED_VERIFICATION:
-        return TROUBLE_UNTRUSTED;
+        return ETCD_ERR_SERVER_CERT;
     case CURLE_SSL_CERTPROBLEM:
     case CURLE_SSL_CACERT_BADFILE:
-        return TROUBLE_FILES;
+        return ETCD_ERR_TLS_FILES;
     case CURLE_SSL_CONNECT_ERROR:
-        return strstr(transfer->message, "certificate") != NULL ? TROUBLE_NOT_ADMITTED
-                                                                : TROUBLE_NOT_TLS;
+        return strstr(transfer->message, "certificate") != NULL ? ETCD_ERR_CLIENT_CERT
+                                                                : ETCD_ERR_SCHEME;
     default:
         return classify_transfer_error(transfer);
     }
@@ -127,7 +127,7 @@ static size_t on_body_data(char *bytes, size_t item_size, size_t len, void *arg)
     struct transfer *transfer = arg;
 
     (void)item_size;
-    if (len > WEB_BODY_MAX - transfer->response_len)
+    if (len > ETCD_HTTP_BODY_MAX - transfer->response_len)
         return 0;
     if (transfer->response_len + len > transfer->response_size) {
         size_t size = 2 * (transfer->response_len + len);
@@ -174,7 +174,7 @@ static bool set_headers(struct transfer *transfer, const char *token)
                CURLE_OK;
 }
 
-static bool set_url(CURL *easy, const struct web_question *request)
+static bool set_url(CURL *easy, const struct etcd_http_request *request)
 {
     char *url = concat(request->endpoint, request->path);
     bool set = url != NULL && curl_easy_setopt(easy, CURLOPT_URL, url) == CURLE_OK;
@@ -183,7 +183,7 @@ static bool set_url(CURL *easy, const struct web_question *request)
     return set;
 }
 
-static bool set_tls_files(CURL *easy, const struct web_files *tls)
+static bool set_tls_files(CURL *easy, const struct etcd_http_tls *tls)
 {
 #if LIBCURL_VERSION_NUM >= 0x075700 /* libcurl 7.87 */
     /* libcurl caches CA certificates for a day, but a configured CA file may be replaced,
@@ -222,7 +222,8 @@ static void set_callbacks(struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer);
 }
 
-static bool set_options(struct transfer *transfer, const struct web_question *request)
+static bool set_options(struct transfer *transfer,
+                        const struct etcd_http_request *request)
 {
     CURL *easy = transfer->easy;
 
@@ -232,7 +233,7 @@ static bool set_options(struct transfer *transfer, const struct web_question *re
     curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->limit_ms);
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)request->timeout_ms);
     /* Without this option, ending a request waits for its DNS lookup and blocks the event
      * loop. */
     curl_easy_setopt(easy, CURLOPT_QUICK_EXIT, 1L);
@@ -247,8 +248,8 @@ static bool set_options(struct transfer *transfer, const struct web_question *re
            set_tls_files(easy, transfer->http->tls);
 }
 
-enum err web_ask(struct web *http, const struct web_question *request, web_done *done,
-                 void *arg)
+enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *request,
+                        etcd_http_done_fn *done, void *arg)
 {
     struct transfer *transfer = calloc(1, sizeof *transfer);
 
@@ -273,21 +274,21 @@ enum err web_ask(struct web *http, const struct web_question *request, web_done 
 
 static void complete_transfer(struct transfer *transfer, CURLcode code)
 {
-    struct web *http = transfer->http;
+    struct etcd_http *http = transfer->http;
     long status = 0, connections = 0;
-    struct web_reply response = {
-        .trouble = classify_error(transfer, code),
+    struct etcd_http_response response = {
+        .error = classify_error(transfer, code),
         .sent = transfer->send_attempts > 0,
-        .error = error_message(transfer, code),
+        .message = error_message(transfer, code),
         .body = transfer->response,
         .len = transfer->response_len,
-        .took_us = clock_mono_us() - transfer->started_us,
+        .latency_us = clock_mono_us() - transfer->started_us,
     };
 
     curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     response.status = (unsigned)status;
     curl_easy_getinfo(transfer->easy, CURLINFO_NUM_CONNECTS, &connections);
-    response.connected = connections > 0;
+    response.new_connection = connections > 0;
     http->in_callback = true;
     transfer->done(transfer->arg, &response);
     http->in_callback = false;
@@ -296,7 +297,7 @@ static void complete_transfer(struct transfer *transfer, CURLcode code)
 
 /* ---- event loop integration ---- */
 
-static void drive_curl(struct web *http, curl_socket_t socket, int events)
+static void drive_curl(struct etcd_http *http, curl_socket_t socket, int events)
 {
     int left;
     CURLMsg *message;
@@ -330,7 +331,7 @@ static void on_closed(uv_handle_t *handle)
     free(handle->data);
 }
 
-static struct socket_watcher *watch_socket(struct web *http, curl_socket_t socket)
+static struct socket_watcher *watch_socket(struct etcd_http *http, curl_socket_t socket)
 {
     struct socket_watcher *watcher = calloc(1, sizeof *watcher);
 
@@ -349,7 +350,7 @@ static struct socket_watcher *watch_socket(struct web *http, curl_socket_t socke
 static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg,
                      void *socket_data)
 {
-    struct web *http = arg;
+    struct etcd_http *http = arg;
     struct socket_watcher *watcher = socket_data;
     int events = 0;
 
@@ -370,7 +371,7 @@ static int on_socket(CURL *easy, curl_socket_t socket, int what, void *arg,
 
 static int on_set_timer(CURLM *multi, long ms, void *arg)
 {
-    struct web *http = arg;
+    struct etcd_http *http = arg;
 
     (void)multi;
     if (ms < 0)
@@ -380,9 +381,9 @@ static int on_set_timer(CURLM *multi, long ms, void *arg)
     return 0;
 }
 
-struct web *web_new(uv_loop_t *loop, const struct web_files *tls)
+struct etcd_http *etcd_http_new(uv_loop_t *loop, const struct etcd_http_tls *tls)
 {
-    struct web *http = calloc(1, sizeof *http);
+    struct etcd_http *http = calloc(1, sizeof *http);
 
     if (http == NULL || curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
         (http->multi = curl_multi_init()) == NULL) {
@@ -400,7 +401,7 @@ struct web *web_new(uv_loop_t *loop, const struct web_files *tls)
     return http;
 }
 
-void web_free(struct web *http)
+void etcd_http_free(struct etcd_http *http)
 {
     struct transfer *transfer, *next;
 

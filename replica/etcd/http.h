@@ -12,51 +12,51 @@
 #include "replica/etcd/errors.h"
 
 /* Maximum size of a response body, in bytes. A larger one fails with ETCD_ERR_BROKEN. */
-enum { WEB_BODY_MAX = 64 * 1024 * 1024 };
+enum { ETCD_HTTP_BODY_MAX = 64 * 1024 * 1024 };
 
 /* Paths of PEM files, each NULL if unused. They are reread for each new connection, so
  * renewed certificates take effect. */
-struct web_files {
+struct etcd_http_tls {
     const char *ca; /* NULL to use the system's trusted CAs */
     const char *cert, *key;
 };
 
-struct web_question {
+struct etcd_http_request {
     const char *endpoint, *path; /* for example "http://host:port" and "/version" */
     /* POST body, or NULL for a GET. etcd_http_send() takes ownership, even if it
      * fails. */
     char *body;
-    const char *token; /* value of the Authorization header; NULL or "" to omit it */
-    uint64_t limit_ms; /* time allowed until the response is complete; at least 1 */
+    const char *token;   /* value of the Authorization header; NULL or "" to omit it */
+    uint64_t timeout_ms; /* time allowed until the response is complete; at least 1 */
 };
 
 /* The result of a request. Valid only until the `done` callback returns. */
-struct web_reply {
-    enum trouble trouble; /* ETCD_ERR_NONE if an HTTP response arrived */
-    bool sent;            /* some of the request may have reached the server */
-    bool connected;       /* this request opened a new connection */
-    const char *error;    /* libcurl's error message, or "" */
+struct etcd_http_response {
+    enum etcd_error error; /* ETCD_ERR_NONE if an HTTP response arrived */
+    bool sent;             /* some of the request may have reached the server */
+    bool new_connection;   /* this request opened a new connection */
+    const char *message;   /* libcurl's error message, or "" */
     unsigned status;
     const char *body;
     size_t len;
-    uint64_t took_us; /* time since etcd_http_send() */
+    uint64_t latency_us; /* time since etcd_http_send() */
 };
 
-typedef void web_done(void *arg, const struct web_reply *response);
+typedef void etcd_http_done_fn(void *arg, const struct etcd_http_response *response);
 
-struct web;
+struct etcd_http;
 
 /* Creates a client. `loop` must run once more after etcd_http_free(); it, `files` and the
  * paths in `files` must stay valid until then. Returns NULL if out of memory. */
-struct web *web_new(uv_loop_t *loop, const struct web_files *tls);
+struct etcd_http *etcd_http_new(uv_loop_t *loop, const struct etcd_http_tls *tls);
 
 /* Sends a request. `done` is called exactly once, from the loop and never from within
  * this call. It may send further requests, but must not call etcd_http_free().
  * Errors: ERR_MEMORY  `done` will not be called */
-enum err web_ask(struct web *http, const struct web_question *request, web_done *done,
-                 void *arg);
+enum err etcd_http_send(struct etcd_http *http, const struct etcd_http_request *request,
+                        etcd_http_done_fn *done, void *arg);
 
 /* Frees the client, and cancels all requests without calling their `done`. */
-void web_free(struct web *http);
+void etcd_http_free(struct etcd_http *http);
 
 #endif

@@ -128,9 +128,9 @@ static bool allocate_results(struct decoder *d, const json_t *responses, size_t 
     return true;
 }
 
-static bool read_txn(struct decoder *d, const struct etcd_shape *shape,
+static bool read_txn(struct decoder *d, const struct etcd_json_shape *shape,
                      const json_t *object, size_t body_len,
-                     struct etcd_text_answer *response)
+                     struct etcd_json_response *response)
 {
     const json_t *responses = json_object_get(object, "responses");
     bool succeeded = read_bool_member(d, object, "succeeded");
@@ -140,16 +140,16 @@ static bool read_txn(struct decoder *d, const struct etcd_shape *shape,
     if (json_array_size(responses) != count ||
         !allocate_results(d, responses, body_len, &response->memory))
         return false;
-    response->answer.succeeded = succeeded;
-    response->answer.results = d->results;
-    response->answer.result_count = count;
+    response->kv.succeeded = succeeded;
+    response->kv.results = d->results;
+    response->kv.result_count = count;
     for (size_t i = 0; i < count; i++)
         read_result(d, json_array_get(responses, i), kinds[i]);
     return true;
 }
 
 static bool read_members(struct decoder *d, const json_t *object,
-                         struct etcd_text_answer *response)
+                         struct etcd_json_response *response)
 {
     const json_t *list = json_object_get(object, "members");
     size_t count = json_array_size(list);
@@ -162,17 +162,17 @@ static bool read_members(struct decoder *d, const json_t *object,
         ids[i] = read_number(d, json_array_get(list, i), "ID");
         d->malformed |= ids[i] == 0;
     }
-    response->answer.members = ids;
-    response->answer.member_count = count;
+    response->kv.members = ids;
+    response->kv.member_count = count;
     return true;
 }
 
-static bool read_response(const struct etcd_shape *shape, const json_t *object,
-                          size_t body_len, struct etcd_text_answer *response)
+static bool read_response(const struct etcd_json_shape *shape, const json_t *object,
+                          size_t body_len, struct etcd_json_response *response)
 {
     const json_t *header = json_object_get(object, "header");
     struct decoder d = {.malformed = false};
-    struct kv_response *kv = &response->answer;
+    struct kv_response *kv = &response->kv;
 
     kv->cluster_id = read_number(&d, header, "cluster_id");
     kv->revision = read_number(&d, header, "revision");
@@ -197,30 +197,30 @@ static const struct {
     json_int_t code;
     const char *substring;
     enum kv_outcome outcome;
-    enum trouble error;
+    enum etcd_error error;
     bool token; /* logging in again may help */
 } known_errors[] = {
-    {2, "deadline exceeded", KV_UNKNOWN, TROUBLE_LEADER, false},
-    {3, "too many operations in txn request", KV_TOO_LARGE, TROUBLE_NONE, false},
-    {3, "request is too large", KV_TOO_LARGE, TROUBLE_NONE, false},
-    {3, "authentication failed", KV_REFUSED, TROUBLE_PASSWORD, false},
-    {3, "user name is empty", KV_REFUSED, TROUBLE_NO_USER, true},
-    {3, "revision of auth store is old", KV_REFUSED, TROUBLE_OTHER, true},
-    {3, "", KV_REFUSED, TROUBLE_OTHER, false},
-    {4, "", KV_UNKNOWN, TROUBLE_LEADER, false},
-    {5, "lease not found", KV_LEASE_EXPIRED, TROUBLE_NONE, false},
-    {7, "", KV_REFUSED, TROUBLE_PERMISSION, false},
-    {8, "database space exceeded", KV_UNKNOWN, TROUBLE_FULL, false},
+    {2, "deadline exceeded", KV_UNKNOWN, ETCD_ERR_NO_LEADER, false},
+    {3, "too many operations in txn request", KV_TOO_LARGE, ETCD_ERR_NONE, false},
+    {3, "request is too large", KV_TOO_LARGE, ETCD_ERR_NONE, false},
+    {3, "authentication failed", KV_REFUSED, ETCD_ERR_PASSWORD, false},
+    {3, "user name is empty", KV_REFUSED, ETCD_ERR_NO_USER, true},
+    {3, "revision of auth store is old", KV_REFUSED, ETCD_ERR_OTHER, true},
+    {3, "", KV_REFUSED, ETCD_ERR_OTHER, false},
+    {4, "", KV_UNKNOWN, ETCD_ERR_NO_LEADER, false},
+    {5, "lease not found", KV_LEASE_EXPIRED, ETCD_ERR_NONE, false},
+    {7, "", KV_REFUSED, ETCD_ERR_PERMISSION, false},
+    {8, "database space exceeded", KV_UNKNOWN, ETCD_ERR_FULL, false},
     /* the code that etcd 3.6 and later use */
-    {9, "not supported for learner", KV_REFUSED, TROUBLE_LEARNER, false},
-    {11, "has been compacted", KV_COMPACTED, TROUBLE_NONE, false},
-    {11, "", KV_REFUSED, TROUBLE_OTHER, false},
-    {14, "not supported for learner", KV_REFUSED, TROUBLE_LEARNER, false},
-    {14, "", KV_UNKNOWN, TROUBLE_LEADER, false},
-    {16, "", KV_REFUSED, TROUBLE_OTHER, true},
+    {9, "not supported for learner", KV_REFUSED, ETCD_ERR_LEARNER, false},
+    {11, "has been compacted", KV_COMPACTED, ETCD_ERR_NONE, false},
+    {11, "", KV_REFUSED, ETCD_ERR_OTHER, false},
+    {14, "not supported for learner", KV_REFUSED, ETCD_ERR_LEARNER, false},
+    {14, "", KV_UNKNOWN, ETCD_ERR_NO_LEADER, false},
+    {16, "", KV_REFUSED, ETCD_ERR_OTHER, true},
 };
 
-static void read_error(const json_t *object, struct etcd_text_answer *response)
+static void read_error(const json_t *object, struct etcd_json_response *response)
 {
     const json_t *code = json_object_get(object, "code");
     const char *message = json_string_value(json_object_get(object, "message"));
@@ -228,13 +228,13 @@ static void read_error(const json_t *object, struct etcd_text_answer *response)
     if (!json_is_integer(code))
         return;
     message = message == NULL ? "" : message;
-    snprintf(response->error, sizeof response->error, "%s", message);
-    response->trouble = TROUBLE_OTHER;
+    snprintf(response->message, sizeof response->message, "%s", message);
+    response->error = ETCD_ERR_OTHER;
     for (size_t i = 0; i < sizeof known_errors / sizeof known_errors[0]; i++)
         if (known_errors[i].code == json_integer_value(code) &&
             strstr(message, known_errors[i].substring) != NULL) {
-            response->answer.outcome = known_errors[i].outcome;
-            response->trouble = known_errors[i].error;
+            response->kv.outcome = known_errors[i].outcome;
+            response->error = known_errors[i].error;
             response->token_refused = known_errors[i].token;
             return;
         }
@@ -244,35 +244,36 @@ static void read_error(const json_t *object, struct etcd_text_answer *response)
  * gateway. If that is recognizably etcd's own HTTP server, the request was not applied:
  * KV_REFUSED. */
 static void read_plain_error(unsigned status, const char *body, size_t len,
-                             struct etcd_text_answer *response)
+                             struct etcd_json_response *response)
 {
-    int shown = (int)(len < ETCD_ERROR_MAX ? len : ETCD_ERROR_MAX);
+    int shown = (int)(len < ETCD_JSON_MESSAGE_MAX ? len : ETCD_JSON_MESSAGE_MAX);
 
-    snprintf(response->error, sizeof response->error, "HTTP status %u: %.*s", status,
+    snprintf(response->message, sizeof response->message, "HTTP status %u: %.*s", status,
              shown, len == 0 ? "" : body);
-    response->error[strcspn(response->error, "\r\n")] = '\0';
+    response->message[strcspn(response->message, "\r\n")] = '\0';
     if (status == HTTP_NOT_FOUND)
-        response->trouble = TROUBLE_GATEWAY;
-    else if (strstr(response->error, "CommonName of client") != NULL)
-        response->trouble = TROUBLE_COMMON_NAME;
-    else if (strstr(response->error, "HTTP request to an HTTPS server") != NULL)
-        response->trouble = TROUBLE_NOT_TLS;
+        response->error = ETCD_ERR_GATEWAY;
+    else if (strstr(response->message, "CommonName of client") != NULL)
+        response->error = ETCD_ERR_COMMON_NAME;
+    else if (strstr(response->message, "HTTP request to an HTTPS server") != NULL)
+        response->error = ETCD_ERR_SCHEME;
     else
         return;
-    response->answer.outcome = KV_REFUSED;
+    response->kv.outcome = KV_REFUSED;
 }
 
 /* Parses the body as JSON, or returns NULL. Initializes *response to the result for an
  * unintelligible body: KV_UNKNOWN. */
-static json_t *parse(const char *body, size_t len, struct etcd_text_answer *response)
+static json_t *parse(const char *body, size_t len, struct etcd_json_response *response)
 {
-    *response = (struct etcd_text_answer){
-        .answer = {.outcome = KV_UNKNOWN, .from_store = true}, .trouble = TROUBLE_BROKEN};
+    *response = (struct etcd_json_response){
+        .kv = {.outcome = KV_UNKNOWN, .from_store = true}, .error = ETCD_ERR_BROKEN};
     return len == 0 ? NULL : json_loadb(body, len, 0, NULL);
 }
 
-void etcd_text_read(const struct etcd_shape *shape, unsigned status, const char *body,
-                    size_t len, struct etcd_text_answer *response)
+void etcd_json_decode_response(const struct etcd_json_shape *shape, unsigned status,
+                               const char *body, size_t len,
+                               struct etcd_json_response *response)
 {
     json_t *json = parse(body, len, response);
 
@@ -281,16 +282,16 @@ void etcd_text_read(const struct etcd_shape *shape, unsigned status, const char 
     } else if (status != HTTP_OK) {
         read_error(json, response);
     } else if (read_response(shape, json, len, response)) {
-        response->answer.outcome = KV_OK;
-        response->trouble = TROUBLE_NONE;
+        response->kv.outcome = KV_OK;
+        response->error = ETCD_ERR_NONE;
     } else {
-        snprintf(response->error, sizeof response->error,
+        snprintf(response->message, sizeof response->message,
                  "an answer of %zu bytes is malformed", len);
     }
     json_decref(json);
 }
 
-void etcd_text_free(struct etcd_text_answer *response)
+void etcd_json_response_free(struct etcd_json_response *response)
 {
     free(response->memory);
     response->memory = NULL;
@@ -298,8 +299,8 @@ void etcd_text_free(struct etcd_text_answer *response)
 
 /* ---- login, version and member status ---- */
 
-char *etcd_text_token(unsigned status, const char *body, size_t len,
-                      struct etcd_text_answer *response)
+char *etcd_json_decode_token(unsigned status, const char *body, size_t len,
+                             struct etcd_json_response *response)
 {
     json_t *json = parse(body, len, response);
     const char *token = json_string_value(json_object_get(json, "token"));
@@ -311,17 +312,18 @@ char *etcd_text_token(unsigned status, const char *body, size_t len,
         read_error(json, response);
     else if (status != HTTP_OK)
         read_plain_error(status, body, len, response);
-    if (strstr(response->error, "authentication is not enabled") != NULL)
+    if (strstr(response->message, "authentication is not enabled") != NULL)
         copy = strdup("");
     json_decref(json);
     return copy;
 }
 
-bool etcd_text_version(const char *body, size_t len, char version[ETCD_VERSION_MAX])
+bool etcd_json_decode_version(const char *body, size_t len,
+                              char version[ETCD_JSON_VERSION_MAX])
 {
     json_t *json = len == 0 ? NULL : json_loadb(body, len, 0, NULL);
     const char *text = json_string_value(json_object_get(json, "etcdserver"));
-    bool valid = text != NULL && *text != '\0' && strlen(text) < ETCD_VERSION_MAX;
+    bool valid = text != NULL && *text != '\0' && strlen(text) < ETCD_JSON_VERSION_MAX;
 
     if (valid)
         memcpy(version, text, strlen(text) + 1);
@@ -329,14 +331,14 @@ bool etcd_text_version(const char *body, size_t len, char version[ETCD_VERSION_M
     return valid;
 }
 
-bool etcd_text_status(unsigned status, const char *body, size_t len,
-                      struct etcd_text_status *member)
+bool etcd_json_decode_status(unsigned status, const char *body, size_t len,
+                             struct etcd_json_status *member)
 {
     json_t *json = len == 0 ? NULL : json_loadb(body, len, 0, NULL);
     const json_t *header = json_object_get(json, "header");
     struct decoder d = {.malformed = false};
 
-    *member = (struct etcd_text_status){
+    *member = (struct etcd_json_status){
         .cluster = read_number(&d, header, "cluster_id"),
         .revision = read_number(&d, header, "revision"),
         .index = read_number(&d, json, "raftAppliedIndex"),

@@ -17,7 +17,7 @@ static size_t bytes_of_ops(const struct kv_op *ops, size_t count)
     return bytes;
 }
 
-bool etcd_text_fits(const struct kv_request *request)
+bool etcd_json_fits(const struct kv_request *request)
 {
     const struct kv_txn *txn = &request->txn;
     size_t bytes;
@@ -186,13 +186,14 @@ static char *dump_and_free(json_t *json)
     return text;
 }
 
-char *etcd_text_request(const struct kv_request *request, struct etcd_shape *shape)
+char *etcd_json_encode_request(const struct kv_request *request,
+                               struct etcd_json_shape *shape)
 {
     const struct kv_txn *txn = &request->txn;
 
-    assert(etcd_text_fits(request));
-    *shape = (struct etcd_shape){.kind = (uint8_t)request->kind,
-                                 .writes = request->kind == KV_GRANT};
+    assert(etcd_json_fits(request));
+    *shape = (struct etcd_json_shape){.kind = (uint8_t)request->kind,
+                                      .writes = request->kind == KV_GRANT};
     if (request->kind == KV_GRANT)
         return dump_and_free(json_pack("{s:o}", "TTL", number_json(request->ttl_s)));
     if (request->kind == KV_MEMBERS)
@@ -208,7 +209,7 @@ char *etcd_text_request(const struct kv_request *request, struct etcd_shape *sha
                                    ops_json(txn->otherwise, txn->otherwise_count)));
 }
 
-const char *etcd_text_path(const struct etcd_shape *shape)
+const char *etcd_json_path(const struct etcd_json_shape *shape)
 {
     static const char *const paths[] = {
         [KV_TXN] = "/v3/kv/txn",
@@ -219,7 +220,7 @@ const char *etcd_text_path(const struct etcd_shape *shape)
     return paths[shape->kind];
 }
 
-char *etcd_text_login(const char *user, const char *password)
+char *etcd_json_encode_login(const char *user, const char *password)
 {
     return dump_and_free(json_pack("{s:s,s:s}", "name", user, "password", password));
 }

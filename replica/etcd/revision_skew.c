@@ -18,27 +18,28 @@ enum {
 };
 
 struct member {
-    struct members *skew;
+    struct etcd_skew *skew;
     const char *endpoint;
     /* Number of the status request in flight, 1 to PROBE_STEPS; 0 if no probe is
      * running. */
     unsigned step;
-    struct sight partial; /* the sample that the running probe is collecting */
-    struct sight sample;
+    struct etcd_skew_sample partial; /* the sample that the running probe is collecting */
+    struct etcd_skew_sample sample;
     uint64_t sampled_ms; /* when `sample` was completed; 0 if there is no valid one */
     bool unresponsive;   /* its last status request got no response */
     bool is_lower;
 };
 
-struct members {
-    struct members_config config;
+struct etcd_skew {
+    struct etcd_skew_config config;
     struct member *members;
-    char warning[TROUBLE_TEXT_MAX];
+    char warning[ETCD_ERROR_TEXT_MAX];
 };
 
 /* ---- comparing two samples ---- */
 
-bool sight_is_lower(const struct sight *a, const struct sight *b)
+bool etcd_skew_sample_is_lower(const struct etcd_skew_sample *a,
+                               const struct etcd_skew_sample *b)
 {
     if (a->cluster != b->cluster)
         return false;
@@ -49,7 +50,8 @@ bool sight_is_lower(const struct sight *a, const struct sight *b)
     return a->high + (b->index - a->index) < b->low;
 }
 
-bool sight_is_same(const struct sight *a, const struct sight *b)
+bool etcd_skew_sample_is_same(const struct etcd_skew_sample *a,
+                              const struct etcd_skew_sample *b)
 {
     return a->cluster == b->cluster && a->index == b->index && a->low == a->high &&
            b->low == b->high && a->low == b->low;
@@ -69,15 +71,16 @@ static void compare_members(struct member *member, const struct member *other)
 {
     if (!is_recent(member) || !is_recent(other))
         return;
-    if (sight_is_lower(&member->sample, &other->sample))
+    if (etcd_skew_sample_is_lower(&member->sample, &other->sample))
         member->is_lower = true;
-    else if (!other->is_lower && sight_is_same(&member->sample, &other->sample))
+    else if (!other->is_lower &&
+             etcd_skew_sample_is_same(&member->sample, &other->sample))
         member->is_lower = false;
 }
 
-static void format_warning(struct members *skew)
+static void format_warning(struct etcd_skew *skew)
 {
-    char names[TROUBLE_TEXT_MAX / 2] = "";
+    char names[ETCD_ERROR_TEXT_MAX / 2] = "";
     size_t len = 0, count = 0;
 
     for (size_t i = 0; i < skew->config.count; i++) {
@@ -96,9 +99,9 @@ static void format_warning(struct members *skew)
             names, count > 1 ? "have" : "has", count > 1 ? "them" : "that member");
 }
 
-static void detect_skew(struct members *skew)
+static void detect_skew(struct etcd_skew *skew)
 {
-    char previous[TROUBLE_TEXT_MAX];
+    char previous[ETCD_ERROR_TEXT_MAX];
 
     for (size_t i = 0; i < skew->config.count; i++)
         for (size_t j = 0; j < skew->config.count; j++)
@@ -121,32 +124,33 @@ static void finish_probe(struct member *member, bool succeeded)
     member->sampled_ms = succeeded ? clock_mono_ms() : 0;
     member->sample = member->partial;
     detect_skew(member->skew);
-    member->skew->config.seen(member->skew->config.arg);
+    member->skew->config.on_probe(member->skew->config.arg);
 }
 
-static void on_status(void *arg, const struct web_reply *response);
+static void on_status(void *arg, const struct etcd_http_response *response);
 
 static bool request_status(struct member *member)
 {
-    const struct members_config *config = &member->skew->config;
-    const struct web_question request = {.endpoint = member->endpoint,
-                                         .path = "/v3/maintenance/status",
-                                         .body = strdup("{}"),
-                                         .token = *config->token,
-                                         .limit_ms = TIMEOUT_MS};
+    const struct etcd_skew_config *config = &member->skew->config;
+    const struct etcd_http_request request = {.endpoint = member->endpoint,
+                                              .path = "/v3/maintenance/status",
+                                              .body = strdup("{}"),
+                                              .token = *config->token,
+                                              .timeout_ms = TIMEOUT_MS};
 
     return request.body != NULL &&
-           web_ask(config->web, &request, on_status, member) == ERR_OK;
+           etcd_http_send(config->http, &request, on_status, member) == ERR_OK;
 }
 
-static void on_status(void *arg, const struct web_reply *response)
+static void on_status(void *arg, const struct etcd_http_response *response)
 {
     struct member *member = arg;
-    struct etcd_text_status status;
+    struct etcd_json_status status;
 
-    member->unresponsive = response->trouble != TROUBLE_NONE;
+    member->unresponsive = response->error != ETCD_ERR_NONE;
     if (member->unresponsive ||
-        !etcd_text_status(response->status, response->body, response->len, &status) ||
+        !etcd_json_decode_status(response->status, response->body, response->len,
+                                 &status) ||
         !status.serves) {
         finish_probe(member, false);
         return;
@@ -166,7 +170,7 @@ static void on_status(void *arg, const struct web_reply *response)
         finish_probe(member, false);
 }
 
-void members_look(struct members *skew)
+void etcd_skew_probe(struct etcd_skew *skew)
 {
     if (skew->config.count < 2)
         return;
@@ -180,7 +184,7 @@ void members_look(struct members *skew)
 
 /* ---- queries ---- */
 
-bool members_are_awaited(const struct members *skew)
+bool etcd_skew_is_probing(const struct etcd_skew *skew)
 {
     for (size_t i = 0; i < skew->config.count; i++)
         if (skew->members[i].step != 0 && !skew->members[i].unresponsive)
@@ -188,12 +192,12 @@ bool members_are_awaited(const struct members *skew)
     return false;
 }
 
-bool members_is_lower(const struct members *skew, size_t endpoint)
+bool etcd_skew_is_lower(const struct etcd_skew *skew, size_t endpoint)
 {
     return skew->members[endpoint].is_lower;
 }
 
-size_t members_next(const struct members *skew, size_t endpoint)
+size_t etcd_skew_next_endpoint(const struct etcd_skew *skew, size_t endpoint)
 {
     for (size_t i = 1; i < skew->config.count; i++) {
         size_t next = (endpoint + i) % skew->config.count;
@@ -204,7 +208,7 @@ size_t members_next(const struct members *skew, size_t endpoint)
     return endpoint;
 }
 
-size_t members_better(const struct members *skew, size_t endpoint)
+size_t etcd_skew_preferred_endpoint(const struct etcd_skew *skew, size_t endpoint)
 {
     if (!skew->members[endpoint].is_lower)
         return endpoint;
@@ -214,14 +218,14 @@ size_t members_better(const struct members *skew, size_t endpoint)
     return endpoint;
 }
 
-const char *members_text(const struct members *skew)
+const char *etcd_skew_warning(const struct etcd_skew *skew)
 {
     return skew->warning;
 }
 
-struct members *members_new(const struct members_config *config)
+struct etcd_skew *etcd_skew_new(const struct etcd_skew_config *config)
 {
-    struct members *skew = calloc(1, sizeof *skew);
+    struct etcd_skew *skew = calloc(1, sizeof *skew);
     struct member *members = calloc(config->count, sizeof *members);
 
     if (skew == NULL || members == NULL) {
@@ -236,7 +240,7 @@ struct members *members_new(const struct members_config *config)
     return skew;
 }
 
-void members_free(struct members *skew)
+void etcd_skew_free(struct etcd_skew *skew)
 {
     free(skew->members);
     free(skew);

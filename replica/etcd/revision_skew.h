@@ -20,7 +20,7 @@
 #include "replica/etcd/http.h"
 
 /* The result of probing one member. */
-struct sight {
+struct etcd_skew_sample {
     uint64_t cluster;
     uint64_t index; /* index of the last Raft log entry that it had applied */
     /* Inclusive bounds on the member's revision at `index`. */
@@ -29,57 +29,59 @@ struct sight {
 
 /* Returns true if the samples prove that a's member has lower revisions than b's. Relies
  * on each log entry raising the revision by at most one. */
-bool sight_is_lower(const struct sight *a, const struct sight *b);
+bool etcd_skew_sample_is_lower(const struct etcd_skew_sample *a,
+                               const struct etcd_skew_sample *b);
 
 /* Returns true if the samples prove that both members have the same revisions. If nothing
  * was written between the samples, either this or etcd_skew_sample_is_lower() is true,
  * unless a's member is the higher one. */
-bool sight_is_same(const struct sight *a, const struct sight *b);
+bool etcd_skew_sample_is_same(const struct etcd_skew_sample *a,
+                              const struct etcd_skew_sample *b);
 
-struct members_config {
-    struct web *web;
+struct etcd_skew_config {
+    struct etcd_http *http;
     /* URLs; the functions below identify an endpoint by its index here */
     const char *const *endpoints;
     size_t count;
     char *const *token; /* points to the current auth token, which may be NULL */
     /* Called when the probe of one member has succeeded or failed. It may call any
      * function in this header except etcd_skew_free(). */
-    void (*seen)(void *arg);
+    void (*on_probe)(void *arg);
     void *arg;
 };
 
-struct members;
+struct etcd_skew;
 
 /* Creates a detector. Everything that `config` points to must outlive it. Returns NULL if
  * out of memory. */
-struct members *members_new(const struct members_config *config);
+struct etcd_skew *etcd_skew_new(const struct etcd_skew_config *config);
 
 /* Call only after etcd_http_free(), which cancels the probes in flight. */
-void members_free(struct members *skew);
+void etcd_skew_free(struct etcd_skew *skew);
 
 /* Starts a probe of every member that is not being probed already. Does nothing if there
  * is only one endpoint. */
-void members_look(struct members *skew);
+void etcd_skew_probe(struct etcd_skew *skew);
 
 /* Returns true while a probe is in flight. Ignores members that did not respond to their
  * last probe. */
-bool members_are_awaited(const struct members *skew);
+bool etcd_skew_is_probing(const struct etcd_skew *skew);
 
 /* Returns true if this endpoint's member is known to have lower revisions than another
  * member. */
-bool members_is_lower(const struct members *skew, size_t endpoint);
+bool etcd_skew_is_lower(const struct etcd_skew *skew, size_t endpoint);
 
 /* Returns the endpoint to fail over to from `endpoint`: the next one whose member is not
  * known to have lower revisions. Returns `endpoint` itself if there is none. */
-size_t members_next(const struct members *skew, size_t endpoint);
+size_t etcd_skew_next_endpoint(const struct etcd_skew *skew, size_t endpoint);
 
 /* If the member at `endpoint` has lower revisions, returns an endpoint whose member does
  * not and was recently probed successfully. Otherwise, or if there is none, returns
  * `endpoint`. */
-size_t members_better(const struct members *skew, size_t endpoint);
+size_t etcd_skew_preferred_endpoint(const struct etcd_skew *skew, size_t endpoint);
 
 /* Returns a message that names the members with lower revisions and the remedy, or "" if
  * there are none. It is valid until the loop runs again. */
-const char *members_text(const struct members *skew);
+const char *etcd_skew_warning(const struct etcd_skew *skew);
 
 #endif

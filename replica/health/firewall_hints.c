@@ -6,15 +6,15 @@
 
 /* All three ports authenticate their clients as cluster nodes, so it is safe to open them
  * to any address. Sources: nft(8), ufw(8), firewall-cmd(1). */
-void firewall_advice(const char *machine, const char *address,
-                     char text[FIREWALL_TEXT_SIZE])
+void firewall_hints_format(const char *machine, const char *address,
+                           char text[FIREWALL_HINTS_SIZE])
 {
     const unsigned peers = roster_port(address, PORT_PEERS),
                    clients = roster_port(address, PORT_ETCD_CLIENTS),
                    members = roster_port(address, PORT_ETCD_MEMBERS);
 
     snprintf(
-        text, FIREWALL_TEXT_SIZE,
+        text, FIREWALL_HINTS_SIZE,
         "on %.64s, type the line for its firewall. With nftables, put the rule into "
         "/etc/nftables.conf, too; if you load tally.nft, name all nodes in it instead:\n"
         "  nft 'insert rule inet filter input tcp dport { %u, %u, %u } accept'\n"

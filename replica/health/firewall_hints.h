@@ -3,12 +3,12 @@
 #ifndef REPLICA_HEALTH_FIREWALL_HINTS_H
 #define REPLICA_HEALTH_FIREWALL_HINTS_H
 
-enum { FIREWALL_TEXT_SIZE = 640 };
+enum { FIREWALL_HINTS_SIZE = 640 };
 
 /* Writes an explanation followed by one command per line, for nftables, ufw and
  * firewalld. `machine` names the host to run them on; `address` is that node's
  * "host:port". */
-void firewall_advice(const char *machine, const char *address,
-                     char text[FIREWALL_TEXT_SIZE]);
+void firewall_hints_format(const char *machine, const char *address,
+                           char text[FIREWALL_HINTS_SIZE]);
 
 #endif

@@ -47,9 +47,9 @@ void readiness_read(const json_t *status, struct readiness_facts *facts)
         .copies = number(copies, "wanted"),
         .nodes = number(copies, "nodes"),
         .workers = number(workers, "wanted"),
-        .taking = number(workers, "taking"),
+        .accepting = number(workers, "taking"),
         .busy = number(workers, "busy"),
-        .lacking = number(workers, "lacking")};
+        .exhausted = number(workers, "lacking")};
     read_refused(calls, facts);
 }
 
@@ -59,14 +59,15 @@ static enum readiness_reason reason_of(const struct readiness_facts *f)
 {
     const bool applies[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = f->stopping,
-        [READINESS_AWAY] = f->away,
-        [READINESS_HANGS] = f->hangs,
+        [READINESS_AWAY] = f->down,
+        [READINESS_HANGS] = f->hung,
         [READINESS_REMOVED] = f->removed,
         [READINESS_FULL] = f->full,
         [READINESS_JOINING] = f->joining,
         [READINESS_COPIES] = f->copies_missing,
-        [READINESS_WORKERS] = f->workers > 0 && f->taking + f->busy + f->lacking == 0,
-        [READINESS_DESCRIPTORS] = f->lacking > 0 && f->taking == 0,
+        [READINESS_WORKERS] =
+            f->workers > 0 && f->accepting + f->busy + f->exhausted == 0,
+        [READINESS_DESCRIPTORS] = f->exhausted > 0 && f->accepting == 0,
         [READINESS_REFUSED] = f->refused_from[0] != '\0'};
 
     for (enum readiness_reason reason = READINESS_YES + 1;
@@ -114,7 +115,7 @@ static void explain_joining(const struct readiness_facts *f, struct readiness *s
 {
     snprintf(s->what, sizeof s->what,
              "no number is said yet: this node has to catch up with a peer first");
-    snprintf(s->todo, sizeof s->todo, "%s",
+    snprintf(s->remedy, sizeof s->remedy, "%s",
              f->alone
                  ? "no peer is connected: start one. Without any, this node begins to "
                    "count after join-wait"
@@ -128,7 +129,7 @@ static void explain_copies(const struct readiness_facts *f, struct readiness *s)
                  "new counts are refused: copies = %" PRIu64 ", and %" PRIu64
                  " nodes are connected, this one included",
                  f->copies, f->nodes);
-        snprintf(s->todo, sizeof s->todo,
+        snprintf(s->remedy, sizeof s->remedy,
                  "start the others again (tallyctl peers names them), or lower copies in "
                  "tally.conf and run: systemctl reload tally");
     } else {
@@ -136,7 +137,7 @@ static void explain_copies(const struct readiness_facts *f, struct readiness *s)
                  "new counts are refused until %" PRIu64
                  " nodes hold all that was counted here",
                  f->copies);
-        snprintf(s->todo, sizeof s->todo,
+        snprintf(s->remedy, sizeof s->remedy,
                  "wait: tallyctl peers tells which node is behind. Or lower copies in "
                  "tally.conf and run: systemctl reload tally");
     }
@@ -149,13 +150,13 @@ static void explain_refused(const struct readiness_facts *f, struct readiness *s
         "no call was ever taken, and calls from %s are refused: allow in [fastagi] of "
         "tally.conf does not have that address",
         f->refused_from);
-    snprintf(s->todo, sizeof s->todo,
+    snprintf(s->remedy, sizeof s->remedy,
              "if your Asterisk has it, add the line allow = %s there, and run: systemctl "
              "reload tally. If not, keep it out with a firewall",
              f->refused_from);
 }
 
-void readiness_judge(const struct readiness_facts *facts, struct readiness *readiness)
+void readiness_evaluate(const struct readiness_facts *facts, struct readiness *readiness)
 {
     *readiness = (struct readiness){.reason = reason_of(facts)};
     switch (readiness->reason) {
@@ -171,7 +172,7 @@ void readiness_judge(const struct readiness_facts *facts, struct readiness *read
     default:
         snprintf(readiness->what, sizeof readiness->what, "%s",
                  fixed_texts[readiness->reason].what);
-        snprintf(readiness->todo, sizeof readiness->todo, "%s",
+        snprintf(readiness->remedy, sizeof readiness->remedy, "%s",
                  fixed_texts[readiness->reason].remedy);
         break;
     }

@@ -34,7 +34,7 @@ enum readiness_reason {
 
 /* The inputs to readiness_evaluate(). All zeros describe a node that is serving. */
 struct readiness_facts {
-    bool stopping, away, hangs;
+    bool stopping, down, hung;
     bool removed, full;
     bool joining, alone; /* alone: no peer is connected */
     bool copies_missing; /* new counts are refused because `copies` cannot be met */
@@ -42,7 +42,7 @@ struct readiness_facts {
     /* Numbers of workers: configured, accepting calls, at their call limit, and out of
      * file descriptors or memory. All are 0 on a witness, or if the node does not report
      * them. */
-    uint64_t workers, taking, busy, lacking;
+    uint64_t workers, accepting, busy, exhausted;
     /* Source address of recently refused calls if no call was ever accepted; otherwise
      * "". */
     char refused_from[46];
@@ -50,14 +50,14 @@ struct readiness_facts {
 
 struct readiness {
     enum readiness_reason reason;
-    char what[256], todo[256]; /* problem and remedy; "" if the node is serving */
+    char what[256], remedy[256]; /* problem and remedy; "" if the node is serving */
 };
 
 /* Extracts the facts from a running node's response to "status"
  * (replica/control/control.h). Facts that an older version does not report are zero. */
 void readiness_read(const json_t *status, struct readiness_facts *facts);
 
-void readiness_judge(const struct readiness_facts *facts, struct readiness *readiness);
+void readiness_evaluate(const struct readiness_facts *facts, struct readiness *readiness);
 
 /* Returns the reason's name from READINESS_REASONS, or "" for READINESS_YES. */
 const char *readiness_name(enum readiness_reason reason);

@@ -65,7 +65,7 @@ static void on_cluster_problem(void *arg, enum verdict_word severity, const char
 static void check_readiness(struct verdict *v, const struct readiness *readiness)
 {
     if (readiness->reason != READINESS_YES)
-        add_problem(v, VERDICT_NOT_OK, "%s\n%s", readiness->what, readiness->todo);
+        add_problem(v, VERDICT_NOT_OK, "%s\n%s", readiness->what, readiness->remedy);
 }
 
 static void check_disk(struct verdict *v, const json_t *status,
@@ -543,7 +543,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     struct readiness readiness;
 
     readiness_read(status, &facts);
-    readiness_judge(&facts, &readiness);
+    readiness_evaluate(&facts, &readiness);
     check_readiness(&v, &readiness);
     check_disk(&v, status, around);
     check_settings(&v, status);
@@ -556,7 +556,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_undeletable_file(&v, status);
     check_cloned(&v, status);
     check_etcd(&v, status);
-    verdict_nodes(status, on_cluster_problem, &v);
+    verdict_nodes_check(status, on_cluster_problem, &v);
     check_listening(&v, status);
     check_forks(&v, status);
     check_stuck(&v, status);

@@ -29,7 +29,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
 /* Are blocks of this peer's refused, as an answer to peers says? It sends them again every few seconds for as long as it is
  * so: what was long ago is over. */
 bool verdict_refuses(const json_t *peer);
-/* Of a node that nobody can ask: the same with the one problem that readiness_judge() has found. */
+/* Of a node that nobody can ask: the same with the one problem that readiness_evaluate() has found. */
 enum verdict_word verdict_of_unserved(const struct readiness *served, json_t **problems);
 /* "ok", "attention", "not ok" */
 const char *verdict_name(enum verdict_word word);

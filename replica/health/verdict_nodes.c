@@ -14,7 +14,7 @@ enum {
 
 struct checker {
     const json_t *status, *nodes, *list;
-    verdict_found *report;
+    verdict_report_fn *report;
     void *arg;
     bool final;    /* this node gives FINAL numbers, or Tally does not run its etcd */
     bool reported; /* a problem has already been reported */
@@ -74,7 +74,7 @@ static void check_firewall(struct checker *c, const json_t *node)
     const char *name = json_get_text(node, "name", "?"),
                *address = json_get_text(node, "address", "");
     char ports[NAMES_SIZE] = "", port[ROSTER_NAME_SIZE + 32], what[TEXT_SIZE],
-         remedy[FIREWALL_TEXT_SIZE];
+         remedy[FIREWALL_HINTS_SIZE];
     const json_t *closed;
     size_t i;
 
@@ -88,7 +88,7 @@ static void check_firewall(struct checker *c, const json_t *node)
     if (ports[0] == '\0' || !roster_address_valid(address))
         return;
     snprintf(what, sizeof what, "%s runs, but a firewall closes its %s", name, ports);
-    firewall_advice(name, address, remedy);
+    firewall_hints_format(name, address, remedy);
     report_problem(c, what, remedy);
 }
 
@@ -181,7 +181,7 @@ static void check_etcd(struct checker *c)
             "tally");
 }
 
-void verdict_nodes(const json_t *status, verdict_found *report, void *arg)
+void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *arg)
 {
     const json_t *nodes = json_object_get(status, "nodes");
     const bool runs_etcd = json_get_true(nodes, "runs_etcd");

@@ -8,11 +8,11 @@
  * because it would start a second, unneeded etcd. */
 #define VERDICT_INSTALL_ETCD "systemctl mask etcd && apt-get install -y etcd-server"
 
-typedef void verdict_found(void *arg, enum verdict_word severity, const char *what,
-                           const char *remedy);
+typedef void verdict_report_fn(void *arg, enum verdict_word severity, const char *what,
+                               const char *remedy);
 
 /* Calls `report` for each problem found in a node's status. Finds none if the node has no
  * roster. */
-void verdict_nodes(const json_t *status, verdict_found *report, void *arg);
+void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *arg);
 
 #endif

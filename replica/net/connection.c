@@ -11,7 +11,7 @@
 #include "common/base/tcp_mss.h"
 #include "replica/link/pace.h"
 
-static_assert(CONNECTION_WAITS_MAX > 3 * PACE_MAX, "the windows of peers.c fit");
+static_assert(CONNECTION_QUEUE_MAX > 3 * PACE_MAX, "the windows of peers.c fit");
 
 enum { KEEPALIVE_S = 60 };
 
@@ -46,9 +46,9 @@ void connection_close(struct connection *connection)
     uv_close((uv_handle_t *)&connection->tcp, on_closed);
 }
 
-void connection_limit(struct connection *connection)
+void connection_set_options(struct connection *connection)
 {
-    const unsigned timeout_ms = CONNECTION_UNHEARD_MS;
+    const unsigned timeout_ms = CONNECTION_TIMEOUT_MS;
     int fd;
 
     uv_tcp_nodelay(&connection->tcp, 1);
@@ -110,7 +110,7 @@ static void send_frame(struct connection *connection, const uint8_t *head,
                        uv_buf_init((char *)bytes, (unsigned)len)};
     int written;
 
-    if (connection->broken || queued + len > CONNECTION_WAITS_MAX)
+    if (connection->broken || queued + len > CONNECTION_QUEUE_MAX)
         return;
     written = queued > 0 ? 0 : uv_try_write(stream, buf, len > 0 ? 2 : 1);
     if (written < 0 && written != UV_EAGAIN)
@@ -121,15 +121,15 @@ static void send_frame(struct connection *connection, const uint8_t *head,
 
 void connection_greet(struct connection *connection)
 {
-    static const uint8_t greeting[CONNECTION_GREETING] = {
+    static const uint8_t greeting[CONNECTION_GREETING_SIZE] = {
         0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
 
     send_frame(connection, greeting, sizeof greeting, greeting, 0);
 }
 
-bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING])
+bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING_SIZE])
 {
-    static const uint8_t expected[CONNECTION_GREETING] = {
+    static const uint8_t expected[CONNECTION_GREETING_SIZE] = {
         0, 'S', 'P', 0, 0, CONNECTION_PULL, 0, 0};
 
     return memcmp(bytes, expected, sizeof expected) == 0;
@@ -137,9 +137,9 @@ bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING])
 
 void connection_send(struct connection *connection, const uint8_t *bytes, size_t len)
 {
-    uint8_t head[CONNECTION_HEAD];
+    uint8_t head[CONNECTION_HEADER_SIZE];
 
-    for (size_t i = 0; i < CONNECTION_HEAD; i++)
-        head[i] = (uint8_t)((uint64_t)len >> 8 * (CONNECTION_HEAD - 1 - i));
+    for (size_t i = 0; i < CONNECTION_HEADER_SIZE; i++)
+        head[i] = (uint8_t)((uint64_t)len >> 8 * (CONNECTION_HEADER_SIZE - 1 - i));
     send_frame(connection, head, sizeof head, bytes, len);
 }

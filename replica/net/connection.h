@@ -14,18 +14,18 @@
 #include <uv.h>
 
 enum {
-    CONNECTION_GREETING = 8, /* size of a greeting, in bytes */
-    CONNECTION_HEAD = 8,     /* size of a message's length prefix, in bytes */
+    CONNECTION_GREETING_SIZE = 8, /* size of a greeting, in bytes */
+    CONNECTION_HEADER_SIZE = 8,   /* size of a message's length prefix, in bytes */
     CONNECTION_PUSH = 0x50,
     CONNECTION_PULL = 0x51,
     /* Maximum bytes queued for sending. Covers the three flow control windows of
      * peers/peers.c (own blocks, relayed blocks and a checkpoint; PACE_MAX each), plus
      * some other messages. */
-    CONNECTION_WAITS_MAX = 14 * 1024 * 1024,
+    CONNECTION_QUEUE_MAX = 14 * 1024 * 1024,
     /* TCP_USER_TIMEOUT: the connection is dead if the other end acknowledges or reads
      * nothing for this long. By default the kernel retransmits for 15 minutes with
      * exponential backoff, and can take two minutes to notice that the link is back. */
-    CONNECTION_UNHEARD_MS = 5000,
+    CONNECTION_TIMEOUT_MS = 5000,
 };
 
 struct connection {
@@ -46,11 +46,11 @@ struct connection *connection_new(uv_loop_t *loop, int family, void *owner);
 void connection_close(struct connection *connection);
 
 /* Sets TCP_NODELAY, keepalive and the user timeout. The socket must already exist. */
-void connection_limit(struct connection *connection);
+void connection_set_options(struct connection *connection);
 void connection_greet(struct connection *connection);
 /* Returns true if `bytes` is the greeting of a PULL socket, the counterpart of our
  * PUSH. */
-bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING]);
+bool connection_is_greeting(const uint8_t bytes[CONNECTION_GREETING_SIZE]);
 /* Sends a message, or silently drops it if the send queue is full. Whatever cannot be
  * sent at once is copied. */
 void connection_send(struct connection *connection, const uint8_t *bytes, size_t len);

@@ -14,7 +14,7 @@
 
 /* Size of the receive buffer, which always fits one message. Untouched pages use no
  * physical memory. */
-enum { IN_SIZE = CONNECTION_HEAD + LINK_MESSAGE_MAX };
+enum { IN_SIZE = CONNECTION_HEADER_SIZE + LINK_MESSAGE_MAX };
 
 enum dialer_state {
     DIALER_WAITING,    /* waiting for the next attempt */
@@ -75,11 +75,11 @@ static void disconnect(struct dialer *dialer)
  * to the maximum. */
 static uint64_t backoff_ms(const struct dialer *dialer)
 {
-    uint64_t ms = DIALER_AGAIN_MIN_MS;
+    uint64_t ms = DIALER_BACKOFF_MIN_MS;
 
-    for (unsigned i = 1; i < dialer->failures && ms < DIALER_AGAIN_MAX_MS; i++)
+    for (unsigned i = 1; i < dialer->failures && ms < DIALER_BACKOFF_MAX_MS; i++)
         ms *= 2;
-    return ms < DIALER_AGAIN_MAX_MS ? ms : DIALER_AGAIN_MAX_MS;
+    return ms < DIALER_BACKOFF_MAX_MS ? ms : DIALER_BACKOFF_MAX_MS;
 }
 
 /* Ends the connection or attempt and schedules the next. If the host has untried
@@ -87,10 +87,10 @@ static uint64_t backoff_ms(const struct dialer *dialer)
 static void fail(struct dialer *dialer, uint64_t now_ms)
 {
     uint64_t up_ms = dialer->state == DIALER_UP ? now_ms - dialer->since_ms : 0;
-    bool was_stable = up_ms >= DIALER_GOOD_MS;
+    bool was_stable = up_ms >= DIALER_STABLE_MS;
 
     disconnect(dialer);
-    if (dialer->next == NULL || up_ms >= DIALER_PEER_MS)
+    if (dialer->next == NULL || up_ms >= DIALER_RIGHT_PEER_MS)
         free_addresses(dialer);
     dialer->failures = was_stable ? 1 : dialer->failures + 1;
     set_state(dialer, DIALER_WAITING, now_ms,
@@ -109,10 +109,10 @@ static void fail_and_notify(struct dialer *dialer)
  * not fully arrived. */
 static bool peek_length(const struct dialer *dialer, uint64_t *len)
 {
-    if (dialer->end - dialer->start < CONNECTION_HEAD)
+    if (dialer->end - dialer->start < CONNECTION_HEADER_SIZE)
         return false;
     *len = 0;
-    for (size_t i = 0; i < CONNECTION_HEAD; i++)
+    for (size_t i = 0; i < CONNECTION_HEADER_SIZE; i++)
         *len = *len << 8 | dialer->in[dialer->start + i];
     return true;
 }
@@ -129,7 +129,7 @@ bool dialer_has_message(const struct dialer *dialer)
     uint64_t len;
 
     return dialer->state == DIALER_UP && peek_length(dialer, &len) &&
-           dialer->end - dialer->start - CONNECTION_HEAD >= len;
+           dialer->end - dialer->start - CONNECTION_HEADER_SIZE >= len;
 }
 
 static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
@@ -152,13 +152,13 @@ static void on_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 
 static void read_greeting(struct dialer *dialer)
 {
-    if (dialer->end - dialer->start < CONNECTION_GREETING)
+    if (dialer->end - dialer->start < CONNECTION_GREETING_SIZE)
         return;
     if (!connection_is_greeting(dialer->in + dialer->start)) {
         fail_and_notify(dialer);
         return;
     }
-    dialer->start += CONNECTION_GREETING;
+    dialer->start += CONNECTION_GREETING_SIZE;
     dialer->is_new = true;
     set_state(dialer, DIALER_UP, clock_mono_ms(), UINT64_MAX);
     dialer->config.changed(dialer->config.arg);
@@ -198,7 +198,7 @@ static void start_reading(struct dialer *dialer)
         dialer->connection->broken = true;
 }
 
-bool dialer_take(struct dialer *dialer, uint8_t **bytes, size_t *len)
+bool dialer_receive(struct dialer *dialer, uint8_t **bytes, size_t *len)
 {
     uint64_t size = 0;
 
@@ -207,13 +207,13 @@ bool dialer_take(struct dialer *dialer, uint8_t **bytes, size_t *len)
     if (!dialer_has_message(dialer))
         return false;
     peek_length(dialer, &size);
-    *bytes = dialer->in + dialer->start + CONNECTION_HEAD;
+    *bytes = dialer->in + dialer->start + CONNECTION_HEADER_SIZE;
     *len = (size_t)size;
-    dialer->start += CONNECTION_HEAD + *len;
+    dialer->start += CONNECTION_HEADER_SIZE + *len;
     return true;
 }
 
-void dialer_refuse(struct dialer *dialer, uint64_t now_ms)
+void dialer_reject(struct dialer *dialer, uint64_t now_ms)
 {
     if (dialer->state == DIALER_UP)
         fail(dialer, now_ms);
@@ -232,7 +232,7 @@ static void on_connected(uv_connect_t *request, int status)
         fail_and_notify(dialer);
         return;
     }
-    connection_limit(connection);
+    connection_set_options(connection);
     connection_greet(connection);
     start_reading(dialer);
 }
@@ -243,7 +243,7 @@ static void connect_next_address(struct dialer *dialer, uint64_t now_ms)
 
     dialer->next = dialer->next->ai_next;
     dialer->connection = connection_new(dialer->config.loop, address->sa_family, dialer);
-    set_state(dialer, DIALER_CONNECTING, now_ms, DIALER_TRY_MS);
+    set_state(dialer, DIALER_CONNECTING, now_ms, DIALER_CONNECT_TIMEOUT_MS);
     if (dialer->connection == NULL ||
         uv_tcp_connect(&dialer->connection->connecting, &dialer->connection->tcp, address,
                        on_connected) != 0)
@@ -311,7 +311,7 @@ static void start_attempt(struct dialer *dialer, uint64_t now_ms)
         resolve_host(dialer, now_ms);
 }
 
-void dialer_turn(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms)
+void dialer_tick(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms)
 {
     if (dialer->connection != NULL && dialer->connection->broken)
         fail(dialer, now_ms);
@@ -322,14 +322,14 @@ void dialer_turn(struct dialer *dialer, uint64_t now_ms, uint64_t *due_ms)
     *due_ms = dialer->due_ms;
 }
 
-void dialer_hurry(struct dialer *dialer)
+void dialer_retry_soon(struct dialer *dialer)
 {
     if (dialer->state == DIALER_WAITING &&
-        dialer->due_ms > dialer->since_ms + DIALER_AGAIN_HEARD_MS)
-        dialer->due_ms = dialer->since_ms + DIALER_AGAIN_HEARD_MS;
+        dialer->due_ms > dialer->since_ms + DIALER_BACKOFF_ALIVE_MS)
+        dialer->due_ms = dialer->since_ms + DIALER_BACKOFF_ALIVE_MS;
 }
 
-void dialer_begin(struct dialer *dialer)
+void dialer_retry_now(struct dialer *dialer)
 {
     uint64_t now_ms = clock_mono_ms();
 

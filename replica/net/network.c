@@ -291,7 +291,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     n->receiving = pipe;
     err = peers_receive(n->peers, nng_msg_body(msg), nng_msg_len(msg), now_ms, &sender);
     if (peers_heard(n->peers, &peer))
-        route_heard(n->way[peer], pipe, now_ms);
+        route_on_inbound(n->way[peer], pipe, now_ms);
     if (sender == PEERS_STRANGER && take_guest(n, msg))
         return err;
     if (sender == PEERS_STRANGER)
@@ -300,7 +300,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     /* It hears nothing before it is answered. */
     if (sender == PEERS_PEER && pipe_is_new(n, pipe))
         for (size_t i = 0; i < n->count; i++)
-            route_begin(n->way[i]);
+            route_retry_now(n->way[i]);
     if (pipe_note(n, pipe, sender != PEERS_PEER, now_ms)) {
         n->figures.cut_off++;
         sockets_end(pipe);
@@ -337,7 +337,7 @@ static enum err take_answer(struct network *n, struct route *way, uint8_t *bytes
     log_warn(
         "peer %s: the program at %s does not have this peer's key: is that another node's address?",
         way->peer.name, way->peer.address);
-    dialer_refuse(way->wire, now_ms);
+    dialer_reject(way->dialer, now_ms);
     return err;
 }
 
@@ -349,7 +349,7 @@ static bool take_from_ways(struct network *n, uint64_t now_ms, enum err *err)
     size_t len;
 
     for (size_t i = 0; i < n->count && *err == ERR_OK; i++) {
-        if (!dialer_take(n->way[i]->wire, &bytes, &len))
+        if (!dialer_receive(n->way[i]->dialer, &bytes, &len))
             continue;
         any = true;
         *err = take_answer(n, n->way[i], bytes, len, now_ms);
@@ -406,7 +406,7 @@ static uint64_t turn_ways(struct network *n, uint64_t now_ms)
     uint64_t next_ms = UINT64_MAX, due_ms;
 
     for (size_t i = 0; i < n->count; i++) {
-        route_turn(n->way[i], now_ms, &due_ms);
+        route_tick(n->way[i], now_ms, &due_ms);
         next_ms = sooner(next_ms, due_ms);
         if (route_is_new(n->way[i]))
             peers_reached(n->peers, i);
@@ -689,7 +689,7 @@ bool network_awaits_peers(const struct network *n)
         struct peer_figures figures;
 
         peers_figures(n->peers, i, &figures);
-        if (!figures.known && !route_is_away(n->way[i]))
+        if (!figures.known && !route_is_unreachable(n->way[i]))
             return true;
     }
     return false;
@@ -706,7 +706,7 @@ void network_peer(const struct network *n, size_t index, struct network_peer *pe
     memcpy(peer->key.byte, n->way[index]->peer.key, sizeof peer->key.byte);
     peer->address = n->way[index]->peer.address;
     peer->reached = route_is_open(n->way[index]);
-    peer->direct = peer->reached && !route_is_back(n->way[index]);
+    peer->direct = peer->reached && !route_is_reverse(n->way[index]);
     /* Whom this node still hears, and cannot answer, learns of no count made here. */
     peer->figures.connected = peer->figures.connected && peer->reached;
 }

@@ -20,8 +20,8 @@ struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
         return NULL;
     route->peer = *peer;
     route->loop = loop;
-    route->wire = dialer_new(&config);
-    if (route->wire != NULL)
+    route->dialer = dialer_new(&config);
+    if (route->dialer != NULL)
         return route;
     free(route);
     return NULL;
@@ -29,9 +29,9 @@ struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
 
 static void close_reverse(struct route *route)
 {
-    connection_close(route->back);
-    route->back = NULL;
-    route->back_pipe = 0;
+    connection_close(route->reverse);
+    route->reverse = NULL;
+    route->reverse_pipe = 0;
 }
 
 void route_free(struct route *route)
@@ -39,7 +39,7 @@ void route_free(struct route *route)
     if (route == NULL)
         return;
     close_reverse(route);
-    dialer_free(route->wire);
+    dialer_free(route->dialer);
     free(route);
 }
 
@@ -55,14 +55,14 @@ static void open_reverse(struct route *route, nng_pipe pipe)
     close_reverse(route);
     if (fd < 0)
         return;
-    route->back = connection_new(route->loop, AF_UNSPEC, route);
-    if (route->back == NULL || uv_tcp_open(&route->back->tcp, fd) != 0) {
+    route->reverse = connection_new(route->loop, AF_UNSPEC, route);
+    if (route->reverse == NULL || uv_tcp_open(&route->reverse->tcp, fd) != 0) {
         close_reverse(route);
         close(fd);
         return;
     }
-    connection_limit(route->back);
-    route->back_pipe = nng_pipe_id(pipe);
+    connection_set_options(route->reverse);
+    route->reverse_pipe = nng_pipe_id(pipe);
     route->is_new = true;
 }
 
@@ -77,59 +77,60 @@ static void warn_reverse_once(struct route *route)
         route->peer.name, route->peer.address, route->peer.name);
 }
 
-void route_begin(struct route *route)
+void route_retry_now(struct route *route)
 {
-    dialer_begin(route->wire);
+    dialer_retry_now(route->dialer);
 }
 
-void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms)
+void route_on_inbound(struct route *route, nng_pipe pipe, uint64_t now_ms)
 {
-    if (dialer_is_up(route->wire))
+    if (dialer_is_up(route->dialer))
         return;
-    dialer_hurry(route->wire);
-    if (route->unmet_ms == 0 || now_ms - route->heard_ms > PEERS_SILENT_MS)
-        route->unmet_ms = now_ms;
-    route->heard_ms = now_ms;
-    if (now_ms - route->unmet_ms < ROUTE_BACK_MS)
+    dialer_retry_soon(route->dialer);
+    if (route->undialable_ms == 0 || now_ms - route->received_ms > PEERS_SILENT_MS)
+        route->undialable_ms = now_ms;
+    route->received_ms = now_ms;
+    if (now_ms - route->undialable_ms < ROUTE_REVERSE_DELAY_MS)
         return;
-    if (route->back == NULL || route->back->broken ||
-        route->back_pipe != nng_pipe_id(pipe))
+    if (route->reverse == NULL || route->reverse->broken ||
+        route->reverse_pipe != nng_pipe_id(pipe))
         open_reverse(route, pipe);
-    if (route->back != NULL)
+    if (route->reverse != NULL)
         warn_reverse_once(route);
 }
 
 /* ---- path selection ---- */
 
-void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms)
+void route_tick(struct route *route, uint64_t now_ms, uint64_t *due_ms)
 {
-    dialer_turn(route->wire, now_ms, due_ms);
-    if (route->back != NULL && (dialer_is_up(route->wire) || route->back->broken))
+    dialer_tick(route->dialer, now_ms, due_ms);
+    if (route->reverse != NULL && (dialer_is_up(route->dialer) || route->reverse->broken))
         close_reverse(route);
-    if (dialer_is_up(route->wire)) {
-        route->unmet_ms = 0;
+    if (dialer_is_up(route->dialer)) {
+        route->undialable_ms = 0;
         route->warned = false;
     }
 }
 
-bool route_is_back(const struct route *route)
+bool route_is_reverse(const struct route *route)
 {
-    return !dialer_is_up(route->wire) && route->back != NULL && !route->back->broken;
+    return !dialer_is_up(route->dialer) && route->reverse != NULL &&
+           !route->reverse->broken;
 }
 
-bool route_is_away(const struct route *route)
+bool route_is_unreachable(const struct route *route)
 {
-    return !route_is_open(route) && dialer_has_failed(route->wire);
+    return !route_is_open(route) && dialer_has_failed(route->dialer);
 }
 
 bool route_is_open(const struct route *route)
 {
-    return dialer_is_up(route->wire) || route_is_back(route);
+    return dialer_is_up(route->dialer) || route_is_reverse(route);
 }
 
 bool route_is_new(struct route *route)
 {
-    bool is_new = dialer_is_new(route->wire) || route->is_new;
+    bool is_new = dialer_is_new(route->dialer) || route->is_new;
 
     route->is_new = false;
     return is_new;
@@ -137,8 +138,8 @@ bool route_is_new(struct route *route)
 
 void route_send(struct route *route, const uint8_t *bytes, size_t len)
 {
-    if (dialer_is_up(route->wire))
-        dialer_send(route->wire, bytes, len);
-    else if (route_is_back(route))
-        connection_send(route->back, bytes, len);
+    if (dialer_is_up(route->dialer))
+        dialer_send(route->dialer, bytes, len);
+    else if (route_is_reverse(route))
+        connection_send(route->reverse, bytes, len);
 }

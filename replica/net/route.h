@@ -17,20 +17,21 @@
 #include "common/conf/conf.h"
 #include "replica/net/dialer.h"
 
-enum { ROUTE_BACK_MS = 1000 };
+enum { ROUTE_REVERSE_DELAY_MS = 1000 };
 
 struct route {
     struct conf_peer peer;
-    struct dialer *wire;
+    struct dialer *dialer;
     /* The remaining members are private to route.c, and describe the reverse path. */
     uv_loop_t *loop;
     /* the peer's inbound connection; NULL if not used for sending */
-    struct connection *back;
-    int back_pipe; /* nng's id of the pipe that `reverse` writes to */
+    struct connection *reverse;
+    int reverse_pipe; /* nng's id of the pipe that `reverse` writes to */
     /* Time since which the peer has been sending but could not be dialed; 0 if that is
      * not the case. */
-    uint64_t unmet_ms;
-    uint64_t heard_ms; /* time of the peer's last message while it could not be dialed */
+    uint64_t undialable_ms;
+    uint64_t
+        received_ms; /* time of the peer's last message while it could not be dialed */
     /* is_new: `reverse` was opened since the last route_is_new(). warned: the use of the
      * reverse path has been logged. */
     bool is_new, warned;
@@ -44,21 +45,21 @@ struct route *route_new(uv_loop_t *loop, const struct conf_peer *peer,
 void route_free(struct route *route);
 
 /* Runs the dialer, and closes the reverse path if it is broken or no longer needed. Sets
- * *due_ms as dialer_turn() does. */
-void route_turn(struct route *route, uint64_t now_ms, uint64_t *due_ms);
+ * *due_ms as dialer_tick() does. */
+void route_tick(struct route *route, uint64_t now_ms, uint64_t *due_ms);
 /* Redials at once if not connected. Call when any peer has just connected to this node,
  * since it may be this route's peer. */
-void route_begin(struct route *route);
+void route_retry_now(struct route *route);
 /* Call when an authenticated message from this peer arrives on the inbound `pipe`. Opens
  * the reverse path if the peer cannot be dialed. */
-void route_heard(struct route *route, nng_pipe pipe, uint64_t now_ms);
+void route_on_inbound(struct route *route, nng_pipe pipe, uint64_t now_ms);
 
 /* Returns true if there is no connection, and dialing the peer has failed. */
-bool route_is_away(const struct route *route);
+bool route_is_unreachable(const struct route *route);
 /* Returns true if messages can be sent over either path. */
 bool route_is_open(const struct route *route);
 /* Returns true if messages are being sent over the peer's inbound connection. */
-bool route_is_back(const struct route *route);
+bool route_is_reverse(const struct route *route);
 /* Returns true if a connection was established since the last call. */
 bool route_is_new(struct route *route);
 /* Sends a message, best effort: it may be dropped. */

@@ -25,10 +25,10 @@ static struct own_position held_by(const struct streams *streams, struct peer *p
             streams_find(streams, &progress->said.position.stream);
 
         if (stream != NULL && stream->own > 0 && stream != last && !stream->frozen &&
-            copies_of(peer, stream) < stream->end.position.number)
+            copies_held_by_peer(peer, stream) < stream->end.position.number)
             return (struct own_position){0};
     }
-    return (struct own_position){last->own, copies_of(peer, last)};
+    return (struct own_position){last->own, copies_held_by_peer(peer, last)};
 }
 
 /* Makes the peer's latest HAVE the pending one: records how much of this node's history
@@ -38,9 +38,9 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
     struct agreement *a = &peer->agreement;
 
     a->held = held_by(core_streams(core), peer);
-    a->heard_ms = now_ms;
-    a->newer = false;
-    a->whole = true;
+    a->pending_ms = now_ms;
+    a->has_newer = false;
+    a->complete = true;
     a->count = 0;
     for (const struct progress *progress = peer->open; progress != NULL;
          progress = progress->open_after) {
@@ -49,15 +49,15 @@ static void adopt_latest_have(const struct core *core, struct peer *peer, uint64
         if (core_last_held(core, &reported->stream) >= reported->number ||
             core_is_frozen(core, &reported->stream) || MUTANT(agree_early))
             continue;
-        if (a->count == AGREEMENT_LACKS) {
+        if (a->count == AGREEMENT_MISSING_MAX) {
             /* This node is too far behind to track it all, so agreement does not
              * advance. */
             a->held = a->agreed;
             a->count = 0;
-            a->whole = false;
+            a->complete = false;
             return;
         }
-        a->lacks[a->count++] = *reported;
+        a->missing[a->count++] = *reported;
     }
 }
 
@@ -68,19 +68,19 @@ static void remove_received(const struct core *core, struct agreement *a)
     size_t count = 0;
 
     for (size_t i = 0; i < a->count; i++)
-        if (core_last_held(core, &a->lacks[i].stream) < a->lacks[i].number)
-            a->lacks[count++] = a->lacks[i];
+        if (core_last_held(core, &a->missing[i].stream) < a->missing[i].number)
+            a->missing[count++] = a->missing[i];
     a->count = count;
     if (count == 0)
         a->agreed = a->held;
-    a->met = a->met || (count == 0 && a->whole);
+    a->caught_up = a->caught_up || (count == 0 && a->complete);
 }
 
-void agreement_heard(struct peer *peer, const struct core *core)
+void agreement_on_have(struct peer *peer, const struct core *core)
 {
     const struct own_position held = held_by(core_streams(core), peer);
 
-    peer->agreement.newer = true;
+    peer->agreement.has_newer = true;
     /* The peer holds less than before: it has lost its disk. */
     if (own_position_before(held, peer->agreement.held))
         peer->agreement.held = held;
@@ -96,7 +96,7 @@ static void advance(const struct core *core, struct peer *peer, uint64_t now_ms)
     struct agreement *a = &peer->agreement;
 
     remove_received(core, a);
-    if (a->newer && (a->count == 0 || now_ms - a->heard_ms >= PENDING_TIMEOUT_MS)) {
+    if (a->has_newer && (a->count == 0 || now_ms - a->pending_ms >= PENDING_TIMEOUT_MS)) {
         adopt_latest_have(core, peer, now_ms);
         remove_received(core, a);
     }
@@ -107,7 +107,7 @@ static struct own_position earlier(struct own_position a, struct own_position b)
     return own_position_before(a, b) ? a : b;
 }
 
-uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
+uint64_t agreement_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
     struct own_position reachable = everything, all = everything;
@@ -118,13 +118,13 @@ uint64_t agreement_turn(const struct peers *p, uint64_t now_ms)
         struct peer *peer = p->peer[i];
 
         advance(core, peer, now_ms);
-        if (peer->here || peer->agreement.here_ms == 0)
-            peer->agreement.here_ms = now_ms;
+        if (peer->here || peer->agreement.reachable_ms == 0)
+            peer->agreement.reachable_ms = now_ms;
         /* peer->here stays true for PEERS_SILENT_MS after the peer's last message, so
          * that much of the lease TTL has already passed. */
-        if (now_ms - peer->agreement.here_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
+        if (now_ms - peer->agreement.reachable_ms >= LEASE_TTL_MS - PEERS_SILENT_MS)
             silent |= UINT32_C(1) << i;
-        caught_up = caught_up && peer->agreement.met;
+        caught_up = caught_up && peer->agreement.caught_up;
         all = earlier(all, peer->agreement.agreed);
         in_sync = in_sync && peer->here && peer->heard_have && peer_lacks(p, peer) == 0;
         /* Just after startup, treat every peer as reachable: it takes a moment to

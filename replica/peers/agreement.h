@@ -15,7 +15,7 @@ struct core;
 struct peer;
 struct peers;
 
-enum { AGREEMENT_LACKS = 8 };
+enum { AGREEMENT_MISSING_MAX = 8 };
 
 /* The state of agreement with one peer. Zero-initialized, nothing is agreed. */
 struct agreement {
@@ -24,21 +24,21 @@ struct agreement {
      * holds this node's blocks up to `held`, and also the `count` stream positions in
      * `missing`, which this node has yet to receive. */
     struct own_position held;
-    struct position lacks[AGREEMENT_LACKS];
+    struct position missing[AGREEMENT_MISSING_MAX];
     size_t count;
-    uint64_t heard_ms; /* when the pending HAVE was adopted */
-    uint64_t here_ms;  /* when the peer was last reachable, or first checked */
-    bool whole;        /* `missing` did not overflow */
+    uint64_t pending_ms;   /* when the pending HAVE was adopted */
+    uint64_t reachable_ms; /* when the peer was last reachable, or first checked */
+    bool complete;         /* `missing` did not overflow */
     /* At some time since startup, this node held everything that the peer held. */
-    bool met;
-    bool newer; /* a HAVE newer than the pending one has arrived */
+    bool caught_up;
+    bool has_newer; /* a HAVE newer than the pending one has arrived */
 };
 
 /* Call after a HAVE from the peer has been processed (holdings.c). */
-void agreement_heard(struct peer *peer, const struct core *core);
+void agreement_on_have(struct peer *peer, const struct core *core);
 /* Reports to the core how far the peers agree, and which of them are silent. Call in
  * every event loop iteration. Returns now_ms if a waiting response can now be sent, and
  * otherwise UINT64_MAX. */
-uint64_t agreement_turn(const struct peers *p, uint64_t now_ms);
+uint64_t agreement_update(const struct peers *p, uint64_t now_ms);
 
 #endif

@@ -63,7 +63,7 @@ static void drop_backlog(struct peer *peer, uint64_t lsn)
         peer->sending.low = lsn;
 }
 
-void backlog_turn(struct peers *p, uint64_t now_ms)
+void backlog_update(struct peers *p, uint64_t now_ms)
 {
     struct peer *last = furthest_behind(p);
     uint64_t lsn = node_wants_back(p->config.node);

@@ -10,7 +10,7 @@ struct peers;
 
 /* Tells the node from which LSN it must retain the log for peers. Call at the end of
  * every event loop iteration. */
-void backlog_turn(struct peers *p, uint64_t now_ms);
+void backlog_update(struct peers *p, uint64_t now_ms);
 /* Returns how many bytes of the log are retained for this peer. */
 uint64_t backlog_bytes(const struct peers *p, const struct peer *peer);
 

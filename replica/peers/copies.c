@@ -11,7 +11,7 @@ static bool tells_what_it_holds(const struct peer *peer)
     return link_up(peer->link) && peer->heard_have;
 }
 
-uint64_t copies_of(struct peer *peer, const struct stream *stream)
+uint64_t copies_held_by_peer(struct peer *peer, const struct stream *stream)
 {
     const struct progress *progress =
         peer_find_progress(peer, &stream->end.position.stream);
@@ -38,7 +38,7 @@ static uint64_t held_by(const struct peers *p, const struct stream *stream,
 
         if (!tells_what_it_holds(p->peer[i]))
             continue;
-        have = copies_of(p->peer[i], stream);
+        have = copies_held_by_peer(p->peer[i], stream);
         for (; at > 0 && most[at - 1] < have; at--)
             most[at] = most[at - 1];
         most[at] = have;
@@ -47,7 +47,7 @@ static uint64_t held_by(const struct peers *p, const struct stream *stream,
     return count >= copies - 1 ? most[copies - 2] : 0;
 }
 
-void copies_tell_of(struct peers *p, const struct stream *stream)
+void copies_update_stream(struct peers *p, const struct stream *stream)
 {
     struct core *core = node_core(p->config.node);
 
@@ -56,7 +56,7 @@ void copies_tell_of(struct peers *p, const struct stream *stream)
                         held_by(p, stream, core_copies(core)));
 }
 
-void copies_tell(struct peers *p)
+void copies_update(struct peers *p)
 {
     struct core *core = node_core(p->config.node);
     const struct streams *streams = core_streams(core);
@@ -66,11 +66,11 @@ void copies_tell(struct peers *p)
         nodes += p->peer[i]->here;
     core_set_nodes(core, nodes);
     for (size_t i = 0; i < streams->own_count && core_copies(core) > 1; i++)
-        copies_tell_of(p, streams->own[i]);
+        copies_update_stream(p, streams->own[i]);
 }
 
 /* Say when copies are not to be had, and when they are again; at the start it takes a moment until peers are here. */
-uint64_t copies_log(struct peers *p, uint64_t now_ms)
+uint64_t copies_log_availability(struct peers *p, uint64_t now_ms)
 {
     bool lack = !core_copies_available(node_core(p->config.node));
     struct core_stats figures;

@@ -12,15 +12,15 @@ struct stream;
 /* Returns the number of the last block up to which the peer's copy of the stream matches
  * this node's. Returns 0 if that is unknown, because the peer's copy conflicts with the
  * local one or is longer. */
-uint64_t copies_of(struct peer *peer, const struct stream *stream);
+uint64_t copies_held_by_peer(struct peer *peer, const struct stream *stream);
 /* Reports to the core how many nodes are reachable, and how far each of this node's
  * streams is replicated. Call when the set of reachable peers changes. */
-void copies_tell(struct peers *p);
+void copies_update(struct peers *p);
 /* Reports to the core how far `stream` is replicated, if it is one of this node's own.
  * Call when a peer's position in it changes. */
-void copies_tell_of(struct peers *p, const struct stream *stream);
+void copies_update_stream(struct peers *p, const struct stream *stream);
 /* Logs when `copies` can no longer be met, and when it can again. Call in every event
  * loop iteration. Returns the time of the next check, or UINT64_MAX. */
-uint64_t copies_log(struct peers *p, uint64_t now_ms);
+uint64_t copies_log_availability(struct peers *p, uint64_t now_ms);
 
 #endif

@@ -439,7 +439,7 @@ static void update_copies(struct peers *p, const struct peer *peer)
             streams_find(streams, &progress->said.position.stream);
 
         if (stream != NULL)
-            copies_tell_of(p, stream);
+            copies_update_stream(p, stream);
     }
 }
 
@@ -484,7 +484,7 @@ enum err holdings_heard(struct peers *p, struct peer *peer,
     if (first)
         reset_losses(peer);
     update_copies(p, peer);
-    agreement_heard(peer, node_core(p->config.node));
+    agreement_on_have(peer, node_core(p->config.node));
     feeds_acknowledge(peer, now_ms);
     detect_too_far_behind(p, peer);
     close_settled(node_core(p->config.node), peer);

@@ -53,7 +53,7 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
                                                                 : MEMBER_UNREACHABLE;
 }
 
-void members_tell(const struct peers *p, uint64_t now_ms)
+void members_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
     uint64_t reads = core_read_level(core);

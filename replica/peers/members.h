@@ -10,6 +10,6 @@ struct peers;
 /* Updates the core's view of the members. Call in every event loop iteration. Also
  * schedules an immediate HAVE for each peer that has not been sent this node's current
  * epoch. */
-void members_tell(const struct peers *p, uint64_t now_ms);
+void members_update(const struct peers *p, uint64_t now_ms);
 
 #endif

@@ -196,7 +196,7 @@ enum err peers_set(struct peers *p, const struct peer_config *list, size_t count
     if (err != ERR_OK)
         --*bad;
     catchup_forget_refusals(p);
-    copies_tell(p);
+    copies_update(p);
     return err;
 }
 
@@ -281,7 +281,7 @@ static void connected(struct peers *p, struct peer *peer, bool was_up, uint64_t 
     peer->without = false;
     peer->heard_have = false;
     peer->wants_have_now = true;
-    copies_tell(p);
+    copies_update(p);
     log_info("peer %s: connected", peer->config.name);
 }
 
@@ -441,7 +441,7 @@ static uint64_t watch_silence(struct peers *p, struct peer *peer, uint64_t now_m
         log_warn("peer %s: nothing%s heard for %d s", peer->config.name,
                  greets ? " but greetings" : "", PEERS_SILENT_MS / 1000);
         peer->here = false;
-        copies_tell(p);
+        copies_update(p);
     }
     return now_ms + PEERS_SILENT_MS;
 }
@@ -525,17 +525,17 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
 {
     if (p->begun_ms == 0)
         p->begun_ms = now_ms;
-    members_tell(p, now_ms);
+    members_update(p, now_ms);
     if (p->count > 0 && p->join_ms == 0)
         p->join_ms = now_ms + p->config.join_wait_ms;
     *next_ms = p->count > 0 ? feeds_clock(p, now_ms) : UINT64_MAX;
-    *next_ms = sooner(*next_ms, agreement_turn(p, now_ms));
+    *next_ms = sooner(*next_ms, agreement_update(p, now_ms));
     *next_ms = sooner(*next_ms, watch_copied(p, now_ms));
-    *next_ms = sooner(*next_ms, copies_log(p, now_ms));
+    *next_ms = sooner(*next_ms, copies_log_availability(p, now_ms));
     *next_ms = sooner(*next_ms, join_turn(p, now_ms));
     for (size_t i = 0; i < p->count; i++)
         *next_ms = sooner(*next_ms, peer_turn(p, i, now_ms));
-    backlog_turn(p, now_ms);
+    backlog_update(p, now_ms);
 }
 
 /* ---- looking ---- */

@@ -44,9 +44,9 @@ static struct gauges_etcd etcd_of(const struct final_numbers *finals,
         return (struct gauges_etcd){.used = false};
     return (struct gauges_etcd){.used = true,
                                 .reached = health.reached,
-                                .troubled = health.trouble != TROUBLE_NONE,
-                                .advised = health.trouble == TROUBLE_NONE &&
-                                           health.text[0] != '\0',
+                                .troubled = health.error != ETCD_ERR_NONE,
+                                .advised = health.error == ETCD_ERR_NONE &&
+                                           health.message[0] != '\0',
                                 .open = f->giver == GIVER_ETCD,
                                 .doubted = giver_row(f->giver)->needs_new_epoch,
                                 .epoch = f->epoch,

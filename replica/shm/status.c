@@ -188,7 +188,7 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     /* Out of memory: keep what was last published. */
     if (!json_is_true(json_object_get(status, "running"))) {
         json_decref(status);
-        readiness_judge(&shm_status->facts, &readiness);
+        readiness_evaluate(&shm_status->facts, &readiness);
         return readiness.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
@@ -199,7 +199,7 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     write_snapshot(shm_status, &facts,
                    text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
     free(text);
-    readiness_judge(&facts, &readiness);
+    readiness_evaluate(&facts, &readiness);
     return readiness.reason == READINESS_YES;
 }
 
@@ -253,8 +253,8 @@ void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
     struct readiness_facts facts;
 
     if (!read_snapshot(shm_status, &facts, NULL))
-        facts = (struct readiness_facts){.away = true};
+        facts = (struct readiness_facts){.down = true};
     else
-        facts.hangs = now_ms >= heartbeat_ms + SHM_STATUS_HANGS_MS;
-    readiness_judge(&facts, readiness);
+        facts.hung = now_ms >= heartbeat_ms + SHM_STATUS_HANGS_MS;
+    readiness_evaluate(&facts, readiness);
 }

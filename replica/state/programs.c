@@ -56,7 +56,7 @@ struct programs {
 static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
                               const struct msg_response *response)
 {
-    char *text = control_component_reply(verb, response);
+    char *text = control_component_format_response(verb, response);
 
     if (text != NULL)
         door_send(p->listener, client, text, strlen(text));
@@ -68,12 +68,13 @@ static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
 static void respond(struct programs *p, uint64_t client, uint8_t verb,
                     const struct msg_response *response)
 {
-    char text[CONTROL_COUNT_REPLY_SIZE];
+    char text[CONTROL_COUNT_RESPONSE_SIZE];
 
     if (p->listener == NULL || client == 0)
         return;
     if (verb == VERB_COUNT)
-        door_send(p->listener, client, text, control_count_reply(response, text));
+        door_send(p->listener, client, text,
+                  control_count_format_response(response, text));
     else
         respond_component(p, client, verb, response);
 }

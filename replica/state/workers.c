@@ -79,7 +79,7 @@ static void log_denied(void *arg)
         log_crowded(w, COMPONENT_LIMITS, "count of a quota"))
         return;
     node_figures(w->node, &metrics);
-    if (!control_settings_look(&settings) || metrics.core.items < settings.counters ||
+    if (!control_settings_read(&settings) || metrics.core.items < settings.max_counters ||
         !log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
         return;
     log_warn(

@@ -19,9 +19,9 @@ enum { SIGNAL_POLL_MS = 20 };
 
 struct warden_requests {
     uv_loop_t loop;
-    uv_timer_t tick;    /* wakes the loop to check for SIGTERM */
-    struct web *http;   /* HTTP client; NULL until first needed */
-    size_t outstanding; /* requests still waiting for a response */
+    uv_timer_t tick;        /* wakes the loop to check for SIGTERM */
+    struct etcd_http *http; /* HTTP client; NULL until first needed */
+    size_t outstanding;     /* requests still waiting for a response */
     bool stopping;
 };
 
@@ -51,7 +51,7 @@ struct warden_requests *warden_requests_new(void)
 void warden_requests_disconnect(struct warden_requests *r)
 {
     if (r->http != NULL)
-        web_free(r->http);
+        etcd_http_free(r->http);
     r->http = NULL;
     r->outstanding = 0;
 }
@@ -74,46 +74,47 @@ bool warden_requests_stopping(struct warden_requests *r)
 
 /* ---- HTTP requests ---- */
 
-static void on_response(void *arg, const struct web_reply *response)
+static void on_response(void *arg, const struct etcd_http_response *response)
 {
     const struct in_flight *pending = arg;
 
     pending->requests->outstanding--;
-    if (response->trouble == TROUBLE_NONE && response->status == 200)
+    if (response->error == ETCD_ERR_NONE && response->status == 200)
         pending->request->response = json_loadb(response->body, response->len, 0, NULL);
-    else if (response->trouble == TROUBLE_NONE)
+    else if (response->error == ETCD_ERR_NONE)
         log_debug("%s%s: %.*s", pending->request->address, pending->request->path,
                   (int)response->len, response->len > 0 ? response->body : "");
     else
         log_debug("%s%s: %s", pending->request->address, pending->request->path,
-                  response->error);
+                  response->message);
 }
 
 static void send_request(struct in_flight *pending)
 {
     const struct member_request *request = pending->request;
     char url[ROSTER_URL_SIZE];
-    const struct web_question http_request = {
+    const struct etcd_http_request http_request = {
         .endpoint = url,
         .path = request->path,
         .body = request->body != NULL ? strdup(request->body) : NULL,
-        .limit_ms = WARDEN_REQUESTS_TIMEOUT_MS};
+        .timeout_ms = WARDEN_REQUESTS_TIMEOUT_MS};
 
     roster_url(request->address, PORT_ETCD_CLIENTS, url);
     pending->requests->outstanding +=
-        web_ask(pending->requests->http, &http_request, on_response, pending) == ERR_OK;
+        etcd_http_send(pending->requests->http, &http_request, on_response, pending) ==
+        ERR_OK;
 }
 
 void warden_requests_send(struct warden_requests *r, struct member_request *list,
                           size_t count)
 {
-    static const struct web_files files = {ETCD_ROOTS_PATH, ETCD_CERT_PATH,
-                                           ETCD_KEY_PATH};
+    static const struct etcd_http_tls files = {ETCD_ROOTS_PATH, ETCD_CERT_PATH,
+                                               ETCD_KEY_PATH};
     struct in_flight pending[WARDEN_REQUESTS_MAX];
 
     assert(count <= WARDEN_REQUESTS_MAX);
     if (r->http == NULL)
-        r->http = web_new(&r->loop, &files);
+        r->http = etcd_http_new(&r->loop, &files);
     uv_update_time(&r->loop);
     for (size_t i = 0; i < count; i++) {
         list[i].response = NULL;

@@ -339,8 +339,8 @@ static enum err prepare(struct master *m)
         log_error("cannot start: out of memory");
         return ERR_MEMORY;
     }
-    control_settings_tell(
-        &(struct control_settings){.counters = conf->counters, .country = conf->country});
+    control_settings_publish(&(struct control_settings){.max_counters = conf->counters,
+                                                        .country = conf->country});
     err = open_signals(m);
     if (err == ERR_OK)
         err = open_listeners(m);

@@ -231,21 +231,21 @@ void reload_tell_state(struct master *m)
 /* For tallyctl status. */
 static void tell_status(const struct master *m, const char *waiting)
 {
-    struct control_settings settings = {.counters = m->conf->counters,
+    struct control_settings settings = {.max_counters = m->conf->counters,
                                         .country = m->conf->country};
 
-    snprintf(settings.waiting, sizeof settings.waiting, "%s", waiting);
-    control_settings_tell(&settings);
+    snprintf(settings.needs_restart, sizeof settings.needs_restart, "%s", waiting);
+    control_settings_publish(&settings);
 }
 
 static void tell_refusal(void)
 {
     struct control_settings settings;
 
-    if (!control_settings_look(&settings))
+    if (!control_settings_read(&settings))
         return;
-    settings.refused = true;
-    control_settings_tell(&settings);
+    settings.reload_failed = true;
+    control_settings_publish(&settings);
 }
 
 /* Reads the file and opens all that it asks for. On an error, which is logged, nothing is left. */

@@ -43,7 +43,7 @@ void service_served(const struct readiness *served)
         told(sd_notifyf(0, "STATUS=%s", status.well));
     else
         told(sd_notifyf(0, "STATUS=NOT OK: %s. What to do: %s", served->what,
-                        served->todo));
+                        served->remedy));
 }
 
 bool service_listens(void)
@@ -61,7 +61,7 @@ void service_stopping(void)
     const struct readiness_facts facts = {.stopping = true};
     struct readiness served;
 
-    readiness_judge(&facts, &served);
+    readiness_evaluate(&facts, &served);
     told(sd_notifyf(0, "STOPPING=1\nSTATUS=%s", served.what));
 }
 

@@ -66,10 +66,10 @@ static void read_calls(const void *arg, struct control_calls *calls)
         .open = sum.open,
         .stopping = master->stopping > 0,
         .workers = master->workers,
-        .taking = sum.taking,
+        .accepting = sum.taking,
         .busy = sum.busy,
-        .lacking = sum.lacking,
-        .taken = sum.taken,
+        .exhausted = sum.lacking,
+        .accepted = sum.taken,
         .refused = sum.refused,
         .failed = sum.ended[CALL_END_TIME] + sum.ended[CALL_END_ERROR] +
                   sum.ended[CALL_END_NOT_AGI] + sum.ended[CALL_END_TOO_LONG] + sum.cut,
@@ -77,7 +77,7 @@ static void read_calls(const void *arg, struct control_calls *calls)
         .workers_started = figures_read(&master->workers_started),
         .states_started = figures_read(&master->states_started),
         .counts = sum.counts,
-        .answers = sum.answers,
+        .latency = sum.answers,
         .refused_ms = sum.refused_ms};
     memcpy(&calls->refused_from, sum.refused_from, sizeof calls->refused_from);
     figures_look_at_old(figures, &calls->old);

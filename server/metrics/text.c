@@ -365,7 +365,7 @@ char *metrics_health(const struct readiness *readiness)
     if (readiness->reason == READINESS_YES)
         return strdup("ok\n");
     if (asprintf(&text, "%s: %s\n%s\n", readiness_name(readiness->reason),
-                 readiness->what, readiness->todo) < 0)
+                 readiness->what, readiness->remedy) < 0)
         return NULL;
     return text;
 }

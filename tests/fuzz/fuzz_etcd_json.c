@@ -15,7 +15,7 @@ static void read_bytes_of(struct kv_bytes bytes)
         sum = (uint8_t)(sum + ((const uint8_t *)bytes.bytes)[i]);
 }
 
-static void check(const struct etcd_shape *shape, const struct kv_response *answer)
+static void check(const struct etcd_json_shape *shape, const struct kv_response *answer)
 {
     size_t count = answer->succeeded ? shape->then_count : shape->otherwise_count;
 
@@ -36,10 +36,11 @@ static void check(const struct etcd_shape *shape, const struct kv_response *answ
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    struct etcd_shape shape = {.then = {KV_PUT, KV_GET_PREFIX}, .otherwise = {KV_GET}};
-    struct etcd_text_answer answer;
-    struct etcd_text_status said;
-    char version[ETCD_VERSION_MAX];
+    struct etcd_json_shape shape = {.then = {KV_PUT, KV_GET_PREFIX},
+                                    .otherwise = {KV_GET}};
+    struct etcd_json_response answer;
+    struct etcd_json_status said;
+    char version[ETCD_JSON_VERSION_MAX];
     const char *body;
     unsigned status;
 
@@ -53,13 +54,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         shape.kind = KV_MEMBERS;
     shape.then_count = shape.kind == KV_TXN ? data[0] >> 2 & 3 : 0;
     shape.otherwise_count = shape.kind == KV_TXN ? data[0] >> 4 & 1 : 0;
-    etcd_text_read(&shape, status, body, size, &answer);
-    if (answer.answer.outcome == KV_OK)
-        check(&shape, &answer.answer);
-    etcd_text_free(&answer);
-    free(etcd_text_token(status, body, size, &answer));
-    etcd_text_version(body, size, version);
-    if (etcd_text_status(status, body, size, &said) &&
+    etcd_json_decode_response(&shape, status, body, size, &answer);
+    if (answer.kv.outcome == KV_OK)
+        check(&shape, &answer.kv);
+    etcd_json_response_free(&answer);
+    free(etcd_json_decode_token(status, body, size, &answer));
+    etcd_json_decode_version(body, size, version);
+    if (etcd_json_decode_status(status, body, size, &said) &&
         (said.revision == 0 || said.index == 0))
         abort();
     return 0;

@@ -51,7 +51,7 @@ static void write_health(const struct etcd *etcd)
     struct etcd_health health = etcd_health(etcd);
 
     printf("%s %s %" PRIu64 " %s %s\n", health.reached ? "yes" : "no", health.endpoint,
-           health.answer_us, shown(health.version), shown(health.text));
+           health.latency_us, shown(health.version), shown(health.message));
 }
 
 /* Returns false if the line is no request. */
@@ -64,7 +64,7 @@ static bool do_line(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms, cha
     } else if (!kv_lines_read(&lines, line)) {
         return false;
     } else {
-        if (etcd_ask(etcd, &lines.request, timeout_ms, on_answer, NULL) != ERR_OK)
+        if (etcd_send(etcd, &lines.request, timeout_ms, on_answer, NULL) != ERR_OK)
             abort();
         /* To the end of all that is under way. */
         uv_run(loop, UV_RUN_DEFAULT);

@@ -245,14 +245,14 @@ enum err ctl_try(struct ctl_node *node, json_t *request, unsigned wait_ms, json_
 /* The socket of a process that hangs is there, and the kernel takes connections for it until its queue is full. */
 void ctl_node_judge_silence(struct readiness *served)
 {
-    struct readiness_facts facts = {.away = false};
+    struct readiness_facts facts = {.down = false};
     int fd = ipc_connect(IPC_CONTROL_PATH);
 
-    facts.hangs = fd >= 0 || errno == EAGAIN;
-    facts.away = !facts.hangs;
+    facts.hung = fd >= 0 || errno == EAGAIN;
+    facts.down = !facts.hung;
     if (fd >= 0)
         close(fd);
-    readiness_judge(&facts, served);
+    readiness_evaluate(&facts, served);
 }
 
 const char *ctl_node_why(enum err err)

@@ -78,13 +78,13 @@ static void socket_host(int fd, bool local, char host[ROSTER_ADDRESS_SIZE])
 
 static void print_connect_error(const char *address, const char *host, int error)
 {
-    char advice[FIREWALL_TEXT_SIZE];
+    char advice[FIREWALL_HINTS_SIZE];
 
     ctl_complain(
         "%s does not answer on port %u (%s): does tallyd run there, and is a firewall "
         "in between?",
         host, roster_port(address, PORT_PEERS), strerror(error));
-    firewall_advice(host, address, advice);
+    firewall_hints_format(host, address, advice);
     fprintf(stderr, "If a firewall is, then %s\n", advice);
 }
 
@@ -128,7 +128,7 @@ struct session {
     int fd;
     struct link *link;
     uint64_t deadline_ms;
-    uint8_t bytes[CONNECTION_HEAD + LINK_OVERHEAD + JOIN_RESPONSE_MAX];
+    uint8_t bytes[CONNECTION_HEADER_SIZE + LINK_OVERHEAD + JOIN_RESPONSE_MAX];
 };
 
 /* Receives exactly `len` bytes.
@@ -161,19 +161,20 @@ static enum err receive(struct session *s, size_t *len)
 }
 
 /* Sends an encrypted message of `len` bytes. The caller has put it at c->bytes +
- * CONNECTION_HEAD, leaving space for the length prefix. */
+ * CONNECTION_HEADER_SIZE, leaving space for the length prefix. */
 static bool send_sealed(struct session *s, size_t len)
 {
     const uint64_t prefix = htobe64(len);
 
     memcpy(s->bytes, &prefix, sizeof prefix);
-    return send(s->fd, s->bytes, CONNECTION_HEAD + len, MSG_NOSIGNAL) ==
-           (ssize_t)(CONNECTION_HEAD + len);
+    return send(s->fd, s->bytes, CONNECTION_HEADER_SIZE + len, MSG_NOSIGNAL) ==
+           (ssize_t)(CONNECTION_HEADER_SIZE + len);
 }
 
 static bool exchange_greetings(struct session *s)
 {
-    uint8_t greeting[CONNECTION_GREETING] = {0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
+    uint8_t greeting[CONNECTION_GREETING_SIZE] = {0, 'S', 'P', 0, 0, CONNECTION_PUSH,
+                                                  0, 0};
 
     return send(s->fd, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting &&
            receive_bytes(s, greeting, sizeof greeting, false) == ERR_OK &&
@@ -186,7 +187,7 @@ static bool exchange_greetings(struct session *s)
 static enum err exchange_join(struct session *s, const uint8_t *request, size_t len,
                               struct join_response *response)
 {
-    uint8_t *out = s->bytes + CONNECTION_HEAD;
+    uint8_t *out = s->bytes + CONNECTION_HEADER_SIZE;
     enum err err = ERR_AGAIN;
 
     while (err != ERR_IO) {

@@ -414,7 +414,7 @@ static json_t *wait_until_healthy(struct join *j, json_t **status)
         const bool final = numbers_are_final(*status, &all_connected);
 
         json_array_clear(problems);
-        verdict_nodes(*status, collect_problem, problems);
+        verdict_nodes_check(*status, collect_problem, problems);
         if (!needs_operator(*status))
             unblocked_ms = now_ms;
         if (final && json_array_size(problems) == 0 &&

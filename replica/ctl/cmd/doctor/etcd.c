@@ -45,7 +45,8 @@ static void check_version(struct doctor *d, const json_t *etcd)
     const char *version = json_get_text(etcd, "version", ""), *advice;
 
     /* check_reachable() has already reported a version that is too old to work. */
-    if (version[0] == '\0' || trouble_of_version(version, &advice) == TROUBLE_VERSION)
+    if (version[0] == '\0' ||
+        etcd_error_check_version(version, &advice) == ETCD_ERR_VERSION)
         return;
     doctor_say(d, "etcd", advice[0] != '\0' ? advice : NULL, "version %s", version);
 }

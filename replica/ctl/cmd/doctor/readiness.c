@@ -11,12 +11,12 @@ void doctor_served(struct doctor *d)
         return;
     if (d->status != NULL) {
         readiness_read(d->status, &facts);
-        readiness_judge(&facts, &readiness);
+        readiness_evaluate(&facts, &readiness);
     } else {
         ctl_node_judge_silence(&readiness);
     }
     if (readiness.reason == READINESS_YES)
         doctor_say(d, "serving", NULL, "callers and programs are served");
     else
-        doctor_say(d, "serving", readiness.todo, "%s", readiness.what);
+        doctor_say(d, "serving", readiness.remedy, "%s", readiness.what);
 }

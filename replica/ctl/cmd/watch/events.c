@@ -106,7 +106,7 @@ static void judge(const json_t *status, struct readiness *served)
 
     readiness_read(status, &facts);
     facts.full = facts.joining = facts.copies_missing = false;
-    readiness_judge(&facts, served);
+    readiness_evaluate(&facts, served);
 }
 
 static void see_served(const struct events *e)

@@ -214,10 +214,10 @@ Test(control, counters_are_told_by_their_names_and_unknown_ones_left_out)
 static void read_calls(const void *arg, struct control_calls *calls)
 {
     (void)arg;
-    *calls = (struct control_calls){.taken = 7, .counts = 5};
-    times_add(&calls->answers, 100);
-    times_add(&calls->answers, 101);
-    times_add(&calls->answers, UINT64_C(1) << 40);
+    *calls = (struct control_calls){.accepted = 7, .counts = 5};
+    times_add(&calls->latency, 100);
+    times_add(&calls->latency, 101);
+    times_add(&calls->latency, UINT64_C(1) << 40);
 }
 
 Test(control, status_tells_how_long_answers_and_commits_took)
@@ -524,7 +524,7 @@ Test(control_count, a_program_s_voter_is_the_caller_with_that_number)
     const struct id caller = id_of_voter("hits", 4, "49301234567", 11);
 
     cr_assert_eq(control_settings_map(), ERR_OK);
-    control_settings_tell(&(struct control_settings){.country = 49});
+    control_settings_publish(&(struct control_settings){.country = 49});
     expect_counted("{\"do\": \"count\", \"counter\": \"hits\", \"id\": \"order-1\", "
                    "\"once\": \"030 1234567\"}");
     cr_expect(counted.req.votes && id_equal(&counted.req.voter, &caller));

@@ -72,7 +72,7 @@ static void count_answer(void *arg, const struct kv_response *answer)
 
 static void ask(uint64_t limit_ms)
 {
-    cr_assert_eq(etcd_ask(etcd, &nothing, limit_ms, count_answer, NULL), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &nothing, limit_ms, count_answer, NULL), ERR_OK);
 }
 
 /* Ask, and wait for the answer. */
@@ -81,12 +81,12 @@ static void expect(uint64_t limit_ms, enum kv_outcome outcome)
     memset(answers, 0, sizeof answers);
     ask(limit_ms);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[outcome], 1, "%s", etcd_health(etcd).text);
+    cr_assert_eq(answers[outcome], 1, "%s", etcd_health(etcd).message);
 }
 
-static void expect_trouble(enum trouble trouble)
+static void expect_trouble(enum etcd_error trouble)
 {
-    cr_assert_eq(etcd_health(etcd).trouble, trouble, "%s", etcd_health(etcd).text);
+    cr_assert_eq(etcd_health(etcd).error, trouble, "%s", etcd_health(etcd).message);
 }
 
 static void begin(void)
@@ -219,7 +219,7 @@ Test(etcd, an_answer_in_pieces_is_one_answer)
 {
     serve(drip, NULL);
     expect(LIMIT_MS, KV_OK);
-    cr_assert_gt(etcd_health(etcd).answer_us, 5000);
+    cr_assert_gt(etcd_health(etcd).latency_us, 5000);
 }
 
 Test(etcd, connections_are_used_again)
@@ -259,7 +259,7 @@ Test(etcd, a_request_that_is_too_large_is_answered_from_the_loop_and_not_sent)
 
     serve(do_well, NULL);
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(etcd_ask(etcd, &request, LIMIT_MS, count_answer, NULL), ERR_OK);
+        cr_assert_eq(etcd_send(etcd, &request, LIMIT_MS, count_answer, NULL), ERR_OK);
     cr_assert_eq(answers[KV_TOO_LARGE], 0);
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_assert_eq(answers[KV_TOO_LARGE], 3);
@@ -272,7 +272,7 @@ static void ask_again(void *arg, const struct kv_response *answer)
 
     count_answer(NULL, answer);
     if (--*left > 0)
-        cr_assert_eq(etcd_ask(etcd, &nothing, LIMIT_MS, ask_again, arg), ERR_OK);
+        cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, ask_again, arg), ERR_OK);
 }
 
 Test(etcd, an_answer_can_lead_to_the_next_request)
@@ -280,7 +280,7 @@ Test(etcd, an_answer_can_lead_to_the_next_request)
     unsigned left = 10;
 
     serve(do_well, NULL);
-    cr_assert_eq(etcd_ask(etcd, &nothing, LIMIT_MS, ask_again, &left), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, ask_again, &left), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_assert_eq(answers[KV_OK], 10);
 }
@@ -292,10 +292,10 @@ Test(etcd,
 {
     serve(say_nothing, do_well);
     expect(SHORT_MS, KV_UNKNOWN);
-    expect_trouble(TROUBLE_LATE);
+    expect_trouble(ETCD_ERR_TIMEOUT);
     cr_assert_not(etcd_health(etcd).reached);
     expect(LIMIT_MS, KV_OK);
-    expect_trouble(TROUBLE_NONE);
+    expect_trouble(ETCD_ERR_NONE);
     expect(LIMIT_MS, KV_OK);
     cr_assert_eq(ignored, 1);
     cr_assert_str_eq(etcd_health(etcd).endpoint, second.url);
@@ -315,7 +315,7 @@ Test(etcd, an_endless_answer_is_cut_off)
 {
     serve(flood, NULL);
     expect(30000, KV_UNKNOWN);
-    cr_assert_not_null(strstr(etcd_health(etcd).text, "too large"));
+    cr_assert_not_null(strstr(etcd_health(etcd).message, "too large"));
 }
 
 Test(etcd, a_request_is_sent_once_even_if_a_connection_that_was_kept_breaks)
@@ -328,7 +328,7 @@ Test(etcd, a_request_is_sent_once_even_if_a_connection_that_was_kept_breaks)
     before = first.requests;
     expect(LIMIT_MS, KV_UNKNOWN);
     cr_assert_eq(first.requests, before + 1);
-    expect_trouble(TROUBLE_BROKEN);
+    expect_trouble(ETCD_ERR_BROKEN);
 }
 
 Test(etcd, a_dead_endpoint_surely_has_not_got_the_request)
@@ -341,7 +341,7 @@ Test(etcd, a_dead_endpoint_surely_has_not_got_the_request)
     config.endpoint_count = 2;
     open_etcd();
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_REFUSED);
+    expect_trouble(ETCD_ERR_REFUSED);
     expect(LIMIT_MS, KV_OK);
 }
 
@@ -349,16 +349,16 @@ Test(etcd, a_gateway_that_is_off_is_told_from_an_old_etcd)
 {
     serve(know_no_path, NULL);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_GATEWAY);
+    expect_trouble(ETCD_ERR_GATEWAY);
     version = "{\"etcdserver\":\"3.3.25\"}";
     http_server_stop(&first);
     end();
     config.endpoint_count = 0;
     serve(know_no_path, NULL);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_VERSION);
+    expect_trouble(ETCD_ERR_VERSION);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_VERSION);
+    expect_trouble(ETCD_ERR_VERSION);
 }
 
 Test(etcd, a_version_that_loses_data_is_advised_against)
@@ -366,8 +366,8 @@ Test(etcd, a_version_that_loses_data_is_advised_against)
     version = "{\"etcdserver\":\"3.5.2\"}";
     serve(do_well, NULL);
     expect(LIMIT_MS, KV_OK);
-    expect_trouble(TROUBLE_NONE);
-    cr_assert_not_null(strstr(etcd_health(etcd).text, "3.5.6"));
+    expect_trouble(ETCD_ERR_NONE);
+    cr_assert_not_null(strstr(etcd_health(etcd).message, "3.5.6"));
 }
 
 Test(etcd, a_slow_look_up_of_a_name_does_not_stop_the_loop)
@@ -379,9 +379,9 @@ Test(etcd, a_slow_look_up_of_a_name_does_not_stop_the_loop)
     open_etcd();
     expect(SHORT_MS, KV_REFUSED);
     cr_assert_lt(clock_mono_ms() - begun, NAMES_MS);
-    expect_trouble(TROUBLE_LATE);
+    expect_trouble(ETCD_ERR_TIMEOUT);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_NAME);
+    expect_trouble(ETCD_ERR_DNS);
 }
 
 /* ---- users ---- */
@@ -401,7 +401,7 @@ Test(etcd, a_token_is_fetched_once_and_again_when_it_is_refused)
     cr_assert_eq(logins, 1);
     logins++;
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_NONE);
+    expect_trouble(ETCD_ERR_NONE);
     expect(LIMIT_MS, KV_OK);
     cr_assert_eq(logins, 3);
 }
@@ -422,14 +422,14 @@ Test(etcd, a_wrong_password_is_told)
 {
     serve_users(want_password);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_PASSWORD);
+    expect_trouble(ETCD_ERR_PASSWORD);
 }
 
 Test(etcd, a_login_counts_towards_the_time_limit)
 {
     serve_users(say_nothing);
     expect(SHORT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_LATE);
+    expect_trouble(ETCD_ERR_TIMEOUT);
 }
 
 Test(etcd, a_user_who_may_not_list_the_members_is_no_trouble)
@@ -437,12 +437,12 @@ Test(etcd, a_user_who_may_not_list_the_members_is_no_trouble)
     const struct kv_request members = {.kind = KV_MEMBERS};
 
     serve(permit_nothing, NULL);
-    cr_assert_eq(etcd_ask(etcd, &members, LIMIT_MS, count_answer, NULL), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &members, LIMIT_MS, count_answer, NULL), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
     cr_assert_eq(answers[KV_REFUSED], 1);
-    expect_trouble(TROUBLE_NONE);
+    expect_trouble(ETCD_ERR_NONE);
     expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(TROUBLE_PERMISSION);
+    expect_trouble(ETCD_ERR_PERMISSION);
 }
 
 /* ---- the end ---- */

@@ -19,14 +19,15 @@ static const char *advice(const char *compacted, const char *bytes, uint64_t day
                        "process_start_time_seconds 8.64e+07",
                        compacted, bytes);
 
-    return health_of_database(text, (size_t)len, (BEGUN_S + days * DAY) * 1000);
+    return etcd_health_check_database(text, (size_t)len, (BEGUN_S + days * DAY) * 1000);
 }
 
 Test(etcd_health, a_database_with_room_needs_nothing)
 {
     cr_assert_str_eq(advice("3", "1.5e+09", 100), "");
-    cr_assert_str_eq(health_of_database("", 0, 0), "");
-    cr_assert_str_eq(health_of_database("\nprocess_start_time_seconds ", 28, 0), "");
+    cr_assert_str_eq(etcd_health_check_database("", 0, 0), "");
+    cr_assert_str_eq(etcd_health_check_database("\nprocess_start_time_seconds ", 28, 0),
+                     "");
 }
 
 Test(etcd_health, a_database_near_its_limit_has_to_be_compacted)

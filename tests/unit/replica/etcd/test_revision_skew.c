@@ -16,15 +16,15 @@ enum { LIMIT_MS = 5000, ELECTION_MS = 5000 };
 
 /* ---- two sights ---- */
 
-static struct sight at(uint64_t index, uint64_t revision)
+static struct etcd_skew_sample at(uint64_t index, uint64_t revision)
 {
-    return (struct sight){
+    return (struct etcd_skew_sample){
         .cluster = 1, .index = index, .low = revision, .high = revision};
 }
 
-static bool is_lower(struct sight a, struct sight b)
+static bool is_lower(struct etcd_skew_sample a, struct etcd_skew_sample b)
 {
-    return sight_is_lower(&a, &b);
+    return etcd_skew_sample_is_lower(&a, &b);
 }
 
 Test(sight, at_the_same_entry_the_lower_revision_is_lower)
@@ -48,21 +48,21 @@ Test(sight, entries_without_a_change_do_not_make_a_member_lower)
 
 Test(sight, a_revision_that_grew_during_the_look_shows_nothing_within_its_bounds)
 {
-    struct sight busy = {.cluster = 1, .index = 42, .low = 20, .high = 35},
-                 calm = at(42, 32);
+    struct etcd_skew_sample busy = {.cluster = 1, .index = 42, .low = 20, .high = 35},
+                            calm = at(42, 32);
 
-    cr_assert_not(sight_is_lower(&busy, &calm));
-    cr_assert_not(sight_is_lower(&calm, &busy));
-    cr_assert_not(sight_is_same(&calm, &busy));
-    cr_assert(sight_is_same(&calm, &calm));
+    cr_assert_not(etcd_skew_sample_is_lower(&busy, &calm));
+    cr_assert_not(etcd_skew_sample_is_lower(&calm, &busy));
+    cr_assert_not(etcd_skew_sample_is_same(&calm, &busy));
+    cr_assert(etcd_skew_sample_is_same(&calm, &calm));
 }
 
 Test(sight, members_of_different_clusters_are_not_compared)
 {
-    struct sight other = at(42, 22), one = at(42, 32);
+    struct etcd_skew_sample other = at(42, 22), one = at(42, 32);
 
     other.cluster = 2;
-    cr_assert_not(sight_is_lower(&other, &one));
+    cr_assert_not(etcd_skew_sample_is_lower(&other, &one));
 }
 
 /* ---- members ---- */
@@ -189,7 +189,7 @@ static enum kv_outcome ask(void)
     const struct kv_request nothing = {.kind = KV_TXN};
     enum kv_outcome outcome = KV_TOO_LARGE;
 
-    cr_assert_eq(etcd_ask(etcd, &nothing, LIMIT_MS, note, &outcome), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, note, &outcome), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
     return outcome;
 }
@@ -203,7 +203,7 @@ Test(etcd_members, equal_ones_are_asked_in_the_order_of_the_configuration)
 {
     cr_assert_eq(ask(), KV_OK);
     expect_asked(0);
-    cr_assert_str_empty(etcd_health(etcd).text);
+    cr_assert_str_empty(etcd_health(etcd).message);
 }
 
 Test(etcd_members, the_first_answer_of_one_with_lower_revisions_is_not_given)
@@ -219,12 +219,12 @@ Test(etcd_members, one_with_lower_revisions_is_named_until_it_was_replaced)
 {
     members[1].revision = 22;
     cr_assert_eq(ask(), KV_OK);
-    cr_assert_not_null(strstr(etcd_health(etcd).text, members[1].server.url));
-    cr_assert_eq(etcd_health(etcd).trouble, TROUBLE_NONE);
+    cr_assert_not_null(strstr(etcd_health(etcd).message, members[1].server.url));
+    cr_assert_eq(etcd_health(etcd).error, ETCD_ERR_NONE);
     members[1].revision = 32;
     later_ms += LIMIT_MS;
     cr_assert_eq(ask(), KV_OK);
-    cr_assert_str_empty(etcd_health(etcd).text);
+    cr_assert_str_empty(etcd_health(etcd).message);
 }
 
 Test(etcd_members, one_that_was_started_again_is_looked_at_before_its_answer_is_given)
@@ -271,7 +271,7 @@ Test(etcd_members, those_that_may_not_be_looked_at_are_asked_all_the_same)
     members[0].revision = 22;
     cr_assert_eq(ask(), KV_OK);
     expect_asked(0);
-    cr_assert_str_empty(etcd_health(etcd).text);
+    cr_assert_str_empty(etcd_health(etcd).message);
 }
 
 Test(etcd_members, one_that_says_nothing_delays_one_answer_by_a_fraction_of_a_second)
@@ -281,7 +281,7 @@ Test(etcd_members, one_that_says_nothing_delays_one_answer_by_a_fraction_of_a_se
 
     members[2].silent = true;
     cr_assert_eq(
-        etcd_ask(etcd, &(struct kv_request){.kind = KV_TXN}, LIMIT_MS, note, &outcome),
+        etcd_send(etcd, &(struct kv_request){.kind = KV_TXN}, LIMIT_MS, note, &outcome),
         ERR_OK);
     while (outcome == KV_TOO_LARGE)
         uv_run(&loop, UV_RUN_ONCE);

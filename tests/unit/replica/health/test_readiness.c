@@ -66,10 +66,10 @@ Test(served, each_state_in_which_nobody_is_served_is_told_with_its_cure)
 
         cr_assert_not_null(status, "%s", states[i].status);
         readiness_read(status, &facts);
-        readiness_judge(&facts, &served);
+        readiness_evaluate(&facts, &served);
         cr_expect_eq(served.reason, states[i].reason, "%s", states[i].status);
         cr_expect_not_null(strstr(served.what, states[i].what), "%s", served.what);
-        cr_expect_not_null(strstr(served.todo, states[i].todo), "%s", served.todo);
+        cr_expect_not_null(strstr(served.remedy, states[i].todo), "%s", served.remedy);
         json_decref(status);
     }
 }
@@ -79,9 +79,9 @@ Test(served, a_state_process_that_is_away_or_hangs_is_told)
 {
     struct readiness served;
 
-    readiness_judge(&(struct readiness_facts){.away = true, .full = true}, &served);
+    readiness_evaluate(&(struct readiness_facts){.down = true, .full = true}, &served);
     cr_expect_eq(served.reason, READINESS_AWAY);
-    readiness_judge(&(struct readiness_facts){.hangs = true, .full = true}, &served);
+    readiness_evaluate(&(struct readiness_facts){.hung = true, .full = true}, &served);
     cr_expect_eq(served.reason, READINESS_HANGS);
 }
 
@@ -90,14 +90,14 @@ Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
 {
     const struct readiness_facts facts[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = {.stopping = true},
-        [READINESS_AWAY] = {.away = true},
-        [READINESS_HANGS] = {.hangs = true},
+        [READINESS_AWAY] = {.down = true},
+        [READINESS_HANGS] = {.hung = true},
         [READINESS_REMOVED] = {.removed = true},
         [READINESS_FULL] = {.full = true},
         [READINESS_JOINING] = {.joining = true, .alone = true},
         [READINESS_COPIES] = {.copies_missing = true, .copies = 100, .nodes = 99},
         [READINESS_WORKERS] = {.workers = 1},
-        [READINESS_DESCRIPTORS] = {.workers = 1, .lacking = 1},
+        [READINESS_DESCRIPTORS] = {.workers = 1, .exhausted = 1},
         [READINESS_REFUSED] = {.refused_from =
                                    "1111:2222:3333:4444:5555:6666:7777:8888"}};
 
@@ -105,12 +105,13 @@ Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
          reason < READINESS_REASON_COUNT; reason++) {
         struct readiness served;
 
-        readiness_judge(&facts[reason], &served);
+        readiness_evaluate(&facts[reason], &served);
         cr_expect_eq(served.reason, reason);
         cr_expect_gt(strlen(readiness_name(reason)), 3);
         cr_expect_gt(strlen(served.what), 10);
-        cr_expect_gt(strlen(served.todo), 10);
+        cr_expect_gt(strlen(served.remedy), 10);
         cr_expect_lt(strlen(served.what), sizeof served.what - 1, "%s", served.what);
-        cr_expect_lt(strlen(served.todo), sizeof served.todo - 1, "%s", served.todo);
+        cr_expect_lt(strlen(served.remedy), sizeof served.remedy - 1, "%s",
+                     served.remedy);
     }
 }

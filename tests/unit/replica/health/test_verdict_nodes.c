@@ -119,7 +119,7 @@ static void expect(size_t count, const char *text)
     size_t found = 0;
 
     said[0] = '\0';
-    verdict_nodes(status, note, &found);
+    verdict_nodes_check(status, note, &found);
     cr_assert(found == count && strstr(said, text) != NULL, "%s", said);
 }
 

@@ -98,7 +98,7 @@ static void turn(void)
 {
     uint64_t due_ms;
 
-    dialer_turn(wire, clock_mono_ms(), &due_ms);
+    dialer_tick(wire, clock_mono_ms(), &due_ms);
     uv_run(&loop, UV_RUN_NOWAIT);
     poll(NULL, 0, 1);
 }
@@ -160,16 +160,16 @@ Test(wire, messages_go_both_ways_and_come_whole_however_they_are_cut)
     dialer_send(wire, (const uint8_t *)"hi", 2);
     expect_bytes(fd, message, sizeof message);
     for (size_t i = 0; i < sizeof message; i++) {
-        cr_expect_not(dialer_take(wire, &bytes, &len));
+        cr_expect_not(dialer_receive(wire, &bytes, &len));
         say(fd, message + i, 1);
         for (int n = 0; n < 3; n++)
             turn();
     }
-    while (!dialer_take(wire, &bytes, &len))
+    while (!dialer_receive(wire, &bytes, &len))
         turn();
     cr_assert_eq(len, 2);
     cr_expect_arr_eq(bytes, "hi", 2);
-    cr_expect_not(dialer_take(wire, &bytes, &len));
+    cr_expect_not(dialer_receive(wire, &bytes, &len));
     close(fd);
 }
 
@@ -181,7 +181,7 @@ Test(wire, if_the_program_at_one_address_is_refused_the_name_s_next_one_is_tried
     dial("both.test");
     fd = greet();
     open_door_at(INADDR_LOOPBACK + 1);
-    dialer_refuse(wire, clock_mono_ms());
+    dialer_reject(wire, clock_mono_ms());
     close(fd);
     close(accept_one());
     cr_expect_lt(accept(first, NULL, NULL), 0, "not the first one again");
@@ -224,7 +224,7 @@ Test(wire, many_great_messages_that_wait_are_all_there_later)
 
         sent += n > 0 ? (size_t)n : 0;
         turn();
-        if (n > 0 || !dialer_take(wire, &bytes, &len))
+        if (n > 0 || !dialer_receive(wire, &bytes, &len))
             continue;
         cr_assert_eq(len, 300000);
         taken++;
@@ -257,7 +257,7 @@ Test(wire, a_peer_that_refuses_is_tried_less_and_less_often_and_found_when_it_is
     dial("127.0.0.1");
     close(door);
     while (clock_mono_ms() - begun_ms < 3000) {
-        dialer_turn(wire, clock_mono_ms(), &due_ms);
+        dialer_tick(wire, clock_mono_ms(), &due_ms);
         uv_run(&loop, UV_RUN_NOWAIT);
         poll(NULL, 0, 1);
         if (due_ms != last_ms)
@@ -268,7 +268,7 @@ Test(wire, a_peer_that_refuses_is_tried_less_and_less_often_and_found_when_it_is
     cr_expect_leq(tries, 12, "%u", tries);
     open_door();
     close(greet());
-    cr_expect_lt(clock_mono_ms() - begun_ms, 3000 + 2 * DIALER_AGAIN_MAX_MS);
+    cr_expect_lt(clock_mono_ms() - begun_ms, 3000 + 2 * DIALER_BACKOFF_MAX_MS);
 }
 
 Test(wire, a_peer_that_was_just_heard_is_tried_at_once)
@@ -280,11 +280,11 @@ Test(wire, a_peer_that_was_just_heard_is_tried_at_once)
     do {
         turn();
         now_ms = clock_mono_ms();
-        dialer_turn(wire, now_ms, &due_ms);
-    } while (!dialer_has_failed(wire) || due_ms <= now_ms + DIALER_AGAIN_MIN_MS);
-    dialer_begin(wire);
+        dialer_tick(wire, now_ms, &due_ms);
+    } while (!dialer_has_failed(wire) || due_ms <= now_ms + DIALER_BACKOFF_MIN_MS);
+    dialer_retry_now(wire);
     open_door();
-    dialer_turn(wire, now_ms, &due_ms);
+    dialer_tick(wire, now_ms, &due_ms);
     cr_expect_not(dialer_has_failed(wire), "it is being tried");
     close(greet());
 }
@@ -308,7 +308,7 @@ Test(wire, a_try_that_nobody_has_answered_is_begun_anew_when_the_peer_is_heard)
     cr_assert_eq(listen(door, 8), 0);
     close(accept(door, NULL, NULL));
     begun_ms = clock_mono_ms();
-    dialer_begin(wire);
+    dialer_retry_now(wire);
     close(greet());
     cr_expect_lt(clock_mono_ms() - begun_ms, 600);
     close(waiting);
@@ -325,5 +325,5 @@ Test(wire, one_that_ends_in_the_middle_of_a_try_leaves_nothing)
     uint64_t due_ms;
 
     dial("localhost");
-    dialer_turn(wire, clock_mono_ms(), &due_ms);
+    dialer_tick(wire, clock_mono_ms(), &due_ms);
 }
