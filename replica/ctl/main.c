@@ -13,36 +13,36 @@
  * available to the [programs] group, uses the API socket instead. */
 static enum ctl_exit open_node(struct ctl *ctl, bool allows_api_socket)
 {
-    static struct ctl_where location;
-    enum ctl_exit code = ctl_find(ctl, &location);
+    static struct ctl_location location;
+    enum ctl_exit code = ctl_locate_node(ctl, &location);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     snprintf(ctl->archive, sizeof ctl->archive, "%s", location.archive);
     if (allows_api_socket && location.socket[0] != '\0' &&
         access(location.state_dir, X_OK) != 0 && errno == EACCES) {
         ctl_node_open_socket(&ctl->node, location.socket);
-        return CTL_FINE;
+        return CTL_OK;
     }
     return ctl_node_open(&ctl->node, location.state_dir, location.node_name) == ERR_OK
-               ? CTL_FINE
-               : CTL_NOT_FINE;
+               ? CTL_OK
+               : CTL_FAILED;
 }
 
 /* Opens the node, if the command needs one, and runs the command. */
-static enum ctl_exit execute(const struct ctl_words *cmdline,
+static enum ctl_exit execute(const struct ctl_cmdline *cmdline,
                              const struct ctl_command *command)
 {
     static struct ctl ctl;
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    ctl.words = cmdline;
+    ctl.cmdline = cmdline;
     ctl.json = cmdline->option[CTL_OPT_JSON] != NULL;
-    if (getcwd(ctl.here, sizeof ctl.here) == NULL)
-        ctl.here[0] = '\0';
+    if (getcwd(ctl.cwd, sizeof ctl.cwd) == NULL)
+        ctl.cwd[0] = '\0';
     if (!command->without_node)
-        code = open_node(&ctl, command->for_group);
-    if (code != CTL_FINE)
+        code = open_node(&ctl, command->allows_api_socket);
+    if (code != CTL_OK)
         return code;
     code = command->run(&ctl);
     ctl_node_close(&ctl.node);
@@ -50,65 +50,67 @@ static enum ctl_exit execute(const struct ctl_words *cmdline,
 }
 
 /* Looks up the command, validates its options and argument count, and runs it. */
-static enum ctl_exit run_command(const struct ctl_words *cmdline)
+static enum ctl_exit run_command(const struct ctl_cmdline *cmdline)
 {
     const struct ctl_command *command;
 
     if (cmdline->command == NULL)
-        return ctl_usage("a command is missing");
+        return ctl_usage_error("a command is missing");
     command = ctl_command_find(cmdline->command);
     if (command == NULL)
         return CTL_USAGE;
     for (int i = 0; i < CTL_OPTIONS; i++)
-        if (cmdline->option[i] != NULL && !ctl_command_takes(command, (enum ctl_option)i))
-            return ctl_usage("%s does not take --%s", command->name,
-                             ctl_option_rows[i].name);
+        if (cmdline->option[i] != NULL &&
+            !ctl_command_accepts(command, (enum ctl_option)i))
+            return ctl_usage_error("%s does not take --%s", command->name,
+                                   ctl_option_rows[i].name);
     if (cmdline->option[CTL_OPT_HELP] != NULL) {
         ctl_help(command);
-        return CTL_FINE;
+        return CTL_OK;
     }
-    if (cmdline->args < command->least)
-        return ctl_usage("%s needs more words: tallyctl %s %s", command->name,
-                         command->name, command->args);
-    if (cmdline->args > command->most)
-        return ctl_usage("%.64s is one word too many", cmdline->arg[command->most]);
+    if (cmdline->arg_count < command->min_args)
+        return ctl_usage_error("%s needs more words: tallyctl %s %s", command->name,
+                               command->name, command->args);
+    if (cmdline->arg_count > command->max_args)
+        return ctl_usage_error("%.64s is one word too many",
+                               cmdline->arg[command->max_args]);
     return execute(cmdline, command);
 }
 
 /* Handles --version and a bare --help; otherwise runs the command. */
-static enum ctl_exit handle_cmdline(const struct ctl_words *cmdline)
+static enum ctl_exit handle_cmdline(const struct ctl_cmdline *cmdline)
 {
     if (cmdline->option[CTL_OPT_VERSION] != NULL) {
         puts("tallyctl " TALLY_VERSION);
-        return CTL_FINE;
+        return CTL_OK;
     }
     if (cmdline->option[CTL_OPT_HELP] != NULL && cmdline->command == NULL) {
         ctl_help(NULL);
-        return CTL_FINE;
+        return CTL_OK;
     }
     if (cmdline->option[CTL_OPT_CONF] != NULL && cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage("-c and -d are two ways to say the same: give one");
+        return ctl_usage_error("-c and -d are two ways to say the same: give one");
     if (sodium_init() < 0) {
         ctl_complain("cannot set up libsodium");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     return run_command(cmdline);
 }
 
 int main(int argc, char **argv)
 {
-    struct ctl_words cmdline;
+    struct ctl_cmdline cmdline;
     enum ctl_exit code;
     char error[256];
 
     std_fds_ensure_open();
     ctl_out_open(NULL, false);
     log_init("tallyctl", LOG_LEVEL_WARN);
-    if (!ctl_words_read(argc, argv, &cmdline, error, sizeof error))
-        return (int)ctl_usage("%s", error);
+    if (!ctl_cmdline_parse(argc, argv, &cmdline, error, sizeof error))
+        return (int)ctl_usage_error("%s", error);
     ctl_out_open(cmdline.option[CTL_OPT_COLOR], cmdline.option[CTL_OPT_UTC] != NULL);
     code = handle_cmdline(&cmdline);
-    if (!ctl_out_close() && code == CTL_FINE)
-        code = CTL_NOT_FINE;
+    if (!ctl_out_close() && code == CTL_OK)
+        code = CTL_FAILED;
     return (int)code;
 }

@@ -10,21 +10,21 @@
 /* Sends the request whose verb has the same name as the command. */
 static enum ctl_exit request_run(struct ctl *ctl)
 {
-    const char *verb = ctl->words->command;
-    struct question question;
-    enum ctl_exit code = question_read(ctl, verb, ctl->words->arg[0], &question);
+    const char *verb = ctl->cmdline->command;
+    struct ctl_component_request question;
+    enum ctl_exit code = ctl_component_parse(ctl, verb, ctl->cmdline->arg[0], &question);
     json_t *reply = NULL;
 
-    if (code == CTL_FINE)
-        code = question_ask(ctl, verb, &question, &reply);
-    if (code != CTL_FINE)
+    if (code == CTL_OK)
+        code = ctl_component_submit(ctl, verb, &question, &reply);
+    if (code != CTL_OK)
         return code;
     if (ctl->json)
         ctl_print_json(reply);
     else
         printf("%" PRId64 "\n", (int64_t)json_get_number(reply, "number"));
     json_decref(reply);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static bool print_name(void *arg, const json_t *item)
@@ -43,14 +43,15 @@ static bool print_name(void *arg, const json_t *item)
 
 static enum ctl_exit names_run(struct ctl *ctl)
 {
-    return listing_each(ctl, "names", ctl->words->arg[0], print_name, ctl);
+    return listing_each(ctl, "names", ctl->cmdline->arg[0], print_name, ctl);
 }
 
-#define COMMAND(word, what, is_verb, function)                                   \
-    &(const struct ctl_command)                                                  \
-    {                                                                            \
-        .name = (word), .args = "SET", .least = 1, .most = 1, .line = (what),    \
-        .text = "NAMES.md has examples.\n", .asks = (is_verb), .run = (function) \
+#define COMMAND(word, what, is_verb, function)                                          \
+    &(const struct ctl_command)                                                         \
+    {                                                                                   \
+        .name = (word), .args = "SET", .min_args = 1, .max_args = 1, .summary = (what), \
+        .description = "NAMES.md has examples.\n", .has_verb_options = (is_verb),       \
+        .run = (function)                                                               \
     }
 
 const struct ctl_command *const ctl_names_commands[] = {

@@ -8,7 +8,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check_text(const struct piece *text)
+static void check_text(const struct slice *text)
 {
     if (text->at[text->len] != '\0')
         abort();
@@ -16,17 +16,17 @@ static void check_text(const struct piece *text)
 
 static void read_all(const char *name, const char *text, size_t size)
 {
-    static struct note_row row;
-    struct note_rows rows;
+    static struct notes_file_row row;
+    struct notes_file rows;
     unsigned line = 0;
 
-    if (note_rows_begin(&rows, name, text, size) != NULL)
+    if (notes_file_init(&rows, name, text, size) != NULL)
         return;
-    while (note_rows_next(&rows, &row)) {
+    while (notes_file_next(&rows, &row)) {
         if (row.line <= line)
             abort();
         line = row.line;
-        if (row.wrong != NULL)
+        if (row.error != NULL)
             continue;
         check_text(&row.name);
         check_text(&row.of);

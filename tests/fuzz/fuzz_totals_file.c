@@ -8,18 +8,18 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void check(const struct totals_row *row)
+static void check(const struct totals_file_row *row)
 {
-    if (row->wrong[0] == '\0') {
+    if (row->error[0] == '\0') {
         if (!(name_valid(row->name, strlen(row->name)) ||
-              (row->sum && row->name[0] == '\0')) ||
+              (row->is_sum && row->name[0] == '\0')) ||
             row->total < 0)
             abort();
         return;
     }
-    if (row->name[0] != '\0' || !lenient_is_utf8(row->wrong))
+    if (row->name[0] != '\0' || !lenient_is_utf8(row->error))
         abort();
-    for (const char *at = row->wrong; *at != '\0'; at++)
+    for (const char *at = row->error; *at != '\0'; at++)
         if ((unsigned char)*at < ' ' || *at == 0x7f)
             abort();
 }
@@ -28,16 +28,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     char *text =
         malloc(size > 0 ? size : 1); /* no byte more: a read behind the end is seen */
-    struct totals t;
-    struct totals_row row;
+    struct totals_file t;
+    struct totals_file_row row;
     unsigned line = 0;
 
     if (text == NULL)
         abort();
     if (size > 0)
         memcpy(text, data, size);
-    totals_begin(&t, text, size);
-    while (totals_next(&t, &row)) {
+    totals_file_init(&t, text, size);
+    while (totals_file_next(&t, &row)) {
         if (row.line <= line)
             abort();
         line = row.line;

@@ -43,7 +43,7 @@ static bool parse_id(const char *text, struct id *id)
 
 static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *request)
 {
-    const struct ctl_words *cmdline = ctl->words;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
     const char *reason = cmdline->option[CTL_OPT_REASON];
     int32_t amount;
     struct id id;
@@ -51,17 +51,17 @@ static enum ctl_exit parse_args(const struct ctl *ctl, struct msg_request *reque
     if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
     if (!parse_amount(cmdline->arg[1], &amount))
-        return ctl_usage("%.80s: expected a number from %d to %d, and not 0",
-                         cmdline->arg[1], INT32_MIN, INT32_MAX);
+        return ctl_usage_error("%.80s: expected a number from %d to %d, and not 0",
+                               cmdline->arg[1], INT32_MIN, INT32_MAX);
     if (reason == NULL || *reason == '\0')
-        return ctl_usage("a correction needs a --reason, which the log will hold");
+        return ctl_usage_error("a correction needs a --reason, which the log will hold");
     if (!ctl_check_reason(reason))
         return CTL_USAGE;
     if (!parse_id(cmdline->option[CTL_OPT_ID], &id))
-        return ctl_usage("--id: expected %d hexadecimal digits", ID_HEX);
-    *request = correct_request(cmdline->arg[0], amount, reason);
+        return ctl_usage_error("--id: expected %d hexadecimal digits", ID_HEX);
+    *request = correction_request(cmdline->arg[0], amount, reason);
     request->id = id;
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- output ---- */
@@ -93,9 +93,9 @@ static void print_failure(enum status status, const char *id)
     if (status == STATUS_UNKNOWN)
         ctl_complain(
             "%s. Run the same command again with --id %s: it counts at most once",
-            correct_refusal(status), id);
+            correction_strerror(status), id);
     else
-        ctl_complain("%s", correct_refusal(status));
+        ctl_complain("%s", correction_strerror(status));
 }
 
 /* Warns that the correction created a new counter, which may be a typo. The warning goes
@@ -126,15 +126,15 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct correction
         print_json(c, id, lookup->is_new);
     if (!status_has_number(c->response.status)) {
         print_failure(c->response.status, id);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (!ctl->json)
         printf("%.*s %+" PRId32 ": the total is now %" PRId64 " (%s), id %s\n",
                c->request.name_len, c->request.name, c->request.amount, c->response.total,
                status_name(c->response.status), id);
     if (lookup->is_new)
-        warn_new_counter(c, lookup->meant);
-    return CTL_FINE;
+        warn_new_counter(c, lookup->suggestion);
+    return CTL_OK;
 }
 
 static enum ctl_exit add_run(struct ctl *ctl)
@@ -143,24 +143,24 @@ static enum ctl_exit add_run(struct ctl *ctl)
     struct unknown_name lookup;
     enum ctl_exit code = parse_args(ctl, &correction.request);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    lookup = unknown_name_look(&ctl->node, ctl->words->arg[0]);
-    code = correct_ask(&correction.request, &correction.response);
-    return code == CTL_FINE ? print_result(ctl, &correction, &lookup) : code;
+    lookup = unknown_name_check(&ctl->node, ctl->cmdline->arg[0]);
+    code = correction_submit(&correction.request, &correction.response);
+    return code == CTL_OK ? print_result(ctl, &correction, &lookup) : code;
 }
 
 const struct ctl_command ctl_add_command = {
     .name = "add",
     .args = "NAME N",
-    .least = 2,
-    .most = 2,
-    .line = "correct a counter: add N, which may be negative",
-    .text =
+    .min_args = 2,
+    .max_args = 2,
+    .summary = "correct a counter: add N, which may be negative",
+    .description =
         "A correction is a count: it is signed, stands in the log with its reason, and\n"
         "reaches all nodes. N is at most 2147483647. With the --id that was printed,\n"
         "the same correction counts once, however often it is asked for. Only a running\n"

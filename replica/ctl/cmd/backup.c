@@ -41,10 +41,10 @@ static enum ctl_exit ask_end(struct backup *b)
 {
     enum ctl_exit code = ctl_request(b->ctl, ctl_plain_request("status"), &b->status);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     b->end = json_get_unsigned(json_object_get(b->status, "log"), "end");
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* Everything that was answered before now is durable before `end`. */
@@ -52,27 +52,27 @@ static enum ctl_exit choose_end(struct backup *b)
 {
     for (int i = 0; i < OPEN_TRIES; i++) {
         enum err err = copy_open(&b->copy, "log");
-        enum ctl_exit code = CTL_FINE;
+        enum ctl_exit code = CTL_OK;
 
         if (err != ERR_OK && err != ERR_AGAIN)
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         json_decref(b->status);
         b->status = NULL;
         if (err == ERR_OK)
             code = ask_end(b);
-        if (code != CTL_FINE)
+        if (code != CTL_OK)
             return code;
         if (err == ERR_OK && copy_reaches(&b->copy, b->end))
-            return CTL_FINE;
+            return CTL_OK;
         if (err == ERR_OK && json_is_null(json_object_get(b->status, "position")) &&
             json_get_number(b->status, "streams") == 0) {
             ctl_complain("nothing was ever counted here: there is nothing to back up");
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         }
         copy_close(&b->copy);
     }
     ctl_complain("the log's files change faster than they can be opened: try again");
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* ---- making it ---- */
@@ -90,7 +90,7 @@ static enum ctl_exit tell(const struct backup *b, enum err err)
                      b->target, size);
     else
         ctl_complain("no backup was made: %s", err_name(err));
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static enum err copy_key(const struct backup *b)
@@ -155,7 +155,7 @@ static enum err fill(struct backup *b)
     if (err == ERR_OK && b->with_key)
         err = copy_key(b);
     if (err == ERR_OK)
-        err = backup_copy_nodes(".", NULL, &b->place);
+        err = backup_copy_roster(".", NULL, &b->place);
     if (err == ERR_OK)
         err = make_manifest(b);
     if (err == ERR_OK && interrupt_seen())
@@ -185,7 +185,7 @@ static enum ctl_exit make(struct backup *b)
     enum err err = place_open(&b->place, b->beside, true);
 
     if (err == ERR_REFUSED)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     if (err != ERR_OK)
         return tell(b, err);
     err = fill(b);
@@ -196,7 +196,7 @@ static enum ctl_exit make(struct backup *b)
     if (err != ERR_OK)
         place_undo(&b->place);
     place_close(&b->place);
-    return err == ERR_OK ? CTL_FINE : tell(b, err);
+    return err == ERR_OK ? CTL_OK : tell(b, err);
 }
 
 /* ---- the command ---- */
@@ -236,23 +236,23 @@ static void print_text(const struct backup *b)
 
 static enum ctl_exit choose_target(struct backup *b)
 {
-    const char *word = b->ctl->words->arg[0];
+    const char *word = b->ctl->cmdline->arg[0];
     struct stat st;
 
-    if (!ctl_path(b->ctl, word, b->target))
+    if (!ctl_resolve_path(b->ctl, word, b->target))
         return CTL_USAGE;
     if (strlen(b->target) + sizeof "/log/0000000000000000.checkpoint.new" > PATH_MAX)
-        return ctl_usage("%.64s...: the path is too long", word);
+        return ctl_usage_error("%.64s...: the path is too long", word);
     snprintf(b->beside, sizeof b->beside, "%.*s.new", PATH_MAX - 8, b->target);
-    if (b->ctl->node.backup) {
+    if (b->ctl->node.is_backup) {
         ctl_complain("this is a backup already: copy its folder instead");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (lstat(b->target, &st) != 0)
-        return CTL_FINE;
+        return CTL_OK;
     ctl_complain("%s is there already, and is not replaced: name another folder",
                  b->target);
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static enum ctl_exit backup_run(struct ctl *ctl)
@@ -261,17 +261,17 @@ static enum ctl_exit backup_run(struct ctl *ctl)
     enum ctl_exit code;
 
     b.ctl = ctl;
-    b.with_key = ctl->words->option[CTL_OPT_WITH_KEY] != NULL;
+    b.with_key = ctl->cmdline->option[CTL_OPT_WITH_KEY] != NULL;
     b.place = (struct place){.owner = (uid_t)-1, .group = (gid_t)-1};
     interrupt_catch();
     code = choose_target(&b);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = choose_end(&b);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = make(&b);
-    if (code == CTL_FINE && ctl->json)
+    if (code == CTL_OK && ctl->json)
         print_json(&b);
-    else if (code == CTL_FINE)
+    else if (code == CTL_OK)
         print_text(&b);
     copy_close(&b.copy);
     json_decref(b.status);
@@ -282,10 +282,10 @@ static enum ctl_exit backup_run(struct ctl *ctl)
 const struct ctl_command ctl_backup_command = {
     .name = "backup",
     .args = "FOLDER",
-    .least = 1,
-    .most = 1,
-    .line = "a verified copy of the log, while it is written",
-    .text =
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "a verified copy of the log, while it is written",
+    .description =
         "FOLDER must not be there yet. All that was answered before it began is in it,\n"
         "and every hash and signature is checked; status, log, verify and the like read\n"
         "it with -d. Without --with-key the node's private key is not in it: whoever\n"

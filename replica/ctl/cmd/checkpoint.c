@@ -19,7 +19,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
         json_t *status;
         enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
 
-        if (code != CTL_FINE)
+        if (code != CTL_OK)
             return code;
         *number = json_get_number(json_object_get(status, "checkpoint"), "number");
         busy = json_get_true(status, "busy");
@@ -28,7 +28,7 @@ static enum ctl_exit await_checkpoint(struct ctl *ctl, json_int_t last,
         if (busy && *number <= last)
             poll(NULL, 0, POLL_MS);
     }
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit checkpoint_run(struct ctl *ctl)
@@ -43,16 +43,16 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("checkpoint"), &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     last = json_get_number(response, "last");
     json_decref(response);
     code = await_checkpoint(ctl, last, &number, &disk_full);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (number <= last && disk_full) {
         ctl_complain("no checkpoint was made: the disk is full");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (ctl->json)
         ctl_print_json_new(
@@ -61,15 +61,15 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
         printf("checkpoint %" JSON_INTEGER_FORMAT " is on disk\n", number);
     else
         printf("nothing has changed since checkpoint %" JSON_INTEGER_FORMAT "\n", number);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_checkpoint_command = {
     .name = "checkpoint",
-    .line = "make a checkpoint now",
-    .text = "Ends once it is on disk.\n"
-            "\n"
-            "Example: so that the next start has little to read\n"
-            "  tallyctl checkpoint\n",
+    .summary = "make a checkpoint now",
+    .description = "Ends once it is on disk.\n"
+                   "\n"
+                   "Example: so that the next start has little to read\n"
+                   "  tallyctl checkpoint\n",
     .run = checkpoint_run,
 };

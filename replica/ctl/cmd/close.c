@@ -22,14 +22,14 @@ static void print_result(const struct ctl *ctl, const json_t *response, const ch
  * scripts parse standard output. */
 static void warn_if_unknown(struct ctl_node *node, const char *name)
 {
-    const struct unknown_name lookup = unknown_name_look(node, name);
-    const bool has_suggestion = lookup.meant[0] != '\0';
+    const struct unknown_name lookup = unknown_name_check(node, name);
+    const bool has_suggestion = lookup.suggestion[0] != '\0';
 
     if (lookup.is_new)
         ctl_complain("no counter has the name %s. Unless calls have vote=%s, nobody has "
                      "voted there%s%s%s",
-                     name, name, has_suggestion ? ". Did you mean " : "", lookup.meant,
-                     has_suggestion ? "?" : "");
+                     name, name, has_suggestion ? ". Did you mean " : "",
+                     lookup.suggestion, has_suggestion ? "?" : "");
 }
 
 static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
@@ -38,40 +38,41 @@ static enum ctl_exit close_vote(struct ctl *ctl, const char *name)
     enum ctl_exit code =
         ctl_request(ctl,
                     json_pack("{s:s, s:s, s:b}", "do", "close", "name", name, "forget",
-                              ctl->words->option[CTL_OPT_FORGET] != NULL),
+                              ctl->cmdline->option[CTL_OPT_FORGET] != NULL),
                     &response);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     print_result(ctl, response, name);
     if (json_get_true(response, "changed"))
         warn_if_unknown(&ctl->node, name);
     json_decref(response);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit close_run(struct ctl *ctl)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    if (!ctl_check_names(ctl->words->arg, ctl->words->args))
+    if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count))
         return CTL_USAGE;
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node writes its log");
         return CTL_UNREACHABLE;
     }
-    for (int i = 0; i < ctl->words->args && code == CTL_FINE && !ctl_out_broken(); i++)
-        code = close_vote(ctl, ctl->words->arg[i]);
+    for (int i = 0; i < ctl->cmdline->arg_count && code == CTL_OK && !ctl_out_broken();
+         i++)
+        code = close_vote(ctl, ctl->cmdline->arg[i]);
     return code;
 }
 
 const struct ctl_command ctl_close_command = {
     .name = "close",
     .args = "NAME...",
-    .least = 1,
-    .most = CTL_MANY,
-    .line = "end votes: nobody can vote in them any longer",
-    .text =
+    .min_args = 1,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "end votes: nobody can vote in them any longer",
+    .description =
         "NAME is that of vote= in AGI(), or of the counter where there is none. The\n"
         "totals stay, and voters who call again still hear their first number. With\n"
         "--forget the nodes forget the voters: do that once tallyctl peers says that none\n"

@@ -53,7 +53,7 @@ const struct ctl_command *ctl_command_find(const char *name)
     if (near.best != NULL)
         ctl_complain("%s is no command: did you mean %s?", name, near.best);
     else
-        ctl_usage("%.64s is no command", name);
+        ctl_usage_error("%.64s is no command", name);
     return NULL;
 }
 
@@ -64,13 +64,13 @@ static bool is_listed(const struct ctl_option_help *list, enum ctl_option option
     return list->help != NULL;
 }
 
-bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option)
+bool ctl_command_accepts(const struct ctl_command *command, enum ctl_option option)
 {
     const char *name = ctl_option_rows[option].name;
     enum verb_option verb_option = verb_find_option(name, strlen(name));
 
     return is_listed(ctl_common_options, option) || is_listed(command->option, option) ||
-           (command->asks && verb_option != VERB_OPTIONS &&
+           (command->has_verb_options && verb_option != VERB_OPTIONS &&
             verb_accepts(component_verb_by_name(command->name), VERB_IN_CTL,
                          verb_option));
 }
@@ -100,7 +100,8 @@ static void print_options(const struct ctl_option_help *list,
         const struct ctl_option_row *row = &ctl_option_rows[o->option];
         const char *value = value_names != NULL ? value_names[o->option] : NULL;
 
-        print_option(row->letter, row->name, value != NULL ? value : row->value, o->help);
+        print_option(row->letter, row->name, value != NULL ? value : row->value_name,
+                     o->help);
     }
 }
 
@@ -122,7 +123,7 @@ static void print_usage(void)
         char left[32];
 
         snprintf(left, sizeof left, "%s %s", c->name, c->args != NULL ? c->args : "");
-        printf("  %-24s %s\n", left, c->line);
+        printf("  %-24s %s\n", left, c->summary);
     }
     puts("\nOptions of every command:");
     print_options(ctl_common_options, NULL);
@@ -141,35 +142,35 @@ void ctl_help(const struct ctl_command *command)
     }
     printf("usage: tallyctl [OPTION]... %s%s%s\n", command->name,
            command->args != NULL ? " " : "", command->args != NULL ? command->args : "");
-    printf("%c%s.\n\n", toupper(command->line[0]), command->line + 1);
-    if (command->asks)
+    printf("%c%s.\n\n", toupper(command->summary[0]), command->summary + 1);
+    if (command->has_verb_options)
         print_verb_options(component_verb_by_name(command->name));
-    print_options(command->option, command->value);
-    if (command->asks || command->option[0].help != NULL)
+    print_options(command->option, command->value_name);
+    if (command->has_verb_options || command->option[0].help != NULL)
         puts("and those of every command, which tallyctl --help tells.\n");
-    fputs(command->text, stdout);
+    fputs(command->description, stdout);
 }
 
 static enum ctl_exit help_run(struct ctl *ctl)
 {
     const struct ctl_command *command = NULL;
 
-    if (ctl->words->args > 0) {
-        command = ctl_command_find(ctl->words->arg[0]);
+    if (ctl->cmdline->arg_count > 0) {
+        command = ctl_command_find(ctl->cmdline->arg[0]);
         if (command == NULL)
             return CTL_USAGE;
     }
     ctl_help(command);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_help_command = {
     .name = "help",
     .args = "[COMMAND]",
-    .most = 1,
-    .line = "this, or all about a command",
-    .text = "Example:\n"
-            "  tallyctl help counters\n",
+    .max_args = 1,
+    .summary = "this, or all about a command",
+    .description = "Example:\n"
+                   "  tallyctl help counters\n",
     .without_node = true,
     .run = help_run,
 };

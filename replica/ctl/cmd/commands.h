@@ -47,7 +47,7 @@ extern const struct ctl_option_help ctl_common_options[];
 /* Looks up a command by name. If there is none, prints a hint to standard error and
  * returns NULL. */
 const struct ctl_command *ctl_command_find(const char *name);
-bool ctl_command_takes(const struct ctl_command *command, enum ctl_option option);
+bool ctl_command_accepts(const struct ctl_command *command, enum ctl_option option);
 
 /* Prints the help for `command`, or tallyctl's general usage if it is NULL. */
 void ctl_help(const struct ctl_command *command);

@@ -111,13 +111,13 @@ static enum ctl_exit show(struct ctl *ctl, const char *path)
 
     if (conf == NULL) {
         ctl_complain("%s", error.text);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (!ctl->json)
         printf("# %s; a value without a line is the default\n", conf->path);
     conf_each(conf, show_value, &s);
     conf_free(conf);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- config check ---- */
@@ -216,19 +216,20 @@ static enum ctl_exit check(const struct ctl *ctl, const char *path)
                nodeless ? " for tally-agi alone: a node needs state = FOLDER in [node]"
                         : "");
     conf_free(conf);
-    return valid ? CTL_FINE : CTL_NOT_FINE;
+    return valid ? CTL_OK : CTL_FAILED;
 }
 
 static enum ctl_exit config_run(struct ctl *ctl)
 {
-    const struct ctl_words *cmdline = ctl->words;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
     const char *path = cmdline->option[CTL_OPT_CONF];
 
     if (cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage("config is about a file: give it with -c, or behind check");
-    if (cmdline->args > 1 && path != NULL)
-        return ctl_usage("-c and %.64s are two files: give one", cmdline->arg[1]);
-    if (cmdline->args > 1)
+        return ctl_usage_error(
+            "config is about a file: give it with -c, or behind check");
+    if (cmdline->arg_count > 1 && path != NULL)
+        return ctl_usage_error("-c and %.64s are two files: give one", cmdline->arg[1]);
+    if (cmdline->arg_count > 1)
         path = cmdline->arg[1];
     if (path == NULL)
         path = ctl_default_conf;
@@ -236,16 +237,16 @@ static enum ctl_exit config_run(struct ctl *ctl)
         return check(ctl, path);
     if (strcmp(cmdline->arg[0], "show") == 0)
         return show(ctl, path);
-    return ctl_usage("config %.64s: expected check or show", cmdline->arg[0]);
+    return ctl_usage_error("config %.64s: expected check or show", cmdline->arg[0]);
 }
 
 const struct ctl_command ctl_config_command = {
     .name = "config",
     .args = "check|show [FILE]",
-    .least = 1,
-    .most = 2,
-    .line = "check a tally.conf, or show what is in force by it",
-    .text =
+    .min_args = 1,
+    .max_args = 2,
+    .summary = "check a tally.conf, or show what is in force by it",
+    .description =
         "check reads the file as tallyd would, scripts included, and names the first\n"
         "mistake with its line. show tells every value and the line it stands on, or\n"
         "that it is the default. A running node uses what it read last: see reload.\n"

@@ -11,7 +11,7 @@
 
 /* How long the node may wait before it responds with status UNKNOWN. Shorter than
  * tallyctl's own timeout, so that this response still arrives. */
-enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
+enum { NODE_WAIT_MS = CTL_TIMEOUT_MS - 1000 };
 
 struct count_args {
     struct verb_args given;
@@ -22,7 +22,8 @@ struct count_args {
 
 /* The node validates requests too, but its error messages cannot name command-line
  * options such as --by. */
-static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct count_args *args)
+static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline,
+                                struct count_args *args)
 {
     struct verb_args *given = &args->given;
     char error[VERB_ERROR_SIZE];
@@ -32,17 +33,17 @@ static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct count_ar
                                 .id = cmdline->option[CTL_OPT_ID]};
     given->name = (struct voter_text){.at = args->counter, .len = strlen(args->counter)};
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
-        const char *text = ctl_words_named(cmdline, verb_options[o].name);
+        const char *text = ctl_cmdline_option(cmdline, verb_options[o].name);
 
         if (text != NULL)
             given->option[o] = (struct voter_text){
                 .at = text, .len = strlen(text), .from = VOTER_FROM_USER};
     }
     if (!verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, given, &request, error))
-        return ctl_usage("%s", error);
+        return ctl_usage_error("%s", error);
     args->by = request.amount;
     args->max = request.max;
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
@@ -99,11 +100,11 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct count_args
     }
     if (error != NULL) {
         ctl_complain("%s", error);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (!ctl->json)
         printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(response, "number"));
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* Submits `request`, frees it, and prints the result. */
@@ -111,15 +112,15 @@ static enum ctl_exit submit(struct ctl *ctl, const struct count_args *args,
                             json_t *request)
 {
     json_t *response;
-    enum err err = ctl_get_reply(&ctl->node, request, &response);
+    enum err err = ctl_node_request_raw(&ctl->node, request, &response);
     enum ctl_exit code;
 
-    if (err != ERR_OK && !ctl->node.unsure) {
-        ctl_node_complain(&ctl->node, err, "nothing was counted: ");
+    if (err != ERR_OK && !ctl->node.outcome_unknown) {
+        ctl_node_print_error(&ctl->node, err, "nothing was counted: ");
         return CTL_UNREACHABLE;
     }
     if (err != ERR_OK)
-        ctl_node_complain(&ctl->node, err, "");
+        ctl_node_print_error(&ctl->node, err, "");
     code = print_result(ctl, args, response);
     json_decref(response);
     return code;
@@ -129,11 +130,11 @@ static enum ctl_exit count_run(struct ctl *ctl)
 {
     char random_id[ID_HEX + 1];
     struct count_args args;
-    enum ctl_exit code = parse_args(ctl->words, &args);
+    enum ctl_exit code = parse_args(ctl->cmdline, &args);
     json_t *request;
     struct id id;
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node counts");
@@ -146,18 +147,18 @@ static enum ctl_exit count_run(struct ctl *ctl)
     }
     request = make_request(&args);
     if (request == NULL)
-        return ctl_usage("--id, --tag, --once: expected texts in UTF-8");
+        return ctl_usage_error("--id, --tag, --once: expected texts in UTF-8");
     return submit(ctl, &args, request);
 }
 
 const struct ctl_command ctl_count_command = {
     .name = "count",
-    .asks = true,
+    .has_verb_options = true,
     .args = "NAME",
-    .least = 1,
-    .most = 1,
-    .line = "count, as a call does, and print the number",
-    .text =
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "count, as a call does, and print the number",
+    .description =
         "For scripts. The number is on disk when it is printed. With an --id, such as an\n"
         "order's number, a repeat counts once and prints the first number; id= of a call\n"
         "means the same. Only a running node counts. PROGRAMS.md tells how programs ask\n"
@@ -167,6 +168,6 @@ const struct ctl_command ctl_count_command = {
         "  tallyctl count tickets --id order-1042\n"
         "Example: a vote by letter, of somebody who may call, too\n"
         "  tallyctl count song-2 --once '+49 30 123456' --vote final\n",
-    .for_group = true,
+    .allows_api_socket = true,
     .run = count_run,
 };

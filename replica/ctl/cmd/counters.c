@@ -104,7 +104,7 @@ static enum ctl_exit take_pages(struct ctl *ctl, struct listing *l)
                         &page);
         bool taken;
 
-        if (code != CTL_FINE)
+        if (code != CTL_OK)
             return code;
         taken = take_page(ctl, l, json_object_get(page, "counters"));
         more = json_get_true(page, "more");
@@ -112,9 +112,9 @@ static enum ctl_exit take_pages(struct ctl *ctl, struct listing *l)
             snprintf(l->after, sizeof l->after, "%s", json_get_text(page, "last", NULL));
         json_decref(page);
         if (!taken)
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
     }
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static void print_found(const struct ctl *ctl, struct listing *l, bool reverse)
@@ -131,36 +131,36 @@ static void print_found(const struct ctl *ctl, struct listing *l, bool reverse)
 
 static enum ctl_exit counters_run(struct ctl *ctl)
 {
-    const struct ctl_words *words = ctl->words;
+    const struct ctl_cmdline *words = ctl->cmdline;
     const char *sort = words->option[CTL_OPT_SORT];
     bool by = sort != NULL && strcmp(sort, "total") == 0;
     bool reverse = words->option[CTL_OPT_REVERSE] != NULL;
-    struct listing l = {.pattern = words->args > 0 ? words->arg[0] : NULL,
+    struct listing l = {.pattern = words->arg_count > 0 ? words->arg[0] : NULL,
                         .all = words->option[CTL_OPT_ALL] != NULL,
                         .collect = by || reverse};
     enum ctl_exit code;
 
-    if (!ctl_limit(ctl, &l.limit))
+    if (!ctl_parse_limit(ctl, &l.limit))
         return CTL_USAGE;
     code = take_pages(ctl, &l);
-    if (code == CTL_FINE) {
+    if (code == CTL_OK) {
         if (by && l.found.count > 1)
             qsort(l.found.list, l.found.count, sizeof *l.found.list, by_total);
         print_found(ctl, &l, reverse);
     }
     free(l.found.list);
-    if (code != CTL_FINE || l.printed > 0 || l.pattern == NULL)
+    if (code != CTL_OK || l.printed > 0 || l.pattern == NULL)
         return code;
     ctl_complain("no counter's name is like %.100s", l.pattern);
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 const struct ctl_command ctl_counters_command = {
     .name = "counters",
     .args = "[PATTERN]",
-    .most = 1,
-    .line = "counters and totals, all or those like a pattern",
-    .text =
+    .max_args = 1,
+    .summary = "counters and totals, all or those like a pattern",
+    .description =
         "PATTERN is as in a shell: * ? [a-z]. Quote it. Those that are retired are left\n"
         "out but for --all.\n"
         "\n"
@@ -170,6 +170,6 @@ const struct ctl_command ctl_counters_command = {
                {CTL_OPT_REVERSE, "the last one first"},
                {CTL_OPT_LIMIT, "at most N lines"},
                {CTL_OPT_ALL, "those that are retired, too"}},
-    .for_group = true,
+    .allows_api_socket = true,
     .run = counters_run,
 };

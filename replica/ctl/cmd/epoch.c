@@ -14,20 +14,20 @@ static enum ctl_exit epoch_run(struct ctl *ctl)
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("epoch"), &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (ctl->json)
         ctl_print_json(response);
     else
         puts("numbers begin anew; tallyctl status says when they are FINAL again");
     json_decref(response);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_epoch_command = {
     .name = "epoch",
-    .line = "begin FINAL numbers anew after etcd lost what it knew",
-    .text =
+    .summary = "begin FINAL numbers anew after etcd lost what it knew",
+    .description =
         "Run it on one node, once, if tallyctl status says so: etcd was emptied, or\n"
         "restored from an old copy. All nodes have to run. No number is given twice.\n"
         "\n"

@@ -64,7 +64,7 @@ static void see_key(struct fsck *f)
     enum err err = ctl_read_public_key(&f->key);
 
     f->key_known = err == ERR_OK;
-    if (err == ERR_OK || (err == ERR_NOT_FOUND && f->ctl->node.backup))
+    if (err == ERR_OK || (err == ERR_NOT_FOUND && f->ctl->node.is_backup))
         return;
     if (err == ERR_NOT_FOUND && !f->has_log) {
         found(f, "there is no " KEY_FILE " and no log yet",
@@ -218,25 +218,25 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
     enum ctl_exit code = history_limit(f->ctl, &first, &limit);
     enum err err;
 
-    if (code != CTL_FINE || limit == 0)
+    if (code != CTL_OK || limit == 0)
         return code;
     err =
         verify_log(disk, &crypto_real, f->key_known ? &f->key : NULL, limit, &f->report);
     if (err == ERR_OK)
-        return CTL_FINE;
+        return CTL_OK;
     if (err != ERR_CORRUPT && err != ERR_VERSION) {
         ctl_complain("the log cannot be read: %s", err_name(err));
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     f->spared = !f->damaged && r->offset > 0 && r->end.mark.lsn < f->checkpoint_lsn;
     damage(f, GOES_ON);
     if (f->gaps || checkpoint_told(f))
-        return CTL_FINE;
+        return CTL_OK;
     verify_report_format(r, "log", misfit);
     found(f, misfit[0] != '\0' ? misfit : err_name(err),
           "what stands before it is whole: %" PRIu64 " counts in %" PRIu64 " blocks",
           r->counts, r->blocks);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- what a start would do ---- */
@@ -304,7 +304,7 @@ static const char *next_of(const struct fsck *f)
 {
     if (f->ctl->node.running)
         return "it runs";
-    return f->next != GOES_ON || f->ctl->node.backup ? "refuses" : "goes on";
+    return f->next != GOES_ON || f->ctl->node.is_backup ? "refuses" : "goes on";
 }
 
 static void print_advice(const struct fsck *f)
@@ -316,7 +316,7 @@ static void print_advice(const struct fsck *f)
         printf("\n%s", below_checkpoint);
         return;
     }
-    move_aside_find_log(getcwd(dir, sizeof dir) != NULL ? dir : ".", &aside);
+    move_aside_plan_log(getcwd(dir, sizeof dir) != NULL ? dir : ".", &aside);
     putchar('\n');
     printf(with_peers, aside.commands);
 }
@@ -343,7 +343,7 @@ static void print_text(const struct fsck *f)
     }
     if (f->ctl->node.running)
         puts("The node runs: what it writes now was left out.");
-    else if (f->ctl->node.backup)
+    else if (f->ctl->node.is_backup)
         puts("It is a backup: tallyctl restore makes a state directory of it.");
     else if (f->next == REFUSES)
         puts("The next start refuses to run, and changes nothing.");
@@ -373,8 +373,8 @@ static enum ctl_exit see_log(struct fsck *f, struct disk *disk)
     see_gaps(f);
     log_set_level(LOG_LEVEL_NONE);
     err = see_checkpoints(f, disk);
-    code = err == ERR_OK ? see_bytes(f, disk) : CTL_NOT_FINE;
-    if (code == CTL_FINE && !f->ctl->node.running)
+    code = err == ERR_OK ? see_bytes(f, disk) : CTL_FAILED;
+    if (code == CTL_OK && !f->ctl->node.running)
         try_start(f, disk);
     log_set_level(LOG_LEVEL_WARN);
     return code;
@@ -383,16 +383,16 @@ static enum ctl_exit see_log(struct fsck *f, struct disk *disk)
 static enum ctl_exit see_all(struct fsck *f)
 {
     struct disk *disk;
-    enum ctl_exit code = CTL_NOT_FINE;
+    enum ctl_exit code = CTL_FAILED;
     enum err err;
 
     if (access("log", F_OK) != 0 && errno == ENOENT) {
         see_key(f); /* not begun yet */
-        return CTL_FINE;
+        return CTL_OK;
     }
     err = progress_open("log", "fsck", &disk);
     if (err != ERR_OK)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     err = disk->ops->list(disk, see_file, f);
     if (f->no_memory)
         ctl_complain("out of memory");
@@ -410,12 +410,12 @@ static enum ctl_exit fsck_run(struct ctl *ctl)
     f.ctl = ctl;
     f.findings = json_array();
     code = see_all(&f);
-    if (code == CTL_FINE) {
+    if (code == CTL_OK) {
         if (ctl->json)
             print_json(&f);
         else
             print_text(&f);
-        code = f.damaged ? CTL_NOT_FINE : CTL_FINE;
+        code = f.damaged ? CTL_FAILED : CTL_OK;
     }
     free(f.segments);
     json_decref(f.findings);
@@ -424,8 +424,8 @@ static enum ctl_exit fsck_run(struct ctl *ctl)
 
 const struct ctl_command ctl_fsck_command = {
     .name = "fsck",
-    .line = "what is damaged, what is safe, and what to do",
-    .text =
+    .summary = "what is damaged, what is safe, and what to do",
+    .description =
         "For a node that does not start. It changes nothing: it reads all that verify\n"
         "does, tries what a start would do, and says what the next one will.\n"
         "\n"

@@ -6,12 +6,12 @@
 
 static enum ctl_exit get_run(struct ctl *ctl)
 {
-    enum ctl_exit code = CTL_FINE;
-    const struct ctl_words *cmdline = ctl->words;
+    enum ctl_exit code = CTL_OK;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
 
-    if (!ctl_check_names(cmdline->arg, cmdline->args))
+    if (!ctl_check_names(cmdline->arg, cmdline->arg_count))
         return CTL_USAGE;
-    for (int i = 0; i < cmdline->args && !ctl_out_broken(); i++) {
+    for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
         json_t *counter;
         enum ctl_exit result =
             ctl_request(ctl,
@@ -21,11 +21,11 @@ static enum ctl_exit get_run(struct ctl *ctl)
 
         if (result == CTL_UNREACHABLE)
             return result;
-        if (result != CTL_FINE) {
+        if (result != CTL_OK) {
             code = result; /* Continue: the remaining counters may exist. */
             continue;
         }
-        if (cmdline->args == 1 && !ctl->json)
+        if (cmdline->arg_count == 1 && !ctl->json)
             printf("%" JSON_INTEGER_FORMAT "\n", json_get_number(counter, "total"));
         else
             ctl_print_total(ctl, cmdline->arg[i], json_get_number(counter, "total"),
@@ -37,15 +37,15 @@ static enum ctl_exit get_run(struct ctl *ctl)
 
 const struct ctl_command ctl_get_command = {
     .name = "get",
-    .asks = true,
+    .has_verb_options = true,
     .args = "NAME...",
-    .least = 1,
-    .most = CTL_MANY,
-    .line = "totals of counters",
-    .text = "Of one name the total alone, of several one line each.\n"
-            "\n"
-            "Example:\n"
-            "  tallyctl get tickets\n",
-    .for_group = true,
+    .min_args = 1,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "totals of counters",
+    .description = "Of one name the total alone, of several one line each.\n"
+                   "\n"
+                   "Example:\n"
+                   "  tallyctl get tickets\n",
+    .allows_api_socket = true,
     .run = get_run,
 };

@@ -11,7 +11,7 @@ static enum ctl_exit key_run(struct ctl *ctl)
     struct public_key key;
     enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     name = json_get_text(status, "node", NULL);
     listen = json_get_text(status, "peer_listen", NULL);
@@ -22,8 +22,8 @@ static enum ctl_exit key_run(struct ctl *ctl)
         else
             ctl_complain(
                 "the node has no key yet: its first start makes it, or tallyd -k");
-        code = CTL_NOT_FINE;
-    } else if (ctl->words->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
+        code = CTL_FAILED;
+    } else if (ctl->cmdline->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
         puts(json_get_text(status, "fingerprint", "-"));
     } else if (ctl->json) {
         ctl_print_json_new(json_pack("{s:O, s:O}", "key", json_object_get(status, "key"),
@@ -38,9 +38,9 @@ static enum ctl_exit key_run(struct ctl *ctl)
 
 const struct ctl_command ctl_key_command = {
     .name = "key",
-    .line = "the node's public key, for the others' tally.conf",
-    .text = "Example: to compare by telephone\n"
-            "  tallyctl key --fingerprint\n",
+    .summary = "the node's public key, for the others' tally.conf",
+    .description = "Example: to compare by telephone\n"
+                   "  tallyctl key --fingerprint\n",
     .option = {{CTL_OPT_FINGERPRINT, "the fingerprint alone, short enough to compare"}},
     .run = key_run,
 };

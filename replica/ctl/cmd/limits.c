@@ -165,17 +165,17 @@ static bool add_lease(void *arg, const json_t *lease)
 
 static enum ctl_exit limits_run(struct ctl *ctl)
 {
-    const char *name = ctl->words->args > 0 ? ctl->words->arg[0] : NULL;
+    const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
     const char *expected =
         name != NULL ? verb_specs[VERB_LIMIT].check_name(name, strlen(name)) : NULL;
     struct grouping g = {.ctl = ctl};
     enum ctl_exit code;
 
     if (expected != NULL)
-        return ctl_usage("%.80s: %s", name, expected);
+        return ctl_usage_error("%.80s: %s", name, expected);
     code = listing_each(ctl, "limits", name, add_lease, &g);
     flush_group(&g);
-    if (code == CTL_FINE && !g.any && !ctl->json)
+    if (code == CTL_OK && !g.any && !ctl->json)
         printf("no place%s%s is in use\n", name != NULL ? " of " : "",
                name != NULL ? name : "");
     return code;
@@ -184,9 +184,9 @@ static enum ctl_exit limits_run(struct ctl *ctl)
 static const struct ctl_command limits_command = {
     .name = "limits",
     .args = "[LIMIT]",
-    .most = 1,
-    .line = "places in use, by node and call; and quotas",
-    .text =
+    .max_args = 1,
+    .summary = "places in use, by node and call; and quotas",
+    .description =
         "A call takes a place with AGI(agi://127.0.0.1/limit,LIMIT=MAX), and has it until\n"
         "it ends. A quota is a count with of= or for=.\n"
         "\n"

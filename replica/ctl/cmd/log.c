@@ -113,11 +113,11 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
     enum ctl_exit code;
 
     if (n > LAST_MAX)
-        return ctl_usage("--limit: expected at most %d", LAST_MAX);
+        return ctl_usage_error("--limit: expected at most %d", LAST_MAX);
     last.ring = calloc(n, sizeof *last.ring);
     if (last.ring == NULL) {
         ctl_complain("out of memory");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     h->recent = 1;
     do {
@@ -127,9 +127,9 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
         h->reads_twice = true;
         code = history_read(h, note_place, &last);
         h->recent *= RECENT_MORE;
-    } while (code == CTL_FINE && last.seen < n && h->cut && !interrupt_seen());
+    } while (code == CTL_OK && last.seen < n && h->cut && !interrupt_seen());
     h->recent = 0;
-    if (code == CTL_FINE && last.seen > 0) {
+    if (code == CTL_OK && last.seen > 0) {
         place = &last.ring[last.seen > n ? last.seen % n : 0];
         *skip = place->index;
         h->at = place->before;
@@ -143,13 +143,13 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
 
 static enum ctl_exit follow(struct history *h, struct printing *p)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (!h->ctl->node.running) {
         ctl_complain("the node is not running, so --follow has nothing to wait for");
         code = CTL_UNREACHABLE;
     }
-    while (code == CTL_FINE && !interrupt_seen() && fflush(stdout) == 0 &&
+    while (code == CTL_OK && !interrupt_seen() && fflush(stdout) == 0 &&
            !ctl_out_broken()) {
         poll(NULL, 0, FOLLOW_MS);
         code = history_read(h, print_count, p);
@@ -163,42 +163,42 @@ static enum ctl_exit follow(struct history *h, struct printing *p)
 static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
 {
     struct printing p = {.ctl = h->ctl, .places = following, .left = UINT64_MAX};
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (limit != UINT64_MAX)
         code = seek_last(h, limit, &p.skip);
     /* What has come since the last N were looked for is not among them. */
     if (!following)
         p.left = limit;
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     print_head(h->ctl);
     h->finals = true;
     code = history_read(h, print_count, &p);
-    return code == CTL_FINE && following ? follow(h, &p) : code;
+    return code == CTL_OK && following ? follow(h, &p) : code;
 }
 
 static enum ctl_exit log_run(struct ctl *ctl)
 {
-    const char *from = ctl->words->option[CTL_OPT_FROM];
-    bool following = ctl->words->option[CTL_OPT_FOLLOW] != NULL;
+    const char *from = ctl->cmdline->option[CTL_OPT_FROM];
+    bool following = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL;
     struct history history = {.ctl = ctl, .past = true};
     uint64_t limit;
     enum ctl_exit code;
 
-    if (!ctl_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
+    if (!ctl_parse_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (following && history.filter.has_until)
-        return ctl_usage(
+        return ctl_usage_error(
             "--follow does not end, and --until sets an end: give one of them");
     if (from != NULL && !history_place_read(from, &history.at))
-        return ctl_usage("--from %.64s: expected a place that --follow has printed",
-                         from);
+        return ctl_usage_error("--from %.64s: expected a place that --follow has printed",
+                               from);
     history.begun = from != NULL;
     if (following)
-        interrupt_catch_in_calls();
+        interrupt_catch_no_restart();
     code = history_open(&history);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = list(&history, limit, following);
     history_close(&history);
     return history_end(&history, code);
@@ -206,8 +206,8 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .line = "every count: when, where, and which number was said",
-    .text =
+    .summary = "every count: when, where, and which number was said",
+    .description =
         "The numbers are FINAL or PROV., which is PROVISIONAL: other nodes may have said\n"
         "the same. TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
         "ten minutes ago; man tallyctl has more ways. --limit gives the last N. --follow\n"

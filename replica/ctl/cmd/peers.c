@@ -87,7 +87,7 @@ static enum ctl_exit peers_run(struct ctl *ctl)
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("peers"), &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     list = json_object_get(response, "peers");
     if (!ctl->json)
@@ -95,15 +95,15 @@ static enum ctl_exit peers_run(struct ctl *ctl)
     else
         json_array_foreach(list, i, peer) ctl_print_json(peer);
     json_decref(response);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_peers_command = {
     .name = "peers",
-    .line = "the other nodes of the cluster, and how far they are",
-    .text = "Only a running node knows.\n"
-            "\n"
-            "Example: who is behind?\n"
-            "  tallyctl peers\n",
+    .summary = "the other nodes of the cluster, and how far they are",
+    .description = "Only a running node knows.\n"
+                   "\n"
+                   "Example: who is behind?\n"
+                   "  tallyctl peers\n",
     .run = peers_run,
 };

@@ -24,40 +24,40 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
 
 static enum ctl_exit retire(struct ctl *ctl, const char *name)
 {
-    const char *reason = ctl->words->option[CTL_OPT_REASON];
+    const char *reason = ctl->cmdline->option[CTL_OPT_REASON];
     json_t *reply;
     enum ctl_exit code =
         ctl_request(ctl,
                     json_pack("{s:s, s:s, s:b, s:s}", "do", "retire", "name", name,
-                              "undo", ctl->words->option[CTL_OPT_UNDO] != NULL, "reason",
-                              reason != NULL ? reason : ""),
+                              "undo", ctl->cmdline->option[CTL_OPT_UNDO] != NULL,
+                              "reason", reason != NULL ? reason : ""),
                     &reply);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     tell(ctl, reply, name);
     json_decref(reply);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit retire_run(struct ctl *ctl)
 {
-    const char *reason = ctl->words->option[CTL_OPT_REASON];
-    enum ctl_exit code = CTL_FINE;
+    const char *reason = ctl->cmdline->option[CTL_OPT_REASON];
+    enum ctl_exit code = CTL_OK;
 
-    if (!ctl_check_names(ctl->words->arg, ctl->words->args) ||
+    if (!ctl_check_names(ctl->cmdline->arg, ctl->cmdline->arg_count) ||
         (reason != NULL && !ctl_check_reason(reason)))
         return CTL_USAGE;
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node writes its log");
         return CTL_UNREACHABLE;
     }
-    for (int i = 0; i < ctl->words->args && !ctl_out_broken(); i++) {
-        enum ctl_exit one = retire(ctl, ctl->words->arg[i]);
+    for (int i = 0; i < ctl->cmdline->arg_count && !ctl_out_broken(); i++) {
+        enum ctl_exit one = retire(ctl, ctl->cmdline->arg[i]);
 
         if (one == CTL_UNREACHABLE)
             return one;
-        if (one != CTL_FINE)
+        if (one != CTL_OK)
             code = one; /* The others may be there. */
     }
     return code;
@@ -66,10 +66,10 @@ static enum ctl_exit retire_run(struct ctl *ctl)
 const struct ctl_command ctl_retire_command = {
     .name = "retire",
     .args = "NAME...",
-    .least = 1,
-    .most = CTL_MANY,
-    .line = "hide counters until they are counted again",
-    .text =
+    .min_args = 1,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "hide counters until they are counted again",
+    .description =
         "Such as the dated ones of last month. The total stays, get tells it, and the\n"
         "log keeps it; whoever counts it again is answered as ever, and it shows again.\n"
         "It is signed, logged and reaches all nodes. Only a running node can.\n"

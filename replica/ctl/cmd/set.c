@@ -36,19 +36,19 @@ static bool parse_total(const char *text, int64_t *total)
            value <= total_max;
 }
 
-static enum ctl_exit parse_args(const struct ctl_words *cmdline, struct set_state *s)
+static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline, struct set_state *s)
 {
     const char *reason = cmdline->option[CTL_OPT_REASON];
 
     if (!ctl_check_names(cmdline->arg, 1))
         return CTL_USAGE;
     if (!parse_total(cmdline->arg[1], &s->target))
-        return ctl_usage("%.80s: expected a total, such as 1042", cmdline->arg[1]);
+        return ctl_usage_error("%.80s: expected a total, such as 1042", cmdline->arg[1]);
     if (reason != NULL && !ctl_check_reason(reason))
         return CTL_USAGE;
     s->name = cmdline->arg[0];
     s->reason = reason;
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- output ---- */
@@ -93,7 +93,7 @@ static void print_text(const struct set_state *s)
  * typo. */
 static void warn_new_counter(const struct set_state *s)
 {
-    const char *suggestion = s->lookup.meant;
+    const char *suggestion = s->lookup.suggestion;
     const char *did_you_mean = *suggestion != '\0' ? ": did you mean " : "";
     const char *mark = *suggestion != '\0' ? "?" : "";
 
@@ -114,23 +114,23 @@ static enum ctl_exit print_result(const struct ctl *ctl, const struct set_state 
     else if (ok)
         print_text(s);
     if (!ok) {
-        ctl_complain("%s%s", correct_refusal(s->response.status),
+        ctl_complain("%s%s", correction_strerror(s->response.status),
                      s->response.status == STATUS_UNKNOWN
                          ? ". Look at the total before you set it again"
                          : "");
         if (s->remaining + s->request.amount != s->target - s->old_total)
             ctl_complain("a part of the difference was added before that. To add the "
                          "rest, set the total again");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (s->lookup.is_new)
         warn_new_counter(s);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- corrections ---- */
 
-bool set_reaches(int64_t from, int64_t to)
+bool set_is_within_reach(int64_t from, int64_t to)
 {
     uint64_t difference =
         from < to ? (uint64_t)to - (uint64_t)from : (uint64_t)from - (uint64_t)to;
@@ -154,10 +154,10 @@ static enum ctl_exit submit_corrections(struct set_state *s, const char *reason)
 
     s->remaining = s->target - s->old_total;
     do {
-        s->request = correct_request(s->name, next_amount(s->remaining), reason);
-        code = correct_ask(&s->request, &s->response);
+        s->request = correction_request(s->name, next_amount(s->remaining), reason);
+        code = correction_submit(&s->request, &s->response);
         s->remaining -= s->request.amount;
-    } while (code == CTL_FINE && status_has_number(s->response.status) &&
+    } while (code == CTL_OK && status_has_number(s->response.status) &&
              s->remaining != 0);
     return code;
 }
@@ -166,10 +166,10 @@ static enum ctl_exit add_difference(struct set_state *s)
 {
     char reason[TAG_MAX_BYTES + 1];
 
-    if (!set_reaches(s->old_total, s->target)) {
+    if (!set_is_within_reach(s->old_total, s->target)) {
         ctl_complain("%s is %" PRId64 ": one set adds at most %" PRId64, s->name,
                      s->old_total, (int64_t)SET_CORRECTIONS_MAX * INT32_MAX);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     snprintf(reason, sizeof reason, "set to %" PRId64, s->target);
     return submit_corrections(s, s->reason != NULL ? s->reason : reason);
@@ -178,29 +178,29 @@ static enum ctl_exit add_difference(struct set_state *s)
 static enum ctl_exit set_run(struct ctl *ctl)
 {
     struct set_state state = {.name = NULL};
-    enum ctl_exit code = parse_args(ctl->words, &state);
+    enum ctl_exit code = parse_args(ctl->cmdline, &state);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (!ctl->node.running) {
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
-    code = correct_read_total(ctl, state.name, &state.old_total);
-    if (code == CTL_FINE && state.old_total == 0)
-        state.lookup = unknown_name_look(&ctl->node, state.name);
-    if (code == CTL_FINE && state.target != state.old_total)
+    code = correction_read_total(ctl, state.name, &state.old_total);
+    if (code == CTL_OK && state.old_total == 0)
+        state.lookup = unknown_name_check(&ctl->node, state.name);
+    if (code == CTL_OK && state.target != state.old_total)
         code = add_difference(&state);
-    return code == CTL_FINE ? print_result(ctl, &state) : code;
+    return code == CTL_OK ? print_result(ctl, &state) : code;
 }
 
 const struct ctl_command ctl_set_command = {
     .name = "set",
     .args = "NAME N",
-    .least = 2,
-    .most = 2,
-    .line = "make a counter's total N",
-    .text =
+    .min_args = 2,
+    .max_args = 2,
+    .summary = "make a counter's total N",
+    .description =
         "It reads the total and adds the difference as a correction, which the log\n"
         "holds. Calls that are counted in between stay counted, so the total may end\n"
         "above N. If it is N already, nothing is written. Only a running node counts.\n"

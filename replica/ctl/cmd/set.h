@@ -11,6 +11,6 @@ enum { SET_CORRECTIONS_MAX = 10000 };
 
 /* Returns true if at most SET_CORRECTIONS_MAX corrections lead from the total `from` to
  * `to`. Neither may exceed 2^62 in magnitude. */
-bool set_reaches(int64_t from, int64_t to);
+bool set_is_within_reach(int64_t from, int64_t to);
 
 #endif

@@ -122,7 +122,7 @@ static void print_status(const json_t *status)
 /* ---- tallyctl's own checks: disk, processes and health verdict ---- */
 
 struct health {
-    struct room space;
+    struct disk_space space;
     struct processes processes;
     bool processes_known;
     enum verdict_word verdict;
@@ -131,7 +131,7 @@ struct health {
 
 static void inspect_host(struct health *h)
 {
-    (void)room_look(&h->space);
+    (void)disk_space_read(&h->space);
     h->processes_known = processes_look(&h->processes);
 }
 
@@ -143,15 +143,15 @@ static enum ctl_exit assess_health(struct ctl *ctl, const json_t *status,
         .free = h->space.free, .size = h->space.size, .now_ms = clock_wall_ms()};
     const json_t *peers = json_object_get(status, "peers");
     json_t *response = NULL;
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (json_get_number(peers, "count") > 0)
         code = ctl_request(ctl, ctl_plain_request("peers"), &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     h->verdict = verdict_of(status, response, &host, &h->problems);
     json_decref(response);
-    return h->verdict == VERDICT_OK ? CTL_FINE : CTL_NOT_FINE;
+    return h->verdict == VERDICT_OK ? CTL_OK : CTL_FAILED;
 }
 
 static void print_healthy(const json_t *status, const struct health *h)
@@ -194,12 +194,12 @@ static bool key_is_missing(const json_t *status)
 
 static void print_stopped(const struct ctl *ctl, const json_t *status)
 {
-    const struct ctl_words *cmdline = ctl->words;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
     const char *conf = cmdline->option[CTL_OPT_CONF];
     char text[PATH_MAX + 256];
 
     printf("%sNOT RUNNING%s: ", ctl_color(CTL_BAD), ctl_color(CTL_PLAIN));
-    if (ctl->node.backup) {
+    if (ctl->node.is_backup) {
         puts("this is a backup; tallyctl restore makes a state directory from it");
         return;
     }
@@ -296,12 +296,12 @@ static void print_settings(const json_t *status)
 
 static void print_host(const struct health *h)
 {
-    char text[ROOM_TEXT_SIZE];
+    char text[DISK_SPACE_TEXT_SIZE];
 
     if (h->processes_known)
         printf("processes    master %d, workers %u\n", (int)h->processes.master,
                h->processes.workers);
-    room_format(&h->space, text);
+    disk_space_format(&h->space, text);
     printf("disk         %s\n", text);
 }
 
@@ -327,7 +327,7 @@ static enum ctl_exit report_unresponsive(const struct ctl *ctl)
     struct health h = {.verdict = VERDICT_OK};
     struct readiness readiness;
 
-    ctl_node_judge_silence(&readiness);
+    ctl_node_diagnose(&readiness);
     inspect_host(&h);
     h.verdict = verdict_of_unserved(&readiness, &h.problems);
     if (ctl->json) {
@@ -351,7 +351,7 @@ static enum ctl_exit status_run(struct ctl *ctl)
 
     if (code == CTL_UNREACHABLE && ctl->node.socket == NULL)
         return report_unresponsive(ctl);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     inspect_host(&h);
     if (ctl->node.running)
@@ -379,10 +379,11 @@ static enum ctl_exit status_run(struct ctl *ctl)
 
 const struct ctl_command ctl_status_command = {
     .name = "status",
-    .line = "what the node is, how far, and what is wrong",
-    .text = "Of a node that does not run it says what its files hold, and ends with 3.\n"
-            "\n"
-            "Example: is all well?\n"
-            "  tallyctl status\n",
+    .summary = "what the node is, how far, and what is wrong",
+    .description =
+        "Of a node that does not run it says what its files hold, and ends with 3.\n"
+        "\n"
+        "Example: is all well?\n"
+        "  tallyctl status\n",
     .run = status_run,
 };

@@ -40,12 +40,12 @@ static void sleep_ms(unsigned ms)
 
 static void warn_if_unknown(struct when *w)
 {
-    const struct unknown_name lookup = unknown_name_look(w->live.node, w->name);
-    const bool has_suggestion = lookup.meant[0] != '\0';
+    const struct unknown_name lookup = unknown_name_check(w->live.node, w->name);
+    const bool has_suggestion = lookup.suggestion[0] != '\0';
 
     if (lookup.is_new)
         ctl_complain("nothing was counted on %s yet: waiting for it%s%s%s", w->name,
-                     has_suggestion ? ". Did you mean " : "", lookup.meant,
+                     has_suggestion ? ". Did you mean " : "", lookup.suggestion,
                      has_suggestion ? "?" : "");
 }
 
@@ -90,21 +90,21 @@ static void setenv_number(const char *name, int64_t number)
 static enum ctl_exit run_until_success(const struct when *w, int64_t total)
 {
     unsigned backoff_s = RETRY_FIRST_S;
-    char error[COMMAND_WHY_SIZE];
+    char error[EXEC_ERROR_SIZE];
 
     setenv("TALLY_COUNTER", w->name, 1);
     setenv_number("TALLY_TOTAL", total);
-    while (!command_run(w->command, w->cwd, error)) {
+    while (!exec_command(w->command, w->cwd, error)) {
         if (interrupt_seen())
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         ctl_complain("%.64s %s: trying again in %u s", w->command[0], error, backoff_s);
         for (unsigned s = 0; s < backoff_s && !interrupt_seen(); s++)
             sleep_ms(1000);
         if (interrupt_seen())
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         backoff_s = 2 * backoff_s < RETRY_MAX_S ? 2 * backoff_s : RETRY_MAX_S;
     }
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- main loop ---- */
@@ -118,7 +118,7 @@ static enum ctl_exit wait_and_run(struct when *w)
     while (total < w->target) {
         sleep_ms(w->live.lost ? w->live.pause_ms : POLL_MS);
         if (interrupt_seen())
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         total = poll_total(w);
     }
     return run_until_success(w, total);
@@ -126,17 +126,17 @@ static enum ctl_exit wait_and_run(struct when *w)
 
 static enum ctl_exit when_run(struct ctl *ctl)
 {
-    char *const *arg = ctl->words->arg;
+    char *const *arg = ctl->cmdline->arg;
     unsigned long long total;
     struct when w = {.name = arg[0],
                      .command = arg + 2,
-                     .cwd = ctl->here,
+                     .cwd = ctl->cwd,
                      .live = {.node = &ctl->node, .wait_ms = TIMEOUT_MS}};
 
     if (!ctl_check_names(arg, 1))
         return CTL_USAGE;
-    if (!ctl_words_number(arg[1], &total))
-        return ctl_usage("%.64s: expected a total from 1 on, such as 1000", arg[1]);
+    if (!ctl_parse_number(arg[1], &total))
+        return ctl_usage_error("%.64s: expected a total from 1 on, such as 1000", arg[1]);
     w.target = (int64_t)total;
     interrupt_catch();
     return wait_and_run(&w);
@@ -145,16 +145,16 @@ static enum ctl_exit when_run(struct ctl *ctl)
 const struct ctl_command ctl_when_command = {
     .name = "when",
     .args = "NAME N -- COMMAND...",
-    .least = 3,
-    .most = CTL_MANY,
-    .line = "run a command once a counter has reached a total",
-    .text =
+    .min_args = 3,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "run a command once a counter has reached a total",
+    .description =
         "It waits until the counter NAME has N or more, also while the node restarts. If\n"
         "the command fails, as where a server is away, it is run again until it ends with\n"
         "0. It finds the counter in $TALLY_COUNTER, and its total in $TALLY_TOTAL.\n"
         "\n"
         "Example: tell somebody that there were 1000 calls\n"
         "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
-    .for_group = true,
+    .allows_api_socket = true,
     .run = when_run,
 };

@@ -87,7 +87,7 @@ enum err ctl_node_open(struct ctl_node *node, const char *state_dir, const char 
             state_dir);
         return ERR_NOT_FOUND;
     }
-    return ctl_node_look(node);
+    return ctl_node_refresh(node);
 }
 
 void ctl_node_open_socket(struct ctl_node *node, const char *socket)
@@ -95,18 +95,18 @@ void ctl_node_open_socket(struct ctl_node *node, const char *socket)
     *node = (struct ctl_node){.running = true, .socket = socket};
 }
 
-enum err ctl_node_look(struct ctl_node *node)
+enum err ctl_node_refresh(struct ctl_node *node)
 {
-    node->backup = place_has_format(AT_FDCWD, BACKUP_FORMAT);
+    node->is_backup = place_has_format(AT_FDCWD, BACKUP_FORMAT);
     return see_lock(&node->running);
 }
 
 void ctl_node_close(struct ctl_node *node)
 {
-    if (node->dialled)
+    if (node->dial_ready)
         dial_free(&node->dial);
-    node->dialled = false;
-    if (node->looked)
+    node->dial_ready = false;
+    if (node->files_loaded)
         look_close(&node->look);
 }
 
@@ -163,7 +163,7 @@ static enum err exchange_once(struct ctl_node *node, const char *text, uint64_t 
     if (err == ERR_OK)
         err = read_reply(bytes, len, reply);
     /* Even if sending failed, the whole request may have arrived. */
-    node->unsure = node->unsure || (err != ERR_OK && err != ERR_FULL);
+    node->outcome_unknown = node->outcome_unknown || (err != ERR_OK && err != ERR_FULL);
     return err;
 }
 
@@ -184,11 +184,11 @@ static enum err exchange(struct ctl_node *node, const char *text, uint64_t end_m
 
 static enum err ready_dial(struct ctl_node *node)
 {
-    if (!node->dialled)
-        node->dialled =
+    if (!node->dial_ready)
+        node->dial_ready =
             dial_init(&node->dial, node->socket != NULL ? node->socket : IPC_CONTROL_PATH,
                       SP_REQ, CONTROL_REQUEST_MAX, CONTROL_REPLY_MAX) == ERR_OK;
-    return node->dialled ? ERR_OK : ERR_MEMORY;
+    return node->dial_ready ? ERR_OK : ERR_MEMORY;
 }
 
 /* Errors: as in common/ipc/dial.h; ERR_MALFORMED; ERR_FULL: it said all the time that it could not yet. */
@@ -199,7 +199,7 @@ static enum err ask_within(struct ctl_node *node, const json_t *request, unsigne
     char *text = json_dumps(request, JSON_COMPACT);
     enum err err = text == NULL ? ERR_MEMORY : ready_dial(node);
 
-    node->unsure = false;
+    node->outcome_unknown = false;
     if (err == ERR_OK)
         err = exchange(node, text, end_ms, reply);
     while (err == ERR_FULL && clock_mono_ms() + AGAIN_MS + LAST_MS < end_ms) {
@@ -228,22 +228,23 @@ static enum err get_reply(struct ctl_node *node, json_t *request, unsigned wait_
     return err;
 }
 
-enum err ctl_get_reply(struct ctl_node *node, json_t *request, json_t **reply)
+enum err ctl_node_request_raw(struct ctl_node *node, json_t *request, json_t **response)
 {
-    return get_reply(node, request, CTL_REPLY_MS, reply);
+    return get_reply(node, request, CTL_TIMEOUT_MS, response);
 }
 
-enum err ctl_try(struct ctl_node *node, json_t *request, unsigned wait_ms, json_t **reply)
+enum err ctl_node_try_request(struct ctl_node *node, json_t *request, unsigned wait_ms,
+                              json_t **response)
 {
-    enum err err = get_reply(node, request, wait_ms, reply);
+    enum err err = get_reply(node, request, wait_ms, response);
 
     if (err == ERR_OK)
-        return check_reply(reply, false);
+        return check_reply(response, false);
     return err == ERR_MEMORY ? ERR_MEMORY : ERR_AGAIN;
 }
 
 /* The socket of a process that hangs is there, and the kernel takes connections for it until its queue is full. */
-void ctl_node_judge_silence(struct readiness *served)
+void ctl_node_diagnose(struct readiness *readiness)
 {
     struct readiness_facts facts = {.down = false};
     int fd = ipc_connect(IPC_CONTROL_PATH);
@@ -252,10 +253,10 @@ void ctl_node_judge_silence(struct readiness *served)
     facts.down = !facts.hung;
     if (fd >= 0)
         close(fd);
-    readiness_evaluate(&facts, served);
+    readiness_evaluate(&facts, readiness);
 }
 
-const char *ctl_node_why(enum err err)
+const char *ctl_node_strerror(enum err err)
 {
     switch (err) {
     case ERR_AGAIN:
@@ -302,22 +303,22 @@ static bool complain_of_socket(const char *socket, enum err err, const char *bef
     return true;
 }
 
-void ctl_node_complain(const struct ctl_node *node, enum err err, const char *before)
+void ctl_node_print_error(const struct ctl_node *node, enum err err, const char *prefix)
 {
-    if (node->socket != NULL && complain_of_socket(node->socket, err, before))
+    if (node->socket != NULL && complain_of_socket(node->socket, err, prefix))
         return;
     ctl_complain("%stallyd runs, but its state process does not answer: %s; "
                  "tallyd's log says more",
-                 before, ctl_node_why(err));
+                 prefix, ctl_node_strerror(err));
 }
 
 static enum err ask_process(struct ctl_node *node, const json_t *request, json_t **reply)
 {
-    enum err err = ask_within(node, request, CTL_REPLY_MS, reply);
+    enum err err = ask_within(node, request, CTL_TIMEOUT_MS, reply);
 
     if (err == ERR_OK)
         return ERR_OK;
-    ctl_node_complain(node, err, "");
+    ctl_node_print_error(node, err, "");
     return ERR_AGAIN;
 }
 
@@ -348,7 +349,7 @@ static enum err read_files(struct ctl_node *node)
     look_disk_close(disk);
     if (err != ERR_OK)
         return err;
-    node->looked = true;
+    node->files_loaded = true;
     take_name(node);
     node->view.about.node_name = node->name;
     node->view.core = node->look.core;
@@ -358,7 +359,7 @@ static enum err read_files(struct ctl_node *node)
 
 static enum err ask_files(struct ctl_node *node, const json_t *request, json_t **reply)
 {
-    enum err err = node->looked ? ERR_OK : read_files(node);
+    enum err err = node->files_loaded ? ERR_OK : read_files(node);
 
     if (err != ERR_OK) {
         ctl_complain("the state directory cannot be read: %s; tallyctl fsck tells what "
@@ -370,20 +371,20 @@ static enum err ask_files(struct ctl_node *node, const json_t *request, json_t *
     return *reply != NULL ? ERR_OK : ERR_MEMORY;
 }
 
-enum err ctl_ask(struct ctl_node *node, json_t *request, json_t **reply)
+enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **response)
 {
     enum err err;
 
-    *reply = NULL;
+    *response = NULL;
     if (request == NULL)
         return ERR_MEMORY;
-    err = node->running ? ask_process(node, request, reply)
-                        : ask_files(node, request, reply);
+    err = node->running ? ask_process(node, request, response)
+                        : ask_files(node, request, response);
     json_decref(request);
     if (err == ERR_OK)
-        return check_reply(reply, true);
-    json_decref(*reply);
-    *reply = NULL;
+        return check_reply(response, true);
+    json_decref(*response);
+    *response = NULL;
     return err;
 }
 

@@ -14,18 +14,18 @@
 
 /* Timeout for a response. It is long enough to wait out a restart of the state
  * process. */
-enum { CTL_REPLY_MS = 10000 };
+enum { CTL_TIMEOUT_MS = 10000 };
 
 struct ctl_node {
     bool running;
     /* the directory is a backup made by tallyctl backup, not a live state directory */
-    bool backup;
-    bool dialled;       /* `dial` has been initialized */
+    bool is_backup;
+    bool dial_ready;    /* `dial` has been initialized */
     const char *socket; /* path of the socket to connect to; NULL for IPC_CONTROL_PATH */
     struct dial dial;
     /* the last request got no response, but the node may have executed it */
-    bool unsure;
-    bool looked; /* the node's files have been read into `look` and `view` */
+    bool outcome_unknown;
+    bool files_loaded; /* the node's files have been read into `look` and `view` */
     struct look look;
     struct control_view view;
     char name[NODE_NAME_MAX + 1];
@@ -44,7 +44,7 @@ void ctl_node_open_socket(struct ctl_node *node, const char *socket);
 
 /* Checks again whether a tallyd is using the state directory, for commands that wait for
  * one to start. Errors: ERR_IO. */
-enum err ctl_node_look(struct ctl_node *node);
+enum err ctl_node_refresh(struct ctl_node *node);
 
 /* Builds the control request {"do": what}, without arguments (see
  * replica/control/control.h). The caller owns it. Returns NULL if out of memory. */
@@ -56,25 +56,25 @@ json_t *ctl_plain_request(const char *what);
  * Errors: ERR_AGAIN  the node is running but does not respond
  *         others     the response has an "error" member, or the node's files cannot be
  *                    read */
-enum err ctl_ask(struct ctl_node *node, json_t *request, json_t **reply);
+enum err ctl_node_request(struct ctl_node *node, json_t *request, json_t **response);
 
 /* Sends `request` to a running node and frees it. Prints nothing. A rejection counts as
  * success: *response then has "error" and any other members that the node sent. On
  * failure *response is NULL, and node->outcome_unknown is set if the node may still have
  * executed the request.
  * Errors: those that ctl_node_print_error() describes */
-enum err ctl_get_reply(struct ctl_node *node, json_t *request, json_t **reply);
+enum err ctl_node_request_raw(struct ctl_node *node, json_t *request, json_t **response);
 /* Prints to standard error why a running node did not respond. `prefix` starts the
  * message, for example "nothing was counted: "; it may be "". */
-void ctl_node_complain(const struct ctl_node *node, enum err err, const char *before);
+void ctl_node_print_error(const struct ctl_node *node, enum err err, const char *prefix);
 
 /* Like ctl_node_request(), but for polling: it only contacts a running node, times out
  * after wait_ms, and prints nothing.
  * Errors: ERR_AGAIN    the node does not respond
  *         ERR_REFUSED  the response has an "error" member
  *         ERR_MEMORY */
-enum err ctl_try(struct ctl_node *node, json_t *request, unsigned wait_ms,
-                 json_t **reply);
+enum err ctl_node_try_request(struct ctl_node *node, json_t *request, unsigned wait_ms,
+                              json_t **response);
 
 /* Reads the node's public key from the state directory. On error (see key_read()), *key
  * is all zeros. */
@@ -85,9 +85,9 @@ bool ctl_status_key(const json_t *status, struct public_key *key);
 
 /* For a running node that did not respond: determines whether its state process is hung
  * or has not finished recovery yet, and stores the result in *readiness. */
-void ctl_node_judge_silence(struct readiness *served);
+void ctl_node_diagnose(struct readiness *readiness);
 
 /* Returns a static, human-readable description of why a request to the node failed. */
-const char *ctl_node_why(enum err err);
+const char *ctl_node_strerror(enum err err);
 
 #endif

@@ -10,7 +10,7 @@
 
 const char ctl_default_conf[] = "/etc/tally/tally.conf";
 
-enum ctl_exit ctl_usage(const char *format, ...)
+enum ctl_exit ctl_usage_error(const char *format, ...)
 {
     char text[512];
     va_list args;
@@ -32,7 +32,7 @@ static enum err read_conf(const struct ctl *ctl, const char *path, struct conf *
 {
     enum err err;
 
-    if (strcmp(ctl->words->command, "restore") == 0)
+    if (strcmp(ctl->cmdline->command, "restore") == 0)
         return conf_read(path, conf, error);
     err = conf_read_lenient(path, conf, error);
     if (err == ERR_OK && error->text[0] != '\0')
@@ -41,16 +41,16 @@ static enum err read_conf(const struct ctl *ctl, const char *path, struct conf *
     return err;
 }
 
-enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *location)
+enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *location)
 {
-    const char *dir = ctl->words->option[CTL_OPT_DIR];
-    const char *path = ctl->words->option[CTL_OPT_CONF];
+    const char *dir = ctl->cmdline->option[CTL_OPT_DIR];
+    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
     struct conf_error error;
     struct conf *conf;
 
-    *location = (struct ctl_where){.user = ""};
+    *location = (struct ctl_location){.user = ""};
     if (dir != NULL)
-        return ctl_path(ctl, dir, location->state_dir) ? CTL_FINE : CTL_USAGE;
+        return ctl_resolve_path(ctl, dir, location->state_dir) ? CTL_OK : CTL_USAGE;
     if (read_conf(ctl, path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s%s", error.text,
                      path != NULL ? "" : "; -c FILE or -d DIR names another place");
@@ -62,17 +62,17 @@ enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *location)
     snprintf(location->user, sizeof location->user, "%s", conf->user);
     snprintf(location->socket, sizeof location->socket, "%s", conf->programs.socket);
     conf_free(conf);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
-bool ctl_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX])
+bool ctl_resolve_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX])
 {
-    bool absolute = arg[0] == '/' || ctl->here[0] == '\0';
-    size_t len = (size_t)snprintf(path, PATH_MAX, "%s%s%s", absolute ? "" : ctl->here,
+    bool absolute = arg[0] == '/' || ctl->cwd[0] == '\0';
+    size_t len = (size_t)snprintf(path, PATH_MAX, "%s%s%s", absolute ? "" : ctl->cwd,
                                   absolute ? "" : "/", arg);
 
     if (len >= PATH_MAX || arg[0] == '\0') {
-        ctl_usage("%.64s: expected a path of 1 to %d bytes", arg, PATH_MAX - 1);
+        ctl_usage_error("%.64s: expected a path of 1 to %d bytes", arg, PATH_MAX - 1);
         return false;
     }
     while (len > 1 && path[len - 1] == '/')
@@ -80,16 +80,16 @@ bool ctl_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX])
     return true;
 }
 
-bool ctl_limit(const struct ctl *ctl, uint64_t *limit)
+bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit)
 {
-    const char *text = ctl->words->option[CTL_OPT_LIMIT];
+    const char *text = ctl->cmdline->option[CTL_OPT_LIMIT];
     unsigned long long number;
 
     *limit = UINT64_MAX;
     if (text == NULL)
         return true;
-    if (!ctl_words_number(text, &number)) {
-        ctl_usage("--limit %.64s: expected a number from 1 on", text);
+    if (!ctl_parse_number(text, &number)) {
+        ctl_usage_error("--limit %.64s: expected a number from 1 on", text);
         return false;
     }
     *limit = number;
@@ -100,8 +100,9 @@ bool ctl_check_names(char *const *names, int count)
 {
     for (int i = 0; i < count; i++)
         if (!name_valid(names[i], strlen(names[i]))) {
-            ctl_usage("%.80s: expected a counter's name: 1 to 64 letters, digits and ._-",
-                      names[i]);
+            ctl_usage_error(
+                "%.80s: expected a counter's name: 1 to 64 letters, digits and ._-",
+                names[i]);
             return false;
         }
     return true;
@@ -111,18 +112,18 @@ bool ctl_check_reason(const char *reason)
 {
     if (tag_valid(reason, strlen(reason)))
         return true;
-    ctl_usage("--reason: expected at most %d bytes without control characters",
-              TAG_MAX_BYTES);
+    ctl_usage_error("--reason: expected at most %d bytes without control characters",
+                    TAG_MAX_BYTES);
     return false;
 }
 
 enum ctl_exit ctl_request(struct ctl *ctl, json_t *request, json_t **response)
 {
-    enum err err = ctl_ask(&ctl->node, request, response);
+    enum err err = ctl_node_request(&ctl->node, request, response);
 
     if (err == ERR_OK)
-        return CTL_FINE;
-    return err == ERR_AGAIN ? CTL_UNREACHABLE : CTL_NOT_FINE;
+        return CTL_OK;
+    return err == ERR_AGAIN ? CTL_UNREACHABLE : CTL_FAILED;
 }
 
 /* Uses printf() because json_pack() is several times slower for a million counters. */

@@ -15,19 +15,19 @@
 #include "replica/output/out.h"
 
 enum ctl_exit {
-    CTL_FINE = 0,
-    CTL_NOT_FINE = 1,
+    CTL_OK = 0,
+    CTL_FAILED = 1,
     CTL_USAGE = 2,
     CTL_UNREACHABLE = 3,
     CTL_INCOMPLETE = 4, /* part of the requested history is no longer in the log */
 };
 
 struct ctl {
-    const struct ctl_words *words;
+    const struct ctl_cmdline *cmdline;
     bool json; /* --json: print one JSON object per line */
     /* The directory that tallyctl was started in, saved before it changes into the state
      * directory. "" if unknown. */
-    char here[PATH_MAX];
+    char cwd[PATH_MAX];
     /* The archive directory from tally.conf. "" if none is configured or no tally.conf
      * was read. */
     char archive[PATH_MAX];
@@ -43,7 +43,7 @@ struct ctl_option_help {
 };
 
 /* The max_args of a command that accepts a list of arguments. */
-enum { CTL_MANY = 1000 };
+enum { CTL_MANY_ARGS = 1000 };
 
 /* A command's definition. Each one is at the end of the command's source file and is
  * registered in replica/ctl/cmd/commands.h. */
@@ -51,24 +51,24 @@ struct ctl_command {
     /* `args` is the argument synopsis for the usage line; NULL if there are no
      * arguments */
     const char *name, *args;
-    int least, most;
-    const char *line; /* one line for the list of commands */
-    const char *text; /* the body of the command's help, including an example */
+    int min_args, max_args;
+    const char *summary;     /* one line for the list of commands */
+    const char *description; /* the body of the command's help, including an example */
     /* True if the command also accepts the options of the request verb with the same name
      * (common/request/verb.h), and lists them in its help. */
-    bool asks;
+    bool has_verb_options;
     /* The command's own options, in addition to the verb's and the common ones.
      * Terminated by an empty entry. */
     struct ctl_option_help option[12];
     /* Per-option placeholder for the value in the help. NULL selects the default from
      * ctl_option_rows. */
-    const char *value[CTL_OPTIONS];
+    const char *value_name[CTL_OPTIONS];
     /* True if the command needs no node. All other commands run inside the node's state
      * directory. */
     bool without_node;
     /* True if members of the [programs] group, who cannot enter the state directory, can
      * run the command through the API socket. */
-    bool for_group;
+    bool allows_api_socket;
     /* Runs the command. The argument count and the set of options have already been
      * validated. */
     enum ctl_exit (*run)(struct ctl *ctl);
@@ -79,11 +79,12 @@ struct ctl_command {
 extern const char ctl_default_conf[];
 
 /* Prints a usage error. Returns CTL_USAGE. */
-enum ctl_exit ctl_usage(const char *format, ...) __attribute__((format(printf, 1, 2)));
+enum ctl_exit ctl_usage_error(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
 
 /* The node's paths and identity, from -d, -c or the default tally.conf. Members that are
  * not specified there are "". */
-struct ctl_where {
+struct ctl_location {
     char state_dir[PATH_MAX];
     char archive[PATH_MAX];
     char node_name[NODE_NAME_MAX + 1];
@@ -92,15 +93,15 @@ struct ctl_where {
     char socket[CONF_SOCKET_MAX + 1];
 };
 /* Fills in *location. Returns CTL_OK, or CTL_USAGE after printing an error. */
-enum ctl_exit ctl_find(const struct ctl *ctl, struct ctl_where *location);
+enum ctl_exit ctl_locate_node(const struct ctl *ctl, struct ctl_location *location);
 
 /* Resolves the argument `arg` against the directory that tallyctl was started in. Prints
  * an error and returns false if the path is empty or too long. */
-bool ctl_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX]);
+bool ctl_resolve_path(const struct ctl *ctl, const char *arg, char path[PATH_MAX]);
 
 /* Parses --limit; *limit is UINT64_MAX if the option is absent. Prints an error and
  * returns false if its value is not a positive number. */
-bool ctl_limit(const struct ctl *ctl, uint64_t *limit);
+bool ctl_parse_limit(const struct ctl *ctl, uint64_t *limit);
 
 /* Validate counter names, and a --reason that will be stored in the log. Both print an
  * error and return false on invalid input. */

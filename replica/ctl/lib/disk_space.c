@@ -3,25 +3,25 @@
 #include <stdio.h>
 #include <sys/statvfs.h>
 
-bool room_look(struct room *space)
+bool disk_space_read(struct disk_space *space)
 {
     struct statvfs fs;
 
-    *space = (struct room){.free = 0};
+    *space = (struct disk_space){.free = 0};
     if (statvfs(".", &fs) != 0)
         return false;
-    *space = (struct room){.free = (uint64_t)fs.f_bavail * fs.f_frsize,
-                           .size = (uint64_t)fs.f_blocks * fs.f_frsize,
-                           .inodes_free = fs.f_favail,
-                           .inodes = fs.f_files};
+    *space = (struct disk_space){.free = (uint64_t)fs.f_bavail * fs.f_frsize,
+                                 .size = (uint64_t)fs.f_blocks * fs.f_frsize,
+                                 .inodes_free = fs.f_favail,
+                                 .inodes = fs.f_files};
     return true;
 }
 
-void room_format(const struct room *space, char out[ROOM_TEXT_SIZE])
+void disk_space_format(const struct disk_space *space, char out[DISK_SPACE_TEXT_SIZE])
 {
     char free_text[CTL_SIZE_SIZE], size_text[CTL_SIZE_SIZE];
 
     ctl_format_size(space->free, free_text);
     ctl_format_size(space->size, size_text);
-    snprintf(out, ROOM_TEXT_SIZE, "%s of %s are free", free_text, size_text);
+    snprintf(out, DISK_SPACE_TEXT_SIZE, "%s of %s are free", free_text, size_text);
 }

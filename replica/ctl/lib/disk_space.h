@@ -7,17 +7,17 @@
 
 #include "replica/output/out.h"
 
-struct room {
+struct disk_space {
     uint64_t free, size; /* in bytes; `free` is what an unprivileged user can allocate */
     /* `inodes` is 0 if the file system has no inode limit */
     uint64_t inodes_free, inodes;
 };
 
 /* Reads the free space. If statvfs() fails, returns false and zeroes *space. */
-bool room_look(struct room *space);
+bool disk_space_read(struct disk_space *space);
 
 /* Formats the free space as, for example, "12 GiB of 40 GiB are free". */
-enum { ROOM_TEXT_SIZE = 2 * CTL_SIZE_SIZE + 16 };
-void room_format(const struct room *space, char out[ROOM_TEXT_SIZE]);
+enum { DISK_SPACE_TEXT_SIZE = 2 * CTL_SIZE_SIZE + 16 };
+void disk_space_format(const struct disk_space *space, char out[DISK_SPACE_TEXT_SIZE]);
 
 #endif

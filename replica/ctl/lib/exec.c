@@ -7,7 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-bool command_run(char *const *argv, const char *cwd, char error[COMMAND_WHY_SIZE])
+bool exec_command(char *const *argv, const char *cwd, char error[EXEC_ERROR_SIZE])
 {
     posix_spawn_file_actions_t actions;
     pid_t pid;
@@ -19,13 +19,13 @@ bool command_run(char *const *argv, const char *cwd, char error[COMMAND_WHY_SIZE
         failed = posix_spawnp(&pid, argv[0], &actions, NULL, argv, environ);
     posix_spawn_file_actions_destroy(&actions);
     if (failed != 0)
-        snprintf(error, COMMAND_WHY_SIZE, "cannot be run: %s", strerror(failed));
+        snprintf(error, EXEC_ERROR_SIZE, "cannot be run: %s", strerror(failed));
     else if (waitpid(pid, &status, 0) < 0)
-        snprintf(error, COMMAND_WHY_SIZE, "cannot be waited for");
+        snprintf(error, EXEC_ERROR_SIZE, "cannot be waited for");
     else if (WIFSIGNALED(status))
-        snprintf(error, COMMAND_WHY_SIZE, "was ended by signal %d", WTERMSIG(status));
+        snprintf(error, EXEC_ERROR_SIZE, "was ended by signal %d", WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
-        snprintf(error, COMMAND_WHY_SIZE, "ended with %d", WEXITSTATUS(status));
+        snprintf(error, EXEC_ERROR_SIZE, "ended with %d", WEXITSTATUS(status));
     else
         return true;
     return false;

@@ -4,11 +4,11 @@
 #define REPLICA_CTL_LIB_EXEC_H
 #include <stdbool.h>
 
-enum { COMMAND_WHY_SIZE = 128 };
+enum { EXEC_ERROR_SIZE = 128 };
 
 /* Runs `argv` with this process's environment and waits for it to exit. It runs in `cwd`,
  * or in the current directory if that is "". Returns true if its exit status is 0;
  * otherwise `error` describes the failure, for example "ended with 1". */
-bool command_run(char *const *argv, const char *cwd, char error[COMMAND_WHY_SIZE]);
+bool exec_command(char *const *argv, const char *cwd, char error[EXEC_ERROR_SIZE]);
 
 #endif

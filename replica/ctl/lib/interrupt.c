@@ -20,7 +20,7 @@ void interrupt_catch(void)
     sigaction(SIGHUP, &action, NULL);
 }
 
-void interrupt_catch_in_calls(void)
+void interrupt_catch_no_restart(void)
 {
     const struct sigaction action = {.sa_handler = on_signal};
 

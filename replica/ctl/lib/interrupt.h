@@ -10,7 +10,7 @@ void interrupt_catch(void);
 /* Catches SIGINT and SIGTERM without SA_RESTART, so a blocked system call fails with
  * EINTR. SIGHUP still terminates the process. Meant for commands that only write output,
  * and whose reader may have stopped reading. */
-void interrupt_catch_in_calls(void);
+void interrupt_catch_no_restart(void);
 
 /* Returns true once one of the caught signals has been received. */
 bool interrupt_seen(void);

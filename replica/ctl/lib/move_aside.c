@@ -10,7 +10,7 @@ enum { DESTINATION_SIZE = PATH_MAX + 32 };
 
 static const char old_prefix[] = "old";
 
-bool move_aside_is_one(const char *name)
+bool move_aside_is_destination(const char *name)
 {
     size_t len = sizeof old_prefix - 1;
 
@@ -75,7 +75,7 @@ static void append_entries(const char *dir, char *to, size_t size)
         const char *name = entry->d_name;
 
         if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 ||
-            strcmp(name, "lost+found") == 0 || move_aside_is_one(name))
+            strcmp(name, "lost+found") == 0 || move_aside_is_destination(name))
             continue;
         append_quoted(to, size, name);
         append(to, size, " ");
@@ -84,7 +84,7 @@ static void append_entries(const char *dir, char *to, size_t size)
         closedir(stream);
 }
 
-void move_aside_find(const char *state_dir, struct move_aside *plan)
+void move_aside_plan(const char *state_dir, struct move_aside *plan)
 {
     char dir[PATH_MAX], destination[DESTINATION_SIZE], *to = plan->commands;
     const size_t size = sizeof plan->commands;
@@ -98,12 +98,12 @@ void move_aside_find(const char *state_dir, struct move_aside *plan)
     stays = is_symlink_or_mount(dir);
     choose_destination(dir, stays ? "/old" : ".old", destination);
     name = strrchr(destination, '/') + 1;
-    plan->folder[0] = to[0] = '\0';
-    append_quoted(plan->folder, sizeof plan->folder, destination);
+    plan->destination[0] = to[0] = '\0';
+    append_quoted(plan->destination, sizeof plan->destination, destination);
     append(to, size, stays ? "(cd " : "mv ");
     append_quoted(to, size, dir);
     append(to, size, stays ? " && mkdir " : " ");
-    append(to, size, stays ? name : plan->folder);
+    append(to, size, stays ? name : plan->destination);
     if (!stays)
         return;
     append(to, size, " && mv ");
@@ -112,16 +112,16 @@ void move_aside_find(const char *state_dir, struct move_aside *plan)
     append(to, size, ")");
 }
 
-void move_aside_find_log(const char *state_dir, struct move_aside *plan)
+void move_aside_plan_log(const char *state_dir, struct move_aside *plan)
 {
     char log[PATH_MAX + 8], destination[DESTINATION_SIZE];
 
     snprintf(log, sizeof log, "%s/log", state_dir);
     choose_destination(log, ".damaged", destination);
-    plan->folder[0] = '\0';
-    append_quoted(plan->folder, sizeof plan->folder, destination);
+    plan->destination[0] = '\0';
+    append_quoted(plan->destination, sizeof plan->destination, destination);
     snprintf(plan->commands, sizeof plan->commands, "mv ");
     append_quoted(plan->commands, sizeof plan->commands, log);
     append(plan->commands, sizeof plan->commands, " ");
-    append(plan->commands, sizeof plan->commands, plan->folder);
+    append(plan->commands, sizeof plan->commands, plan->destination);
 }

@@ -53,7 +53,7 @@ static bool note_other(void *arg, const char *name)
 
 static bool note_other_than_old(void *arg, const char *name)
 {
-    return move_aside_is_one(name) || note_other(arg, name);
+    return move_aside_is_destination(name) || note_other(arg, name);
 }
 
 static bool is_marked(const struct place *p)

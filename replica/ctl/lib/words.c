@@ -22,13 +22,13 @@ static void make_tables(struct option longs[CTL_OPTIONS + 1],
     for (int i = 0; i < CTL_OPTIONS; i++) {
         const struct ctl_option_row *row = &ctl_option_rows[i];
 
-        longs[i] = (struct option){row->name,
-                                   row->value != NULL ? required_argument : no_argument,
-                                   NULL, LONG_BASE + i};
+        longs[i] = (struct option){
+            row->name, row->value_name != NULL ? required_argument : no_argument, NULL,
+            LONG_BASE + i};
         if (row->letter == 0)
             continue;
         *letters++ = row->letter;
-        if (row->value != NULL)
+        if (row->value_name != NULL)
             *letters++ = ':';
     }
     longs[CTL_OPTIONS] = (struct option){NULL, 0, NULL, 0};
@@ -77,7 +77,7 @@ static bool refuse(int got, char **argv, char *error, size_t size)
 
     if (got == ':')
         snprintf(error, size, "--%s needs a value: %s", ctl_option_rows[option].name,
-                 ctl_option_rows[option].value);
+                 ctl_option_rows[option].value_name);
     else if (optopt >= LONG_BASE)
         snprintf(error, size, "--%s takes no value", ctl_option_rows[option].name);
     else
@@ -101,20 +101,20 @@ static bool one_of(const char *value, const char *values)
 }
 
 /* Keep an option and its value. Returns false if that makes no sense, and writes why. */
-static bool take(struct ctl_words *words, int option, const char *value, char *error,
+static bool take(struct ctl_cmdline *cmdline, int option, const char *value, char *error,
                  size_t size)
 {
     const struct ctl_option_row *row = &ctl_option_rows[option];
 
-    if (words->option[option] != NULL && row->value != NULL)
+    if (cmdline->option[option] != NULL && row->value_name != NULL)
         snprintf(error, size, "--%s is given twice", row->name);
-    else if (value != NULL && strlen(value) > CTL_WORD_MAX)
-        snprintf(error, size, "--%s: expected at most %d bytes", row->name, CTL_WORD_MAX);
-    else if (row->values != NULL && !one_of(value, row->values))
+    else if (value != NULL && strlen(value) > CTL_ARG_MAX)
+        snprintf(error, size, "--%s: expected at most %d bytes", row->name, CTL_ARG_MAX);
+    else if (row->choices != NULL && !one_of(value, row->choices))
         snprintf(error, size, "--%s %.64s: expected one of: %s", row->name, value,
-                 row->values);
+                 row->choices);
     else
-        words->option[option] = value != NULL ? value : "";
+        cmdline->option[option] = value != NULL ? value : "";
     return *error == '\0';
 }
 
@@ -135,7 +135,7 @@ static bool takes_value(const char *word)
         bool lettered = row->letter != 0 && word[0] == '-' && word[1] == row->letter &&
                         word[2] == '\0';
 
-        if (row->value != NULL && (named || lettered))
+        if (row->value_name != NULL && (named || lettered))
             return true;
     }
     return false;
@@ -158,8 +158,8 @@ static bool move_negative(int argc, char **argv)
 
 /* ---- the whole line ---- */
 
-bool ctl_words_read(int argc, char **argv, struct ctl_words *words, char *error,
-                    size_t size)
+bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
+                       size_t size)
 {
     struct option longs[CTL_OPTIONS + 1];
     char letters[2 * CTL_OPTIONS + 2];
@@ -167,7 +167,7 @@ bool ctl_words_read(int argc, char **argv, struct ctl_words *words, char *error,
     int got;
 
     argc -= negative; /* getopt does not see it */
-    *words = (struct ctl_words){.command = NULL};
+    *cmdline = (struct ctl_cmdline){.command = NULL};
     *error = '\0';
     make_tables(longs, letters);
     opterr = 0;
@@ -175,32 +175,32 @@ bool ctl_words_read(int argc, char **argv, struct ctl_words *words, char *error,
     while ((got = getopt_long(argc, argv, letters, longs, NULL)) != -1) {
         if (got == '?' || got == ':')
             return refuse(got, argv, error, size);
-        if (!take(words, option_of(got), optarg, error, size))
+        if (!take(cmdline, option_of(got), optarg, error, size))
             return false;
     }
     for (int i = optind; i < argc; i++) {
-        if (strlen(argv[i]) <= CTL_WORD_MAX)
+        if (strlen(argv[i]) <= CTL_ARG_MAX)
             continue;
         snprintf(error, size, "%.32s...: expected at most %d bytes", argv[i],
-                 CTL_WORD_MAX);
+                 CTL_ARG_MAX);
         return false;
     }
     if (optind < argc)
-        words->command = argv[optind++];
-    words->arg = argv + optind;
-    words->args = argc - optind + negative;
+        cmdline->command = argv[optind++];
+    cmdline->arg = argv + optind;
+    cmdline->arg_count = argc - optind + negative;
     return true;
 }
 
-const char *ctl_words_named(const struct ctl_words *words, const char *name)
+const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name)
 {
     for (int i = 0; i < CTL_OPTIONS; i++)
         if (strcmp(ctl_option_rows[i].name, name) == 0)
-            return words->option[i];
+            return cmdline->option[i];
     return NULL;
 }
 
-bool ctl_words_number(const char *text, unsigned long long *number)
+bool ctl_parse_number(const char *text, unsigned long long *number)
 {
     size_t len = strlen(text);
 

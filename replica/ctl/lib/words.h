@@ -12,9 +12,9 @@ struct ctl_option_row {
     char letter;      /* short option, such as 'c'; 0 if there is none */
     /* placeholder for the value in the help, such as "N"; NULL if the option takes no
      * value */
-    const char *value;
+    const char *value_name;
     /* space-separated list of the allowed values; NULL if any is allowed */
-    const char *values;
+    const char *choices;
 };
 
 /* The table of all options. The first column is the suffix of the CTL_OPT_ constant; the
@@ -70,28 +70,28 @@ enum ctl_option { CTL_OPTION_ROWS(CTL_OPTION_NUMBER) CTL_OPTIONS };
 extern const struct ctl_option_row ctl_option_rows[CTL_OPTIONS];
 
 /* A parsed command line. All strings point into argv. */
-struct ctl_words {
+struct ctl_cmdline {
     /* The value of each option: NULL if it was not given, "" if it was given and takes no
      * value. */
     const char *option[CTL_OPTIONS];
     const char *command; /* NULL if no command was given */
     char **arg;          /* the command's arguments */
-    int args;
+    int arg_count;
 };
 
 /* maximum length of an argument or option value, in bytes */
-enum { CTL_WORD_MAX = 4096 };
+enum { CTL_ARG_MAX = 4096 };
 
 /* Parses argv, possibly reordering it. A negative number such as -3 is not an option: it
  * becomes the command's last argument. On a syntax error, returns false and writes a
  * message of at most `size` bytes to `error`. */
-bool ctl_words_read(int argc, char **argv, struct ctl_words *words, char *error,
-                    size_t size);
+bool ctl_cmdline_parse(int argc, char **argv, struct ctl_cmdline *cmdline, char *error,
+                       size_t size);
 /* Returns the value of the option with the long name `name`, or NULL if it was not given
  * or does not exist. */
-const char *ctl_words_named(const struct ctl_words *words, const char *name);
+const char *ctl_cmdline_option(const struct ctl_cmdline *cmdline, const char *name);
 /* Parses a positive decimal number of at most 15 digits. Returns false for any other
  * text. */
-bool ctl_words_number(const char *text, unsigned long long *number);
+bool ctl_parse_number(const char *text, unsigned long long *number);
 
 #endif

@@ -27,18 +27,18 @@ static enum ctl_exit for_each_page(struct ctl_node *node, char after[NAME_MAX_BY
                                    struct ctl_cluster_totals *totals, page_fn *fn,
                                    void *arg)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    for (bool more = true; more && code == CTL_FINE;) {
+    for (bool more = true; more && code == CTL_OK;) {
         const json_t *counters, *counter;
         json_t *page;
         size_t i;
 
-        if (ctl_ask(node,
-                    json_pack("{s:s, s:s, s:i, s:b}", "do", "counters", "after", after,
-                              "limit", (int)BATCH_SIZE, "all", 1),
-                    &page) != ERR_OK)
-            return CTL_NOT_FINE;
+        if (ctl_node_request(node,
+                             json_pack("{s:s, s:s, s:i, s:b}", "do", "counters", "after",
+                                       after, "limit", (int)BATCH_SIZE, "all", 1),
+                             &page) != ERR_OK)
+            return CTL_FAILED;
         counters = json_object_get(page, "counters");
         json_array_foreach(counters, i, counter)
         {
@@ -71,24 +71,24 @@ struct carry {
     /* Path of the CLUSTER_JOIN_MARKER file, which records the name of the last counter
      * added. */
     char marker[CLUSTER_JOIN_MARKER_SIZE];
-    struct asked batch[BATCH_SIZE];
+    struct ctl_batch_item batch[BATCH_SIZE];
     size_t count;
 };
 
 static enum ctl_exit flush_batch(struct carry *carry)
 {
     enum ctl_exit code =
-        carry->count > 0 ? ctl_ask_many(carry->batch, carry->count) : CTL_FINE;
+        carry->count > 0 ? ctl_batch_submit(carry->batch, carry->count) : CTL_OK;
 
-    for (size_t i = 0; i < carry->count && code == CTL_FINE; i++) {
-        const struct asked *one = &carry->batch[i];
+    for (size_t i = 0; i < carry->count && code == CTL_OK; i++) {
+        const struct ctl_batch_item *one = &carry->batch[i];
 
         if (status_has_number(one->response.status))
             continue;
         ctl_complain("%.*s: %s. Run this command again to go on",
                      (int)one->request.name_len, one->request.name,
-                     correct_refusal(one->response.status));
-        code = CTL_NOT_FINE;
+                     correction_strerror(one->response.status));
+        code = CTL_FAILED;
     }
     carry->count = 0;
     return code;
@@ -99,22 +99,22 @@ static enum ctl_exit flush_batch(struct carry *carry)
  * amount, so a retry is not counted twice. */
 static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t total)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    while (total != 0 && code == CTL_FINE) {
+    while (total != 0 && code == CTL_OK) {
         const int64_t part = total > INT32_MAX    ? INT32_MAX
                              : total < -INT32_MAX ? -INT32_MAX
                                                   : total;
         struct msg_request request =
-            correct_request(name, (int32_t)part, "counted before the node joined");
+            correction_request(name, (int32_t)part, "counted before the node joined");
         char text[80];
         const int len =
             snprintf(text, sizeof text, "join\n%s\n%" PRId64, carry->old_cluster, total);
 
-        correct_need_no_number(&request);
+        correction_skip_final_wait(&request);
         request.id = id_of_text(name, request.name_len, text, (size_t)len);
         id_mark_correction(&request.id);
-        carry->batch[carry->count++] = (struct asked){.request = request};
+        carry->batch[carry->count++] = (struct ctl_batch_item){.request = request};
         total -= part;
         if (carry->count == BATCH_SIZE)
             code = flush_batch(carry);
@@ -128,21 +128,21 @@ static enum ctl_exit add_total(struct carry *carry, const char *name, int64_t to
 static enum ctl_exit add_page(void *arg, const json_t *counters, const char *last)
 {
     struct carry *carry = arg;
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    for (size_t i = 0; i < json_array_size(counters) && code == CTL_FINE; i++) {
+    for (size_t i = 0; i < json_array_size(counters) && code == CTL_OK; i++) {
         const json_t *counter = json_array_get(counters, i);
 
         code = add_total(arg, json_get_text(counter, "name", ""),
                          json_get_number(counter, "total"));
     }
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = flush_batch(carry);
-    if (code == CTL_FINE && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
+    if (code == CTL_OK && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
         ctl_complain(
             "%s cannot be written: is the disk full? Run this command again to go on",
             carry->marker);
-        code = CTL_NOT_FINE;
+        code = CTL_FAILED;
     }
     return code;
 }
@@ -154,7 +154,7 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry,
                                  struct ctl_cluster_totals *added)
 {
     const int cwd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    enum ctl_exit code = CTL_NOT_FINE;
+    enum ctl_exit code = CTL_FAILED;
     struct ctl_node old = {.running = false};
     json_t *status = NULL;
     char after[NAME_MAX_BYTES + 1] = "";
@@ -162,7 +162,7 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry,
     const bool loaded =
         cluster_files_read(carry->marker, after, NAME_MAX_BYTES, &len) == ERR_OK &&
         ctl_node_open(&old, dir, "") == ERR_OK &&
-        ctl_ask(&old, ctl_plain_request("status"), &status) == ERR_OK;
+        ctl_node_request(&old, ctl_plain_request("status"), &status) == ERR_OK;
 
     snprintf(carry->old_cluster, sizeof carry->old_cluster, "%s",
              json_get_text(status, "cluster", ""));
@@ -170,7 +170,7 @@ static enum ctl_exit add_archive(const char *dir, struct carry *carry,
      * already has those counts. */
     if (fchdir(cwd) == 0 && loaded)
         code = strcmp(carry->old_cluster, carry->new_cluster) == 0
-                   ? CTL_FINE
+                   ? CTL_OK
                    : for_each_page(&old, after, added, add_page, carry);
     json_decref(status);
     ctl_node_close(&old);
@@ -183,14 +183,14 @@ enum ctl_exit ctl_cluster_add_totals(const json_t *status,
 {
     static struct carry carry;
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE];
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     carry.new_cluster = json_get_text(status, "cluster", "none");
-    while (code == CTL_FINE && cluster_join_find_marker(dir, carry.marker)) {
+    while (code == CTL_OK && cluster_join_find_marker(dir, carry.marker)) {
         code = add_archive(dir, &carry, added);
-        if (code == CTL_FINE && unlink(carry.marker) != 0) {
+        if (code == CTL_OK && unlink(carry.marker) != 0) {
             err_errno("remove", carry.marker);
-            code = CTL_NOT_FINE;
+            code = CTL_FAILED;
         }
         sync(); /* The deleted marker must not reappear after a power failure. */
     }

@@ -50,17 +50,17 @@ static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
         json_array_foreach(nodes, i, node) print_node(node, name_width, address_width);
     }
     if (!json_get_true(json_object_get(status, "nodes"), "removed"))
-        return CTL_FINE;
+        return CTL_OK;
     ctl_complain("this node was removed from its cluster: that list is out of date");
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* ---- remove ---- */
 
 static bool is_in_args(const struct ctl *ctl, const char *name)
 {
-    for (int i = 1; i < ctl->words->args; i++)
-        if (strcmp(ctl->words->arg[i], name) == 0)
+    for (int i = 1; i < ctl->cmdline->arg_count; i++)
+        if (strcmp(ctl->cmdline->arg[i], name) == 0)
             return true;
     return false;
 }
@@ -72,8 +72,8 @@ static void print_removed(const struct ctl *ctl, const json_t *before)
     const json_t *node;
     size_t i;
 
-    for (int k = 1; k < ctl->words->args; k++)
-        printf("%s is no longer in the cluster.\n", ctl->words->arg[k]);
+    for (int k = 1; k < ctl->cmdline->arg_count; k++)
+        printf("%s is no longer in the cluster.\n", ctl->cmdline->arg[k]);
     json_array_foreach(node_list(before), i, node)
     {
         const char *name = json_get_text(node, "name", "?"),
@@ -93,21 +93,21 @@ static enum ctl_exit remove_nodes(struct ctl *ctl, const json_t *status)
     json_t *names, *response;
     enum ctl_exit code;
 
-    if (ctl->words->args < 2)
-        return ctl_usage(
+    if (ctl->cmdline->arg_count < 2)
+        return ctl_usage_error(
             "remove needs the names of nodes, as tallyctl cluster lists them");
-    if (!ctl_check_names(ctl->words->arg + 1, ctl->words->args - 1))
+    if (!ctl_check_names(ctl->cmdline->arg + 1, ctl->cmdline->arg_count - 1))
         return CTL_USAGE;
     names = json_array();
-    for (int i = 1; i < ctl->words->args; i++)
-        json_array_append_new(names, json_string(ctl->words->arg[i]));
+    for (int i = 1; i < ctl->cmdline->arg_count; i++)
+        json_array_append_new(names, json_string(ctl->cmdline->arg[i]));
     code = ctl_request(ctl, json_pack("{s:s, s:O}", "do", "remove", "names", names),
                        &response);
-    if (code == CTL_FINE && ctl->json)
+    if (code == CTL_OK && ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "removed", names));
-    else if (code == CTL_FINE)
+    else if (code == CTL_OK)
         print_removed(ctl, status);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         json_decref(response);
     json_decref(names);
     return code;
@@ -121,13 +121,13 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
     enum ctl_exit code;
     json_t *response;
 
-    if (ctl->words->args > 1)
-        return ctl_usage("%.64s is one word too many", ctl->words->arg[1]);
+    if (ctl->cmdline->arg_count > 1)
+        return ctl_usage_error("%.64s is one word too many", ctl->cmdline->arg[1]);
     if (!ctl_cluster_own_address(ctl, status, address))
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     code = ctl_request(ctl, json_pack("{s:s, s:s}", "do", "adopt", "address", address),
                        &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     json_decref(response);
     ctl_cluster_install_etcd(ctl);
@@ -138,7 +138,7 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
             "%s keeps the list of nodes from now on, and no longer reads [peer] in tally.conf. "
             "Run this on each node.\n",
             json_get_text(status, "node", "?"));
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- subcommand dispatch ---- */
@@ -169,30 +169,31 @@ static const struct subcommand *find_subcommand(const char *name)
     if (near.best != NULL)
         ctl_complain("cluster has no word %.64s: did you mean %s?", name, near.best);
     else
-        ctl_usage("cluster takes invite, join, remove or adopt, and not %.64s", name);
+        ctl_usage_error("cluster takes invite, join, remove or adopt, and not %.64s",
+                        name);
     return NULL;
 }
 
 static enum ctl_exit cluster_run(struct ctl *ctl)
 {
     const struct subcommand *subcommand =
-        find_subcommand(ctl->words->args > 0 ? ctl->words->arg[0] : "list");
+        find_subcommand(ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : "list");
     enum ctl_exit code;
     json_t *status;
 
     if (subcommand == NULL)
         return CTL_USAGE;
     for (enum ctl_option o = CTL_OPT_ADDRESS; o <= CTL_OPT_NO_INSTALL; o++)
-        if (ctl->words->option[o] != NULL &&
+        if (ctl->cmdline->option[o] != NULL &&
             (subcommand->options & UINT64_C(1) << o) == 0)
-            return ctl_usage("cluster %s does not take --%s", subcommand->name,
-                             ctl_option_rows[o].name);
+            return ctl_usage_error("cluster %s does not take --%s", subcommand->name,
+                                   ctl_option_rows[o].name);
     if (!ctl->node.running) {
         ctl_complain("the node does not run. To start it, run: systemctl start tally");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     code = subcommand->run(ctl, status);
     json_decref(status);
@@ -202,9 +203,9 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
 const struct ctl_command ctl_cluster_command = {
     .name = "cluster",
     .args = "[WORD]...",
-    .most = CTL_MANY,
-    .line = "make a cluster, add and remove nodes, or list them",
-    .text =
+    .max_args = CTL_MANY_ARGS,
+    .summary = "make a cluster, add and remove nodes, or list them",
+    .description =
         "  cluster                 list the nodes\n"
         "  cluster invite [N]      print a line for each of N new machines\n"
         "  cluster join [LINE]     on a new machine; without LINE it asks for it\n"

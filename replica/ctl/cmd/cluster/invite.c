@@ -11,11 +11,12 @@ static bool parse_count(const struct ctl *ctl, size_t *count)
 {
     unsigned long long number = 1;
 
-    if (ctl->words->args > 2 ||
-        (ctl->words->args == 2 && !ctl_words_number(ctl->words->arg[1], &number)) ||
+    if (ctl->cmdline->arg_count > 2 ||
+        (ctl->cmdline->arg_count == 2 &&
+         !ctl_parse_number(ctl->cmdline->arg[1], &number)) ||
         number >= ROSTER_LIVE_MAX) {
-        ctl_usage("invite takes the number of new machines, from 1 to %d",
-                  ROSTER_LIVE_MAX - 1);
+        ctl_usage_error("invite takes the number of new machines, from 1 to %d",
+                        ROSTER_LIVE_MAX - 1);
         return false;
     }
     *count = (size_t)number;
@@ -61,7 +62,7 @@ static enum ctl_exit check_listening(struct ctl *ctl)
     json_t *status;
     enum ctl_exit code = ctl_request(ctl, ctl_plain_request("status"), &status);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (!json_get_true(json_object_get(status, "peers"), "listening")) {
         ctl_complain(
@@ -69,7 +70,7 @@ static enum ctl_exit check_listening(struct ctl *ctl)
             "or set another peer-listen in [node] of tally.conf and run: systemctl "
             "restart tally",
             json_get_text(status, "peer_listen", "?"));
-        code = CTL_NOT_FINE;
+        code = CTL_FAILED;
     }
     json_decref(status);
     return code;
@@ -86,7 +87,7 @@ enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
         return CTL_USAGE;
     if (!ctl_cluster_own_address(ctl, status, token.address) ||
         !ctl_status_key(status, &token.inviter))
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     keys = json_array();
     tokens = json_array();
     while (count-- > 0)
@@ -95,14 +96,14 @@ enum ctl_exit ctl_cluster_invite(struct ctl *ctl, const json_t *status)
                        json_pack("{s:s, s:o, s:s}", "do", "invite", "keys", keys,
                                  "address", token.address),
                        &response);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = check_listening(ctl);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         ctl_cluster_install_etcd(ctl);
-    if (code == CTL_FINE && ctl->json)
+    if (code == CTL_OK && ctl->json)
         ctl_print_json_new(json_pack("{s:O, s:O}", "invitations", tokens, "ends_ms",
                                      json_object_get(response, "ends_ms")));
-    else if (code == CTL_FINE)
+    else if (code == CTL_OK)
         print_tokens(tokens, json_get_unsigned(response, "ends_ms"));
     json_decref(tokens);
     json_decref(response);

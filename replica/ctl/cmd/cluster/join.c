@@ -46,20 +46,20 @@ struct join {
 
 static enum ctl_exit read_token(struct join *j)
 {
-    const struct ctl_words *words = j->ctl->words;
+    const struct ctl_cmdline *words = j->ctl->cmdline;
     char line[1024] = "";
 
-    for (int i = 1; i < words->args; i++)
+    for (int i = 1; i < words->arg_count; i++)
         snprintf(line + strlen(line), sizeof line - strlen(line), " %s", words->arg[i]);
-    if (words->args == 1 && isatty(STDIN_FILENO))
+    if (words->arg_count == 1 && isatty(STDIN_FILENO))
         fputs("The line that tallyctl cluster invite printed: ", stderr);
     /* The whole output of `tallyctl cluster invite` may be piped in: use the first line
      * that contains a token. */
-    while (words->args == 1 && strchr(line, '/') == NULL &&
+    while (words->arg_count == 1 && strchr(line, '/') == NULL &&
            fgets(line, sizeof line, stdin) != NULL && !isatty(STDIN_FILENO))
         ;
     if (invitation_read_token(line, &j->token) == ERR_OK)
-        return CTL_FINE;
+        return CTL_OK;
     ctl_complain(
         line[strspn(line, " \r\n")] == '\0'
             ? "join needs the line that tallyctl cluster invite prints on a node of the "
@@ -101,14 +101,14 @@ static enum ctl_exit require_add_or_drop(struct join *j)
 {
     struct ctl_cluster_totals totals = {0};
 
-    if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_FINE)
-        return CTL_NOT_FINE;
+    if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
+        return CTL_FAILED;
     ctl_complain(
         "this node has counted %" PRId64 " by itself, in %" PRIu64 " counter%s. With "
         "--add, that is added to the cluster's totals; with --drop, it is not. Both move "
         "its log, with its notes and votes, to the folder old in its state directory",
         totals.sum, totals.counters, totals.counters == 1 ? "" : "s");
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* Checks whether the node may join without --add or --drop. A node that moves to another
@@ -120,14 +120,14 @@ static enum ctl_exit check_local_node(struct join *j)
     j->has_blocks = json_get_number(j->status, "streams") > 0;
     j->new_key = j->without_counts = j->has_roster && !j->knows_inviter;
     if (!j->new_key || j->add || j->drop)
-        return CTL_FINE;
+        return CTL_OK;
     if (other == NULL)
-        return j->has_blocks ? require_add_or_drop(j) : CTL_FINE;
+        return j->has_blocks ? require_add_or_drop(j) : CTL_OK;
     ctl_complain(
         "this node is in a cluster with %s: run tallyctl cluster remove %s there first. "
         "If that cluster is gone, or this machine is a copy, use --drop",
         other, json_get_text(j->status, "node", "NAME"));
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* ---- requesting admission ---- */
@@ -148,12 +148,12 @@ static enum ctl_exit make_join_request(struct join *j, const char *inviter_addre
                                  invitation, "reached", inviter_address, "new_key",
                                  j->new_key, "empty", j->without_counts),
                        &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     hex = json_get_text(response, "application", "");
     snprintf(j->key, sizeof j->key, "%s", json_get_text(response, "key", ""));
     if (sodium_hex2bin(bytes, JOIN_REQUEST_MAX, hex, strlen(hex), NULL, len, NULL) != 0)
-        code = CTL_NOT_FINE;
+        code = CTL_FAILED;
     json_decref(response);
     return code;
 }
@@ -169,11 +169,11 @@ static enum ctl_exit request_admission(struct join *j)
     ctl_cluster_listen_host(j->status, from);
     fd = ctl_cluster_connect(j->token.address, from, inviter_address, j->local_host);
     if (fd < 0)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     code = make_join_request(j, inviter_address, request, &len);
-    if (code == CTL_FINE &&
+    if (code == CTL_OK &&
         !ctl_cluster_request_join(fd, &j->token, request, len, &j->response))
-        code = CTL_NOT_FINE;
+        code = CTL_FAILED;
     close(fd);
     return code;
 }
@@ -244,7 +244,7 @@ static enum ctl_exit negotiate_admission(struct join *j)
     for (;;) {
         const enum ctl_exit code = request_admission(j);
 
-        if (code != CTL_FINE || j->response.verdict == ADMISSION_GRANTED)
+        if (code != CTL_OK || j->response.verdict == ADMISSION_GRANTED)
             return code;
         if (j->response.verdict == ADMISSION_FOREIGN && !j->without_counts) {
             if (!j->add && !j->drop)
@@ -256,7 +256,7 @@ static enum ctl_exit negotiate_admission(struct join *j)
             j->new_key = true;
         } else {
             print_refusal(&j->response);
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         }
         j->without_counts = true;
     }
@@ -304,7 +304,7 @@ static enum ctl_exit send_roster_to_node(struct join *j)
                                  : j->drop ? "drop"
                                            : "add"),
                        &response);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         json_decref(response);
     return code;
 }
@@ -316,8 +316,8 @@ static void poll_status(struct join *j, json_t **status)
     json_t *latest;
 
     poll(NULL, 0, POLL_MS);
-    if (ctl_try(&j->ctl->node, ctl_plain_request("status"), CTL_REPLY_MS, &latest) !=
-        ERR_OK)
+    if (ctl_node_try_request(&j->ctl->node, ctl_plain_request("status"), CTL_TIMEOUT_MS,
+                             &latest) != ERR_OK)
         return;
     json_decref(*status);
     *status = latest;
@@ -340,16 +340,16 @@ static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
     do {
         poll_status(j, status);
         if (is_connected(j, *status) && !json_get_true(*status, "joining"))
-            return CTL_FINE;
+            return CTL_OK;
         if (is_connected(j, *status) && json_get_true(*status, "joining"))
             deadline_ms = clock_mono_ms() + CONNECT_MS;
-        if (ctl_node_look(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
+        if (ctl_node_refresh(&j->ctl->node) != ERR_OK || !j->ctl->node.running)
             break;
     } while (clock_mono_ms() < deadline_ms);
     ctl_complain(
         "this node was admitted, but it has not met the cluster: tallyctl status says "
         "why. Then type this line again");
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static void collect_problem(void *arg, enum verdict_word severity, const char *what,
@@ -466,9 +466,9 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
     enum ctl_exit code = wait_until_caught_up(j, status);
     json_t *problems;
 
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = ctl_cluster_add_totals(*status, &added);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     poll_status(j, status);
     if (!j->ctl->json)
@@ -481,7 +481,7 @@ static enum ctl_exit finish_join(struct join *j, json_t **status)
             "added", (json_int_t)added.sum, "problems", problems));
     else
         print_outcome(*status, problems);
-    code = json_array_size(problems) == 0 ? CTL_FINE : CTL_NOT_FINE;
+    code = json_array_size(problems) == 0 ? CTL_OK : CTL_FAILED;
     json_decref(problems);
     return code;
 }
@@ -494,21 +494,21 @@ enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
 
     j.ctl = ctl;
     j.status = status;
-    j.add = ctl->words->option[CTL_OPT_ADD] != NULL;
-    j.drop = ctl->words->option[CTL_OPT_DROP] != NULL;
+    j.add = ctl->cmdline->option[CTL_OPT_ADD] != NULL;
+    j.drop = ctl->cmdline->option[CTL_OPT_DROP] != NULL;
     if (j.add && j.drop)
-        return ctl_usage("--add and --drop contradict each other: give one");
+        return ctl_usage_error("--add and --drop contradict each other: give one");
     code = read_token(&j);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = check_local_node(&j);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = negotiate_admission(&j);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     warn_about_nat(&j);
     ctl_cluster_install_etcd(ctl);
     code = send_roster_to_node(&j);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = finish_join(&j, &latest);
     json_decref(latest);
     return code;

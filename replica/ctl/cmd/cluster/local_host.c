@@ -93,7 +93,7 @@ static const char *address_in_roster(const json_t *status)
 bool ctl_cluster_own_address(const struct ctl *ctl, const json_t *status,
                              char address[ROSTER_ADDRESS_SIZE])
 {
-    const char *given = ctl->words->option[CTL_OPT_ADDRESS],
+    const char *given = ctl->cmdline->option[CTL_OPT_ADDRESS],
                *listen = json_get_text(status, "peer_listen", NULL);
     const unsigned port = listen != NULL ? roster_port(listen, PORT_PEERS) : ROSTER_PORT;
     char host[ROSTER_ADDRESS_SIZE];
@@ -184,14 +184,14 @@ static bool install_package(void)
  * location of tally.conf is then unknown. */
 static bool has_external_etcd(const struct ctl *ctl)
 {
-    const char *option = ctl->words->option[CTL_OPT_CONF];
+    const char *option = ctl->cmdline->option[CTL_OPT_CONF];
     struct conf_error error;
     char path[PATH_MAX];
     struct conf *conf;
     bool named;
 
-    if (ctl->words->option[CTL_OPT_DIR] != NULL ||
-        !ctl_path(ctl, option != NULL ? option : ctl_default_conf, path) ||
+    if (ctl->cmdline->option[CTL_OPT_DIR] != NULL ||
+        !ctl_resolve_path(ctl, option != NULL ? option : ctl_default_conf, path) ||
         conf_read_lenient(path, &conf, &error) != ERR_OK)
         return false;
     named = conf->etcd.named;
@@ -201,7 +201,7 @@ static bool has_external_etcd(const struct ctl *ctl)
 
 void ctl_cluster_install_etcd(const struct ctl *ctl)
 {
-    if (ctl->words->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
+    if (ctl->cmdline->option[CTL_OPT_NO_INSTALL] != NULL || is_in_path("etcd") ||
         has_external_etcd(ctl))
         return;
     if (geteuid() == 0 && is_in_path("apt-get") && confirm_install() && install_package())

@@ -66,12 +66,12 @@ void doctor_key(struct doctor *d)
 
 void doctor_room(struct doctor *d)
 {
-    char text[ROOM_TEXT_SIZE];
-    struct room room;
+    char text[DISK_SPACE_TEXT_SIZE];
+    struct disk_space room;
 
-    if (!room_look(&room))
+    if (!disk_space_read(&room))
         return;
-    room_format(&room, text);
+    disk_space_format(&room, text);
     doctor_say(d, "room",
                room.free < 256 * MIB ? "make room: a full disk refuses new counts" : NULL,
                "%s", text);

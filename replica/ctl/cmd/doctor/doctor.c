@@ -24,13 +24,13 @@ static void print_line(const json_t *line)
 /* The configuration to go by: that of -c, or the one in its usual place if it is about this directory. */
 static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
 {
-    const char *path = ctl->words->option[CTL_OPT_CONF];
+    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
     struct conf_error error;
     char given[PATH_MAX];
 
     *conf = NULL;
     /* The state directory is the working directory by now. */
-    if (path != NULL && !ctl_path(ctl, path, given))
+    if (path != NULL && !ctl_resolve_path(ctl, path, given))
         return false;
     if (path == NULL && access(ctl_default_conf, R_OK) != 0)
         return true;
@@ -64,8 +64,8 @@ static void examine(struct doctor *d)
 
     processes_look(&d->processes);
     if (d->ctl->node.running)
-        (void)ctl_try(&d->ctl->node, ctl_plain_request("status"), CTL_REPLY_MS,
-                      &d->status);
+        (void)ctl_node_try_request(&d->ctl->node, ctl_plain_request("status"),
+                                   CTL_TIMEOUT_MS, &d->status);
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         checks[i](d);
 }
@@ -98,18 +98,19 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
     json_decref(d.lines);
     json_decref(d.status);
     conf_free(conf);
-    return d.ill ? CTL_NOT_FINE : CTL_FINE;
+    return d.ill ? CTL_FAILED : CTL_OK;
 }
 
 const struct ctl_command ctl_doctor_command = {
     .name = "doctor",
-    .line = "the machine a node stands on, and what to change",
-    .text = "Disk sync speed (in a file of its own that leaves no trace), room, the\n"
-            "directory's and the key's rights, the clock; with the configuration also\n"
-            "descriptors, ports, and sounds where Asterisk is here. Of a node that\n"
-            "runs also its etcd: answers, version and database.\n"
-            "\n"
-            "Example: before the first call\n"
-            "  tallyctl doctor\n",
+    .summary = "the machine a node stands on, and what to change",
+    .description =
+        "Disk sync speed (in a file of its own that leaves no trace), room, the\n"
+        "directory's and the key's rights, the clock; with the configuration also\n"
+        "descriptors, ports, and sounds where Asterisk is here. Of a node that\n"
+        "runs also its etcd: answers, version and database.\n"
+        "\n"
+        "Example: before the first call\n"
+        "  tallyctl doctor\n",
     .run = doctor_run,
 };

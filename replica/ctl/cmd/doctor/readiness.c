@@ -13,7 +13,7 @@ void doctor_served(struct doctor *d)
         readiness_read(d->status, &facts);
         readiness_evaluate(&facts, &readiness);
     } else {
-        ctl_node_judge_silence(&readiness);
+        ctl_node_diagnose(&readiness);
     }
     if (readiness.reason == READINESS_YES)
         doctor_say(d, "serving", NULL, "callers and programs are served");

@@ -9,14 +9,15 @@
 
 static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *conf)
 {
-    const char *node = ctl->words->args > 0 ? ctl->words->arg[0] : conf->node_name;
-    const struct conf_endpoint *unmatched = etcd_settings_stray(conf);
+    const char *node =
+        ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : conf->node_name;
+    const struct conf_endpoint *unmatched = etcd_settings_unmatched(conf);
     struct conf_error error;
-    char *text = etcd_settings(conf, node, &error);
+    char *text = etcd_settings_generate(conf, node, &error);
 
     if (text == NULL) {
         ctl_complain("%s", error.text);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (unmatched != NULL)
         ctl_complain("%s:%u: no node is at %s, so it is no member of this etcd",
@@ -27,21 +28,21 @@ static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *co
     else
         fputs(text, stdout);
     free(text);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit etcd_run(struct ctl *ctl)
 {
-    const char *path = ctl->words->option[CTL_OPT_CONF];
+    const char *path = ctl->cmdline->option[CTL_OPT_CONF];
     struct conf_error error;
     struct conf *conf;
     enum ctl_exit code;
 
-    if (ctl->words->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage("etcd reads a tally.conf: give it with -c");
+    if (ctl->cmdline->option[CTL_OPT_DIR] != NULL)
+        return ctl_usage_error("etcd reads a tally.conf: give it with -c");
     if (conf_read(path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s", error.text);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     code = print_settings(ctl, conf);
     conf_free(conf);
@@ -51,9 +52,9 @@ static enum ctl_exit etcd_run(struct ctl *ctl)
 const struct ctl_command ctl_etcd_command = {
     .name = "etcd",
     .args = "[NODE]",
-    .most = 1,
-    .line = "settings for the etcd on a node's machine",
-    .text =
+    .max_args = 1,
+    .summary = "settings for the etcd on a node's machine",
+    .description =
         "The content of /etc/default/etcd for Debian's package etcd-server, made from\n"
         "tally.conf alone. Its section [etcd] needs an endpoint for each node beside\n"
         "which etcd is to run. Without NODE it is this node.\n"

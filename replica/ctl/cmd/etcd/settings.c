@@ -75,7 +75,7 @@ static const struct conf_endpoint *endpoint_of(const struct conf *conf,
     return NULL;
 }
 
-const struct conf_endpoint *etcd_settings_stray(const struct conf *conf)
+const struct conf_endpoint *etcd_settings_unmatched(const struct conf *conf)
 {
     struct nodes nodes;
 
@@ -286,7 +286,8 @@ static void print_all(FILE *out, const struct conf *conf, const struct nodes *no
 
 /* ---- public interface ---- */
 
-char *etcd_settings(const struct conf *conf, const char *node, struct conf_error *error)
+char *etcd_settings_generate(const struct conf *conf, const char *node,
+                             struct conf_error *error)
 {
     const struct conf_endpoint *endpoint;
     struct nodes nodes;

@@ -15,10 +15,11 @@
 
 /* Returns the contents of ETCD_SETTINGS_FILE for the machine of `node`; the caller frees
  * them. On failure returns NULL, and *error says what is missing from tally.conf. */
-char *etcd_settings(const struct conf *conf, const char *node, struct conf_error *error);
+char *etcd_settings_generate(const struct conf *conf, const char *node,
+                             struct conf_error *error);
 
 /* Returns the first endpoint that matches no node, and therefore gets no etcd member, or
  * NULL if all match. */
-const struct conf_endpoint *etcd_settings_stray(const struct conf *conf);
+const struct conf_endpoint *etcd_settings_unmatched(const struct conf *conf);
 
 #endif

@@ -70,7 +70,7 @@ static bool print_count(void *arg, const struct history_count *count)
 {
     struct export_state *e = arg;
 
-    if (e->sums.ways > 0)
+    if (e->sums.dimensions > 0)
         return e->alloc_ok = sums_add(&e->sums, count);
     /* Skip ops that change no total, such as retiring a counter. */
     if (!e->json && op_amount(count->op) == 0 && history_op_name(count->op) != NULL)
@@ -87,7 +87,7 @@ static bool print_count(void *arg, const struct history_count *count)
 
 static void print_header(const struct export_state *e)
 {
-    if (e->sums.ways > 0)
+    if (e->sums.dimensions > 0)
         return;
     if (e->excel)
         spreadsheet_begin(columns);
@@ -99,16 +99,18 @@ static enum ctl_exit print_sums(struct export_state *e)
 {
     if (!e->alloc_ok) {
         ctl_complain("out of memory");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
-    export_sums(&e->sums, e->json ? EXPORT_JSON : e->excel ? EXPORT_EXCEL : EXPORT_CSV);
-    return CTL_FINE;
+    sums_print(&e->sums, e->json    ? SUMS_FORMAT_JSON
+                         : e->excel ? SUMS_FORMAT_EXCEL
+                                    : SUMS_FORMAT_CSV);
+    return CTL_OK;
 }
 
 static enum ctl_exit export_run(struct ctl *ctl)
 {
-    const char *format = ctl->words->option[CTL_OPT_FORMAT];
-    const char *by = ctl->words->option[CTL_OPT_BY];
+    const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
+    const char *by = ctl->cmdline->option[CTL_OPT_BY];
     struct export_state e = {.alloc_ok = true,
                              .json = ctl->json ||
                                      (format != NULL && strcmp(format, "json") == 0),
@@ -120,20 +122,22 @@ static enum ctl_exit export_run(struct ctl *ctl)
     if (!history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
-        return ctl_usage("--json and --format %s contradict each other", format);
+        return ctl_usage_error("--json and --format %s contradict each other", format);
     if (e.excel && e.terminal)
-        return ctl_usage("--format excel is for a file: add >votes.csv, for example");
-    if (by != NULL && !sums_read(by, &e.sums))
-        return ctl_usage("--by %.64s: expected hour, day, counter or node, or several "
-                         "with a comma between, such as hour,counter",
-                         by);
+        return ctl_usage_error(
+            "--format excel is for a file: add >votes.csv, for example");
+    if (by != NULL && !sums_parse_by(by, &e.sums))
+        return ctl_usage_error(
+            "--by %.64s: expected hour, day, counter or node, or several "
+            "with a comma between, such as hour,counter",
+            by);
     history.finals = by == NULL; /* Sums do not need the counts' FINAL numbers. */
     code = history_open(&history);
-    if (code == CTL_FINE) {
+    if (code == CTL_OK) {
         print_header(&e);
         code = history_read(&history, print_count, &e);
     }
-    if (code == CTL_FINE && by != NULL)
+    if (code == CTL_OK && by != NULL)
         code = print_sums(&e);
     sums_clear(&e.sums);
     history_close(&history);
@@ -142,8 +146,8 @@ static enum ctl_exit export_run(struct ctl *ctl)
 
 const struct ctl_command ctl_export_command = {
     .name = "export",
-    .line = "the audit trail as CSV or JSON lines",
-    .text =
+    .summary = "the audit trail as CSV or JSON lines",
+    .description =
         "Every count that the log holds, in the order in which it came to be known\n"
         "here: stream, node, block, time, counter, amount, number, numbers (FINAL or\n"
         "PROVISIONAL), id, tag. TIME is as for log. A tag that a spreadsheet would run\n"
@@ -164,6 +168,6 @@ const struct ctl_command ctl_export_command = {
                {CTL_OPT_TAG, "with TEXT in the tag"},
                {CTL_OPT_SINCE, "from TIME on"},
                {CTL_OPT_UNTIL, "before TIME"}},
-    .value = {[CTL_OPT_BY] = "WHAT"},
+    .value_name = {[CTL_OPT_BY] = "WHAT"},
     .run = export_run,
 };

@@ -12,9 +12,9 @@ const char *const sums_names[] = {"hour", "day", "counter", "node"};
 
 /* ---- parsing --by ---- */
 
-static bool groups_by(const struct sums *sums, enum sums_by by)
+static bool groups_by(const struct sums *sums, enum sums_dimension by)
 {
-    for (size_t i = 0; i < sums->ways; i++)
+    for (size_t i = 0; i < sums->dimensions; i++)
         if (sums->by[i] == by)
             return true;
     return false;
@@ -22,18 +22,18 @@ static bool groups_by(const struct sums *sums, enum sums_by by)
 
 static bool add_dimension(struct sums *sums, const char *word, size_t len)
 {
-    enum sums_by by = SUMS_HOUR;
+    enum sums_dimension by = SUMS_HOUR;
 
-    while (by < SUMS_WAYS &&
+    while (by < SUMS_DIMENSIONS &&
            (strlen(sums_names[by]) != len || memcmp(sums_names[by], word, len) != 0))
         by++;
-    if (by == SUMS_WAYS || groups_by(sums, by))
+    if (by == SUMS_DIMENSIONS || groups_by(sums, by))
         return false;
-    sums->by[sums->ways++] = by;
+    sums->by[sums->dimensions++] = by;
     return true;
 }
 
-bool sums_read(const char *text, struct sums *sums)
+bool sums_parse_by(const char *text, struct sums *sums)
 {
     for (;;) {
         size_t len = strcspn(text, ",");
@@ -116,7 +116,7 @@ static int compare(const struct sum *a, const struct sum *b)
 {
     int order = 0;
 
-    for (size_t i = 0; i < sort_context->ways && order == 0; i++)
+    for (size_t i = 0; i < sort_context->dimensions && order == 0; i++)
         switch (sort_context->by[i]) {
         case SUMS_COUNTER:
             order = strcmp(a->key.counter, b->key.counter);

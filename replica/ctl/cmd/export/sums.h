@@ -8,9 +8,9 @@
 
 #include "replica/ctl/lib/history/record.h"
 
-enum sums_by { SUMS_HOUR, SUMS_DAY, SUMS_COUNTER, SUMS_NODE, SUMS_WAYS };
+enum sums_dimension { SUMS_HOUR, SUMS_DAY, SUMS_COUNTER, SUMS_NODE, SUMS_DIMENSIONS };
 /* each dimension's name in --by, such as "hour" */
-extern const char *const sums_names[SUMS_WAYS];
+extern const char *const sums_names[SUMS_DIMENSIONS];
 
 struct sum {
     struct sum_key {
@@ -27,8 +27,8 @@ struct sum {
 /* Must be zero-initialized. */
 struct sums {
     /* the dimensions to group by, in column order */
-    enum sums_by by[SUMS_WAYS];
-    size_t ways;
+    enum sums_dimension by[SUMS_DIMENSIONS];
+    size_t dimensions;
     struct sum *table; /* hash table of the groups; sums_sort() orders it */
     /* Private cache: the start of the hour seen last, and the start of the period (hour
      * or day) that it is grouped into. */
@@ -37,7 +37,7 @@ struct sums {
 
 /* Parses the value of --by, such as "hour,counter". Returns false if a dimension is
  * unknown or repeated, or if both hour and day are given. */
-bool sums_read(const char *text, struct sums *sums);
+bool sums_parse_by(const char *text, struct sums *sums);
 /* Adds a count to its group. Returns false if out of memory. */
 bool sums_add(struct sums *sums, const struct history_count *count);
 /* Sorts the groups by their columns, from left to right. Names compare bytewise. */

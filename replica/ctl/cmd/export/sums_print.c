@@ -12,7 +12,7 @@ static const char value_columns[] = "counts,amount,corrections";
 
 /* Returns the counter or node name in the column `by`, or NULL if that column holds a
  * time. */
-static const char *column_text(const struct sum *sum, enum sums_by by)
+static const char *column_text(const struct sum *sum, enum sums_dimension by)
 {
     if (by == SUMS_COUNTER)
         return sum->key.counter;
@@ -21,7 +21,7 @@ static const char *column_text(const struct sum *sum, enum sums_by by)
 
 static void print_csv(const struct sums *sums, const struct sum *sum)
 {
-    for (size_t i = 0; i < sums->ways; i++) {
+    for (size_t i = 0; i < sums->dimensions; i++) {
         const char *name = column_text(sum, sums->by[i]);
         char cell[CSV_CELL_SIZE], time[CTL_TIME_SIZE];
 
@@ -39,7 +39,7 @@ static void print_csv(const struct sums *sums, const struct sum *sum)
 
 static void print_excel(const struct sums *sums, const struct sum *sum)
 {
-    for (size_t i = 0; i < sums->ways; i++) {
+    for (size_t i = 0; i < sums->dimensions; i++) {
         const char *name = column_text(sum, sums->by[i]);
 
         if (name != NULL)
@@ -61,7 +61,7 @@ static void print_json(const struct sums *sums, const struct sum *sum)
         json_pack("{s:I, s:I, s:I}", "counts", (json_int_t)sum->counts, "amount",
                   (json_int_t)sum->amount, "corrections", (json_int_t)sum->corrections);
 
-    for (size_t i = 0; i < sums->ways && json != NULL; i++) {
+    for (size_t i = 0; i < sums->dimensions && json != NULL; i++) {
         const char *name = column_text(sum, sums->by[i]);
 
         if (name != NULL)
@@ -73,27 +73,27 @@ static void print_json(const struct sums *sums, const struct sum *sum)
     ctl_print_json_new(json);
 }
 
-static void print_header(const struct sums *sums, enum export_format format)
+static void print_header(const struct sums *sums, enum sums_format format)
 {
-    char header[SUMS_WAYS * sizeof "counter," + sizeof value_columns];
+    char header[SUMS_DIMENSIONS * sizeof "counter," + sizeof value_columns];
     size_t len = 0;
 
-    for (size_t i = 0; i < sums->ways; i++)
+    for (size_t i = 0; i < sums->dimensions; i++)
         len += (size_t)snprintf(header + len, sizeof header - len, "%s,",
                                 sums_names[sums->by[i]]);
     snprintf(header + len, sizeof header - len, "%s", value_columns);
-    if (format == EXPORT_EXCEL)
+    if (format == SUMS_FORMAT_EXCEL)
         spreadsheet_begin(header);
-    else if (format == EXPORT_CSV)
+    else if (format == SUMS_FORMAT_CSV)
         puts(header);
 }
 
-void export_sums(struct sums *sums, enum export_format format)
+void sums_print(struct sums *sums, enum sums_format format)
 {
     static void (*const print[])(const struct sums *sums, const struct sum *sum) = {
-        [EXPORT_CSV] = print_csv,
-        [EXPORT_EXCEL] = print_excel,
-        [EXPORT_JSON] = print_json,
+        [SUMS_FORMAT_CSV] = print_csv,
+        [SUMS_FORMAT_EXCEL] = print_excel,
+        [SUMS_FORMAT_JSON] = print_json,
     };
 
     print_header(sums, format);

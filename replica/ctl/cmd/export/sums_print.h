@@ -4,9 +4,9 @@
 #define REPLICA_CTL_CMD_EXPORT_SUMS_PRINT_H
 #include "replica/ctl/cmd/export/sums.h"
 
-enum export_format { EXPORT_CSV, EXPORT_EXCEL, EXPORT_JSON };
+enum sums_format { SUMS_FORMAT_CSV, SUMS_FORMAT_EXCEL, SUMS_FORMAT_JSON };
 
 /* Sorts the sums and prints them, with a header row unless the format is JSON. */
-void export_sums(struct sums *sums, enum export_format format);
+void sums_print(struct sums *sums, enum sums_format format);
 
 #endif

@@ -22,15 +22,15 @@
 enum { BATCH_SIZE = CONTROL_NAMES_MAX };
 
 struct batch {
-    struct entry *entry[BATCH_SIZE];
-    struct asked correction[BATCH_SIZE];
+    struct import_entry *entry[BATCH_SIZE];
+    struct ctl_batch_item correction[BATCH_SIZE];
     size_t count;
 };
 
-bool import_refuse(struct entry *entry, const char *error)
+bool import_reject(struct import_entry *entry, const char *error)
 {
-    entry->wrong = strdup(error);
-    return entry->wrong != NULL;
+    entry->error = strdup(error);
+    return entry->error != NULL;
 }
 
 /* ---- current totals ---- */
@@ -48,7 +48,7 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
     code = ctl_request(
         ctl, json_pack("{s:s, s:o, s:b}", "do", "counters", "names", names, "all", 1),
         &response);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     for (size_t i = 0; i < b->count; i++) {
         const json_t *counter =
@@ -56,21 +56,21 @@ static enum ctl_exit read_totals(struct ctl *ctl, const struct batch *b)
         bool exists = counter != NULL &&
                       strcmp(json_get_text(counter, "name", ""), b->entry[i]->name) == 0;
 
-        b->entry[i]->was = exists ? json_get_number(counter, "total") : 0;
+        b->entry[i]->old_total = exists ? json_get_number(counter, "total") : 0;
         found += exists;
     }
     json_decref(response);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
-static bool reject_too_large(struct entry *e)
+static bool reject_too_large(struct import_entry *e)
 {
     char error[128];
 
     snprintf(error, sizeof error,
              "one import adds at most %" PRId64 " to a counter, which is at %" PRId64,
-             (int64_t)SET_CORRECTIONS_MAX * INT32_MAX, e->was);
-    return import_refuse(e, error);
+             (int64_t)SET_CORRECTIONS_MAX * INT32_MAX, e->old_total);
+    return import_reject(e, error);
 }
 
 /* Reduces the batch to the lines whose counters need a correction, and marks the others
@@ -81,14 +81,14 @@ static bool filter_batch(const struct import *import, struct batch *b)
     bool alloc_ok = true;
 
     for (size_t i = 0; i < b->count && alloc_ok; i++) {
-        struct entry *e = b->entry[i];
+        struct import_entry *e = b->entry[i];
 
-        e->now = e->was;
-        if (e->was < e->total && !set_reaches(e->was, e->total))
+        e->new_total = e->old_total;
+        if (e->old_total < e->target && !set_is_within_reach(e->old_total, e->target))
             alloc_ok = reject_too_large(e);
-        else if (e->was < e->total && import->dry)
-            e->now = e->total;
-        if (e->wrong == NULL && e->now < e->total)
+        else if (e->old_total < e->target && import->dry_run)
+            e->new_total = e->target;
+        if (e->error == NULL && e->new_total < e->target)
             b->entry[count++] = e;
         else
             e->done = alloc_ok;
@@ -102,20 +102,21 @@ static bool filter_batch(const struct import *import, struct batch *b)
 /* Returns the total that the next correction should reach. Intermediate totals lie a
  * multiple of INT32_MAX below the target, whatever the starting total, so every run
  * derives the same correction ids. */
-static int64_t next_total(const struct entry *e)
+static int64_t next_total(const struct import_entry *e)
 {
-    return e->total - (e->total - e->now - 1) / INT32_MAX * INT32_MAX;
+    return e->target - (e->target - e->new_total - 1) / INT32_MAX * INT32_MAX;
 }
 
-static struct msg_request make_request(const struct import *import, const struct entry *e)
+static struct msg_request make_request(const struct import *import,
+                                       const struct import_entry *e)
 {
     const int64_t total = next_total(e);
     struct msg_request request =
-        correct_request(e->name, (int32_t)(total - e->now), import->reason);
+        correction_request(e->name, (int32_t)(total - e->new_total), import->reason);
     char text[40];
     int len = snprintf(text, sizeof text, "import\n%" PRId64, total);
 
-    correct_need_no_number(&request);
+    correction_skip_final_wait(&request);
     request.id = id_of_text(e->name, request.name_len, text, (size_t)len);
     id_mark_correction(&request.id);
     return request;
@@ -123,35 +124,35 @@ static struct msg_request make_request(const struct import *import, const struct
 
 /* Handles a correction that an earlier or concurrent import has already applied: rereads
  * the total, and rejects the line if the counter has been lowered since. */
-static enum ctl_exit handle_already_applied(struct ctl *ctl, struct entry *e)
+static enum ctl_exit handle_already_applied(struct ctl *ctl, struct import_entry *e)
 {
     const int64_t total = next_total(e);
-    enum ctl_exit code = correct_read_total(ctl, e->name, &e->now);
+    enum ctl_exit code = correction_read_total(ctl, e->name, &e->new_total);
     char error[NAME_MAX_BYTES + 128];
 
-    if (code != CTL_FINE || e->now >= total)
+    if (code != CTL_OK || e->new_total >= total)
         return code;
     snprintf(error, sizeof error,
              "it was imported before, and the counter was lowered since: tallyctl set %s "
              "%" PRId64,
-             e->name, e->total);
-    return import_refuse(e, error) ? CTL_FINE : CTL_NOT_FINE;
+             e->name, e->target);
+    return import_reject(e, error) ? CTL_OK : CTL_FAILED;
 }
 
-static enum ctl_exit handle_response(struct ctl *ctl, struct entry *e,
+static enum ctl_exit handle_response(struct ctl *ctl, struct import_entry *e,
                                      const struct msg_response *response)
 {
     if (response->repeat && response->status != STATUS_UNKNOWN)
         return handle_already_applied(ctl, e);
     if (status_has_number(response->status)) {
-        e->now = response->total;
-        return CTL_FINE;
+        e->new_total = response->total;
+        return CTL_OK;
     }
     if (response->status == STATUS_DENIED)
-        return import_refuse(e, correct_refusal(response->status)) ? CTL_FINE
-                                                                   : CTL_NOT_FINE;
-    ctl_complain("line %u: %s", e->line, correct_refusal(response->status));
-    return CTL_NOT_FINE;
+        return import_reject(e, correction_strerror(response->status)) ? CTL_OK
+                                                                       : CTL_FAILED;
+    ctl_complain("line %u: %s", e->line, correction_strerror(response->status));
+    return CTL_FAILED;
 }
 
 /* Submits one correction per line. Lines that need further corrections stay in the batch.
@@ -165,12 +166,12 @@ static enum ctl_exit submit_corrections(struct ctl *ctl, const struct import *im
 
     for (size_t i = 0; i < b->count; i++)
         b->correction[i].request = make_request(import, b->entry[i]);
-    code = ctl_ask_many(b->correction, b->count);
-    for (size_t i = 0; i < b->count && code == CTL_FINE; i++) {
-        struct entry *e = b->entry[i];
+    code = ctl_batch_submit(b->correction, b->count);
+    for (size_t i = 0; i < b->count && code == CTL_OK; i++) {
+        struct import_entry *e = b->entry[i];
 
         code = handle_response(ctl, e, &b->correction[i].response);
-        e->done = code == CTL_FINE && (e->wrong != NULL || e->now >= e->total);
+        e->done = code == CTL_OK && (e->error != NULL || e->new_total >= e->target);
         if (!e->done)
             b->entry[left++] = e;
     }
@@ -181,30 +182,30 @@ static enum ctl_exit submit_corrections(struct ctl *ctl, const struct import *im
 static enum ctl_exit apply_batch(struct ctl *ctl, const struct import *import,
                                  struct batch *b)
 {
-    enum ctl_exit code = b->count > 0 ? read_totals(ctl, b) : CTL_FINE;
+    enum ctl_exit code = b->count > 0 ? read_totals(ctl, b) : CTL_OK;
 
-    if (code == CTL_FINE && !filter_batch(import, b))
-        code = CTL_NOT_FINE;
-    while (code == CTL_FINE && b->count > 0)
-        code = interrupt_seen() ? CTL_NOT_FINE : submit_corrections(ctl, import, b);
+    if (code == CTL_OK && !filter_batch(import, b))
+        code = CTL_FAILED;
+    while (code == CTL_OK && b->count > 0)
+        code = interrupt_seen() ? CTL_FAILED : submit_corrections(ctl, import, b);
     return code;
 }
 
-enum ctl_exit import_take(struct ctl *ctl, struct import *import)
+enum ctl_exit import_apply(struct ctl *ctl, struct import *import)
 {
     struct progress progress = progress_begin("import", import->len);
     struct batch *b = malloc(sizeof *b);
-    enum ctl_exit code = b != NULL ? CTL_FINE : CTL_NOT_FINE;
+    enum ctl_exit code = b != NULL ? CTL_OK : CTL_FAILED;
     size_t next = 0;
 
     interrupt_catch();
-    while (code == CTL_FINE && next < import->count && !interrupt_seen()) {
+    while (code == CTL_OK && next < import->count && !interrupt_seen()) {
         const size_t first = next;
 
         for (b->count = 0; next < import->count && b->count < BATCH_SIZE; next++) {
-            struct entry *e = &import->entry[next];
+            struct import_entry *e = &import->entry[next];
 
-            e->done = e->wrong != NULL || e->sum;
+            e->done = e->error != NULL || e->is_sum;
             if (!e->done)
                 b->entry[b->count++] = e;
         }
@@ -213,5 +214,5 @@ enum ctl_exit import_take(struct ctl *ctl, struct import *import)
     }
     progress_end(&progress);
     free(b);
-    return next < import->count && code == CTL_FINE ? CTL_NOT_FINE : code;
+    return next < import->count && code == CTL_OK ? CTL_FAILED : code;
 }

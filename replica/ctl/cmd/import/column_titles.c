@@ -48,7 +48,7 @@ static bool has_word(const char *words, const char *word, size_t len)
     return false;
 }
 
-static bool has_digit(struct piece p)
+static bool has_digit(struct slice p)
 {
     for (size_t i = 0; i < p.len; i++)
         if (is_digit(p.at[i]))
@@ -57,14 +57,14 @@ static bool has_digit(struct piece p)
 }
 
 /* Returns true for a spreadsheet error value such as #VALUE!, #REF! or #NAME?. */
-static bool is_error_value(struct piece p)
+static bool is_error_value(struct slice p)
 {
     return p.len > 0 && p.at[0] == '#' &&
            (p.at[p.len - 1] == '!' || p.at[p.len - 1] == '?');
 }
 
 /* Returns true if any word of `text` is in the space-separated list `words`. */
-static bool contains_any_word(struct piece text, const char *words)
+static bool contains_any_word(struct slice text, const char *words)
 {
     size_t len;
 
@@ -80,13 +80,13 @@ static bool contains_any_word(struct piece text, const char *words)
 
 /* Requires a known word, because arbitrary text could be a data row with an invalid
  * total, which must be reported rather than skipped. */
-bool totals_is_title(struct piece cell)
+bool column_titles_is_total(struct slice cell)
 {
     return !has_digit(cell) && !is_error_value(cell) &&
            contains_any_word(cell, title_words);
 }
 
-bool totals_is_sum_name(struct piece cell)
+bool column_titles_is_sum_label(struct slice cell)
 {
     if (cell.len == 0 || has_word(sum_words, cell.at, cell.len))
         return true;

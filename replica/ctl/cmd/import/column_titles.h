@@ -8,10 +8,10 @@
 
 /* Returns true if `cell` is the title of a column of totals: it contains a known word and
  * no digit. */
-bool totals_is_title(struct piece cell);
+bool column_titles_is_total(struct slice cell);
 /* Returns true if `cell` may label a sum row: "Total", "Grand Total", "Berlin Ergebnis",
  * or an empty cell. Text that is also a valid counter name qualifies only if the whole of
  * it is a known word. */
-bool totals_is_sum_name(struct piece cell);
+bool column_titles_is_sum_label(struct slice cell);
 
 #endif

@@ -12,47 +12,47 @@
 
 /* ---- input ---- */
 
-static bool add_entry(struct import *import, const struct totals_row *row)
+static bool add_entry(struct import *import, const struct totals_file_row *row)
 {
-    struct entry *e;
+    struct import_entry *e;
 
-    if (import->count == import->size) {
-        size_t capacity = import->size == 0 ? 256 : 2 * import->size;
+    if (import->count == import->capacity) {
+        size_t capacity = import->capacity == 0 ? 256 : 2 * import->capacity;
 
         e = reallocarray(import->entry, capacity, sizeof *e);
         if (e == NULL)
             return false;
         import->entry = e;
-        import->size = capacity;
+        import->capacity = capacity;
     }
     e = &import->entry[import->count++];
-    *e = (struct entry){.line = row->line,
-                        .total = row->total,
-                        .sum = row->sum,
-                        .like_sum = row->like_sum};
+    *e = (struct import_entry){.line = row->line,
+                               .target = row->total,
+                               .is_sum = row->is_sum,
+                               .named_like_sum = row->named_like_sum};
     memcpy(e->name, row->name, sizeof e->name);
-    return row->wrong[0] == '\0' || import_refuse(e, row->wrong);
+    return row->error[0] == '\0' || import_reject(e, row->error);
 }
 
 struct entry_ref {
-    struct entry *entry;
+    struct import_entry *entry;
 };
 
 static int by_name_and_line(const void *a, const void *b)
 {
-    const struct entry *x = ((const struct entry_ref *)a)->entry,
-                       *y = ((const struct entry_ref *)b)->entry;
+    const struct import_entry *x = ((const struct entry_ref *)a)->entry,
+                              *y = ((const struct entry_ref *)b)->entry;
     int order = strcmp(x->name, y->name);
 
     return order != 0 ? order : x->line < y->line ? -1 : 1;
 }
 
-static bool reject_duplicate(struct entry *e, const struct entry *first)
+static bool reject_duplicate(struct import_entry *e, const struct import_entry *first)
 {
     char error[NAME_MAX_BYTES + 64];
 
     snprintf(error, sizeof error, "%s is on line %u already", e->name, first->line);
-    return import_refuse(e, error);
+    return import_reject(e, error);
 }
 
 /* Rejects every line that repeats an earlier line's name. The first line is imported; the
@@ -70,7 +70,7 @@ static bool reject_duplicates(struct import *import)
     for (size_t i = 1; ok && i < import->count; i++) {
         if (strcmp(sorted[i].entry->name, sorted[first].entry->name) != 0)
             first = i;
-        else if (sorted[i].entry->wrong == NULL && !sorted[i].entry->sum)
+        else if (sorted[i].entry->error == NULL && !sorted[i].entry->is_sum)
             ok = reject_duplicate(sorted[i].entry, sorted[first].entry);
     }
     free(sorted);
@@ -79,12 +79,12 @@ static bool reject_duplicates(struct import *import)
 
 static bool read_entries(struct import *import)
 {
-    struct totals totals;
-    struct totals_row row;
+    struct totals_file totals;
+    struct totals_file_row row;
     bool ok = true;
 
-    totals_begin(&totals, import->text, import->len);
-    while (ok && totals_next(&totals, &row))
+    totals_file_init(&totals, import->text, import->len);
+    while (ok && totals_file_next(&totals, &row))
         ok = add_entry(import, &row);
     import->header_line = totals.header_line;
     if (!ok || !reject_duplicates(import)) {
@@ -98,22 +98,22 @@ static bool read_entries(struct import *import)
 
 /* ---- output ---- */
 
-static void print_json(const struct entry *e)
+static void print_json(const struct import_entry *e)
 {
     json_t *json = json_pack("{s:I}", "line", (json_int_t)e->line);
 
     if (e->name[0] != '\0')
         json_object_set_new(json, "name", json_string(e->name));
-    if (e->wrong != NULL) {
-        json_object_set_new(json, "error", json_string(e->wrong));
+    if (e->error != NULL) {
+        json_object_set_new(json, "error", json_string(e->error));
     } else {
-        json_object_set_new(json, "was", json_integer(e->was));
-        json_object_set_new(json, "total", json_integer(e->now));
+        json_object_set_new(json, "was", json_integer(e->old_total));
+        json_object_set_new(json, "total", json_integer(e->new_total));
     }
     ctl_print_json_new(json);
 }
 
-static void print_sum(const struct ctl *ctl, const struct entry *e)
+static void print_sum(const struct ctl *ctl, const struct import_entry *e)
 {
     char text[NAME_MAX_BYTES + 160];
 
@@ -122,23 +122,24 @@ static void print_sum(const struct ctl *ctl, const struct entry *e)
     if (e->name[0] != '\0')
         snprintf(text + strlen(text), sizeof text - strlen(text),
                  ". If %s is a counter, run tallyctl set %s %" PRId64, e->name, e->name,
-                 e->total);
+                 e->target);
     if (ctl->json)
         ctl_complain("%s", text);
     else
         puts(text);
 }
 
-static void print_text(const struct entry *e)
+static void print_text(const struct import_entry *e)
 {
-    if (e->wrong != NULL)
-        printf("line %u is refused: %s\n", e->line, e->wrong);
+    if (e->error != NULL)
+        printf("line %u is refused: %s\n", e->line, e->error);
     else
-        printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->was, e->now,
-               e->was > e->total    ? "  is higher already"
-               : e->was == e->total ? "  is there already"
-               : e->like_sum        ? "  is no sum of the other lines"
-                                    : "");
+        printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->old_total,
+               e->new_total,
+               e->old_total > e->target    ? "  is higher already"
+               : e->old_total == e->target ? "  is there already"
+               : e->named_like_sum         ? "  is no sum of the other lines"
+                                           : "");
 }
 
 static void print_summary(const struct import *import, size_t changed, size_t unchanged,
@@ -147,8 +148,8 @@ static void print_summary(const struct import *import, size_t changed, size_t un
     if (import->header_line != 0)
         printf("Line %u is taken for a header.\n", import->header_line);
     printf("%zu %s, %zu unchanged, %zu refused.\n", changed,
-           import->dry ? "to change" : "changed", unchanged, rejected);
-    if (import->dry && changed > 0)
+           import->dry_run ? "to change" : "changed", unchanged, rejected);
+    if (import->dry_run && changed > 0)
         puts("Nothing was changed yet: run the same command with --yes.");
 }
 
@@ -159,18 +160,19 @@ static enum ctl_exit print_results(const struct ctl *ctl, const struct import *i
     size_t changed = 0, unchanged = 0, rejected = 0;
 
     if (!ctl->json)
-        printf("%-40s %18s %18s\n", "counter", import->dry ? "total now" : "total before",
-               import->dry ? "total then" : "total now");
+        printf("%-40s %18s %18s\n", "counter",
+               import->dry_run ? "total now" : "total before",
+               import->dry_run ? "total then" : "total now");
     for (size_t i = 0; i < import->count && !ctl_out_broken(); i++) {
-        const struct entry *e = &import->entry[i];
-        const bool accepted = e->wrong == NULL && !e->sum;
+        const struct import_entry *e = &import->entry[i];
+        const bool accepted = e->error == NULL && !e->is_sum;
 
         if (!e->done)
             continue;
-        rejected += e->wrong != NULL;
-        changed += accepted && e->was < e->total;
-        unchanged += accepted && e->was >= e->total;
-        if (e->sum)
+        rejected += e->error != NULL;
+        changed += accepted && e->old_total < e->target;
+        unchanged += accepted && e->old_total >= e->target;
+        if (e->is_sum)
             print_sum(ctl, e);
         else if (ctl->json)
             print_json(e);
@@ -179,7 +181,7 @@ static enum ctl_exit print_results(const struct ctl *ctl, const struct import *i
     }
     if (!ctl->json)
         print_summary(import, changed, unchanged, rejected);
-    return rejected == 0 ? CTL_FINE : CTL_NOT_FINE;
+    return rejected == 0 ? CTL_OK : CTL_FAILED;
 }
 
 static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
@@ -187,10 +189,10 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     enum ctl_exit code, printed;
     size_t done = 0;
 
-    if (!whole_file_read(ctl, import->path, &import->text, &import->len) ||
+    if (!read_file_text(ctl, import->path, &import->text, &import->len) ||
         !read_entries(import))
-        return CTL_NOT_FINE;
-    code = import_take(ctl, import);
+        return CTL_FAILED;
+    code = import_apply(ctl, import);
     while (done < import->count && import->entry[done].done)
         done++;
     if (code == CTL_UNREACHABLE && done == 0)
@@ -199,17 +201,17 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
     if (done < import->count)
         ctl_complain("stopped before line %u: run the same command again to go on",
                      import->entry[done].line);
-    return code != CTL_FINE ? code : printed;
+    return code != CTL_OK ? code : printed;
 }
 
 static enum ctl_exit import_run(struct ctl *ctl)
 {
-    struct import import = {.path = ctl->words->arg[0],
-                            .dry = ctl->words->option[CTL_OPT_YES] == NULL};
+    struct import import = {.path = ctl->cmdline->arg[0],
+                            .dry_run = ctl->cmdline->option[CTL_OPT_YES] == NULL};
     const char *slash = strrchr(import.path, '/');
     enum ctl_exit code;
 
-    if (!import.dry && !ctl->node.running) {
+    if (!import.dry_run && !ctl->node.running) {
         ctl_complain("the node does not run: only a running node counts");
         return CTL_UNREACHABLE;
     }
@@ -217,7 +219,7 @@ static enum ctl_exit import_run(struct ctl *ctl)
              slash != NULL ? slash + 1 : import.path);
     code = import_file(ctl, &import);
     for (size_t i = 0; i < import.count; i++)
-        free(import.entry[i].wrong);
+        free(import.entry[i].error);
     free(import.entry);
     free(import.text);
     return code;
@@ -226,10 +228,10 @@ static enum ctl_exit import_run(struct ctl *ctl)
 const struct ctl_command ctl_import_command = {
     .name = "import",
     .args = "FILE",
-    .least = 1,
-    .most = 1,
-    .line = "bring counters up to the totals in a file",
-    .text =
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "bring counters up to the totals in a file",
+    .description =
         "FILE has a name and a total on each line, as CSV, or is the output of Asterisk's\n"
         "\"database show\"; - is standard input. Without --yes it only shows what would\n"
         "change. A counter that is higher already stays as it is, so the same file can be\n"

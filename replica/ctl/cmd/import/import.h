@@ -4,36 +4,36 @@
 #define REPLICA_CTL_CMD_IMPORT_IMPORT_H
 #include "replica/ctl/lib/ctl.h"
 
-struct entry {
+struct import_entry {
     unsigned line;
     char name[NAME_MAX_BYTES + 1]; /* "" if the line could not be parsed */
-    int64_t total;                 /* the total in the file */
+    int64_t target;                /* the total in the file */
     /* The counter's total on the node before and after the import. In a dry run,
      * new_total is the predicted value. */
-    int64_t was, now;
-    char *wrong;        /* why the line was rejected; NULL if it was not */
-    bool sum, like_sum; /* copied from struct totals_file_row */
-    bool done;          /* the line is fully applied, or needs no change */
+    int64_t old_total, new_total;
+    char *error;                 /* why the line was rejected; NULL if it was not */
+    bool is_sum, named_like_sum; /* copied from struct totals_file_row */
+    bool done;                   /* the line is fully applied, or needs no change */
 };
 
 struct import {
     const char *path;
-    bool dry;
+    bool dry_run;
     char *text;
     size_t len;
-    struct entry *entry;
-    size_t count, size; /* used and allocated elements of `entry` */
+    struct import_entry *entry;
+    size_t count, capacity; /* used and allocated elements of `entry` */
     unsigned header_line;
     char reason[TAG_MAX_BYTES + 1];
 };
 
 /* Marks a line as rejected, with a copy of `error`. Returns false if out of memory. */
-bool import_refuse(struct entry *entry, const char *error);
+bool import_reject(struct import_entry *entry, const char *error);
 
 /* Raises each counter to its entry's target; a dry run only reads the current totals.
  * Entries that are not `done` afterwards can safely be imported again. Returns
  * CTL_FAILED if interrupted by Ctrl-C.
  * Errors: CTL_FAILED, CTL_UNREACHABLE; the cause is printed to standard error */
-enum ctl_exit import_take(struct ctl *ctl, struct import *import);
+enum ctl_exit import_apply(struct ctl *ctl, struct import *import);
 
 #endif

@@ -24,7 +24,7 @@ static bool is_name_char(char c)
 
 /* Makes an excerpt of the input for an error message. It is truncated, and control
  * characters and invalid UTF-8 become '?', so that it is safe for terminals and JSON. */
-static void make_excerpt(struct piece p, char excerpt[EXCERPT_MAX + 4])
+static void make_excerpt(struct slice p, char excerpt[EXCERPT_MAX + 4])
 {
     size_t len = text_cut(p.at, p.len, EXCERPT_MAX);
     bool is_utf8;
@@ -44,7 +44,7 @@ static void make_excerpt(struct piece p, char excerpt[EXCERPT_MAX + 4])
 
 /* Derives a valid counter name from arbitrary text: each run of invalid characters
  * becomes one '-', or is dropped at either end. */
-static void suggest_name(struct piece p, char name[NAME_MAX_BYTES + 1])
+static void suggest_name(struct slice p, char name[NAME_MAX_BYTES + 1])
 {
     size_t len = 0;
 
@@ -58,12 +58,12 @@ static void suggest_name(struct piece p, char name[NAME_MAX_BYTES + 1])
     name[len] = '\0';
 }
 
-static bool ends_with_key_separator(struct piece p)
+static bool ends_with_key_separator(struct slice p)
 {
     return p.len > 0 && (p.at[p.len - 1] == '/' || p.at[p.len - 1] == ':');
 }
 
-static bool convert_name(struct piece p, char name[NAME_MAX_BYTES + 1])
+static bool convert_name(struct slice p, char name[NAME_MAX_BYTES + 1])
 {
     if (p.len > 0 && (p.at[0] == '/' || p.at[0] == ':')) {
         p.at++;
@@ -80,7 +80,7 @@ static bool convert_name(struct piece p, char name[NAME_MAX_BYTES + 1])
     return name_valid(name, p.len);
 }
 
-static void set_row_name(struct piece p, struct totals_row *row)
+static void set_row_name(struct slice p, struct totals_file_row *row)
 {
     char excerpt[EXCERPT_MAX + 4], suggestion[NAME_MAX_BYTES + 1];
 
@@ -90,12 +90,12 @@ static void set_row_name(struct piece p, struct totals_row *row)
     make_excerpt(p, excerpt);
     suggest_name(p, suggestion);
     if (p.len == 0)
-        snprintf(row->wrong, sizeof row->wrong, "the name is missing");
+        snprintf(row->error, sizeof row->error, "the name is missing");
     else if (suggestion[0] == '\0')
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "%s is no counter's name: 1 to 64 letters, digits and ._-", excerpt);
     else
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "%s is no counter's name: write %s, for example", excerpt, suggestion);
 }
 
@@ -103,7 +103,7 @@ static void set_row_name(struct piece p, struct totals_row *row)
 
 /* Returns true for digits in groups of three, as in 1,234 or 1.234.567. Depending on the
  * locale, such a separator marks thousands or decimals. */
-static bool is_grouped(struct piece p)
+static bool is_grouped(struct slice p)
 {
     size_t digits = 0, groups = 0;
 
@@ -122,7 +122,7 @@ static bool is_grouped(struct piece p)
 
 /* Parses the digits of `p` as one number, skipping all other characters. Returns false if
  * it exceeds 2^62. */
-static bool parse_digits(struct piece p, int64_t *total)
+static bool parse_digits(struct slice p, int64_t *total)
 {
     const int64_t max = (int64_t)1 << 62;
 
@@ -137,7 +137,7 @@ static bool parse_digits(struct piece p, int64_t *total)
     return true;
 }
 
-static bool is_all_digits(struct piece p)
+static bool is_all_digits(struct slice p)
 {
     for (size_t i = 0; i < p.len; i++)
         if (!is_digit(p.at[i]))
@@ -148,9 +148,9 @@ static bool is_all_digits(struct piece p)
 /* Strips an all-zero fraction, as in 1042,00 or the 1042.000000 that Asterisk's MATH()
  * writes. The integer part may use a different character as its thousands separator, as
  * in 1.042,00. Returns false if there is no such fraction. */
-static bool drop_decimals(struct piece *p)
+static bool drop_decimals(struct slice *p)
 {
-    struct piece whole = *p;
+    struct slice whole = *p;
     char mark;
 
     while (whole.len > 0 && whole.at[whole.len - 1] == '0')
@@ -169,16 +169,17 @@ static bool drop_decimals(struct piece *p)
 /* Parses the total cell. Returns false if it is invalid or ambiguous. */
 static bool parse_total(const struct cells *cells, int64_t *total)
 {
-    struct piece p = cells->total;
+    struct slice p = cells->total;
 
-    if (!is_all_digits(p) && (cells->more || is_grouped(p) || !drop_decimals(&p)))
+    if (!is_all_digits(p) &&
+        (cells->extra_columns || is_grouped(p) || !drop_decimals(&p)))
         return false;
     return parse_digits(p, total);
 }
 
 /* Returns true if the name ends in a colon and digits. "tickets:1042" is ambiguous: it
  * may be a name and a total, or just a Redis key. */
-static bool may_hold_total(struct piece name)
+static bool may_hold_total(struct slice name)
 {
     size_t at = name.len;
 
@@ -187,22 +188,22 @@ static bool may_hold_total(struct piece name)
     return at < name.len && at > 0 && name.at[at - 1] == ':';
 }
 
-static void reject_missing_total(struct piece name, struct totals_row *row)
+static void reject_missing_total(struct slice name, struct totals_file_row *row)
 {
     char excerpt[EXCERPT_MAX + 4];
 
     make_excerpt(name, excerpt);
     if (may_hold_total(name))
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "%s may be a name without a total: write a comma between name and total",
                  excerpt);
     else
-        snprintf(row->wrong, sizeof row->wrong, "the total is missing");
+        snprintf(row->error, sizeof row->error, "the total is missing");
 }
 
-static void set_row_total(const struct cells *cells, struct totals_row *row)
+static void set_row_total(const struct cells *cells, struct totals_file_row *row)
 {
-    const struct piece p = cells->total;
+    const struct slice p = cells->total;
     char excerpt[EXCERPT_MAX + 4];
 
     if (parse_total(cells, &row->total))
@@ -210,58 +211,58 @@ static void set_row_total(const struct cells *cells, struct totals_row *row)
     row->total = 0;
     make_excerpt(p, excerpt);
     if (is_grouped(p))
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "%s may be a thousand or a fraction: write the total with digits only",
                  excerpt);
-    else if (cells->more)
-        snprintf(row->wrong, sizeof row->wrong,
+    else if (cells->extra_columns)
+        snprintf(row->error, sizeof row->error,
                  "%s are several columns: write only a name and a total", excerpt);
     else
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "%s is no total: expected a whole number from 0 to 2^62", excerpt);
 }
 
 /* ---- rows ---- */
 
-static struct piece read_line(struct totals *t)
+static struct slice read_line(struct totals_file *t)
 {
     t->line++;
-    return line_take(&t->at, t->end);
+    return cells_next_line(&t->at, t->end);
 }
 
 /* Returns true for "Value: 1042" or "value: 1042", the output of Asterisk's "database
  * get" and "database query", which omits the key. */
-static bool is_nameless(struct piece line)
+static bool is_nameless(struct slice line)
 {
-    line = piece_trim(line);
+    line = cells_trim(line);
     return line.len > 6 && (line.at[0] == 'V' || line.at[0] == 'v') &&
            memcmp(line.at + 1, "alue: ", 6) == 0;
 }
 
-static void fill_row(const struct cells *cells, struct totals_row *row)
+static void fill_row(const struct cells *cells, struct totals_file_row *row)
 {
     set_row_name(cells->name, row);
-    if (row->wrong[0] == '\0' && cells->total.len == 0)
+    if (row->error[0] == '\0' && cells->total.len == 0)
         reject_missing_total(cells->name, row);
-    else if (row->wrong[0] == '\0')
+    else if (row->error[0] == '\0')
         set_row_total(cells, row);
-    if (row->wrong[0] != '\0')
+    if (row->error[0] != '\0')
         row->name[0] = '\0';
 }
 
 /* Advances to the next data line, skipping empty lines, the header and Asterisk's footer.
  * Returns false at the end of the file. */
-static bool next_data_line(struct totals *t, struct piece *line, struct cells *cells)
+static bool next_data_line(struct totals_file *t, struct slice *line, struct cells *cells)
 {
     while (t->at < t->end) {
-        bool first = !t->begun;
+        bool first = !t->past_first_line;
 
         *line = read_line(t);
-        if (line_is_empty(*line) || line_is_closing(*line))
+        if (cells_line_is_empty(*line) || cells_line_is_footer(*line))
             continue;
-        t->begun = true;
-        *cells = line_split(*line);
-        if (!first || cells->shown || !totals_is_title(cells->total))
+        t->past_first_line = true;
+        *cells = cells_split(*line);
+        if (!first || cells->is_astdb || !column_titles_is_total(cells->total))
             return true;
         t->header_line = t->line;
     }
@@ -272,46 +273,48 @@ static bool next_data_line(struct totals *t, struct piece *line, struct cells *c
 
 static bool may_be_sum(const struct cells *cells)
 {
-    return !cells->shown && cells->total.len > 0 && totals_is_sum_name(cells->name);
+    return !cells->is_astdb && cells->total.len > 0 &&
+           column_titles_is_sum_label(cells->name);
 }
 
-static void add_total(struct totals_sum *sum, const struct cells *cells)
+static void add_total(struct totals_file_sum *sum, const struct cells *cells)
 {
     int64_t total;
 
     if (parse_total(cells, &total))
         sum->amount += (uint64_t)total;
     else
-        sum->unclear = true;
+        sum->incomplete = true;
     sum->lines++;
 }
 
-static bool is_sum_of(const struct totals_sum *sum, int64_t total)
+static bool is_sum_of(const struct totals_file_sum *sum, int64_t total)
 {
-    return sum->lines > 0 && !sum->unclear && sum->amount == (uint64_t)total;
+    return sum->lines > 0 && !sum->incomplete && sum->amount == (uint64_t)total;
 }
 
 /* Decides whether a row labeled like a sum really is one: it must hold a formula, the sum
  * of all counter rows, or the sum of those since the previous sum row. If that cannot be
  * checked because some total is unreadable, the row is rejected. */
-static void classify_sum_row(struct totals *t, const struct cells *cells,
-                             struct totals_row *row)
+static void classify_sum_row(struct totals_file *t, const struct cells *cells,
+                             struct totals_file_row *row)
 {
     bool formula = cells->total.at[0] == '=';
     int64_t total = 0;
 
-    row->sum = formula || (parse_total(cells, &total) &&
-                           (is_sum_of(&t->all, total) || is_sum_of(&t->part, total)));
-    if (row->sum) {
-        t->part = (struct totals_sum){.lines = 0};
+    row->is_sum =
+        formula || (parse_total(cells, &total) &&
+                    (is_sum_of(&t->all, total) || is_sum_of(&t->subtotal, total)));
+    if (row->is_sum) {
+        t->subtotal = (struct totals_file_sum){.lines = 0};
         row->total = total;
-        row->wrong[0] = '\0';
+        row->error[0] = '\0';
         return;
     }
-    row->like_sum = row->wrong[0] == '\0' && t->all.lines > 0 && !t->all.unclear;
-    if (row->wrong[0] != '\0' || !t->all.unclear)
+    row->named_like_sum = row->error[0] == '\0' && t->all.lines > 0 && !t->all.incomplete;
+    if (row->error[0] != '\0' || !t->all.incomplete)
         return;
-    snprintf(row->wrong, sizeof row->wrong,
+    snprintf(row->error, sizeof row->error,
              "it may be the sum of other lines. If it is a counter, run tallyctl set "
              "%s %" PRId64,
              row->name, total);
@@ -321,43 +324,43 @@ static void classify_sum_row(struct totals *t, const struct cells *cells,
 /* ---- file ---- */
 
 /* First pass: adds up the totals of all rows that are not labeled like a sum. */
-static void sum_all_rows(struct totals *t)
+static void sum_all_rows(struct totals_file *t)
 {
-    struct totals ahead = *t;
+    struct totals_file ahead = *t;
     struct cells cells;
-    struct piece line;
+    struct slice line;
 
     while (next_data_line(&ahead, &line, &cells))
         if (!may_be_sum(&cells))
             add_total(&t->all, &cells);
 }
 
-void totals_begin(struct totals *t, const char *text, size_t len)
+void totals_file_init(struct totals_file *t, const char *text, size_t len)
 {
     static const char bom[] = "\xef\xbb\xbf"; /* UTF-8 byte order mark */
 
-    *t = (struct totals){.at = text, .end = text + len};
+    *t = (struct totals_file){.at = text, .end = text + len};
     if (len >= 3 && memcmp(text, bom, 3) == 0)
         t->at += 3;
     sum_all_rows(t);
 }
 
-bool totals_next(struct totals *t, struct totals_row *row)
+bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
 {
     struct cells cells;
-    struct piece line;
+    struct slice line;
 
     if (!next_data_line(t, &line, &cells))
         return false;
-    *row = (struct totals_row){.line = t->line};
+    *row = (struct totals_file_row){.line = t->line};
     if (is_nameless(line))
-        snprintf(row->wrong, sizeof row->wrong,
+        snprintf(row->error, sizeof row->error,
                  "Asterisk does not say here whose value it is: use \"database show\"");
     else
         fill_row(&cells, row);
     if (may_be_sum(&cells))
         classify_sum_row(t, &cells, row);
     else
-        add_total(&t->part, &cells);
+        add_total(&t->subtotal, &cells);
     return true;
 }

@@ -18,37 +18,38 @@
 
 #include "common/text/name.h"
 
-struct totals_sum {
+struct totals_file_sum {
     uint64_t amount; /* sum of the lines' totals */
     size_t lines;
-    bool unclear; /* some line's total could not be parsed, so `amount` is unreliable */
+    bool
+        incomplete; /* some line's total could not be parsed, so `amount` is unreliable */
 };
 
 /* Parser state, set up by totals_file_init(). */
-struct totals {
+struct totals_file {
     const char *at, *end; /* the unread part of the caller's text */
     unsigned line;        /* number of the line read last, starting at 1 */
-    bool begun;           /* a non-empty line has been read, so no header can follow */
+    bool past_first_line; /* a non-empty line has been read, so no header can follow */
     unsigned header_line; /* line number of the header; 0 if there is none */
     /* sums of all counter rows, and of those since the previous sum row */
-    struct totals_sum all, part;
+    struct totals_file_sum all, subtotal;
 };
 
-struct totals_row {
+struct totals_file_row {
     unsigned line;
     char name[NAME_MAX_BYTES + 1]; /* a valid counter name; "" if the row is rejected */
     int64_t total;                 /* from 0 to 2^62 */
-    bool sum; /* the row is the sum of other rows, not a counter; `name` may be "" */
+    bool is_sum; /* the row is the sum of other rows, not a counter; `name` may be "" */
     /* the row is a counter, although its name looks like the label of a sum */
-    bool like_sum;
-    char wrong[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
+    bool named_like_sum;
+    char error[200]; /* why the row is rejected, in UTF-8; "" if it is accepted */
 };
 
 /* Starts parsing `text`, which must remain valid until parsing ends. */
-void totals_begin(struct totals *t, const char *text, size_t len);
+void totals_file_init(struct totals_file *t, const char *text, size_t len);
 
 /* Parses the next row, skipping empty lines, the header and the footer of "database
  * show". Returns false at the end of the file. */
-bool totals_next(struct totals *t, struct totals_row *row);
+bool totals_file_next(struct totals_file *t, struct totals_file_row *row);
 
 #endif

@@ -15,7 +15,7 @@ struct forget_state {
     const char *name;
     bool dry_run;
     /* BATCH_SIZE elements, of which the first `count` await submission */
-    struct asked *items;
+    struct ctl_batch_item *items;
     char (*of)[OF_MAX_BYTES];
     /* `total` is the number of notes deleted so far, or found in a dry run */
     size_t count, total;
@@ -27,14 +27,14 @@ static void flush_batch(struct forget_state *f)
     const size_t count = f->count;
 
     f->count = 0;
-    if (count == 0 || f->code != CTL_FINE)
+    if (count == 0 || f->code != CTL_OK)
         return;
-    f->code = ctl_ask_many(f->items, count);
-    for (size_t i = 0; i < count && f->code == CTL_FINE; i++) {
+    f->code = ctl_batch_submit(f->items, count);
+    for (size_t i = 0; i < count && f->code == CTL_OK; i++) {
         if (!status_has_number(f->items[i].response.status)) {
             ctl_complain("the node did not forget all: it takes no notes now; tallyctl "
                          "status tells why");
-            f->code = CTL_NOT_FINE;
+            f->code = CTL_FAILED;
             return;
         }
         f->total++;
@@ -61,7 +61,7 @@ static bool add_note(void *arg, const json_t *note)
     randombytes_buf(&request->correlation_id, sizeof request->correlation_id);
     if (++f->count == BATCH_SIZE)
         flush_batch(f);
-    return f->code == CTL_FINE && !interrupt_seen();
+    return f->code == CTL_OK && !interrupt_seen();
 }
 
 static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
@@ -71,25 +71,25 @@ static enum ctl_exit forget_notes(struct ctl *ctl, struct forget_state *f)
     interrupt_catch();
     code = listing_each(ctl, "notes", f->name, add_note, f);
     flush_batch(f);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = f->code;
-    if (code == CTL_FINE && f->total == 0) {
+    if (code == CTL_OK && f->total == 0) {
         ctl_complain("nothing is stored as %s", f->name);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     printf("%zu notes %s.\n", f->total, f->dry_run ? "to forget" : "forgotten");
     if (f->dry_run)
         puts("Nothing was changed yet: run the same command with --yes.");
-    return code == CTL_FINE && interrupt_seen() ? CTL_NOT_FINE : code;
+    return code == CTL_OK && interrupt_seen() ? CTL_FAILED : code;
 }
 
-enum ctl_exit notes_forget(struct ctl *ctl, const char *name)
+enum ctl_exit notes_forget_all(struct ctl *ctl, const char *name)
 {
     struct forget_state f = {.name = name,
-                             .dry_run = ctl->words->option[CTL_OPT_YES] == NULL,
+                             .dry_run = ctl->cmdline->option[CTL_OPT_YES] == NULL,
                              .items = calloc(BATCH_SIZE, sizeof *f.items),
                              .of = calloc(BATCH_SIZE, sizeof *f.of)};
-    enum ctl_exit code = CTL_NOT_FINE;
+    enum ctl_exit code = CTL_FAILED;
 
     if (f.items == NULL || f.of == NULL)
         ctl_complain("out of memory");

@@ -5,6 +5,6 @@
 
 /* Implements "tallyctl forget NOTE --all". Without --yes it only prints how many notes
  * would be deleted. */
-enum ctl_exit notes_forget(struct ctl *ctl, const char *name);
+enum ctl_exit notes_forget_all(struct ctl *ctl, const char *name);
 
 #endif

@@ -17,11 +17,11 @@ enum { BATCH_SIZE = MSG_ITEMS_MAX }; /* lines per batch */
 
 /* One line of the import file. The line's request points into this struct. */
 struct line {
-    struct note_row row;
+    struct notes_file_row row;
     struct verb_args given;
     char error[VERB_ERROR_SIZE]; /* why the line is rejected; "" if it is accepted */
     /* the line's request and response; NULL if the line is rejected */
-    struct asked *item;
+    struct ctl_batch_item *item;
     char old_value[TEXT_MAX_BYTES + 1];
 };
 
@@ -30,17 +30,17 @@ struct import {
     bool dry_run;
     /* the node's country calling code, for phone_parse(); 0 if unknown */
     unsigned country;
-    struct note_rows rows;
+    struct notes_file rows;
     /* the current batch: BATCH_SIZE elements, `count` of them in use */
     struct line *lines;
-    struct asked *items; /* requests for the batch's `accepted` lines */
+    struct ctl_batch_item *items; /* requests for the batch's `accepted` lines */
     size_t count, accepted;
     size_t written, rejected; /* line counts over all batches */
 };
 
 /* ---- input ---- */
 
-static struct voter_text text_of(const struct import *import, struct piece text)
+static struct voter_text text_of(const struct import *import, struct slice text)
 {
     return (struct voter_text){.at = text.len > 0 ? text.at : NULL,
                                .len = text.len,
@@ -52,9 +52,9 @@ static bool parse_expiry(const struct import *import, struct line *l,
                          struct msg_request *request)
 {
     const uint64_t now_ms = clock_wall_ms();
-    const bool utc = import->ctl->words->option[CTL_OPT_UTC] != NULL;
+    const bool utc = import->ctl->cmdline->option[CTL_OPT_UTC] != NULL;
     uint64_t ends_ms = 0;
-    const char *error = datetime_read(l->row.until.at, utc, now_ms, &ends_ms);
+    const char *error = datetime_parse(l->row.until.at, utc, now_ms, &ends_ms);
 
     if (error != NULL)
         snprintf(l->error, sizeof l->error, "%.64s is not when it ends: %s",
@@ -72,8 +72,8 @@ static bool make_request(const struct import *import, struct line *l,
                          struct msg_request *request)
 {
     l->error[0] = l->old_value[0] = '\0';
-    if (l->row.wrong != NULL) {
-        snprintf(l->error, sizeof l->error, "%s", l->row.wrong);
+    if (l->row.error != NULL) {
+        snprintf(l->error, sizeof l->error, "%s", l->row.error);
         return false;
     }
     l->given = (struct verb_args){.name = text_of(import, l->row.name),
@@ -90,7 +90,7 @@ static void read_batch(struct import *import)
 {
     import->count = import->accepted = 0;
     while (import->count < BATCH_SIZE &&
-           note_rows_next(&import->rows, &import->lines[import->count].row)) {
+           notes_file_next(&import->rows, &import->lines[import->count].row)) {
         struct line *l = &import->lines[import->count++];
 
         l->item = &import->items[import->accepted];
@@ -115,23 +115,23 @@ static const char *failure_message(enum status status)
  * since the remaining lines would fail the same way. */
 static enum ctl_exit submit_batch(struct import *import, enum verb verb)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (import->accepted == 0)
-        return CTL_FINE;
+        return CTL_OK;
     for (size_t i = 0; i < import->accepted; i++)
         import->items[i].request.verb = (uint8_t)verb;
     randombytes_buf(&import->items[0].request.correlation_id,
                     sizeof import->items[0].request.correlation_id);
-    code = ctl_ask_many(import->items, import->accepted);
-    for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
+    code = ctl_batch_submit(import->items, import->accepted);
+    for (size_t i = 0; i < import->count && code == CTL_OK; i++) {
         const struct line *l = &import->lines[i];
 
         if (l->item == NULL || status_has_number(l->item->response.status))
             continue;
         ctl_complain("line %u: %s", l->row.line,
                      failure_message(l->item->response.status));
-        code = CTL_NOT_FINE;
+        code = CTL_FAILED;
     }
     return code;
 }
@@ -142,7 +142,7 @@ static enum ctl_exit read_old_values(struct import *import)
 {
     enum ctl_exit code = submit_batch(import, VERB_RECALL);
 
-    for (size_t i = 0; i < import->count && code == CTL_FINE; i++) {
+    for (size_t i = 0; i < import->count && code == CTL_OK; i++) {
         struct line *l = &import->lines[i];
 
         if (l->item != NULL)
@@ -175,7 +175,7 @@ static void print_json(const struct line *l)
 
 static void print_text(const struct line *l)
 {
-    const struct note_row *row = &l->row;
+    const struct notes_file_row *row = &l->row;
 
     if (l->item == NULL) {
         printf("line %u is refused: ", row->line);
@@ -225,22 +225,22 @@ static void print_summary(const struct import *import)
 static enum ctl_exit import_batches(struct import *import, size_t len)
 {
     struct progress progress = progress_begin("import", len);
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
     const char *at = import->rows.at;
 
     interrupt_catch();
-    for (read_batch(import); code == CTL_FINE && import->count > 0; read_batch(import)) {
+    for (read_batch(import); code == CTL_OK && import->count > 0; read_batch(import)) {
         code = read_old_values(import);
-        if (code == CTL_FINE && !import->dry_run)
+        if (code == CTL_OK && !import->dry_run)
             code = submit_batch(import, VERB_REMEMBER);
-        if (code == CTL_FINE)
+        if (code == CTL_OK)
             print_batch(import);
         progress_advance(&progress, (size_t)(import->rows.at - at));
         at = import->rows.at;
-        if (code == CTL_FINE && (interrupt_seen() || ctl_out_broken())) {
+        if (code == CTL_OK && (interrupt_seen() || ctl_out_broken())) {
             ctl_complain("stopped behind line %u: the same command writes all of them",
                          import->rows.line);
-            code = CTL_NOT_FINE;
+            code = CTL_FAILED;
         }
     }
     progress_end(&progress);
@@ -254,47 +254,47 @@ static enum ctl_exit fetch_country(struct import *import)
     json_t *status;
     enum ctl_exit code = ctl_request(import->ctl, ctl_plain_request("status"), &status);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     import->country =
         (unsigned)json_get_number(json_object_get(status, "settings"), "country");
     json_decref(status);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit import_text(struct import *import, const char *name,
                                  const char *text, size_t len)
 {
-    const char *error = note_rows_begin(&import->rows, name, text, len);
+    const char *error = notes_file_init(&import->rows, name, text, len);
     enum ctl_exit code;
 
     if (error != NULL) {
         ctl_complain("%s", error);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     import->lines = calloc(BATCH_SIZE, sizeof *import->lines);
     import->items = calloc(BATCH_SIZE, sizeof *import->items);
     if (import->lines == NULL || import->items == NULL) {
         ctl_complain("out of memory");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     code = fetch_country(import);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = import_batches(import, len);
-    if (code == CTL_FINE && import->written + import->rejected == 0) {
+    if (code == CTL_OK && import->written + import->rejected == 0) {
         ctl_complain("the file has no note that is called %s", name);
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (code != CTL_UNREACHABLE)
         print_summary(import);
-    return code == CTL_FINE && import->rejected > 0 ? CTL_NOT_FINE : code;
+    return code == CTL_OK && import->rejected > 0 ? CTL_FAILED : code;
 }
 
 enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
 {
     struct import import = {.ctl = ctl,
-                            .dry_run = ctl->words->option[CTL_OPT_YES] == NULL};
-    enum ctl_exit code = CTL_NOT_FINE;
+                            .dry_run = ctl->cmdline->option[CTL_OPT_YES] == NULL};
+    enum ctl_exit code = CTL_FAILED;
     char *text;
     size_t len;
 
@@ -302,7 +302,7 @@ enum ctl_exit notes_import(struct ctl *ctl, const char *name, const char *file)
         ctl_complain("the node does not run: only a running node takes notes");
         return CTL_UNREACHABLE;
     }
-    if (whole_file_read(ctl, file, &text, &len))
+    if (read_file_text(ctl, file, &text, &len))
         code = import_text(&import, name, text, len);
     free(import.lines);
     free(import.items);

@@ -86,31 +86,32 @@ static enum ctl_exit list_notes(struct ctl *ctl, const char *name, const char *f
     enum ctl_exit code;
 
     if (!ctl->json && format != NULL && strcmp(format, "excel") == 0)
-        spreadsheet_begin(note_rows_titles);
+        spreadsheet_begin(notes_file_header);
     else if (!ctl->json && format != NULL)
-        puts(note_rows_titles);
+        puts(notes_file_header);
     code = listing_each(ctl, "notes", name, print_note, &l);
-    if (code != CTL_FINE || l.any || name == NULL)
+    if (code != CTL_OK || l.any || name == NULL)
         return code;
     ctl_complain("nothing is stored as %.100s", name);
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static enum ctl_exit notes_run(struct ctl *ctl)
 {
-    const char *name = ctl->words->args > 0 ? ctl->words->arg[0] : NULL;
-    const char *format = ctl->words->option[CTL_OPT_FORMAT];
-    const char *file = ctl->words->option[CTL_OPT_IMPORT];
+    const char *name = ctl->cmdline->arg_count > 0 ? ctl->cmdline->arg[0] : NULL;
+    const char *format = ctl->cmdline->option[CTL_OPT_FORMAT];
+    const char *file = ctl->cmdline->option[CTL_OPT_IMPORT];
 
-    if (file == NULL && ctl->words->option[CTL_OPT_YES] != NULL)
-        return ctl_usage("--yes goes with --import");
+    if (file == NULL && ctl->cmdline->option[CTL_OPT_YES] != NULL)
+        return ctl_usage_error("--yes goes with --import");
     if (file != NULL && format != NULL)
-        return ctl_usage("--format is for the list, and does not go with --import");
+        return ctl_usage_error("--format is for the list, and does not go with --import");
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
-        return ctl_usage("--json and --format %s contradict each other", format);
+        return ctl_usage_error("--json and --format %s contradict each other", format);
     if (name != NULL && note_check_name(name, strlen(name)) != NULL)
-        return ctl_usage("%.80s: %s. For the note of a key there is tallyctl recall",
-                         name, note_check_name(name, strlen(name)));
+        return ctl_usage_error(
+            "%.80s: %s. For the note of a key there is tallyctl recall", name,
+            note_check_name(name, strlen(name)));
     if (file != NULL)
         return notes_import(ctl, name, file);
     ctl->json = ctl->json || (format != NULL && strcmp(format, "json") == 0);
@@ -120,9 +121,9 @@ static enum ctl_exit notes_run(struct ctl *ctl)
 const struct ctl_command ctl_notes_command = {
     .name = "notes",
     .args = "[NOTE]",
-    .most = 1,
-    .line = "all notes, or those of a name; imports them, too",
-    .text =
+    .max_args = 1,
+    .summary = "all notes, or those of a name; imports them, too",
+    .description =
         "FILE is what --format csv has written, or Asterisk's \"database show\", or a list\n"
         "of keys and values as CSV; - is standard input. Without --yes it only shows what\n"
         "would be written. MOVING.md has the commands that write such a file.\n"

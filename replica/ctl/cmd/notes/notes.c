@@ -40,7 +40,7 @@ static bool set_found(void *arg, const json_t *note)
 /* Reports that the note does not exist. For recall this is an error and goes to standard
  * error; for forget it is not, since the note is gone either way. */
 static void report_missing(struct ctl *ctl, enum verb verb,
-                           const struct question *request)
+                           const struct ctl_component_request *request)
 {
     const char *of = request->given.option[VERB_OPTION_OF].at;
     char text[2 * NAME_MAX_BYTES + VOTER_KEY_MAX + 80];
@@ -67,21 +67,21 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
     /* forget reads the note first, so that it does not claim to have deleted one that
      * never existed. */
     const enum verb first = verb == VERB_FORGET ? VERB_RECALL : verb;
-    struct question request;
+    struct ctl_component_request request;
     enum ctl_exit code;
     json_t *response;
     bool missing;
 
-    code = question_read(ctl, verb_specs[verb].name, arg, &request);
-    if (code == CTL_FINE)
-        code = question_ask(ctl, verb_specs[first].name, &request, &response);
-    if (code != CTL_FINE)
+    code = ctl_component_parse(ctl, verb_specs[verb].name, arg, &request);
+    if (code == CTL_OK)
+        code = ctl_component_submit(ctl, verb_specs[first].name, &request, &response);
+    if (code != CTL_OK)
         return code;
     missing = first == VERB_RECALL && json_is_null(json_object_get(response, "value"));
     if (verb == VERB_FORGET && !missing) {
         json_decref(response);
-        code = question_ask(ctl, verb_specs[verb].name, &request, &response);
-        if (code != CTL_FINE)
+        code = ctl_component_submit(ctl, verb_specs[verb].name, &request, &response);
+        if (code != CTL_OK)
             return code;
     }
     if (ctl->json || (!missing && verb != VERB_FORGET))
@@ -91,22 +91,22 @@ static enum ctl_exit run_verb(struct ctl *ctl, enum verb verb, const char *arg,
     else
         printf("%s is forgotten\n", request.name);
     json_decref(response);
-    return missing && verb == VERB_RECALL ? CTL_NOT_FINE : CTL_FINE;
+    return missing && verb == VERB_RECALL ? CTL_FAILED : CTL_OK;
 }
 
 static enum ctl_exit run_verb_on_args(struct ctl *ctl, enum verb verb)
 {
-    const struct ctl_words *cmdline = ctl->words;
-    enum ctl_exit worst = CTL_FINE;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
+    enum ctl_exit worst = CTL_OK;
 
-    for (int i = 0; i < cmdline->args && !ctl_out_broken(); i++) {
+    for (int i = 0; i < cmdline->arg_count && !ctl_out_broken(); i++) {
         const enum ctl_exit code =
-            run_verb(ctl, verb, cmdline->arg[i], cmdline->args == 1);
+            run_verb(ctl, verb, cmdline->arg[i], cmdline->arg_count == 1);
 
         if (code == CTL_UNREACHABLE || code == CTL_USAGE)
             return code;
         /* Continue: the remaining notes may exist. */
-        if (code != CTL_FINE)
+        if (code != CTL_OK)
             worst = code;
     }
     return worst;
@@ -124,29 +124,29 @@ static enum ctl_exit remember_run(struct ctl *ctl)
 
 static enum ctl_exit forget_run(struct ctl *ctl)
 {
-    const struct ctl_words *cmdline = ctl->words;
+    const struct ctl_cmdline *cmdline = ctl->cmdline;
     const bool all = cmdline->option[CTL_OPT_ALL] != NULL;
 
     if (!all && cmdline->option[CTL_OPT_YES] != NULL)
-        return ctl_usage("--yes goes with --all");
-    if (all && (cmdline->args != 1 || cmdline->option[CTL_OPT_OF] != NULL))
-        return ctl_usage("--all is for one NOTE, and for all its keys");
+        return ctl_usage_error("--yes goes with --all");
+    if (all && (cmdline->arg_count != 1 || cmdline->option[CTL_OPT_OF] != NULL))
+        return ctl_usage_error("--all is for one NOTE, and for all its keys");
     if (all && note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])) != NULL)
-        return ctl_usage("%.80s: %s", cmdline->arg[0],
-                         note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])));
+        return ctl_usage_error("%.80s: %s", cmdline->arg[0],
+                               note_check_name(cmdline->arg[0], strlen(cmdline->arg[0])));
     if (all && ctl->node.running)
-        return notes_forget(ctl, cmdline->arg[0]);
+        return notes_forget_all(ctl, cmdline->arg[0]);
     return run_verb_on_args(ctl, VERB_FORGET);
 }
 
 static const struct ctl_command recall_command = {
     .name = "recall",
-    .asks = true,
+    .has_verb_options = true,
     .args = "NOTE...",
-    .least = 1,
-    .most = CTL_MANY,
-    .line = "what is stored as a note",
-    .text =
+    .min_args = 1,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "what is stored as a note",
+    .description =
         "Of one note the value alone, of several one line each. Exit code 1: nothing is\n"
         "stored.\n"
         "\n"
@@ -156,12 +156,12 @@ static const struct ctl_command recall_command = {
 };
 static const struct ctl_command remember_command = {
     .name = "remember",
-    .asks = true,
+    .has_verb_options = true,
     .args = "NOTE=VALUE",
-    .least = 1,
-    .most = 1,
-    .line = "store a value that all nodes share",
-    .text =
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "store a value that all nodes share",
+    .description =
         "Dialplans read it with AGI(agi://127.0.0.1/recall,NOTE). It is on disk when\n"
         "this ends.\n"
         "\n"
@@ -171,12 +171,12 @@ static const struct ctl_command remember_command = {
 };
 static const struct ctl_command forget_command = {
     .name = "forget",
-    .asks = true,
+    .has_verb_options = true,
     .args = "NOTE...",
-    .least = 1,
-    .most = CTL_MANY,
-    .line = "remove notes",
-    .text =
+    .min_args = 1,
+    .max_args = CTL_MANY_ARGS,
+    .summary = "remove notes",
+    .description =
         "The log keeps their values until its files are deleted. With --all, nothing is\n"
         "forgotten without --yes.\n"
         "\n"

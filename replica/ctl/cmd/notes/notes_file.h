@@ -14,37 +14,37 @@
 #include "replica/ctl/lib/input/cells.h"
 
 /* The header line of "tallyctl notes --format csv". */
-extern const char note_rows_titles[];
+extern const char notes_file_header[];
 
 /* Parser state, set up by notes_file_init(). */
-struct note_rows {
+struct notes_file {
     const char *at, *end; /* the unread part of the caller's text */
     /* only notes with this name are returned; NULL for all. Not copied. */
     const char *name;
     char separator;
-    bool named;           /* the file has the format of "tallyctl notes --format csv" */
+    bool has_name_column; /* the file has the format of "tallyctl notes --format csv" */
     unsigned line;        /* number of the line read last, starting at 1 */
     unsigned header_line; /* line number of the header; 0 if there is none */
 };
 
-enum { NOTE_ROW_MAX = 4096 }; /* maximum length of a row, in bytes */
+enum { NOTES_FILE_ROW_MAX = 4096 }; /* maximum length of a row, in bytes */
 
-struct note_row {
+struct notes_file_row {
     unsigned line;
     /* All four are NUL-terminated. `of` (the key) and `until` may be empty. */
-    struct piece name, of, value, until;
+    struct slice name, of, value, until;
     /* why the row is rejected, a static string; NULL if it is accepted */
-    const char *wrong;
-    char text[NOTE_ROW_MAX + 4]; /* storage for the four slices */
+    const char *error;
+    char text[NOTES_FILE_ROW_MAX + 4]; /* storage for the four slices */
 };
 
 /* Starts parsing `text`, which must remain valid until parsing ends. If `name` is not
  * NULL, it selects the notes with that name, and names the notes of a key/value list.
  * Returns NULL on success, or a static error message if the whole file is unusable. */
-const char *note_rows_begin(struct note_rows *r, const char *name, const char *text,
+const char *notes_file_init(struct notes_file *r, const char *name, const char *text,
                             size_t len);
 
 /* Parses the next row. Returns false at the end of the file. */
-bool note_rows_next(struct note_rows *r, struct note_row *row);
+bool notes_file_next(struct notes_file *r, struct notes_file_row *row);
 
 #endif

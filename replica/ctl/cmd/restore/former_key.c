@@ -16,7 +16,7 @@ static bool key_matches(const struct key_pair *key, const char *expected_hex)
 }
 
 /* Temporarily changes into `dir`, because key_read() reads from the working directory. */
-bool former_find(const char *dir, const char *expected_hex, struct key_pair *key)
+bool former_key_find(const char *dir, const char *expected_hex, struct key_pair *key)
 {
     int saved_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool found = false;
@@ -34,7 +34,7 @@ bool former_find(const char *dir, const char *expected_hex, struct key_pair *key
     return found;
 }
 
-void former_complain(const char *backup, bool in_cluster)
+void former_key_warn_lost(const char *backup, bool in_cluster)
 {
     if (in_cluster)
         ctl_complain("only the lost key tells who has voted. So this node takes no votes "

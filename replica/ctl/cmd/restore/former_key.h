@@ -9,9 +9,9 @@
 
 /* Reads node.key in `dir`. Returns true if its public key, in hexadecimal, equals
  * `expected_hex`. An unusable file is logged. The caller must wipe *key. */
-bool former_find(const char *dir, const char *expected_hex, struct key_pair *key);
+bool former_key_find(const char *dir, const char *expected_hex, struct key_pair *key);
 /* Warns on standard error about the consequences of losing the previous key, and says
  * what to do. `in_cluster` is true if other nodes may still know the voters. */
-void former_complain(const char *backup, bool in_cluster);
+void former_key_warn_lost(const char *backup, bool in_cluster);
 
 #endif

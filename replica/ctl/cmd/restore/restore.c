@@ -27,7 +27,7 @@
 
 struct restore {
     struct ctl *ctl;
-    struct ctl_where where;
+    struct ctl_location where;
     char backup[PATH_MAX], key_path[PATH_MAX]; /* key_path "": a new one is made */
     json_t *manifest;
     struct wal_mark end;
@@ -58,20 +58,20 @@ static bool read_skip(const char *text, int32_t *skip)
 
 static enum ctl_exit choose_key(struct restore *r)
 {
-    const char *word = r->ctl->words->option[CTL_OPT_KEY];
-    bool new = r->ctl->words->option[CTL_OPT_NEW_KEY] != NULL;
+    const char *word = r->ctl->cmdline->option[CTL_OPT_KEY];
+    bool new = r->ctl->cmdline->option[CTL_OPT_NEW_KEY] != NULL;
     struct stat st;
 
     if (word != NULL && new)
-        return ctl_usage("--key and --new-key contradict each other: give one");
+        return ctl_usage_error("--key and --new-key contradict each other: give one");
     if (new)
-        return CTL_FINE;
+        return CTL_OK;
     if (word != NULL)
-        return ctl_path(r->ctl, word, r->key_path) ? CTL_FINE : CTL_USAGE;
+        return ctl_resolve_path(r->ctl, word, r->key_path) ? CTL_OK : CTL_USAGE;
     snprintf(r->key_path, sizeof r->key_path, "%.*s/" KEY_FILE, PATH_MAX - 16, r->backup);
     if (lstat(r->key_path, &st) == 0)
-        return CTL_FINE;
-    return ctl_usage(
+        return CTL_OK;
+    return ctl_usage_error(
         "the backup does not hold the node's key: give it with --key FILE. If "
         "the key is lost, --new-key makes another node of the backup%s",
         r->voted ? ", which does not know who has voted" : "");
@@ -79,23 +79,24 @@ static enum ctl_exit choose_key(struct restore *r)
 
 static enum ctl_exit read_words(struct restore *r)
 {
-    const struct ctl_words *words = r->ctl->words;
+    const struct ctl_cmdline *words = r->ctl->cmdline;
     const char *skip = words->option[CTL_OPT_SKIP];
-    enum ctl_exit code = ctl_find(r->ctl, &r->where);
+    enum ctl_exit code = ctl_locate_node(r->ctl, &r->where);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
-    if (!ctl_path(r->ctl, words->arg[0], r->backup))
+    if (!ctl_resolve_path(r->ctl, words->arg[0], r->backup))
         return CTL_USAGE;
     if (strlen(r->backup) > PATH_MAX - 64 || strlen(r->where.state_dir) > PATH_MAX - 64)
-        return ctl_usage("the path is too long");
+        return ctl_usage_error("the path is too long");
     r->skip_said = skip != NULL;
     if (skip != NULL && !read_skip(skip, &r->skip))
-        return ctl_usage("--skip %.64s: expected a number from 0 to %d", skip, INT32_MAX);
+        return ctl_usage_error("--skip %.64s: expected a number from 0 to %d", skip,
+                               INT32_MAX);
     if (skip == NULL && words->option[CTL_OPT_COUNTER] != NULL)
-        return ctl_usage(
+        return ctl_usage_error(
             "--counter only chooses the counters for --skip N: give that, too");
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* ---- is the backup whole? ---- */
@@ -108,7 +109,7 @@ static enum ctl_exit tell_damage(const struct restore *r, const struct verify_re
     verify_report_format(v, "log", misfit);
     ctl_complain("the backup is damaged: %s%s%s", placed ? r->backup : "",
                  placed ? "/" : "", misfit);
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static enum ctl_exit tell_end(const struct restore *r, const struct verify_report *v)
@@ -116,7 +117,7 @@ static enum ctl_exit tell_end(const struct restore *r, const struct verify_repor
     ctl_complain("the backup is damaged: its log ends at byte %" PRIu64
                  " (%s/log/%s), and was longer or another: up to byte %" PRIu64,
                  v->end.mark.lsn, r->backup, v->end.file, r->end.lsn);
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 static enum ctl_exit verify_backup(struct restore *r)
@@ -126,17 +127,17 @@ static enum ctl_exit verify_backup(struct restore *r)
 
     if (interrupt_seen()) {
         ctl_complain("interrupted: nothing was restored");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (err == ERR_CORRUPT)
         return tell_damage(r, &report);
     if (err != ERR_OK) {
         ctl_complain("the backup cannot be read: %s", err_name(err));
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (report.end.mark.lsn != r->end.lsn || report.end.mark.check != r->end.check)
         return tell_end(r, &report);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* Whether more than one node, or one with peers, has written it. */
@@ -168,10 +169,10 @@ static enum ctl_exit open_backup(struct restore *r)
 
     if (manifest_read(r->backup, &r->manifest) != ERR_OK ||
         manifest_end(r->manifest, &r->end) != ERR_OK)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     code = verify_backup(r);
-    if (code == CTL_FINE && see_shared(r) != ERR_OK)
-        code = CTL_NOT_FINE;
+    if (code == CTL_OK && see_shared(r) != ERR_OK)
+        code = CTL_FAILED;
     return code;
 }
 
@@ -186,10 +187,10 @@ static void find_former(struct restore *r)
     if (r->key_path[0] != '\0' || !r->voted)
         return;
     snprintf(old, sizeof old, "%s.old", r->where.state_dir);
-    r->has_former = former_find(r->backup, wanted, &r->former) ||
-                    former_find(old, wanted, &r->former);
+    r->has_former = former_key_find(r->backup, wanted, &r->former) ||
+                    former_key_find(old, wanted, &r->former);
     if (!r->has_former)
-        former_complain(r->backup, r->shared);
+        former_key_warn_lost(r->backup, r->shared);
 }
 
 static bool knows_voters(const struct restore *r)
@@ -208,18 +209,18 @@ static enum ctl_exit ask_skip(struct restore *r)
     char line[32] = "";
 
     if (r->skip_said || r->shared)
-        return CTL_FINE;
+        return CTL_OK;
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
-        return ctl_usage(
+        return ctl_usage_error(
             "numbers that were said after the backup would be said again: --skip N "
             "says how many there may be of any one counter, or 0");
     fprintf(stderr, "%sNumbers to skip [0]: ", why_skip);
     if (fgets(line, sizeof line, stdin) == NULL)
-        return ctl_usage("no answer");
+        return ctl_usage_error("no answer");
     line[strcspn(line, "\n")] = '\0';
     if (line[0] != '\0' && !read_skip(line, &r->skip))
-        return ctl_usage("%s: expected a number from 0 to %d", line, INT32_MAX);
-    return CTL_FINE;
+        return ctl_usage_error("%s: expected a number from 0 to %d", line, INT32_MAX);
+    return CTL_OK;
 }
 
 /* ---- making it ---- */
@@ -249,13 +250,13 @@ static enum ctl_exit choose_owner(struct restore *r)
     r->place.owner = (uid_t)-1;
     r->place.group = (gid_t)-1;
     if (geteuid() != 0)
-        return CTL_FINE;
+        return CTL_OK;
     if (r->where.user[0] != '\0') {
         user = getpwnam(r->where.user);
         if (user == NULL) {
             ctl_complain("tally.conf names the user %s, who does not exist",
                          r->where.user);
-            return CTL_NOT_FINE;
+            return CTL_FAILED;
         }
         r->place.owner = user->pw_uid;
         r->place.group = user->pw_gid;
@@ -263,7 +264,7 @@ static enum ctl_exit choose_owner(struct restore *r)
         r->place.owner = st.st_uid;
         r->place.group = st.st_gid;
     }
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 /* In the new directory. A key that is not the node's own would make another node of it without a word. */
@@ -301,12 +302,12 @@ static enum err write_restored(struct restore *r)
 {
     const struct restored restored = {
         .key = &r->key,
-        .former = r->has_former ? &r->former : NULL,
+        .former_key = r->has_former ? &r->former : NULL,
         .name = r->where.node_name[0] != '\0' ? r->where.node_name
                                               : json_get_text(r->manifest, "node", ""),
         .segment_bytes = segment_bytes(r),
-        .numbers = r->skip,
-        .pattern = r->ctl->words->option[CTL_OPT_COUNTER]};
+        .skip = r->skip,
+        .pattern = r->ctl->cmdline->option[CTL_OPT_COUNTER]};
     enum err err;
 
     if (r->skip == 0 && !r->has_former)
@@ -316,7 +317,8 @@ static enum err write_restored(struct restore *r)
         ctl_complain("--skip %" PRId32 ": a counter's total would pass 2^62", r->skip);
     if (err == ERR_OK && r->skip > 0 && r->skipped == 0)
         ctl_complain("--skip: there is no counter%s, so none was corrected",
-                     r->ctl->words->option[CTL_OPT_COUNTER] != NULL ? " like that" : "");
+                     r->ctl->cmdline->option[CTL_OPT_COUNTER] != NULL ? " like that"
+                                                                      : "");
     return err;
 }
 
@@ -332,7 +334,7 @@ static enum err fill(struct restore *r)
     if (err == ERR_OK)
         err = see_key(r);
     if (err == ERR_OK)
-        err = backup_copy_nodes(r->backup, &r->key.public, &r->place);
+        err = backup_copy_roster(r->backup, &r->key.public, &r->place);
     snprintf(path, sizeof path, "%s/log", r->backup);
     if (err == ERR_OK)
         err = copy_open(&r->copy, path);
@@ -358,12 +360,12 @@ static enum ctl_exit make(struct restore *r)
     enum err err = place_open(&r->place, dir, false);
 
     if (err == ERR_REFUSED) {
-        move_aside_find(dir, &aside);
+        move_aside_plan(dir, &aside);
         ctl_complain(
             "to put the backup in its place, stop tallyd, run %s, and restore again. "
             "The key for --key is then %s/" KEY_FILE,
-            aside.commands, aside.folder);
-        return CTL_NOT_FINE;
+            aside.commands, aside.destination);
+        return CTL_FAILED;
     }
     if (err == ERR_OK) {
         err = fill(r);
@@ -372,14 +374,14 @@ static enum ctl_exit make(struct restore *r)
         place_close(&r->place);
     }
     if (err == ERR_OK)
-        return CTL_FINE;
+        return CTL_OK;
     if (interrupt_seen())
         ctl_complain("interrupted: what was written to %s is removed", dir);
     else if (err == ERR_FULL)
         ctl_complain("no space left for %s; nothing of it was left", dir);
     else
         ctl_complain("nothing was restored: %s", err_name(err));
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* ---- the command ---- */
@@ -447,17 +449,17 @@ static enum ctl_exit run(struct restore *r)
 {
     enum ctl_exit code = read_words(r);
 
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = open_backup(r);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = choose_key(r);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         find_former(r);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = ask_skip(r);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = choose_owner(r);
-    return code == CTL_FINE ? make(r) : code;
+    return code == CTL_OK ? make(r) : code;
 }
 
 static enum ctl_exit restore_run(struct ctl *ctl)
@@ -468,9 +470,9 @@ static enum ctl_exit restore_run(struct ctl *ctl)
     r.ctl = ctl;
     interrupt_catch();
     code = run(&r);
-    if (code == CTL_FINE && ctl->json)
+    if (code == CTL_OK && ctl->json)
         print_json(&r);
-    else if (code == CTL_FINE)
+    else if (code == CTL_OK)
         print_text(&r);
     copy_close(&r.copy);
     json_decref(r.manifest);
@@ -482,10 +484,10 @@ static enum ctl_exit restore_run(struct ctl *ctl)
 const struct ctl_command ctl_restore_command = {
     .name = "restore",
     .args = "BACKUP",
-    .least = 1,
-    .most = 1,
-    .line = "make the state directory from a backup",
-    .text =
+    .min_args = 1,
+    .max_args = 1,
+    .summary = "make the state directory from a backup",
+    .description =
         "The node's state directory, of -d or the configuration, must be empty or\n"
         "missing. All of the backup is verified first. --key is the node's own; with\n"
         "--new-key it becomes another node. If that does not know who has voted, restore\n"

@@ -154,12 +154,12 @@ static enum err run(struct writing *s, const struct restored *r)
 {
     enum err err = open_node(s, r);
 
-    if (err == ERR_OK && r->former != NULL)
-        err = inherit_voters(s, r->former);
-    if (err == ERR_OK && r->numbers > 0)
+    if (err == ERR_OK && r->former_key != NULL)
+        err = inherit_voters(s, r->former_key);
+    if (err == ERR_OK && r->skip > 0)
         err = list_names(s, r->pattern);
     if (err == ERR_OK)
-        err = correct_all(s, r->numbers);
+        err = correct_all(s, r->skip);
     return err == ERR_OK ? maintain(s, node_busy) : err;
 }
 

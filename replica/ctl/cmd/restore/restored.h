@@ -14,12 +14,12 @@ struct restored {
     const struct key_pair *key;
     /* If the node gets a new key: its previous key, which it needs to recognize who has
      * already voted. NULL if there is none. */
-    const struct key_pair *former;
+    const struct key_pair *former_key;
     const char *name; /* the node's name */
     uint64_t segment_bytes;
     /* Amount to add to each counter (--skip), to skip numbers that callers may have heard
      * after the backup was made. */
-    int32_t numbers;
+    int32_t skip;
     /* skip numbers only on counters that match this pattern; NULL for all */
     const char *pattern;
 };

@@ -59,9 +59,9 @@ static enum top_verdict verdict(const json_t *status, const json_t *peers,
 
 static void look_around(struct top_moment *moment)
 {
-    struct room room;
+    struct disk_space room;
 
-    (void)room_look(&room);
+    (void)disk_space_read(&room);
     *moment = (struct top_moment){.mono_ms = clock_mono_ms(),
                                   .wall_ms = clock_wall_ms(),
                                   .disk_free = room.free,
@@ -98,7 +98,7 @@ static void take_changes(struct top *t, const json_t *status)
         return;
     }
     do {
-        if (changes_read(c, status) != CTL_FINE) {
+        if (changes_read(c, status) != CTL_OK) {
             changes_skip(c, status);
             break;
         }
@@ -120,7 +120,7 @@ static void miss(struct top *t)
 
     snprintf(why, sizeof why, "%s", live_why(&t->live));
     if (t->live.node->running) {
-        ctl_node_judge_silence(&served);
+        ctl_node_diagnose(&served);
         snprintf(why, sizeof why, "%s: %s", live_why(&t->live), served.what);
     }
     top_miss(&t->figures, why);
@@ -384,7 +384,7 @@ static enum ctl_exit top_run(struct ctl *ctl)
     static struct top t; /* all zero; large */
 
     if (ctl->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
-        return ctl_usage(
+        return ctl_usage_error(
             "top needs a terminal. Programs can use tallyctl --json status, tallyctl --json "
             "watch, or /metrics");
     if (!ctl->node.running) {
@@ -405,13 +405,13 @@ static enum ctl_exit top_run(struct ctl *ctl)
         run_plain(&t);
     changes_close(&t.changes);
     top_free(&t.figures);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 const struct ctl_command ctl_top_command = {
     .name = "top",
-    .line = "calls, counts, peers and counters, on a live screen",
-    .text =
+    .summary = "calls, counts, peers and counters, on a live screen",
+    .description =
         "Every second: the verdict of status; calls and counts a second, how long answers\n"
         "take, how far each peer is behind, and which counters are counted, as graphs.\n"
         "Keys: q quits, s sorts, / filters, p holds the picture, ? explains all.\n"

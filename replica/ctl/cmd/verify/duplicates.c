@@ -144,7 +144,7 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
     if (move.from == move.to)
         return true;
     if (move.from < move.to)
-        scan->report->numbers += (uint64_t)move.to - (uint64_t)move.from;
+        scan->report->checked += (uint64_t)move.to - (uint64_t)move.from;
     counter = find_or_add_counter(scan, op);
     return counter != NULL && ranges_add(&scan->issued, counter->id, move.from, move.to);
 }
@@ -156,7 +156,7 @@ static bool find_duplicate(struct scan *scan)
     struct duplicates *report = scan->report;
     uint64_t id;
 
-    report->found = ranges_find_double(&scan->issued, &id, &report->number);
+    report->found = ranges_find_duplicate(&scan->issued, &id, &report->number);
     for (const struct counter *c = scan->counters; c != NULL && report->found;
          c = c->hh.next)
         if (c->id == id)
@@ -187,10 +187,10 @@ static bool track_issuers(struct scan *scan, const struct block *block,
         memcmp(report->counter, op->key, op->key_len) != 0)
         return true;
     if (move.from < report->number && report->number <= move.to) {
-        report->by[0] = report->by[1];
-        report->by[1] = (struct position){block->stream, block->number};
+        report->blocks[0] = report->blocks[1];
+        report->blocks[1] = (struct position){block->stream, block->number};
     } else if (move.to < report->number && report->number <= move.from) {
-        report->by[1] = report->by[0];
+        report->blocks[1] = report->blocks[0];
     }
     return true;
 }

@@ -20,12 +20,12 @@
 #include "replica/disk/disk.h"
 
 struct duplicates {
-    uint64_t numbers;    /* how many issued numbers were checked */
+    uint64_t checked;    /* how many issued numbers were checked */
     uint64_t taken_back; /* how many numbers negative corrections took back */
     bool found;          /* a duplicate was found; the members below describe it */
     char counter[NAME_MAX_BYTES + 1];
     int64_t number;
-    struct position by[2]; /* the two blocks whose assignments issued `number` */
+    struct position blocks[2]; /* the two blocks whose assignments issued `number` */
 };
 
 /* Scans the log up to the LSN `limit`. verify_log() must already have accepted the log up

@@ -6,11 +6,11 @@ enum { CAPACITY_MIN = 4096 };
 
 static int compare_ends(const void *a, const void *b)
 {
-    const struct ranges_end *x = a, *y = b;
+    const struct ranges_endpoint *x = a, *y = b;
 
     if (x->counter != y->counter)
         return x->counter < y->counter ? -1 : 1;
-    return (x->at > y->at) - (x->at < y->at);
+    return (x->number > y->number) - (x->number < y->number);
 }
 
 /* Sorts the endpoints, merges those with the same counter and number, and drops the ones
@@ -22,11 +22,11 @@ static void merge_ends(struct ranges *r)
     if (r->count > 0)
         qsort(r->ends, r->count, sizeof *r->ends, compare_ends);
     while (i < r->count) {
-        struct ranges_end end = r->ends[i++];
+        struct ranges_endpoint end = r->ends[i++];
 
         while (i < r->count && compare_ends(&end, &r->ends[i]) == 0)
-            end.change += r->ends[i++].change;
-        if (end.change != 0)
+            end.delta += r->ends[i++].delta;
+        if (end.delta != 0)
             r->ends[kept++] = end;
     }
     r->count = kept;
@@ -36,41 +36,41 @@ static void merge_ends(struct ranges *r)
  * free bounds the total cost of sorting at O(n log n). */
 static bool ensure_capacity(struct ranges *r)
 {
-    size_t capacity = r->size == 0 ? CAPACITY_MIN : 2 * r->size;
-    struct ranges_end *ends;
+    size_t capacity = r->capacity == 0 ? CAPACITY_MIN : 2 * r->capacity;
+    struct ranges_endpoint *ends;
 
     merge_ends(r);
-    if (r->count < r->size / 2)
+    if (r->count < r->capacity / 2)
         return true;
     ends = reallocarray(r->ends, capacity, sizeof *ends);
     if (ends == NULL)
         return false;
     r->ends = ends;
-    r->size = capacity;
+    r->capacity = capacity;
     return true;
 }
 
 bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to)
 {
-    if (r->count + 2 > r->size && !ensure_capacity(r))
+    if (r->count + 2 > r->capacity && !ensure_capacity(r))
         return false;
-    r->ends[r->count++] = (struct ranges_end){counter, from, 1};
-    r->ends[r->count++] = (struct ranges_end){counter, to, -1};
+    r->ends[r->count++] = (struct ranges_endpoint){counter, from, 1};
+    r->ends[r->count++] = (struct ranges_endpoint){counter, to, -1};
     return true;
 }
 
-bool ranges_find_double(struct ranges *r, uint64_t *counter, int64_t *number)
+bool ranges_find_duplicate(struct ranges *r, uint64_t *counter, int64_t *number)
 {
     int64_t times_issued = 0;
 
     merge_ends(r);
     for (size_t i = 0; i < r->count; i++) {
         /* No reset is needed between counters: each counter's deltas sum to 0. */
-        times_issued += r->ends[i].change;
+        times_issued += r->ends[i].delta;
         if (times_issued < 2)
             continue;
         *counter = r->ends[i].counter;
-        *number = r->ends[i].at + 1;
+        *number = r->ends[i].number + 1;
         return true;
     }
     return false;

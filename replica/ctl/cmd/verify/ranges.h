@@ -15,16 +15,16 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct ranges_end {
+struct ranges_endpoint {
     uint64_t counter;
-    int64_t at;     /* the boundary lies between this number and the next */
-    int64_t change; /* change, at this boundary, in how many times a number was issued */
+    int64_t number; /* the boundary lies between this number and the next */
+    int64_t delta;  /* change, at this boundary, in how many times a number was issued */
 };
 
 /* A zero-initialized struct is an empty set. */
 struct ranges {
-    struct ranges_end *ends;
-    size_t count, size;
+    struct ranges_endpoint *ends;
+    size_t count, capacity;
 };
 
 /* Records that a claim moved a counter's total from `from` to `to`. `counter` is any id
@@ -32,7 +32,7 @@ struct ranges {
 bool ranges_add(struct ranges *r, uint64_t counter, int64_t from, int64_t to);
 /* Returns true if a number was issued twice. *counter and *number then identify the
  * lowest duplicate of the counter with the lowest id. */
-bool ranges_find_double(struct ranges *r, uint64_t *counter, int64_t *number);
+bool ranges_find_duplicate(struct ranges *r, uint64_t *counter, int64_t *number);
 /* Empties the set and frees its memory. */
 void ranges_clear(struct ranges *r);
 

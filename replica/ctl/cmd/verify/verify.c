@@ -46,8 +46,8 @@ static void format_reason(const struct verify_result *v, char out[REASON_SIZE])
         snprintf(out, REASON_SIZE,
                  "%s gave the FINAL number %" PRId64 " twice: as block %" PRIu64
                  " of %s and block %" PRIu64 " of %s say",
-                 d->counter, d->number, d->by[0].number, v->node[0], d->by[1].number,
-                 v->node[1]);
+                 d->counter, d->number, d->blocks[0].number, v->node[0],
+                 d->blocks[1].number, v->node[1]);
 }
 
 /* ---- JSON output ---- */
@@ -56,9 +56,9 @@ static json_t *json_of_block(const struct verify_result *v, size_t i)
 {
     char stream[ID_HEX + 1];
 
-    id_format(&v->duplicates.by[i].stream, stream);
+    id_format(&v->duplicates.blocks[i].stream, stream);
     return json_pack("{s:s, s:s, s:I}", "node", v->node[i], "stream", stream, "block",
-                     (json_int_t)v->duplicates.by[i].number);
+                     (json_int_t)v->duplicates.blocks[i].number);
 }
 
 static json_t *json_of_duplicate(const struct verify_result *v)
@@ -79,7 +79,7 @@ static void print_json(const struct verify_result *v)
                   "blocks", (json_int_t)r->blocks, "counts", (json_int_t)r->counts,
                   "streams", (json_int_t)r->streams, "checkpoints",
                   (json_int_t)r->checkpoints, "forks", (json_int_t)r->forks, "torn",
-                  r->end.torn, "finals", (json_int_t)v->duplicates.numbers, "taken_back",
+                  r->end.torn, "finals", (json_int_t)v->duplicates.checked, "taken_back",
                   (json_int_t)v->duplicates.taken_back, "doubled", json_of_duplicate(v));
 
     if (!passed(v) && json != NULL) {
@@ -120,8 +120,8 @@ static void print_duplicates(const struct duplicates *d)
                d->taken_back);
     if (d->found)
         printf("tallyctl log --counter %s shows who heard the number\n", d->counter);
-    if (d->numbers > 0)
-        printf("FINAL numbers from etcd: %" PRIu64 " checked%s\n", d->numbers,
+    if (d->checked > 0)
+        printf("FINAL numbers from etcd: %" PRIu64 " checked%s\n", d->checked,
                d->found ? "" : ", none was given twice");
 }
 
@@ -201,15 +201,15 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
 
     v->err = progress_open_past(ctl, "verify", quiet, &disk, &v->past);
     if (v->err != ERR_OK)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     /* Get the limit only after opening the files. A limit read earlier could precede the
      * oldest file that still exists. */
     code = history_limit(ctl, &first, &limit);
-    if (code == CTL_FINE && limit > 0)
+    if (code == CTL_OK && limit > 0)
         v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
     locate_archive_damage(v, progress_past(disk));
     progress_close(disk);
-    if (code == CTL_FINE && limit > 0 && v->err == ERR_OK)
+    if (code == CTL_OK && limit > 0 && v->err == ERR_OK)
         v->err = check_duplicates(ctl, limit, &v->duplicates);
     return code;
 }
@@ -228,11 +228,11 @@ static enum ctl_exit resolve_node_names(struct ctl *ctl, struct verify_result *v
     struct history history = {.ctl = ctl};
     enum ctl_exit code = history_open(&history);
 
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = history_read(&history, ignore_count, NULL);
     for (size_t i = 0; i < 2; i++) {
         const struct history_count count = {
-            .stream = streams_find(&history.streams, &v->duplicates.by[i].stream)};
+            .stream = streams_find(&history.streams, &v->duplicates.blocks[i].stream)};
 
         snprintf(v->node[i], sizeof v->node[i], "%s",
                  history_node_name(&count, (char[NODE_NAME_MAX + 1]){0}));
@@ -246,31 +246,31 @@ static enum ctl_exit verify_run(struct ctl *ctl)
     enum { TRIES = 3 };
     static struct verify_result v = {.err = ERR_NOT_FOUND};
     uint64_t start_us = clock_mono_us();
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
-    for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND && code == CTL_FINE; i++)
+    for (int i = 0; i < TRIES && v.err == ERR_NOT_FOUND && code == CTL_OK; i++)
         code = verify_once(ctl, i > 0, &v);
-    if (code == CTL_FINE && v.duplicates.found)
+    if (code == CTL_OK && v.duplicates.found)
         code = resolve_node_names(ctl, &v);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (v.err != ERR_OK && v.err != ERR_CORRUPT) {
         ctl_complain("the log cannot be read: %s", err_name(v.err));
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     if (ctl->json)
         print_json(&v);
     else
         print_report(&v, (double)(clock_mono_us() - start_us) / 1e6);
     if (!passed(&v))
-        return CTL_NOT_FINE;
-    return v.past == HISTORY_ARCHIVE_COMPLETE ? CTL_FINE : CTL_INCOMPLETE;
+        return CTL_FAILED;
+    return v.past == HISTORY_ARCHIVE_COMPLETE ? CTL_OK : CTL_INCOMPLETE;
 }
 
 const struct ctl_command ctl_verify_command = {
     .name = "verify",
-    .line = "check every checksum, hash and signature of the log",
-    .text =
+    .summary = "check every checksum, hash and signature of the log",
+    .description =
         "All that the log and its checkpoints hold is looked at, also while the node\n"
         "runs; the first thing that does not fit is named with file and offset. On a\n"
         "terminal it says how far it is.\n"

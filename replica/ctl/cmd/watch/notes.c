@@ -162,7 +162,7 @@ static void print_change(const struct watch *w, const struct watched_note *entry
  * false. */
 static bool run_command(const struct watch *w, struct watched_note *entry)
 {
-    char shell[] = "/bin/sh", option[] = "-c", error[COMMAND_WHY_SIZE] = "has no memory";
+    char shell[] = "/bin/sh", option[] = "-c", error[EXEC_ERROR_SIZE] = "has no memory";
     char *command = strdup(w->command);
     char *const argv[] = {shell, option, command, NULL};
     const unsigned next_backoff_ms =
@@ -172,7 +172,7 @@ static bool run_command(const struct watch *w, struct watched_note *entry)
     setenv("TALLY_NOTE", w->name, 1);
     setenv("TALLY_OF", entry->of, 1);
     setenv("TALLY_VALUE", entry->value, 1);
-    ok = command != NULL && command_run(argv, w->ctl->here, error);
+    ok = command != NULL && exec_command(argv, w->ctl->cwd, error);
     free(command);
     entry->backoff_ms = ok                               ? 0
                         : next_backoff_ms < RETRY_MAX_MS ? next_backoff_ms
@@ -263,5 +263,5 @@ enum ctl_exit watch_notes(struct ctl *ctl, const char *name, const char *command
         ctl_complain("out of memory");
     while (w.notes != NULL)
         remove_note(&w, w.notes);
-    return w.alloc_ok ? CTL_FINE : CTL_NOT_FINE;
+    return w.alloc_ok ? CTL_OK : CTL_FAILED;
 }

@@ -181,13 +181,13 @@ static enum ctl_exit find_place(struct watch *w, const json_t *status)
         h->learned = false;
     place = changes_where(&w->changes, status);
     if (place == HISTORY_UNREAD)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     if (place == HISTORY_HERE)
-        return CTL_FINE;
+        return CTL_OK;
     tell_gone(w, place);
     h->begun = false;
     w->told_any = false;
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit see_changes(struct watch *w, const json_t *status)
@@ -195,10 +195,10 @@ static enum ctl_exit see_changes(struct watch *w, const json_t *status)
     enum ctl_exit code = find_place(w, status);
 
     do {
-        if (code == CTL_FINE)
+        if (code == CTL_OK)
             code = changes_read(&w->changes, status);
         /* Without the totals all stays in the table until the node answers again. */
-        if (code != CTL_FINE || !changes_totals(&w->changes, &w->live))
+        if (code != CTL_OK || !changes_totals(&w->changes, &w->live))
             return code;
         tell_changes(w);
         flush_lines();
@@ -225,11 +225,11 @@ static void tell_found(struct watch *w)
 static enum ctl_exit turn(struct watch *w, bool events)
 {
     json_t *status = live_status(&w->live);
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (status == NULL) {
         tell_lost(w);
-        return CTL_FINE;
+        return CTL_OK;
     }
     tell_found(w);
     if (events)
@@ -253,7 +253,7 @@ static enum ctl_exit begin(struct watch *w, const char *from)
         return CTL_UNREACHABLE;
     }
     code = ctl_request(w->ctl, ctl_plain_request("status"), &status);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     if (from == NULL)
         changes_skip(&w->changes, status);
@@ -261,66 +261,68 @@ static enum ctl_exit begin(struct watch *w, const char *from)
     w->told = h->at;
     w->told_any = h->begun;
     json_decref(status);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit run(struct watch *w, bool events, const char *from)
 {
     enum ctl_exit code = begin(w, from);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
-    while (code == CTL_FINE && !ended(w)) {
+    while (code == CTL_OK && !ended(w)) {
         code = turn(w, events);
-        if (code == CTL_FINE && !ended(w))
+        if (code == CTL_OK && !ended(w))
             rest(w, w->live.lost ? w->live.pause_ms : events ? EVENTS_MS : TURN_MS);
     }
     if (!events && w->told_any)
         history_place_tell(&w->told);
-    return code == CTL_FINE && w->gone ? CTL_NOT_FINE : code;
+    return code == CTL_OK && w->gone ? CTL_FAILED : code;
 }
 
 static enum ctl_exit watch_notes_run(struct ctl *ctl)
 {
-    const struct ctl_words *words = ctl->words;
+    const struct ctl_cmdline *words = ctl->cmdline;
     const char *name = words->option[CTL_OPT_NOTES], *refused;
 
     if (name == NULL)
-        return ctl_usage("--run goes with --notes NOTE; for a counter there is tallyctl "
-                         "when");
+        return ctl_usage_error(
+            "--run goes with --notes NOTE; for a counter there is tallyctl "
+            "when");
     refused = note_check_name(name, strlen(name));
     if (refused != NULL)
-        return ctl_usage("--notes %.80s: %s", name, refused);
-    if (words->args > 0 || words->option[CTL_OPT_EVENTS] != NULL ||
+        return ctl_usage_error("--notes %.80s: %s", name, refused);
+    if (words->arg_count > 0 || words->option[CTL_OPT_EVENTS] != NULL ||
         words->option[CTL_OPT_FROM] != NULL || words->option[CTL_OPT_LIMIT] != NULL)
-        return ctl_usage("only --run goes with --notes, and its COMMAND is one word: put "
-                         "quotes around it");
+        return ctl_usage_error(
+            "only --run goes with --notes, and its COMMAND is one word: put "
+            "quotes around it");
     return watch_notes(ctl, name, words->option[CTL_OPT_RUN]);
 }
 
 static enum ctl_exit watch_run(struct ctl *ctl)
 {
-    const char *from = ctl->words->option[CTL_OPT_FROM];
-    bool events = ctl->words->option[CTL_OPT_EVENTS] != NULL;
+    const char *from = ctl->cmdline->option[CTL_OPT_FROM];
+    bool events = ctl->cmdline->option[CTL_OPT_EVENTS] != NULL;
     struct watch w = {.ctl = ctl,
                       .live = {.node = &ctl->node, .wait_ms = WAIT_MS},
                       .changes = {.history = {.ctl = ctl},
-                                  .patterns = ctl->words->arg,
-                                  .count = ctl->words->args}};
+                                  .patterns = ctl->cmdline->arg,
+                                  .count = ctl->cmdline->arg_count}};
     enum ctl_exit code;
 
-    if (ctl->words->option[CTL_OPT_NOTES] != NULL ||
-        ctl->words->option[CTL_OPT_RUN] != NULL)
+    if (ctl->cmdline->option[CTL_OPT_NOTES] != NULL ||
+        ctl->cmdline->option[CTL_OPT_RUN] != NULL)
         return watch_notes_run(ctl);
-    if (!ctl_limit(ctl, &w.limit))
+    if (!ctl_parse_limit(ctl, &w.limit))
         return CTL_USAGE;
-    if (events && (from != NULL || ctl->words->args > 0))
-        return ctl_usage(
+    if (events && (from != NULL || ctl->cmdline->arg_count > 0))
+        return ctl_usage_error(
             "--events shows what happens to the node. The log does not hold that, so "
             "neither --from nor a PATTERN goes with it");
     if (from != NULL && !history_place_read(from, &w.changes.history.at))
-        return ctl_usage("--from %.64s: expected a place that watch or log has printed",
-                         from);
+        return ctl_usage_error(
+            "--from %.64s: expected a place that watch or log has printed", from);
     w.changes.history.begun = from != NULL;
     interrupt_catch();
     code = run(&w, events, from);
@@ -333,9 +335,9 @@ static enum ctl_exit watch_run(struct ctl *ctl)
 const struct ctl_command ctl_watch_command = {
     .name = "watch",
     .args = "[PATTERN]...",
-    .most = CTL_MANY,
-    .line = "counters, notes or events, as they change",
-    .text =
+    .max_args = CTL_MANY_ARGS,
+    .summary = "counters, notes or events, as they change",
+    .description =
         "A line for each counter that changed, five a second at most: what was added, and\n"
         "the total. PATTERN is as in a shell; quote it. Restarts of the node are waited\n"
         "for. Ctrl-C ends it with the POSITION to go on from; with --json each line has\n"

@@ -21,8 +21,8 @@ static void replace_node_key(struct roster *roster, const struct public_key *old
     roster_put(roster, &after);
 }
 
-enum err backup_copy_nodes(const char *dir, const struct public_key *key,
-                           const struct place *to)
+enum err backup_copy_roster(const char *dir, const struct public_key *key,
+                            const struct place *to)
 {
     char path[PATH_MAX + sizeof ROSTER_FILE], text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);

@@ -10,7 +10,7 @@
  * key, it replaces the backed-up node's key in the roster.
  * Errors: as place_put(); ERR_MALFORMED if the roster is unreadable, printed to standard
  *         error */
-enum err backup_copy_nodes(const char *dir, const struct public_key *key,
-                           const struct place *to);
+enum err backup_copy_roster(const char *dir, const struct public_key *key,
+                            const struct place *to);
 
 #endif

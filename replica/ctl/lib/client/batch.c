@@ -9,7 +9,7 @@
 
 struct session {
     struct dial dial;
-    struct asked *items;
+    struct ctl_batch_item *items;
     size_t count, responses;
     /* WELCOME has arrived on this connection, so `position` is the state process's
      * current log position */
@@ -46,7 +46,7 @@ static enum err send_requests(struct session *s, uint64_t end_ms)
     for (size_t i = 0; i < s->count; i++) {
         struct msg_request *request = &s->items[i].request;
 
-        if (s->items[i].answered)
+        if (s->items[i].has_response)
             continue;
         if (!s->sent)
             request->heard = s->position;
@@ -66,13 +66,13 @@ static void store_response(struct session *s, const struct msg_response *respons
 {
     const uint64_t i = response->correlation_id - s->items[0].request.correlation_id;
 
-    if (i >= s->count || s->items[i].answered)
+    if (i >= s->count || s->items[i].has_response)
         return;
     s->items[i].response = *response;
     if (response->text.len > 0)
         memcpy(s->items[i].text, response->text.bytes, response->text.len);
     s->items[i].response.text.bytes = s->items[i].text;
-    s->items[i].answered = true;
+    s->items[i].has_response = true;
     s->responses++;
 }
 
@@ -146,7 +146,7 @@ static enum err run_connection(struct session *s, uint64_t end_ms)
  * meantime. */
 static enum err run_batch(struct session *s)
 {
-    uint64_t end_ms = clock_mono_ms() + CTL_REPLY_MS;
+    uint64_t end_ms = clock_mono_ms() + CTL_TIMEOUT_MS;
     enum err err = dial_init(&s->dial, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX);
 
     if (err == ERR_OK) {
@@ -158,7 +158,7 @@ static enum err run_batch(struct session *s)
     return err;
 }
 
-enum ctl_exit ctl_ask_many(struct asked *items, size_t count)
+enum ctl_exit ctl_batch_submit(struct ctl_batch_item *items, size_t count)
 {
     struct session session = {.items = items, .count = count};
     enum err err;
@@ -166,15 +166,15 @@ enum ctl_exit ctl_ask_many(struct asked *items, size_t count)
     for (size_t i = 0; i < count; i++) {
         items[i].request.correlation_id = items[0].request.correlation_id + i;
         items[i].response = (struct msg_response){.status = STATUS_UNKNOWN};
-        items[i].answered = false;
+        items[i].has_response = false;
     }
     err = run_batch(&session);
     if (session.sent)
-        return CTL_FINE;
+        return CTL_OK;
     if (session.version_mismatch)
         ctl_complain("tallyd is of another version than tallyctl: restart tallyd");
     else
         ctl_complain("tallyd runs, but its state process does not answer: %s",
-                     ctl_node_why(err));
+                     ctl_node_strerror(err));
     return CTL_UNREACHABLE;
 }

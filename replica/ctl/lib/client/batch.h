@@ -6,11 +6,11 @@
 #include "common/request/msg.h"
 #include "replica/ctl/lib/ctl.h"
 
-struct asked {
+struct ctl_batch_item {
     struct msg_request request;
     struct msg_response response;
     char text[TEXT_MAX_BYTES]; /* storage for response.text */
-    bool answered;
+    bool has_response;
 };
 
 /* Submits `count` requests, at most MSG_ITEMS_MAX, and waits for the responses. Returns
@@ -19,6 +19,6 @@ struct asked {
  * the request is executed only once.
  * Errors: CTL_UNREACHABLE  nothing was executed; the reason is printed to standard
  *                          error */
-enum ctl_exit ctl_ask_many(struct asked *items, size_t count);
+enum ctl_exit ctl_batch_submit(struct ctl_batch_item *items, size_t count);
 
 #endif

@@ -8,7 +8,7 @@
 
 /* How long the node may wait before it responds with status UNKNOWN. Shorter than
  * tallyctl's own timeout, so that this response still arrives. */
-enum { NODE_WAIT_MS = CTL_REPLY_MS - 1000 };
+enum { NODE_WAIT_MS = CTL_TIMEOUT_MS - 1000 };
 
 static struct voter_text text_of(const char *text)
 {
@@ -18,8 +18,8 @@ static struct voter_text text_of(const char *text)
 
 /* The node validates requests too, but its error messages cannot name command-line
  * options such as --of. */
-enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
-                            struct question *parsed)
+enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
+                                  const char *arg, struct ctl_component_request *parsed)
 {
     const struct verb_spec *row = component_verb_by_name(verb);
     const char *equals = row->has_value ? strchr(arg, '=') : NULL;
@@ -32,18 +32,19 @@ enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char 
         return CTL_UNREACHABLE;
     }
     if (row->has_value && equals == NULL)
-        return ctl_usage("%.80s: expected NAME=VALUE, such as %s", arg, row->example);
-    *parsed =
-        (struct question){.given.value = text_of(equals != NULL ? equals + 1 : NULL)};
+        return ctl_usage_error("%.80s: expected NAME=VALUE, such as %s", arg,
+                               row->example);
+    *parsed = (struct ctl_component_request){
+        .given.value = text_of(equals != NULL ? equals + 1 : NULL)};
     snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
     parsed->given.name = text_of(parsed->name);
     for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
         if (verb_accepts(row, VERB_IN_CTL, o))
             parsed->given.option[o] =
-                text_of(ctl_words_named(ctl->words, verb_options[o].name));
+                text_of(ctl_cmdline_option(ctl->cmdline, verb_options[o].name));
     return verb_parse_request(row, VERB_IN_CTL, &parsed->given, &request, error)
-               ? CTL_FINE
-               : ctl_usage("%s", error);
+               ? CTL_OK
+               : ctl_usage_error("%s", error);
 }
 
 /* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
@@ -72,12 +73,13 @@ static json_t *make_request(const struct verb_spec *row, const struct verb_args 
     return NULL;
 }
 
-enum ctl_exit question_ask(struct ctl *ctl, const char *verb,
-                           const struct question *parsed, json_t **response)
+enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
+                                   const struct ctl_component_request *parsed,
+                                   json_t **response)
 {
     json_t *request = make_request(component_verb_by_name(verb), &parsed->given);
 
     *response = NULL;
     return request != NULL ? ctl_request(ctl, request, response)
-                           : ctl_usage("expected texts in UTF-8");
+                           : ctl_usage_error("expected texts in UTF-8");
 }

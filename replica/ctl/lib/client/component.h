@@ -6,7 +6,7 @@
 #include "replica/ctl/lib/ctl.h"
 
 /* A parsed request. Do not copy it: `given` points into `name` and into argv. */
-struct question {
+struct ctl_component_request {
     struct verb_args given;
     /* has one extra byte, so that an overlong name is detected rather than truncated */
     char name[NAME_MAX_BYTES + 2];
@@ -16,12 +16,13 @@ struct question {
  * accepts. `verb` is the verb's name, such as "remember".
  * Errors: CTL_USAGE        the argument or an option is invalid
  *         CTL_UNREACHABLE  the verb is a write and the node is not running */
-enum ctl_exit question_read(const struct ctl *ctl, const char *verb, const char *arg,
-                            struct question *parsed);
+enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
+                                  const char *arg, struct ctl_component_request *parsed);
 /* Submits a parsed request. `verb` may differ from the one it was parsed for, if both
  * accept the same options. The caller owns *response.
  * Errors: as ctl_request(), and CTL_USAGE */
-enum ctl_exit question_ask(struct ctl *ctl, const char *verb,
-                           const struct question *parsed, json_t **response);
+enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
+                                   const struct ctl_component_request *parsed,
+                                   json_t **response);
 
 #endif

@@ -10,12 +10,13 @@
  * whether or not it gets one. */
 enum { FINAL_WAIT_MS = 1000 };
 
-void correct_need_no_number(struct msg_request *request)
+void correction_skip_final_wait(struct msg_request *request)
 {
     request->wait_ms = 0;
 }
 
-struct msg_request correct_request(const char *name, int32_t amount, const char *reason)
+struct msg_request correction_request(const char *name, int32_t amount,
+                                      const char *reason)
 {
     struct msg_request request = {.verb = VERB_COUNT,
                                   .max = -1,
@@ -35,18 +36,18 @@ struct msg_request correct_request(const char *name, int32_t amount, const char 
     return request;
 }
 
-enum ctl_exit correct_ask(const struct msg_request *request,
-                          struct msg_response *response)
+enum ctl_exit correction_submit(const struct msg_request *request,
+                                struct msg_response *response)
 {
-    struct asked item = {.request = *request};
-    enum ctl_exit code = ctl_ask_many(&item, 1);
+    struct ctl_batch_item item = {.request = *request};
+    enum ctl_exit code = ctl_batch_submit(&item, 1);
 
     *response = item.response;
     response->text = (struct msg_text){.len = 0};
     return code;
 }
 
-const char *correct_refusal(enum status status)
+const char *correction_strerror(enum status status)
 {
     switch (status) {
     case STATUS_UNAVAILABLE:
@@ -62,17 +63,17 @@ const char *correct_refusal(enum status status)
     }
 }
 
-enum ctl_exit correct_read_total(struct ctl *ctl, const char *name, int64_t *total)
+enum ctl_exit correction_read_total(struct ctl *ctl, const char *name, int64_t *total)
 {
     json_t *response;
     enum ctl_exit code = ctl_request(
         ctl, json_pack("{s:s, s:[s], s:b}", "do", "counters", "names", name, "all", 1),
         &response);
 
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     *total = json_get_number(json_array_get(json_object_get(response, "counters"), 0),
                              "total");
     json_decref(response);
-    return CTL_FINE;
+    return CTL_OK;
 }

@@ -10,16 +10,16 @@ enum ctl_exit listing_each(struct ctl *ctl, const char *component, const char *n
                            listing_fn *fn, void *arg)
 {
     json_t *page = NULL, *previous;
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
     const json_t *item;
     bool more = true, keep_going = true;
     size_t i;
 
-    while (code == CTL_FINE && more) {
+    while (code == CTL_OK && more) {
         previous = page;
         code = ctl_request(ctl, listing_request(component, name, previous), &page);
         json_decref(previous);
-        if (code != CTL_FINE)
+        if (code != CTL_OK)
             return code;
         json_array_foreach(json_object_get(page, component), i, item)
         {

@@ -12,7 +12,7 @@ static void lose(struct live *live)
     unsigned longer = 2 * live->pause_ms;
 
     /* What cannot be looked at is taken as it was. */
-    (void)ctl_node_look(live->node);
+    (void)ctl_node_refresh(live->node);
     live->pause_ms = !live->lost              ? PAUSE_FIRST_MS
                      : longer < PAUSE_MOST_MS ? longer
                                               : PAUSE_MOST_MS;
@@ -22,7 +22,7 @@ static void lose(struct live *live)
 json_t *live_ask(struct live *live, json_t *request)
 {
     json_t *reply;
-    enum err err = ctl_try(live->node, request, live->wait_ms, &reply);
+    enum err err = ctl_node_try_request(live->node, request, live->wait_ms, &reply);
 
     if (err != ERR_OK && err != ERR_REFUSED)
         lose(live);

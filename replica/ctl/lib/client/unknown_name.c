@@ -12,7 +12,7 @@ enum { TIMEOUT_MS = 1000 };
 static const json_t *request_counters(struct ctl_node *node, json_t *request,
                                       json_t **response)
 {
-    if (ctl_try(node, request, TIMEOUT_MS, response) != ERR_OK)
+    if (ctl_node_try_request(node, request, TIMEOUT_MS, response) != ERR_OK)
         *response = NULL;
     return json_object_get(*response, "counters");
 }
@@ -32,11 +32,11 @@ static void find_suggestion(struct ctl_node *node, const char *name,
     json_array_foreach(list, i, counter)
         nearest_try(&near, json_get_text(counter, "name", ""));
     if (near.best != NULL)
-        snprintf(result->meant, sizeof result->meant, "%s", near.best);
+        snprintf(result->suggestion, sizeof result->suggestion, "%s", near.best);
     json_decref(response);
 }
 
-struct unknown_name unknown_name_look(struct ctl_node *node, const char *name)
+struct unknown_name unknown_name_check(struct ctl_node *node, const char *name)
 {
     struct unknown_name result = {.is_new = false};
     json_t *response;

@@ -11,10 +11,10 @@ struct unknown_name {
     /* no such counter exists; false if the node did not respond within a second */
     bool is_new;
     /* an existing counter with a similar name; "" if there is none */
-    char meant[NAME_MAX_BYTES + 1];
+    char suggestion[NAME_MAX_BYTES + 1];
 };
 
 /* Looks up `name` on a running node. A retired counter counts as existing. */
-struct unknown_name unknown_name_look(struct ctl_node *node, const char *name);
+struct unknown_name unknown_name_check(struct ctl_node *node, const char *name);
 
 #endif

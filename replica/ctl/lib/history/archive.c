@@ -16,7 +16,7 @@ static void find_archive(struct ctl *ctl, char dir[PATH_MAX])
 
     snprintf(dir, PATH_MAX, "%s", ctl->archive);
     if (!ctl->node.running ||
-        ctl_request(ctl, ctl_plain_request("status"), &status) != CTL_FINE)
+        ctl_request(ctl, ctl_plain_request("status"), &status) != CTL_OK)
         return;
     snprintf(dir, PATH_MAX, "%s",
              json_get_text(json_object_get(status, "archive"), "folder", ""));

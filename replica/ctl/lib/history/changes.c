@@ -117,7 +117,7 @@ enum ctl_exit changes_read(struct changes *changes, const json_t *status)
     if (t.memory)
         return code;
     ctl_complain("out of memory");
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* ---- totals ---- */

@@ -10,21 +10,21 @@
 static bool parse_time_option(const struct ctl *ctl, enum ctl_option option, bool *given,
                               uint64_t *ms)
 {
-    const char *text = ctl->words->option[option], *error;
+    const char *text = ctl->cmdline->option[option], *error;
 
     *given = text != NULL;
     if (text == NULL)
         return true;
-    error =
-        datetime_read(text, ctl->words->option[CTL_OPT_UTC] != NULL, clock_wall_ms(), ms);
+    error = datetime_parse(text, ctl->cmdline->option[CTL_OPT_UTC] != NULL,
+                           clock_wall_ms(), ms);
     if (error != NULL)
-        ctl_usage("--%s %.64s: %s", ctl_option_rows[option].name, text, error);
+        ctl_usage_error("--%s %.64s: %s", ctl_option_rows[option].name, text, error);
     return error == NULL;
 }
 
 bool history_filter_parse(const struct ctl *ctl, struct history_filter *f)
 {
-    const struct ctl_words *args = ctl->words;
+    const struct ctl_cmdline *args = ctl->cmdline;
 
     f->counter = args->option[CTL_OPT_COUNTER];
     f->node = args->option[CTL_OPT_NODE];

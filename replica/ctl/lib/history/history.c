@@ -89,27 +89,27 @@ enum ctl_exit history_open(struct history *h)
     enum err err = look_disk_open("log", &disk);
 
     if (err != ERR_OK)
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     err = load_streams(disk, &h->streams, &h->streams_lsn);
     look_disk_close(disk);
     if (err == ERR_OK)
-        return CTL_FINE;
+        return CTL_OK;
     if (err == ERR_MEMORY || err == ERR_IO) {
         ctl_complain("no checkpoint can be read: %s", err_name(err));
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
     /* Continue without the checkpoint: the log may still contain the first block of each
      * stream, which names its node. */
     ctl_complain("the newest checkpoint is damaged: some nodes' names may be missing; "
                  "tallyctl verify tells more");
     streams_clear(&h->streams);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit open_files(struct history *h)
 {
-    return h->disk != NULL || with_archive_open("log", &h->disk) == ERR_OK ? CTL_FINE
-                                                                           : CTL_NOT_FINE;
+    return h->disk != NULL || with_archive_open("log", &h->disk) == ERR_OK ? CTL_OK
+                                                                           : CTL_FAILED;
 }
 
 static void close_files(struct history *h)
@@ -127,7 +127,7 @@ void history_close(struct history *h)
 
 enum ctl_exit history_end(const struct history *h, enum ctl_exit code)
 {
-    return code == CTL_FINE && h->lacks ? CTL_INCOMPLETE : code;
+    return code == CTL_OK && h->lacks ? CTL_INCOMPLETE : code;
 }
 
 /* ---- reading ---- */
@@ -340,20 +340,20 @@ enum ctl_exit history_limit(struct ctl *ctl, uint64_t *first, uint64_t *limit)
     *first = 0;
     *limit = UINT64_MAX;
     if (!ctl->node.running)
-        return CTL_FINE;
+        return CTL_OK;
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     history_limit_of(status, first, limit);
     json_decref(status);
-    return CTL_FINE;
+    return CTL_OK;
 }
 
 static enum ctl_exit report_read_error(enum err err)
 {
     ctl_complain("the log cannot be read to its end: %s; tallyctl fsck tells more",
                  err_name(err));
-    return CTL_NOT_FINE;
+    return CTL_FAILED;
 }
 
 /* Runs wal_scan() on the files that are already open, and prints any error. */
@@ -363,7 +363,7 @@ static enum ctl_exit scan(struct history *h, const struct wal_mark *from,
     struct wal_end end;
     enum err err = wal_scan(h->disk, from, fn, arg, &end);
 
-    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : report_read_error(err);
+    return err == ERR_OK || err == ERR_AGAIN ? CTL_OK : report_read_error(err);
 }
 
 /* State of the scan that validates a resume position (history->at) and collects the
@@ -408,7 +408,7 @@ static uint64_t written_ms(const struct history_seek_segment *segment)
     return segment->bound_ms != UINT64_MAX ? segment->bound_ms : segment->newest_ms;
 }
 
-/* Builds the segment index. On failure, prints the error and returns CTL_NOT_FINE. */
+/* Builds the segment index. On failure, prints the error and returns CTL_FAILED. */
 static enum ctl_exit read_index(const struct history *h, struct history_seek_index *index)
 {
     struct key_pair own = {0};
@@ -417,7 +417,7 @@ static enum ctl_exit read_index(const struct history *h, struct history_seek_ind
 
     sodium_memzero(own.secret, sizeof own.secret);
     err = history_seek_build(index, h->disk, &h->streams, known ? &own.public : NULL);
-    return err == ERR_OK ? CTL_FINE : report_read_error(err);
+    return err == ERR_OK ? CTL_OK : report_read_error(err);
 }
 
 /* Returns the index of the last segment that starts at or before both `lsn` and the
@@ -444,7 +444,7 @@ static enum history_place validate_position(struct history *h)
     history_seek_clear(&index);
     if (i > 0 && from.lsn == h->at.lsn)
         return from.check == h->at.check ? HISTORY_HERE : HISTORY_ELSEWHERE;
-    if (code != CTL_FINE || scan(h, i > 0 ? &from : NULL, validate_frame, &v) != CTL_FINE)
+    if (code != CTL_OK || scan(h, i > 0 ? &from : NULL, validate_frame, &v) != CTL_OK)
         return HISTORY_UNREAD;
     if (v.found)
         return HISTORY_HERE;
@@ -492,7 +492,7 @@ enum history_place history_where(struct history *h, uint64_t first, uint64_t lim
 {
     enum history_place result;
 
-    if (open_files(h) != CTL_FINE)
+    if (open_files(h) != CTL_OK)
         return HISTORY_UNREAD;
     result = locate_position(h, first, limit);
     close_files(h);
@@ -504,7 +504,7 @@ static void report_released(const struct history *h)
     char when[CTL_TIME_SIZE] = "later";
     struct history_seek_index index = {0};
 
-    if (read_index(h, &index) == CTL_FINE && index.count > 0)
+    if (read_index(h, &index) == CTL_OK && index.count > 0)
         ctl_format_clock(written_ms(&index.segments[0]) + 1, when);
     history_seek_clear(&index);
     ctl_complain("the log no longer has this position: it was released, and the log is "
@@ -518,7 +518,7 @@ static enum ctl_exit report_position(const struct history *h, enum history_place
         report_released(h);
     if (result == HISTORY_ELSEWHERE)
         ctl_complain("this position belongs to another log, not to that of this node");
-    return result == HISTORY_HERE ? CTL_FINE : CTL_NOT_FINE;
+    return result == HISTORY_HERE ? CTL_OK : CTL_FAILED;
 }
 
 /* ---- start position ---- */
@@ -545,13 +545,13 @@ static enum ctl_exit index_for_query(struct history *h, struct history_seek_inde
 {
     enum ctl_exit code = read_index(h, index);
 
-    if (code != CTL_FINE || !h->past || (h->recent > 0 && h->recent < index->count) ||
+    if (code != CTL_OK || !h->past || (h->recent > 0 && h->recent < index->count) ||
         history_seek_covers(index, h->filter.has_since ? h->filter.since_ms : 0))
         return code;
     if (history_archive_add(h->ctl, h->disk, h->told) != HISTORY_ARCHIVE_COMPLETE)
         h->lacks = true;
     code = read_index(h, index);
-    if (code == CTL_FINE && index->count > 0 && !h->told &&
+    if (code == CTL_OK && index->count > 0 && !h->told &&
         (h->filter.has_since || h->recent == 0))
         report_missing(h, &index->segments[0]);
     h->told = true;
@@ -567,7 +567,7 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
     size_t first, last, end, i;
 
     h->cut = false;
-    if (code == CTL_FINE && index.count > 0) {
+    if (code == CTL_OK && index.count > 0) {
         first = h->filter.has_since ? history_seek_since(&index, h->filter.since_ms) : 0;
         last = last_safe_start(h, &index, limit - 1);
         i = h->recent > 0 && h->recent < index.count ? index.count - h->recent : 0;
@@ -600,7 +600,7 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
     struct history_seek_index index = {0};
     size_t next = 0;
 
-    if (dir != NULL && read_index(h, &index) == CTL_FINE)
+    if (dir != NULL && read_index(h, &index) == CTL_OK)
         next = history_seek_lsn(&index, r->read.lsn) + 1;
     if (next > 0 && next < index.count) {
         ctl_complain("%s/%s cannot be read from byte %" PRIu64
@@ -626,21 +626,21 @@ static enum ctl_exit scan_all(struct history_scan *r, const struct wal_mark *fro
             break;
         from = &next;
     }
-    return err == ERR_OK || err == ERR_AGAIN ? CTL_FINE : report_read_error(err);
+    return err == ERR_OK || err == ERR_AGAIN ? CTL_OK : report_read_error(err);
 }
 
 static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
 {
     struct history *h = r->history;
     struct wal_mark from;
-    enum ctl_exit code = h->begun ? CTL_FINE : seek_start(h, r->limit);
+    enum ctl_exit code = h->begun ? CTL_OK : seek_start(h, r->limit);
 
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = report_position(h, locate_position(h, first, r->limit));
     if (h->until_lsn > 0 && h->until_lsn < r->limit)
         r->limit = h->until_lsn;
     r->read = from = h->at;
-    if (code != CTL_FINE || (h->begun && h->at.lsn == r->limit))
+    if (code != CTL_OK || (h->begun && h->at.lsn == r->limit))
         return code;
     /* The scan below sees the first block of every stream that is still unknown, so the
      * position need not be validated again. */
@@ -664,9 +664,9 @@ static enum ctl_exit read_log(struct history_scan *r, uint64_t first)
 
     h->awaits = false;
     if (r->limit == 0)
-        return CTL_FINE;
+        return CTL_OK;
     code = open_files(h);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = read_files(r, first);
     if (!h->reads_twice)
         close_files(h);
@@ -691,7 +691,7 @@ enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
     enum ctl_exit code = history_limit(h->ctl, &first, &limit);
 
     deliver_limit = limit;
-    while (code == CTL_FINE) {
+    while (code == CTL_OK) {
         struct history_scan r = {.history = h,
                                  .fn = fn,
                                  .arg = arg,
@@ -700,7 +700,7 @@ enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
                                  .wait_for_finals = h->ctl->node.running};
 
         code = read_log(&r, first);
-        if (code != CTL_FINE || !h->awaits || interrupt_seen())
+        if (code != CTL_OK || !h->awaits || interrupt_seen())
             return code;
         poll(NULL, 0, FINAL_POLL_MS);
         code = history_limit(h->ctl, &first, &limit);

@@ -12,9 +12,9 @@ static bool is_digit(char c)
     return c >= '0' && c <= '9';
 }
 
-struct piece line_take(const char **at, const char *end)
+struct slice cells_next_line(const char **at, const char *end)
 {
-    struct piece line = {*at, 0};
+    struct slice line = {*at, 0};
 
     while (*at < end && **at != '\n' && **at != '\r')
         (*at)++;
@@ -26,7 +26,7 @@ struct piece line_take(const char **at, const char *end)
     return line;
 }
 
-struct piece piece_trim(struct piece p)
+struct slice cells_trim(struct slice p)
 {
     while (p.len > 0 && is_blank(p.at[0])) {
         p.at++;
@@ -39,7 +39,7 @@ struct piece piece_trim(struct piece p)
 
 /* Returns the offset of the first unquoted character that is in `separators`, or line.len
  * if there is none. */
-static size_t find_separator(struct piece line, const char *separators)
+static size_t find_separator(struct slice line, const char *separators)
 {
     bool quoted = false;
 
@@ -53,47 +53,47 @@ static size_t find_separator(struct piece line, const char *separators)
 
 /* Strips the whitespace and quotes around a cell. Inner quotes are not unescaped, because
  * no valid name or total contains one. */
-static struct piece unquote_cell(const char *at, size_t len)
+static struct slice unquote_cell(const char *at, size_t len)
 {
-    struct piece p = piece_trim((struct piece){at, len});
+    struct slice p = cells_trim((struct slice){at, len});
 
     if (p.len >= 2 && p.at[0] == '"' && p.at[p.len - 1] == '"')
-        p = piece_trim((struct piece){p.at + 1, p.len - 2});
+        p = cells_trim((struct slice){p.at + 1, p.len - 2});
     return p;
 }
 
 /* Strips a trailing colon from a name, as in "tickets:". */
-static struct piece strip_colon(struct piece name)
+static struct slice strip_colon(struct slice name)
 {
     if (name.len > 1 && name.at[name.len - 1] == ':')
         name.len--;
-    return piece_trim(name);
+    return cells_trim(name);
 }
 
 /* Strips the trailing empty cells that spreadsheets write after the total. */
-static struct piece strip_empty_cells(struct piece rest, char separator)
+static struct slice strip_empty_cells(struct slice rest, char separator)
 {
-    rest = piece_trim(rest);
+    rest = cells_trim(rest);
     while (rest.len > 0 && rest.at[rest.len - 1] == separator)
-        rest = piece_trim((struct piece){rest.at, rest.len - 1});
+        rest = cells_trim((struct slice){rest.at, rest.len - 1});
     return rest;
 }
 
 /* Returns the offset of the colon between name and total, or line.len if there is none.
  * That colon is followed by whitespace or the end of the line; any other colon is part of
  * the name. */
-static size_t find_colon(struct piece line)
+static size_t find_colon(struct slice line)
 {
     size_t at = find_separator(line, ":");
 
     while (at + 1 < line.len && !is_blank(line.at[at + 1]))
         at +=
-            1 + find_separator((struct piece){line.at + at + 1, line.len - at - 1}, ":");
+            1 + find_separator((struct slice){line.at + at + 1, line.len - at - 1}, ":");
     return at;
 }
 
 /* Returns the offset of the last word, or line.len if the line has only one word. */
-static size_t find_last_word(struct piece line)
+static size_t find_last_word(struct slice line)
 {
     size_t at = line.len;
 
@@ -104,29 +104,29 @@ static size_t find_last_word(struct piece line)
 
 /* Splits at the first comma, semicolon, tab or separating colon. If there is none, the
  * last word is the total. */
-static struct cells split_delimited(struct piece line)
+static struct cells split_delimited(struct slice line)
 {
     const size_t separator = find_separator(line, ",;\t"), colon = find_colon(line);
     size_t at = colon < separator ? colon : separator;
     /* Unless the line is comma-separated, a comma belongs to the total and does not start
      * another column. */
     const char *others = at < line.len && line.at[at] == ',' ? ",;\t" : ";\t";
-    struct piece rest;
+    struct slice rest;
 
     if (at < line.len) {
-        rest = (struct piece){line.at + at + 1, line.len - at - 1};
+        rest = (struct slice){line.at + at + 1, line.len - at - 1};
         rest = strip_empty_cells(rest, (char)(line.at[at] == ':' ? ',' : line.at[at]));
     } else {
-        line = piece_trim(line);
+        line = cells_trim(line);
         at = find_last_word(line);
-        rest = (struct piece){line.at + at, line.len - at};
+        rest = (struct slice){line.at + at, line.len - at};
     }
     return (struct cells){.name = strip_colon(unquote_cell(line.at, at)),
                           .total = unquote_cell(rest.at, rest.len),
-                          .more = find_separator(rest, others) < rest.len};
+                          .extra_columns = find_separator(rest, others) < rest.len};
 }
 
-bool line_split_shown(struct piece line, struct cells *cells)
+bool cells_split_astdb(struct slice line, struct cells *cells)
 {
     size_t at = 0;
 
@@ -138,14 +138,14 @@ bool line_split_shown(struct piece line, struct cells *cells)
     if (at == line.len)
         return false;
     *cells = (struct cells){
-        .name = piece_trim((struct piece){line.at, at}),
-        .total = piece_trim((struct piece){line.at + at + 1, line.len - at - 1}),
-        .shown = true};
+        .name = cells_trim((struct slice){line.at, at}),
+        .total = cells_trim((struct slice){line.at + at + 1, line.len - at - 1}),
+        .is_astdb = true};
     return true;
 }
 
 /* Spreadsheets write an empty row as a line of bare separators. */
-bool line_is_empty(struct piece line)
+bool cells_line_is_empty(struct slice line)
 {
     for (size_t i = 0; i < line.len; i++)
         if (!is_blank(line.at[i]) && line.at[i] != ',' && line.at[i] != ';')
@@ -153,19 +153,19 @@ bool line_is_empty(struct piece line)
     return true;
 }
 
-bool line_is_closing(struct piece line)
+bool cells_line_is_footer(struct slice line)
 {
     static const char suffix[] = " results found.";
     const size_t len = sizeof suffix - 1;
 
-    line = piece_trim(line);
+    line = cells_trim(line);
     return line.len > len && is_digit(line.at[0]) &&
            memcmp(line.at + line.len - len, suffix, len) == 0;
 }
 
-struct cells line_split(struct piece line)
+struct cells cells_split(struct slice line)
 {
     struct cells cells;
 
-    return line_split_shown(line, &cells) ? cells : split_delimited(line);
+    return cells_split_astdb(line, &cells) ? cells : split_delimited(line);
 }

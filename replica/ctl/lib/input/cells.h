@@ -6,32 +6,32 @@
 #include <stddef.h>
 
 /* A substring of the caller's text. It need not be NUL-terminated. */
-struct piece {
+struct slice {
     const char *at;
     size_t len;
 };
 
 struct cells {
-    struct piece name, total;
+    struct slice name, total;
     /* `total` contains a separator, so the line seems to have more than two columns */
-    bool more;
-    bool shown; /* the line is output of Asterisk's "database show" */
+    bool extra_columns;
+    bool is_astdb; /* the line is output of Asterisk's "database show" */
 };
-struct cells line_split(struct piece line);
+struct cells cells_split(struct slice line);
 /* Splits a line of Asterisk's "database show" at the first colon that is followed by a
  * space or the end of the line. Returns false if the line has another format. */
-bool line_split_shown(struct piece line, struct cells *cells);
+bool cells_split_astdb(struct slice line, struct cells *cells);
 
 /* Returns the line at *at, without its terminator, and advances *at to the next line.
  * Accepts \n, \r and \r\n. */
-struct piece line_take(const char **at, const char *end);
+struct slice cells_next_line(const char **at, const char *end);
 /* Returns true if the line has only whitespace and separators. */
-bool line_is_empty(struct piece line);
+bool cells_line_is_empty(struct slice line);
 /* Returns true for the last line of Asterisk's "database show", such as "42 results
  * found." */
-bool line_is_closing(struct piece line);
+bool cells_line_is_footer(struct slice line);
 
 /* Strips spaces and tabs from both ends. */
-struct piece piece_trim(struct piece p);
+struct slice cells_trim(struct slice p);
 
 #endif

@@ -312,7 +312,7 @@ static bool parse_unix_time(const char *text, uint64_t *ms)
     return true;
 }
 
-const char *datetime_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
+const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms)
 {
     struct fields fields = {.has_date = false};
     char copy[TEXT_SIZE];

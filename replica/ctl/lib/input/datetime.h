@@ -19,6 +19,6 @@
  * change; one that occurs twice resolves to the first occurrence.
  * now_ms and *ms are milliseconds since 1970. Returns NULL on success. Otherwise returns
  * an error phrase and leaves *ms unchanged. */
-const char *datetime_read(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
+const char *datetime_parse(const char *text, bool utc, uint64_t now_ms, uint64_t *ms);
 
 #endif

@@ -58,7 +58,7 @@ static bool utf16_to_utf8(char **text, size_t *len)
     return true;
 }
 
-bool whole_file_read(const struct ctl *ctl, const char *arg, char **text, size_t *len)
+bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t *len)
 {
     char path[PATH_MAX] = "standard input";
     const bool is_stdin = strcmp(arg, "-") == 0;
@@ -67,7 +67,7 @@ bool whole_file_read(const struct ctl *ctl, const char *arg, char **text, size_t
 
     *text = NULL;
     *len = 0;
-    if (!is_stdin && !ctl_path(ctl, arg, path))
+    if (!is_stdin && !ctl_resolve_path(ctl, arg, path))
         return false;
     errno = 0;
     if (!is_stdin)

@@ -7,6 +7,6 @@
  * *text, which the caller frees even after an error. UTF-16, as saved by spreadsheets, is
  * converted to UTF-8. Prints an error and returns false if the file is unreadable or
  * larger than 64 MiB. */
-bool whole_file_read(const struct ctl *ctl, const char *arg, char **text, size_t *len);
+bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t *len);
 
 #endif

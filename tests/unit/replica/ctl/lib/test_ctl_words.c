@@ -18,11 +18,11 @@ static void is_refused(const char *word, const char *expected)
 {
     char program[] = "tallyctl", command[] = "status", option[128], error[256];
     char *argv[] = {program, command, option, NULL};
-    struct ctl_words words;
+    struct ctl_cmdline words;
 
     memccpy(option, word, '\0', sizeof option);
     fill_stack();
-    cr_expect_not(ctl_words_read(3, argv, &words, error, sizeof error), "%s", word);
+    cr_expect_not(ctl_cmdline_parse(3, argv, &words, error, sizeof error), "%s", word);
     cr_expect_str_eq(error, expected);
 }
 

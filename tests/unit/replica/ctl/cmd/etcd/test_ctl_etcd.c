@@ -49,7 +49,7 @@ static void make_cluster(void)
 
 static void expect_line(const char *node, const char *line)
 {
-    char *text = etcd_settings(&conf, node, &error), whole[512];
+    char *text = etcd_settings_generate(&conf, node, &error), whole[512];
 
     cr_assert_not_null(text, "%s", error.text);
     snprintf(whole, sizeof whole, "\n%s\n", line);
@@ -59,7 +59,7 @@ static void expect_line(const char *node, const char *line)
 
 static void expect_refused(const char *node, const char *message)
 {
-    cr_expect_null(etcd_settings(&conf, node, &error));
+    cr_expect_null(etcd_settings_generate(&conf, node, &error));
     cr_expect_str_eq(error.text, message);
 }
 
@@ -78,7 +78,7 @@ Test(ctl_etcd, each_member_has_its_own_addresses_and_the_same_list, .init = make
     expect_line("tally-2", "ETCD_INITIAL_ADVERTISE_PEER_URLS=http://192.0.2.2:2380");
     expect_line("tally-2", "ETCD_AUTO_COMPACTION_RETENTION=24h");
     expect_line("tally-2", "ETCD_QUOTA_BACKEND_BYTES=8589934592");
-    cr_expect_null(etcd_settings_stray(&conf));
+    cr_expect_null(etcd_settings_unmatched(&conf));
 }
 
 Test(ctl_etcd, etcd_binds_all_addresses_where_the_endpoint_is_a_name,
@@ -122,7 +122,7 @@ Test(ctl_etcd, an_encrypted_member_has_files_of_its_own, .init = make_three_mach
     add_endpoint("https://192.0.2.1:2379");
     expect_line("tally-1", "ETCD_LISTEN_PEER_URLS=https://192.0.2.1:2380");
     expect_line("tally-1", "ETCD_PEER_CLIENT_CERT_AUTH=true");
-    text = etcd_settings(&conf, "tally-1", &error);
+    text = etcd_settings_generate(&conf, "tally-1", &error);
     cr_expect_null(strstr(text, "ETCD_CLIENT_CERT_AUTH"));
     free(text);
     SET(conf.etcd.cert, "/etc/tally/node.crt");
@@ -150,5 +150,5 @@ Test(ctl_etcd, what_tally_conf_lacks_is_named, .init = make_three_machines)
     expect_refused("tally-4",
                    "/etc/tally/tally.conf: there is no [peer tally-4] with an "
                    "address: expected one of: tally-1, tally-2, tally-3, witness");
-    cr_expect_eq(etcd_settings_stray(&conf), &conf.etcd.endpoints[1]);
+    cr_expect_eq(etcd_settings_unmatched(&conf), &conf.etcd.endpoints[1]);
 }

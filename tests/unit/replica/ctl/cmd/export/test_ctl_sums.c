@@ -12,13 +12,14 @@ Test(ctl_sums, each_way_is_named_once_and_hours_and_days_are_not_mixed)
     static const char *const bad[] = {"",      ",",         "hour,",    ",hour",
                                       "hours", "hour,hour", "hour,day", "counter,,node",
                                       "Hour"};
-    struct sums sums = {.ways = 0};
+    struct sums sums = {.dimensions = 0};
 
-    cr_expect(sums_read("node,hour,counter", &sums));
-    cr_expect(sums.ways == 3 && sums.by[0] == SUMS_NODE && sums.by[2] == SUMS_COUNTER);
+    cr_expect(sums_parse_by("node,hour,counter", &sums));
+    cr_expect(sums.dimensions == 3 && sums.by[0] == SUMS_NODE &&
+              sums.by[2] == SUMS_COUNTER);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        sums = (struct sums){.ways = 0};
-        cr_expect_not(sums_read(bad[i], &sums), "%s", bad[i]);
+        sums = (struct sums){.dimensions = 0};
+        cr_expect_not(sums_parse_by(bad[i], &sums), "%s", bad[i]);
     }
 }
 
@@ -38,12 +39,12 @@ static void count_at(struct sums *sums, uint64_t ms, const char *counter, bool c
 Test(ctl_sums, an_hour_that_comes_twice_in_a_night_is_two_and_a_day_has_all_its_hours)
 {
     const uint64_t midnight = 1792879200000, hour = 3600000;
-    struct sums hours = {.ways = 0}, days = {.ways = 0};
+    struct sums hours = {.dimensions = 0}, days = {.dimensions = 0};
 
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     tzset();
     ctl_out_open("never", false);
-    cr_assert(sums_read("hour", &hours) && sums_read("day", &days));
+    cr_assert(sums_parse_by("hour", &hours) && sums_parse_by("day", &days));
     for (uint64_t i = 0; i < 26; i++) {
         count_at(&hours, midnight + i * hour, "a", false);
         count_at(&days, midnight + i * hour, "a", false);
@@ -59,9 +60,9 @@ Test(ctl_sums, an_hour_that_comes_twice_in_a_night_is_two_and_a_day_has_all_its_
 
 Test(ctl_sums, corrections_are_not_counted_as_calls)
 {
-    struct sums sums = {.ways = 0};
+    struct sums sums = {.dimensions = 0};
 
-    cr_assert(sums_read("counter", &sums));
+    cr_assert(sums_parse_by("counter", &sums));
     count_at(&sums, 1, "b", false);
     count_at(&sums, 1, "a", true);
     count_at(&sums, 1, "a", false);

@@ -10,19 +10,19 @@
 static const char *rows_of_bytes(const char *text, size_t len)
 {
     static char rows[4096];
-    struct totals t;
-    struct totals_row row;
+    struct totals_file t;
+    struct totals_file_row row;
     size_t at = 0;
 
     rows[0] = '\0';
-    totals_begin(&t, text, len);
-    while (totals_next(&t, &row)) {
-        if (row.wrong[0] != '\0')
+    totals_file_init(&t, text, len);
+    while (totals_file_next(&t, &row)) {
+        if (row.error[0] != '\0')
             at += (size_t)snprintf(rows + at, sizeof rows - at, "%u! %s|", row.line,
-                                   row.wrong);
+                                   row.error);
         else
             at += (size_t)snprintf(rows + at, sizeof rows - at, "%u%s %s %" PRId64 "|",
-                                   row.line, row.sum ? "=" : "", row.name, row.total);
+                                   row.line, row.is_sum ? "=" : "", row.name, row.total);
         cr_assert_lt(at, sizeof rows);
     }
     return rows;

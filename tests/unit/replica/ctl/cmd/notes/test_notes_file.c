@@ -9,18 +9,18 @@
 static const char *rows_of(const char *name, const char *text)
 {
     static char rows[4096];
-    static struct note_row row;
-    struct note_rows r;
-    const char *wrong = note_rows_begin(&r, name, text, strlen(text));
+    static struct notes_file_row row;
+    struct notes_file r;
+    const char *wrong = notes_file_init(&r, name, text, strlen(text));
     size_t at = 0;
 
     if (wrong != NULL)
         return wrong;
     rows[0] = '\0';
-    while (note_rows_next(&r, &row)) {
-        if (row.wrong != NULL)
+    while (notes_file_next(&r, &row)) {
+        if (row.error != NULL)
             at += (size_t)snprintf(rows + at, sizeof rows - at, "%u! %s|", row.line,
-                                   row.wrong);
+                                   row.error);
         else
             at += (size_t)snprintf(rows + at, sizeof rows - at, "%u %s/%s=%s%s%s|",
                                    row.line, row.name.at, row.of.at, row.value.at,
@@ -108,7 +108,7 @@ Test(ctl_note_rows, what_tallyctl_has_written_is_read_again_also_after_a_spreads
 
 Test(ctl_note_rows, what_is_no_note_is_refused_with_the_cause)
 {
-    static char longer[NOTE_ROW_MAX + 16];
+    static char longer[NOTES_FILE_ROW_MAX + 16];
 
     are_rows("cf", "4,93012E+11;201\n0301;2\n",
              "1! a spreadsheet has cut this number: make its column a text there|"

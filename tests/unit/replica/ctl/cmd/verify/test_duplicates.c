@@ -89,7 +89,7 @@ static void expect_none(uint64_t numbers)
 {
     cr_assert_eq(duplicates_find(disk, UINT64_MAX, &report), ERR_OK);
     cr_expect_not(report.found);
-    cr_expect_eq(report.numbers, numbers);
+    cr_expect_eq(report.checked, numbers);
 }
 
 static void expect_double(const char *counter, int64_t number, uint64_t stream0,
@@ -101,10 +101,10 @@ static void expect_double(const char *counter, int64_t number, uint64_t stream0,
     cr_assert(report.found);
     cr_expect_str_eq(report.counter, counter);
     cr_expect_eq(report.number, number);
-    cr_expect(id_equal(&report.by[0].stream, &ids[0]));
-    cr_expect(id_equal(&report.by[1].stream, &ids[1]));
-    cr_expect_eq(report.by[0].number, block0);
-    cr_expect_eq(report.by[1].number, block1);
+    cr_expect(id_equal(&report.blocks[0].stream, &ids[0]));
+    cr_expect(id_equal(&report.blocks[1].stream, &ids[1]));
+    cr_expect_eq(report.blocks[0].number, block0);
+    cr_expect_eq(report.blocks[1].number, block1);
 }
 
 Test(doubled, an_empty_log_gave_no_number)
@@ -186,7 +186,7 @@ Test(doubled, nothing_behind_the_limit_is_read)
     log_note(2, 2, 5, "hits", 10, 10);
     cr_assert_eq(duplicates_find(disk, limit, &report), ERR_OK);
     cr_expect_not(report.found);
-    cr_expect_eq(report.numbers, 10);
+    cr_expect_eq(report.checked, 10);
 }
 
 Test(doubled, a_note_beyond_all_numbers_does_no_harm)

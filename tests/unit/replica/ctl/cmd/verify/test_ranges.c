@@ -22,7 +22,7 @@ static void claim(uint64_t of, int64_t from, int64_t to)
 
 static bool find(void)
 {
-    return ranges_find_double(&given, &counter, &number);
+    return ranges_find_duplicate(&given, &counter, &number);
 }
 
 Test(given, no_claims_give_no_number_twice)
@@ -78,7 +78,7 @@ Test(given, memory_does_not_grow_with_claims)
 {
     for (int64_t i = 0; i < 1000000; i++)
         claim(1, i ^ 1, (i ^ 1) + 1);
-    cr_expect_leq(given.size, 4096);
+    cr_expect_leq(given.capacity, 4096);
     cr_expect_not(find());
     claim(1, 777777, 777778);
     cr_expect(find());

@@ -25,7 +25,7 @@ json_t *ctl_plain_request(const char *what)
     return json_string(what);
 }
 
-enum ctl_exit ctl_usage(const char *format, ...)
+enum ctl_exit ctl_usage_error(const char *format, ...)
 {
     (void)format;
     return CTL_USAGE;
@@ -60,7 +60,7 @@ static void begin(void)
     cr_assert_eq(chdir(home), 0);
     cr_assert_eq(symlink(folder.path, "log"), 0);
     history = (struct history){.ctl = &ctl};
-    cr_assert_eq(history_open(&history), CTL_FINE);
+    cr_assert_eq(history_open(&history), CTL_OK);
 }
 
 static void end(void)
@@ -100,10 +100,10 @@ Test(history, what_is_read_twice_is_there_though_the_node_has_removed_it_in_betw
     struct seen all = {0}, again = {0};
 
     history.reads_twice = true;
-    cr_assert_eq(history_read(&history, see, &all), CTL_FINE);
+    cr_assert_eq(history_read(&history, see, &all), CTL_OK);
     remove_first_file();
     history.at = all.third;
-    cr_assert_eq(history_read(&history, see, &again), CTL_FINE);
+    cr_assert_eq(history_read(&history, see, &again), CTL_OK);
     cr_expect_eq(again.counts, all.counts - 400);
 }
 
@@ -111,9 +111,9 @@ Test(history, a_place_that_was_removed_a_moment_ago_is_no_damage)
 {
     struct seen all = {0};
 
-    cr_assert_eq(history_read(&history, see, &all), CTL_FINE);
+    cr_assert_eq(history_read(&history, see, &all), CTL_OK);
     history.at = all.third;
     remove_first_file();
     cr_expect_eq(history_where(&history, 0, UINT64_MAX), HISTORY_RELEASED);
-    cr_expect_eq(history_read(&history, see, &all), CTL_NOT_FINE);
+    cr_expect_eq(history_read(&history, see, &all), CTL_FAILED);
 }

@@ -34,7 +34,7 @@ json_t *ctl_plain_request(const char *what)
     return json_string(what);
 }
 
-enum ctl_exit ctl_usage(const char *format, ...)
+enum ctl_exit ctl_usage_error(const char *format, ...)
 {
     (void)format;
     return CTL_USAGE;
@@ -150,8 +150,8 @@ static uint64_t read_until(uint64_t until_ms)
         .ctl = &ctl, .past = true, .filter = {.has_until = true, .until_ms = until_ms}};
     uint64_t seen = 0;
 
-    cr_assert_eq(history_open(&history), CTL_FINE);
-    cr_expect_eq(history_read(&history, see, &seen), CTL_FINE);
+    cr_assert_eq(history_open(&history), CTL_OK);
+    cr_expect_eq(history_read(&history, see, &seen), CTL_OK);
     history_close(&history);
     return seen;
 }
@@ -166,7 +166,7 @@ static uint64_t read_since(uint64_t since_ms, enum ctl_exit wanted)
     uint64_t seen = 0;
     enum ctl_exit code;
 
-    cr_assert_eq(history_open(&history), CTL_FINE);
+    cr_assert_eq(history_open(&history), CTL_OK);
     code = history_end(&history, history_read(&history, see, &seen));
     cr_expect_eq(code, wanted, "%d, not %d", code, wanted);
     history_close(&history);
@@ -176,20 +176,20 @@ static uint64_t read_since(uint64_t since_ms, enum ctl_exit wanted)
 Test(past,
      files_in_the_archive_and_in_the_log_are_one_list_and_what_is_in_both_comes_once)
 {
-    uint64_t late = read_since(begun_ms[4], CTL_FINE),
-             middle = read_since(begun_ms[2], CTL_FINE);
+    uint64_t late = read_since(begun_ms[4], CTL_OK),
+             middle = read_since(begun_ms[2], CTL_OK);
 
-    cr_assert_eq(read_since(0, CTL_FINE), counted);
+    cr_assert_eq(read_since(0, CTL_OK), counted);
     for (int file = 1; file <= FILES; file++)
-        cr_expect_eq(read_until(begun_ms[file]) + read_since(begun_ms[file], CTL_FINE),
+        cr_expect_eq(read_until(begun_ms[file]) + read_since(begun_ms[file], CTL_OK),
                      counted, "%d", file);
     cr_assert(0 < late && late < middle && middle < counted);
     for (int file = 1; file <= 3; file++)
         move(file, "log", "archive");
     link_file(4, "log", "archive");
-    cr_expect_eq(read_since(0, CTL_FINE), counted);
-    cr_expect_eq(read_since(begun_ms[2], CTL_FINE), middle);
-    cr_expect_eq(read_since(begun_ms[4], CTL_FINE), late);
+    cr_expect_eq(read_since(0, CTL_OK), counted);
+    cr_expect_eq(read_since(begun_ms[2], CTL_OK), middle);
+    cr_expect_eq(read_since(begun_ms[4], CTL_OK), late);
 }
 
 Test(past, files_that_a_node_has_set_aside_are_read_too)
@@ -202,9 +202,9 @@ Test(past, files_that_a_node_has_set_aside_are_read_too)
         cr_assert_eq(rename(name, aside), 0);
     }
     move(1, "all", "archive"); /* The archive has it, too. */
-    cr_expect_eq(read_since(0, CTL_FINE), counted);
+    cr_expect_eq(read_since(0, CTL_OK), counted);
     ctl.archive[0] = '\0';
-    cr_expect_eq(read_since(0, CTL_FINE), counted);
+    cr_expect_eq(read_since(0, CTL_OK), counted);
 }
 
 /* Files 2 and 3 are in this log's own folder, as after a conflict. The link to it was lost, as in a restored node. */
@@ -230,7 +230,7 @@ Test(past, another_log_s_files_in_the_same_archive_are_left_alone)
     folder = first;
     unlink("log");
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    cr_expect_eq(read_since(0, CTL_FINE), wanted);
+    cr_expect_eq(read_since(0, CTL_OK), wanted);
 }
 
 static void damage(const char *path, off_t offset)
@@ -283,22 +283,22 @@ Test(past, an_archive_that_hangs_keeps_nobody_waiting_for_ever)
 
 Test(past, whoever_asks_for_what_is_gone_is_told_and_the_exit_code_says_so)
 {
-    uint64_t late = read_since(begun_ms[4], CTL_FINE);
+    uint64_t late = read_since(begun_ms[4], CTL_OK);
 
     move(1, "log", "archive");
     move(2, "log", "archive");
     ctl.archive[0] = '\0';
-    cr_expect_eq(read_since(begun_ms[4], CTL_FINE), late);
+    cr_expect_eq(read_since(begun_ms[4], CTL_OK), late);
     cr_expect_gt(read_since(begun_ms[2], CTL_INCOMPLETE), late);
-    cr_expect_gt(read_since(0, CTL_FINE), late, "all that the log has was asked for");
-    cr_expect_gt(read_since(begun_ms[3], CTL_FINE), late);
+    cr_expect_gt(read_since(0, CTL_OK), late, "all that the log has was asked for");
+    cr_expect_gt(read_since(begun_ms[3], CTL_OK), late);
 }
 
 Test(past, an_archive_that_is_away_is_told_only_if_it_is_needed)
 {
     move(1, "log", "archive");
     cr_assert_eq(rename("archive", "elsewhere"), 0);
-    read_since(begun_ms[4], CTL_FINE);
+    read_since(begun_ms[4], CTL_OK);
     read_since(begun_ms[1], CTL_INCOMPLETE);
     read_since(0, CTL_INCOMPLETE);
 }

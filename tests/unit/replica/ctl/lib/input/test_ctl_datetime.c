@@ -21,7 +21,7 @@ static void use_zone(const char *zone)
 static void means(const char *text, bool utc, uint64_t seconds)
 {
     uint64_t ms = 0;
-    const char *fault = datetime_read(text, utc, NOW * 1000, &ms);
+    const char *fault = datetime_parse(text, utc, NOW * 1000, &ms);
 
     cr_expect_null(fault, "%s: %s", text, fault);
     cr_expect_eq(ms, seconds * 1000, "%s: %llu, not %llu", text,
@@ -31,7 +31,7 @@ static void means(const char *text, bool utc, uint64_t seconds)
 static void is_refused(const char *text, const char *why)
 {
     uint64_t ms = 7;
-    const char *fault = datetime_read(text, false, NOW * 1000, &ms);
+    const char *fault = datetime_parse(text, false, NOW * 1000, &ms);
 
     cr_expect_not_null(fault, "%s is taken", text);
     cr_expect(fault == NULL || strstr(fault, why) != NULL, "%s: %s", text, fault);
