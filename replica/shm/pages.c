@@ -11,7 +11,7 @@
  * it stays odd until the next state process has published. */
 struct shm_pages {
     _Atomic uint64_t sequence; /* 0 until the first publication */
-    struct page_totals totals;
+    struct shm_pages_totals totals;
 };
 
 enum { READ_TRIES = 1000 };
@@ -24,14 +24,16 @@ struct shm_pages *shm_pages_map(void)
     return shm != MAP_FAILED ? shm : NULL;
 }
 
-static size_t used_size(const struct page_totals *totals)
+static size_t used_size(const struct shm_pages_totals *totals)
 {
-    return offsetof(struct page_totals, total) + totals->count * sizeof totals->total[0];
+    return offsetof(struct shm_pages_totals, total) +
+           totals->count * sizeof totals->total[0];
 }
 
-static void add_total(struct page_totals *totals, unsigned pattern, const json_t *counter)
+static void add_total(struct shm_pages_totals *totals, unsigned pattern,
+                      const json_t *counter)
 {
-    struct page_total *total = &totals->total[totals->count];
+    struct shm_pages_total *total = &totals->total[totals->count];
 
     if (totals->count == SHM_PAGES_TOTALS_MAX)
         return;
@@ -43,12 +45,12 @@ static void add_total(struct page_totals *totals, unsigned pattern, const json_t
 }
 
 static void collect_totals(struct node *node, const struct conf_page_patterns *patterns,
-                           const struct tm *local, struct page_totals *totals)
+                           const struct tm *local, struct shm_pages_totals *totals)
 {
     const struct control_view view = {.core = node_core(node), .node = node};
     static struct conf_web single_pattern = {.count = 1};
 
-    totals->id = patterns->id;
+    totals->patterns_id = patterns->id;
     totals->count = 0;
     for (unsigned i = 0; i < patterns->count; i++) {
         const json_t *counter;
@@ -72,7 +74,7 @@ static void collect_totals(struct node *node, const struct conf_page_patterns *p
 void shm_pages_publish(struct shm_pages *shm, struct node *node,
                        const struct conf_page_patterns *patterns, const struct tm *local)
 {
-    static struct page_totals totals;
+    static struct shm_pages_totals totals;
     uint64_t writing = atomic_load_explicit(&shm->sequence, memory_order_relaxed) | 1;
 
     collect_totals(node, patterns, local, &totals);
@@ -87,7 +89,7 @@ uint64_t shm_pages_version(const struct shm_pages *shm)
     return atomic_load_explicit(&shm->sequence, memory_order_acquire) / 2;
 }
 
-bool shm_pages_read(const struct shm_pages *shm, struct page_totals *totals)
+bool shm_pages_read(const struct shm_pages *shm, struct shm_pages_totals *totals)
 {
     for (int i = 0; i < READ_TRIES; i++) {
         uint64_t sequence = atomic_load_explicit(&shm->sequence, memory_order_acquire);

@@ -15,21 +15,21 @@
 
 enum {
     SHM_PAGES_TOTALS_MAX = 1000, /* across all pages; further counters are omitted */
-    SHM_PAGES_MS = 500,          /* interval between updates */
+    SHM_PAGES_INTERVAL_MS = 500, /* interval between updates */
 };
 
-struct page_total {
+struct shm_pages_total {
     unsigned pattern; /* index of the matching pattern in struct conf_page_patterns */
     char name[NAME_MAX_BYTES + 1];
     int64_t total; /* 0 if the counter does not exist yet */
 };
 
-struct page_totals {
+struct shm_pages_totals {
     /* id of the struct conf_page_patterns that the totals were collected for */
-    uint64_t id;
+    uint64_t patterns_id;
     size_t count;
     /* Ordered by pattern, then in natural order of names (song-2 before song-10). */
-    struct page_total total[SHM_PAGES_TOTALS_MAX];
+    struct shm_pages_total total[SHM_PAGES_TOTALS_MAX];
 };
 
 struct shm_pages;
@@ -48,6 +48,6 @@ uint64_t shm_pages_version(const struct shm_pages *shm);
 
 /* Copies the latest totals. Returns false if none have been published yet, or if a write
  * stays in progress for too long. */
-bool shm_pages_read(const struct shm_pages *shm, struct page_totals *totals);
+bool shm_pages_read(const struct shm_pages *shm, struct shm_pages_totals *totals);
 
 #endif

@@ -240,13 +240,13 @@ bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_M
     return read_snapshot(shm_status, &facts, text);
 }
 
-void shm_status_live(struct shm_status *shm_status, uint64_t now_ms)
+void shm_status_heartbeat(struct shm_status *shm_status, uint64_t now_ms)
 {
     atomic_store_explicit(&shm_status->heartbeat_ms, now_ms, memory_order_relaxed);
 }
 
-void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
-                       struct readiness *readiness)
+void shm_status_readiness(const struct shm_status *shm_status, uint64_t now_ms,
+                          struct readiness *readiness)
 {
     uint64_t heartbeat_ms =
         atomic_load_explicit(&shm_status->heartbeat_ms, memory_order_relaxed);
@@ -255,6 +255,6 @@ void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
     if (!read_snapshot(shm_status, &facts, NULL))
         facts = (struct readiness_facts){.down = true};
     else
-        facts.hung = now_ms >= heartbeat_ms + SHM_STATUS_HANGS_MS;
+        facts.hung = now_ms >= heartbeat_ms + SHM_STATUS_HUNG_MS;
     readiness_evaluate(&facts, readiness);
 }

@@ -18,14 +18,14 @@
 
 enum {
     SHM_STATUS_COUNTERS_MAX = 100,
-    SHM_STATUS_MAX = 64 * 1024, /* size of the JSON buffer, in bytes */
-    SHM_STATUS_MS = 1000,       /* interval between updates */
+    SHM_STATUS_MAX = 64 * 1024,    /* size of the JSON buffer, in bytes */
+    SHM_STATUS_INTERVAL_MS = 1000, /* interval between updates */
     /* interval between updates while the node is not ready, kept short so that callers
      * return as soon as it is */
-    SHM_STATUS_UNSERVED_MS = 100,
-    SHM_STATUS_ALIVE_MS = 2000,
+    SHM_STATUS_UNREADY_MS = 100,
+    SHM_STATUS_HEARTBEAT_MS = 2000,
     /* the state process counts as hung after this long without a heartbeat */
-    SHM_STATUS_HANGS_MS = 3 * SHM_STATUS_ALIVE_MS,
+    SHM_STATUS_HUNG_MS = 3 * SHM_STATUS_HEARTBEAT_MS,
 };
 
 struct shm_status;
@@ -58,11 +58,11 @@ bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_M
 
 /* Records that the state process is not hung. It calls this every
  * SHM_STATUS_HEARTBEAT_MS, with now_ms from clock_mono_ms(). */
-void shm_status_live(struct shm_status *shm_status, uint64_t now_ms);
+void shm_status_heartbeat(struct shm_status *shm_status, uint64_t now_ms);
 
 /* Computes the node's readiness, taking into account a state process that is missing or
  * hung. Any process may call this. now_ms is from clock_mono_ms(). */
-void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
-                       struct readiness *readiness);
+void shm_status_readiness(const struct shm_status *shm_status, uint64_t now_ms,
+                          struct readiness *readiness);
 
 #endif

@@ -30,23 +30,24 @@ static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
         return;
     if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
         gauges_publish(s->gauges, s->node, s->network, s->finals);
-    if (is_to_show(&s->totals_ms, SHM_STATUS_MS, now_ms, due_ms))
+    if (is_to_show(&s->totals_ms, SHM_STATUS_INTERVAL_MS, now_ms, due_ms))
         gauges_publish_totals(s->gauges, s->node, &s->metrics);
 }
 
 /* Whether the node serves, which the other processes tell, and what the page in the browser shows. */
 static void show_board(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 {
-    shm_status_live(s->board, now_ms);
-    *due_ms = now_ms + SHM_STATUS_ALIVE_MS;
-    if (!is_to_show(&s->board_ms, s->serves ? SHM_STATUS_MS : SHM_STATUS_UNSERVED_MS,
-                    now_ms, due_ms))
+    shm_status_heartbeat(s->board, now_ms);
+    *due_ms = now_ms + SHM_STATUS_HEARTBEAT_MS;
+    if (!is_to_show(&s->board_ms,
+                    s->serves ? SHM_STATUS_INTERVAL_MS : SHM_STATUS_UNREADY_MS, now_ms,
+                    due_ms))
         return;
     s->about.now_ms = now_ms;
     s->serves = shm_status_publish(s->board, s->node, &s->about,
                                    s->web.listen.len > 0 ? &s->web : NULL);
     if (!s->serves)
-        *due_ms = now_ms + SHM_STATUS_UNSERVED_MS;
+        *due_ms = now_ms + SHM_STATUS_UNREADY_MS;
 }
 
 /* The counters of [page NAME]. A name may have the time in it, so the time zone is looked at again, too. */
@@ -57,7 +58,7 @@ static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 
     *due_ms = UINT64_MAX;
     if (s->pages.count == 0 || s->web.listen.len == 0 ||
-        !is_to_show(&s->pages_ms, SHM_PAGES_MS, now_ms, due_ms))
+        !is_to_show(&s->pages_ms, SHM_PAGES_INTERVAL_MS, now_ms, due_ms))
         return;
     tzset();
     localtime_r(&now, &local);

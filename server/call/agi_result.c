@@ -22,14 +22,14 @@ static bool keys_allowed(const struct script_step *step, const struct agi_text *
 static void record_key_error(struct call *call, const struct script_step *step,
                              const struct agi_text *keys)
 {
-    if (!why_is_wanted(call) || call->tries < step->more_tries)
+    if (!call_error_is_needed(call) || call->retries < step->more_tries)
         return;
     if (keys->len == 0)
-        why_set(call, "the caller pressed no key");
+        call_error_set(call, "the caller pressed no key");
     else if (step->digits[0] != '\0')
-        why_set(call, "the caller pressed another key than %s", step->digits);
+        call_error_set(call, "the caller pressed another key than %s", step->digits);
     else
-        why_set(call, "the caller pressed too many keys");
+        call_error_set(call, "the caller pressed too many keys");
 }
 
 /* Stores the keys in the step's variable. If they are not allowed, empties the variable
@@ -41,7 +41,7 @@ static bool store_keys(struct call *call, const struct script_step *step,
     bool valid =
         keys->len <= call->script->slot[step->into].max && keys_allowed(step, keys);
 
-    text_set_variable(call, step->into, valid ? keys : &none);
+    interpolate_set_variable(call, step->into, valid ? keys : &none);
     if (!valid)
         record_key_error(call, step, keys);
     return valid;
@@ -58,15 +58,16 @@ static bool store_key(struct call *call, const struct script_step *step, int64_t
 /* A result of -1 from STREAM FILE is a hangup if playback had begun. At position 0 it
  * means a missing file, and the call continues; if the caller did hang up, the next
  * command finds out. */
-static enum outcome stream_outcome(const struct agi_response *r)
+static enum agi_result_outcome stream_outcome(const struct agi_response *r)
 {
     if (r->result >= 0)
-        return STEP_OK;
-    return r->endpos > 0 ? STEP_HANGUP : STEP_OK;
+        return AGI_RESULT_OK;
+    return r->endpos > 0 ? AGI_RESULT_HANGUP : AGI_RESULT_OK;
 }
 
-enum outcome answer_judge(struct call *call, const struct script_step *step,
-                          const struct agi_response *r)
+enum agi_result_outcome agi_result_classify(struct call *call,
+                                            const struct script_step *step,
+                                            const struct agi_response *r)
 {
     static const struct agi_text none = {0};
     bool reads_keys =
@@ -74,51 +75,53 @@ enum outcome answer_judge(struct call *call, const struct script_step *step,
 
     /* 511 means a dead channel. With AGISIGHUP=no it is the only sign of a hangup. */
     if (r->code == 511)
-        return STEP_HANGUP;
+        return AGI_RESULT_HANGUP;
     if (r->code != 200 ||
         (r->has_result && r->result < 0 && step->verb != SCRIPT_STREAM_FILE)) {
         if (reads_keys)
-            text_set_variable(call, step->into, &none);
-        return STEP_FAILED;
+            interpolate_set_variable(call, step->into, &none);
+        return AGI_RESULT_FAILED;
     }
     if (step->verb == SCRIPT_STREAM_FILE)
         return stream_outcome(r);
     if (step->verb == SCRIPT_GET_DATA)
-        return store_keys(call, step, &r->digits) ? STEP_OK : STEP_FAILED;
+        return store_keys(call, step, &r->digits) ? AGI_RESULT_OK : AGI_RESULT_FAILED;
     if (step->verb == SCRIPT_WAIT_FOR_DIGIT)
-        return store_key(call, step, r->has_result ? r->result : 0) ? STEP_OK
-                                                                    : STEP_FAILED;
-    return STEP_OK;
+        return store_key(call, step, r->has_result ? r->result : 0) ? AGI_RESULT_OK
+                                                                    : AGI_RESULT_FAILED;
+    return AGI_RESULT_OK;
 }
 
-void answer_settle_doubt(struct call *call, const struct agi_response *r)
+void agi_result_confirm_error(struct call *call, const struct agi_response *r)
 {
-    call->unlogged |= call->doubtful && r->code != 511 && r->result >= 0;
-    call->doubtful = false;
+    call->error_to_log |= call->error_unconfirmed && r->code != 511 && r->result >= 0;
+    call->error_unconfirmed = false;
 }
 
-void answer_explain(struct call *call, const struct script_step *step,
-                    const struct agi_response *r, int64_t unix_s)
+void agi_result_record_error(struct call *call, const struct script_step *step,
+                             const struct agi_response *r, int64_t unix_s)
 {
     bool rejected = r->code != 200, is_playback = step->verb == SCRIPT_STREAM_FILE;
     struct agi_text line;
 
     if (call->refused) /* Keep the reason why the call was refused. */
         return;
-    if (!rejected && (r->result >= 0 || (!is_playback && !why_is_wanted(call))))
+    if (!rejected && (r->result >= 0 || (!is_playback && !call_error_is_needed(call))))
         return;
-    command_free(call);
-    if (command_build(call, step, unix_s, &line) != ERR_OK)
+    call_command_free(call);
+    if (call_command_build(call, step, unix_s, &line) != ERR_OK)
         return;
     line.len--; /* drop the newline */
     if (rejected)
-        why_set(call, "Asterisk answers %u to: %.*s", r->code, CITED(&line));
+        call_error_set(call, "Asterisk answers %u to: %.*s", r->code,
+                       CALL_ERROR_QUOTE(&line));
     else if (!is_playback)
-        why_set(call, "Asterisk answers %d to: %.*s", (int)r->result, CITED(&line));
+        call_error_set(call, "Asterisk answers %d to: %.*s", (int)r->result,
+                       CALL_ERROR_QUOTE(&line));
     else
-        why_set(call, "Asterisk has no such sound: %.*s", CITED(&line));
-    call->unlogged = rejected;
-    call->doubtful = !rejected;
+        call_error_set(call, "Asterisk has no such sound: %.*s", CALL_ERROR_QUOTE(&line));
+    call->error_to_log = rejected;
+    call->error_unconfirmed = !rejected;
 }
 
 /* Returns true if SAY NUMBER failed on a number above AGI_SAY_EVERYWHERE, because
@@ -129,7 +132,7 @@ static bool retry_as_digits(struct call *call, const struct script_step *step,
 {
     if (step->verb != SCRIPT_SAY_NUMBER || !call->saying_billions || r->code != 200)
         return false;
-    call->say_most = AGI_SAY_EVERYWHERE;
+    call->say_max = AGI_SAY_EVERYWHERE;
     return true;
 }
 
@@ -139,15 +142,15 @@ static bool retry_prompt(struct call *call, const struct script_step *step,
                          const struct agi_response *r)
 {
     if (r->code != 200 || (r->has_result && r->result < 0) ||
-        call->tries >= step->more_tries)
+        call->retries >= step->more_tries)
         return false;
-    call->tries++;
-    why_clear(call);
+    call->retries++;
+    call_error_clear(call);
     return true;
 }
 
-bool answer_tries_again(struct call *call, const struct script_step *step,
-                        const struct agi_response *r)
+bool agi_result_should_retry(struct call *call, const struct script_step *step,
+                             const struct agi_response *r)
 {
     return retry_as_digits(call, step, r) || retry_prompt(call, step, r);
 }

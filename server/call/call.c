@@ -30,12 +30,12 @@ void call_free(struct call *call)
 {
     if (call == NULL)
         return;
-    free(call->slots);
+    free(call->variables);
     free(call->pending);
     free(call->long_line);
-    free(call->why);
-    free(call->said);
-    free(call->key);
+    free(call->error);
+    free(call->step_args);
+    free(call->of_key);
     limit_step_free(call->limit);
     free(call);
 }
@@ -47,7 +47,7 @@ int call_greeted(const struct call *call)
 
 static void close_call(struct call *call, enum call_end end, struct call_todo *todo)
 {
-    call->state = OVER;
+    call->state = CALL_STATE_CLOSED;
     *todo = (struct call_todo){.what = CALL_CLOSE, .end = end};
 }
 
@@ -71,14 +71,14 @@ enum begin_result {
 static enum begin_result fail_invalid_step(struct call *call)
 {
     call->status = STATUS_ERROR;
-    call->untold = call->unlogged = true;
+    call->error_to_console = call->error_to_log = true;
     return BEGIN_FAILED;
 }
 
 /* Has the worker send call->out.request to the state process. */
 static enum begin_result begin_request(struct call *call, struct call_todo *todo)
 {
-    call->state = ASKING;
+    call->state = CALL_STATE_REQUEST;
     *todo = (struct call_todo){.what = CALL_REQUEST,
                                .ms = call->limits->answer_ms,
                                .request = &call->out.request};
@@ -88,7 +88,7 @@ static enum begin_result begin_request(struct call *call, struct call_todo *todo
 static enum begin_result begin_count(struct call *call, const struct script_step *step,
                                      int64_t unix_s, struct call_todo *todo)
 {
-    return question_count(call, step, unix_s, &call->out.request)
+    return count_step_build_count(call, step, unix_s, &call->out.request)
                ? begin_request(call, todo)
                : fail_invalid_step(call);
 }
@@ -96,7 +96,7 @@ static enum begin_result begin_count(struct call *call, const struct script_step
 static enum begin_result begin_get(struct call *call, const struct script_step *step,
                                    int64_t unix_s, struct call_todo *todo)
 {
-    return question_get(call, step, unix_s, &call->out.request)
+    return count_step_build_get(call, step, unix_s, &call->out.request)
                ? begin_request(call, todo)
                : fail_invalid_step(call);
 }
@@ -106,8 +106,8 @@ static enum begin_result begin_get(struct call *call, const struct script_step *
 static void begin_internal_command(struct call *call, const struct agi_text *line,
                                    struct call_todo *todo)
 {
-    call->telling = true;
-    call->state = ANSWERING;
+    call->internal_command = true;
+    call->state = CALL_STATE_COMMAND;
     *todo = (struct call_todo){.what = CALL_SEND,
                                .ms = call->limits->command_ms,
                                .bytes = line->at,
@@ -124,17 +124,17 @@ static enum begin_result begin_note_or_limit(struct call *call,
 
     if (!step_args_begin(call, step, unix_s))
         return fail_invalid_step(call);
-    switch (step->verb == SCRIPT_NOTES ? notes_next(call, &line)
+    switch (step->verb == SCRIPT_NOTES ? note_step_next(call, &line)
                                        : limit_step_next(call, &line)) {
-    case NEXT_ASK:
+    case STEP_NEXT_REQUEST:
         return begin_request(call, todo);
-    case NEXT_TELL:
+    case STEP_NEXT_COMMAND:
         begin_internal_command(call, &line, todo);
-        call->listens = step->verb == SCRIPT_LIMITS;
+        call->wants_response = step->verb == SCRIPT_LIMITS;
         return BEGIN_PENDING;
-    case NEXT_DONE:
+    case STEP_NEXT_DONE:
         return BEGIN_DONE;
-    case NEXT_FAILED:
+    case STEP_NEXT_FAILED:
         break;
     }
     return BEGIN_FAILED;
@@ -147,13 +147,13 @@ static enum begin_result begin_dialplan(struct call *call, struct call_todo *tod
 
     if (next == DIALPLAN_DONE)
         return BEGIN_DONE;
-    if (next == DIALPLAN_OVER) {
+    if (next == DIALPLAN_CLOSE) {
         close_call(call, CALL_END_HANGUP, todo);
         return BEGIN_PENDING;
     }
     begin_internal_command(call, &line, todo);
-    call->listens = true;
-    if (next == DIALPLAN_RUN)
+    call->wants_response = true;
+    if (next == DIALPLAN_GOSUB)
         todo->ms = UINT_MAX;
     return BEGIN_PENDING;
 }
@@ -163,7 +163,7 @@ static enum begin_result begin_wait(struct call *call, const struct script_step 
 {
     if (step->ms == 0)
         return BEGIN_DONE;
-    call->state = WAITING;
+    call->state = CALL_STATE_WAIT;
     *todo = (struct call_todo){.what = CALL_WAIT, .ms = step->ms};
     return BEGIN_PENDING;
 }
@@ -173,19 +173,19 @@ static enum begin_result begin_command(struct call *call, const struct script_st
 {
     unsigned ms = call->limits->command_ms;
     struct agi_text line;
-    enum err err = command_build(call, step, unix_s, &line);
+    enum err err = call_command_build(call, step, unix_s, &line);
 
     if (err == ERR_TOO_LONG) {
-        why_set(call, "Asterisk takes at most %d bytes, but this is longer: %.*s",
-                call->command_max, CITED(&line));
-        call->untold = call->unlogged = true;
+        call_error_set(call, "Asterisk takes at most %d bytes, but this is longer: %.*s",
+                       call->command_max, CALL_ERROR_QUOTE(&line));
+        call->error_to_console = call->error_to_log = true;
     }
     if (err != ERR_OK) {
-        command_free(call);
+        call_command_free(call);
         return BEGIN_FAILED;
     }
     ms = step->ms > UINT_MAX - ms ? UINT_MAX : ms + step->ms;
-    call->state = ANSWERING;
+    call->state = CALL_STATE_COMMAND;
     *todo = (struct call_todo){
         .what = CALL_SEND, .ms = ms, .bytes = line.at, .len = line.len};
     return BEGIN_PENDING;
@@ -229,8 +229,8 @@ static void step_failed(struct call *call, bool certain)
     }
     call->on_error = call->failed = true;
     call->step = 0;
-    call->unlogged |= certain;
-    call->doubtful |= !certain;
+    call->error_to_log |= certain;
+    call->error_unconfirmed |= !certain;
 }
 
 /* Sends call->error to Asterisk's console. Returns false if the command cannot be built
@@ -239,8 +239,8 @@ static bool begin_console_error(struct call *call, struct call_todo *todo)
 {
     struct agi_text line;
 
-    call->untold = false;
-    if (command_tell_why(call, &line) != ERR_OK)
+    call->error_to_console = false;
+    if (call_command_build_error(call, &line) != ERR_OK)
         return false;
     begin_internal_command(call, &line, todo);
     return true;
@@ -250,7 +250,7 @@ static bool begin_console_error(struct call *call, struct call_todo *todo)
 static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
     for (;;) {
-        if (call->untold && begin_console_error(call, todo))
+        if (call->error_to_console && begin_console_error(call, todo))
             return;
         if (call->step >= current_steps(call)->count)
             break;
@@ -265,7 +265,7 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
             break;
         }
     }
-    call->unlogged |= call->doubtful;
+    call->error_to_log |= call->error_unconfirmed;
     close_call(call, call->failed ? CALL_END_ERROR : CALL_END_DONE, todo);
 }
 
@@ -274,15 +274,16 @@ static void run_steps(struct call *call, int64_t unix_s, struct call_todo *todo)
  * there can be any only if TCP split the environment exactly at the false end. */
 static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
-    if (call->forged && !call->refused) {
-        why_set(call, "its AGI environment ended early: a newline in one of its values");
-        if (start_refused(call) != ERR_OK) {
+    if (call->env_injected && !call->refused) {
+        call_error_set(call,
+                       "its AGI environment ended early: a newline in one of its values");
+        if (select_script_refused(call) != ERR_OK) {
             close_out_of_memory(call, todo);
             return;
         }
     }
     run_steps(call, unix_s, todo);
-    why_report(call, todo);
+    call_error_report(call, todo);
 }
 
 /* ---- AGI responses ---- */
@@ -291,18 +292,18 @@ static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
 static void on_internal_response(struct call *call, const struct agi_response *r,
                                  int64_t unix_s, struct call_todo *todo)
 {
-    const bool wants_response = call->listens;
+    const bool wants_response = call->wants_response;
 
-    call->telling = call->listens = false;
-    command_free(call);
-    if (r->code == 511 || call->hangs_up) {
+    call->internal_command = call->wants_response = false;
+    call_command_free(call);
+    if (r->code == 511 || call->hanging_up) {
         close_call(call, CALL_END_HANGUP, todo);
         return;
     }
     if (wants_response && current_steps(call)->step[call->step].verb == SCRIPT_LIMITS)
-        limit_step_heard(call, r);
+        limit_step_on_agi_response(call, r);
     else if (wants_response)
-        dialplan_heard(call, r);
+        dialplan_on_response(call, r);
     advance(call, unix_s, todo);
 }
 
@@ -312,8 +313,8 @@ static void hang_up(struct call *call, struct call_todo *todo)
 {
     static const char line[] = "HANGUP\n";
 
-    command_free(call);
-    call->hangs_up = true;
+    call_command_free(call);
+    call->hanging_up = true;
     begin_internal_command(call, &(struct agi_text){line, sizeof line - 1}, todo);
 }
 
@@ -321,24 +322,24 @@ static void on_step_response(struct call *call, const struct agi_response *r,
                              int64_t unix_s, struct call_todo *todo)
 {
     const struct script_step *step = &current_steps(call)->step[call->step];
-    enum outcome outcome = answer_judge(call, step, r);
-    bool retry = outcome == STEP_FAILED && answer_tries_again(call, step, r);
+    enum agi_result_outcome outcome = agi_result_classify(call, step, r);
+    bool retry = outcome == AGI_RESULT_FAILED && agi_result_should_retry(call, step, r);
 
-    answer_settle_doubt(call, r);
-    if (outcome != STEP_HANGUP && !retry)
-        answer_explain(call, step, r, unix_s);
-    command_free(call);
-    if (outcome == STEP_HANGUP || step->verb == SCRIPT_HANGUP) {
+    agi_result_confirm_error(call, r);
+    if (outcome != AGI_RESULT_HANGUP && !retry)
+        agi_result_record_error(call, step, r, unix_s);
+    call_command_free(call);
+    if (outcome == AGI_RESULT_HANGUP || step->verb == SCRIPT_HANGUP) {
         close_call(call,
-                   outcome != STEP_HANGUP && call->failed ? CALL_END_ERROR
-                                                          : CALL_END_HANGUP,
+                   outcome != AGI_RESULT_HANGUP && call->failed ? CALL_END_ERROR
+                                                                : CALL_END_HANGUP,
                    todo);
-        why_report(call, todo);
+        call_error_report(call, todo);
         return;
     }
     if (!retry)
-        call->tries = 0;
-    if (outcome != STEP_FAILED)
+        call->retries = 0;
+    if (outcome != AGI_RESULT_FAILED)
         call->step++;
     else if (!retry)
         step_failed(call, r->code != 200);
@@ -361,7 +362,7 @@ static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
         return err;
     if (*used > call->limits->greeting_bytes)
         return ERR_TOO_LONG;
-    return start_script(call, &env) == ERR_OK ? ERR_OK : ERR_MEMORY;
+    return select_script_for_call(call, &env) == ERR_OK ? ERR_OK : ERR_MEMORY;
 }
 
 /* Processes all input that has not been consumed yet. Sets *used to the number of bytes
@@ -369,8 +370,8 @@ static enum err parse_greeting(struct call *call, const char *bytes, size_t len,
 static enum err process_input(struct call *call, const char *bytes, size_t len,
                               int64_t unix_s, size_t *used, struct call_todo *todo)
 {
-    struct lines lines = {0};
-    bool starting = call->state == GREETING;
+    struct call_input_lines lines = {0};
+    bool starting = call->state == CALL_STATE_GREETING;
 
     *used = 0;
     if (starting) {
@@ -378,19 +379,19 @@ static enum err process_input(struct call *call, const char *bytes, size_t len,
         if (err != ERR_OK)
             return err;
     }
-    *used += input_take_lines(call, bytes + *used, len - *used, &lines);
+    *used += call_input_parse_lines(call, bytes + *used, len - *used, &lines);
     if (len - *used > AGI_LINE_MAX)
         return ERR_TOO_LONG;
     if (lines.hangup)
         close_call(call, CALL_END_HANGUP, todo);
     else if (starting)
         advance(call, unix_s, todo);
-    else if (lines.answered && call->telling)
+    else if (lines.has_response && call->internal_command)
         on_internal_response(call, &lines.response, unix_s, todo);
-    else if (lines.answered && lines.response.result == -1 &&
+    else if (lines.has_response && lines.response.result == -1 &&
              current_steps(call)->step[call->step].dials)
         hang_up(call, todo);
-    else if (lines.answered)
+    else if (lines.has_response)
         on_step_response(call, &lines.response, unix_s, todo);
     return ERR_OK;
 }
@@ -401,12 +402,12 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
     size_t used;
     enum err err;
 
-    assert(call->state != OVER);
+    assert(call->state != CALL_STATE_CLOSED);
     *todo = (struct call_todo){.what = CALL_READ};
     if (len == 0)
         return;
     if (call->pending_len > 0) {
-        if (!input_append(call, bytes, len)) {
+        if (!call_input_append(call, bytes, len)) {
             close_out_of_memory(call, todo);
             return;
         }
@@ -415,7 +416,7 @@ void call_received(struct call *call, const char *bytes, size_t len, int64_t uni
     }
     err = process_input(call, bytes, len, unix_s, &used, todo);
     if (err == ERR_OK || err == ERR_AGAIN)
-        err = input_keep_rest(call, bytes + used, len - used) ? ERR_OK : ERR_MEMORY;
+        err = call_input_keep_rest(call, bytes + used, len - used) ? ERR_OK : ERR_MEMORY;
     if (err == ERR_MEMORY)
         close_out_of_memory(call, todo);
     else if (err != ERR_OK)
@@ -430,22 +431,23 @@ static void record_status_error(struct call *call, enum status status)
     switch (status) {
     /* Every other cause of ERROR was ruled out before the request was sent. */
     case STATUS_ERROR:
-        why_set(call, "the same id= was counted before, with another by=");
-        call->untold = call->unlogged = true;
+        call_error_set(call, "the same id= was counted before, with another by=");
+        call->error_to_console = call->error_to_log = true;
         break;
     case STATUS_UNAVAILABLE:
-        why_set(call, "this node cannot count now: its disk is full, or it is not ready");
+        call_error_set(
+            call, "this node cannot count now: its disk is full, or it is not ready");
         break;
     case STATUS_UNKNOWN:
-        why_set(call, "it is not known whether this was counted");
+        call_error_set(call, "it is not known whether this was counted");
         break;
     case STATUS_DENIED:
-        why_set(call,
-                "this node has as many counters as it may, or the total is too large");
+        call_error_set(
+            call, "this node has as many counters as it may, or the total is too large");
         break;
     case STATUS_FINAL:
     case STATUS_PROVISIONAL:
-        why_clear(call);
+        call_error_clear(call);
         break;
     }
 }
@@ -496,7 +498,7 @@ static void finish_count_step(struct call *call, enum status status, int64_t num
     call->number = number;
     call->total = total;
     if (detail != NULL)
-        why_set(call, "%s", detail);
+        call_error_set(call, "%s", detail);
     else
         record_status_error(call, status);
     if (status_has_number(status))
@@ -512,11 +514,11 @@ void call_answered(struct call *call, const struct msg_response *response, int64
     const bool is_count = call->out.request.verb == VERB_COUNT;
 
     *todo = (struct call_todo){.what = CALL_READ};
-    if (call->state != ASKING)
+    if (call->state != CALL_STATE_REQUEST)
         return;
     if (script_step_says(&current_steps(call)->step[call->step])) {
-        (call->said->verb->calls_only ? limit_step_answered : notes_answered)(call,
-                                                                              response);
+        (call->step_args->verb->calls_only ? limit_step_on_response
+                                           : note_step_on_response)(call, response);
         advance(call, unix_s, todo);
         return;
     }
@@ -530,11 +532,12 @@ void call_answered(struct call *call, const struct msg_response *response, int64
 
 void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo *todo)
 {
-    assert(call->state != OVER);
+    assert(call->state != CALL_STATE_CLOSED);
     *todo = (struct call_todo){.what = CALL_READ};
-    if (whole || call->state == GREETING || call->state == ANSWERING) {
+    if (whole || call->state == CALL_STATE_GREETING ||
+        call->state == CALL_STATE_COMMAND) {
         close_call(call, CALL_END_TIME, todo);
-    } else if (call->state == WAITING) {
+    } else if (call->state == CALL_STATE_WAIT) {
         call->step++;
         advance(call, unix_s, todo);
     } else {
@@ -550,8 +553,8 @@ void call_timeout(struct call *call, int whole, int64_t unix_s, struct call_todo
 
 void call_eof(struct call *call, struct call_todo *todo)
 {
-    bool sent_nothing = call->state == GREETING && call->pending_len == 0;
+    bool sent_nothing = call->state == CALL_STATE_GREETING && call->pending_len == 0;
 
-    assert(call->state != OVER);
+    assert(call->state != CALL_STATE_CLOSED);
     close_call(call, sent_nothing ? CALL_END_EMPTY : CALL_END_GONE, todo);
 }

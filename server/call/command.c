@@ -16,8 +16,9 @@ static enum err fail_unsayable(struct call *call, const char *text, size_t len,
 {
     const struct agi_text quoted = {text, len};
 
-    if (why_is_wanted(call))
-        why_set(call, "'%.*s' cannot be said: expected %s", CITED(&quoted), expected);
+    if (call_error_is_needed(call))
+        call_error_set(call, "'%.*s' cannot be said: expected %s",
+                       CALL_ERROR_QUOTE(&quoted), expected);
     return ERR_MALFORMED;
 }
 
@@ -29,7 +30,8 @@ static enum err build_say(struct call *call, const struct script_step *step,
     int64_t number;
     size_t len;
 
-    if (!text_expand(call, &step->text, unix_s, text, sizeof text, &len, &has_empty)) {
+    if (!interpolate_text(call, &step->text, unix_s, text, sizeof text, &len,
+                          &has_empty)) {
         agi_puts(c, "SAY "); /* Gives the error message something to quote. */
         return ERR_TOO_LONG;
     }
@@ -37,8 +39,8 @@ static enum err build_say(struct call *call, const struct script_step *step,
         if (!agi_number(text, len, &number))
             return fail_unsayable(call, text, len, "a whole number");
         call->saying_billions =
-            !is_within(number, AGI_SAY_EVERYWHERE) && is_within(number, call->say_most);
-        agi_say_number(c, number, step->gender, call->say_most);
+            !is_within(number, AGI_SAY_EVERYWHERE) && is_within(number, call->say_max);
+        agi_say_number(c, number, step->gender, call->say_max);
         return agi_command_end(c);
     }
     if (!agi_digits_sayable(text, len))
@@ -84,8 +86,8 @@ static enum err build_command(struct call *call, const struct script_step *step,
         return build_say(call, step, unix_s, c);
     for (size_t i = 0; i < step->command.count; i++) {
         const struct script_piece *piece = &step->command.piece[i];
-        char scratch[SCRATCH_SIZE];
-        struct agi_text t = text_of_piece(call, piece, unix_s, scratch);
+        char scratch[INTERPOLATE_BUF_SIZE];
+        struct agi_text t = interpolate_piece(call, piece, unix_s, scratch);
         if (piece->from == SCRIPT_TEXT) {
             agi_put(c, t.at, t.len);
             continue;
@@ -97,7 +99,7 @@ static enum err build_command(struct call *call, const struct script_step *step,
     return c->err; /* The step's last piece already ends in the newline. */
 }
 
-void command_free(struct call *call)
+void call_command_free(struct call *call)
 {
     free(call->long_line);
     call->long_line = NULL;
@@ -105,8 +107,8 @@ void command_free(struct call *call)
 
 /* Avoids allocation where it can: most commands contain no variable and are sent straight
  * from the compiled script, and nearly all others fit in call->out.line. */
-enum err command_build(struct call *call, const struct script_step *step, int64_t unix_s,
-                       struct agi_text *line)
+enum err call_command_build(struct call *call, const struct script_step *step,
+                            int64_t unix_s, struct agi_text *line)
 {
     struct agi_command c = agi_command_of(call->out.line, sizeof call->out.line);
     enum err err;
@@ -128,9 +130,9 @@ enum err command_build(struct call *call, const struct script_step *step, int64_
     return err;
 }
 
-bool command_begin(struct call *call, struct agi_command *c)
+bool call_command_begin(struct call *call, struct agi_command *c)
 {
-    command_free(call);
+    call_command_free(call);
     call->long_line = malloc(call->command_max);
     *c = agi_command_of(call->long_line, call->command_max);
     return call->long_line != NULL;
@@ -139,12 +141,12 @@ bool command_begin(struct call *call, struct agi_command *c)
 /* A call may hold its last command for hours, so copy the command to an allocation of its
  * exact size. Shrinking with realloc() would fragment the heap: each hole would be
  * slightly too small for the next command's buffer. */
-bool command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
+bool call_command_finish(struct call *call, struct agi_command *c, struct agi_text *line)
 {
     char *smaller;
 
     if (agi_command_end(c) != ERR_OK) {
-        command_free(call);
+        call_command_free(call);
         return false;
     }
     smaller = malloc(c->len);
@@ -157,16 +159,16 @@ bool command_finish(struct call *call, struct agi_command *c, struct agi_text *l
     return true;
 }
 
-enum err command_tell_why(struct call *call, struct agi_text *line)
+enum err call_command_build_error(struct call *call, struct agi_text *line)
 {
     struct agi_command c;
 
-    if (call->why == NULL || !command_begin(call, &c))
+    if (call->error == NULL || !call_command_begin(call, &c))
         return ERR_MEMORY;
     agi_puts(&c, "VERBOSE \"tally: script ");
-    agi_put_escaped(&c, call->blamed, strlen(call->blamed));
+    agi_put_escaped(&c, call->error_script, strlen(call->error_script));
     agi_puts(&c, ": ");
-    agi_put_escaped(&c, call->why, strlen(call->why));
+    agi_put_escaped(&c, call->error, strlen(call->error));
     agi_puts(&c, "\" 1");
-    return command_finish(call, &c, line) ? ERR_OK : ERR_TOO_LONG;
+    return call_command_finish(call, &c, line) ? ERR_OK : ERR_TOO_LONG;
 }

@@ -10,30 +10,31 @@
 
 /* A name that contains an empty variable is rejected: "vote-${digit}" was not meant to
  * count "vote-". */
-bool question_name(struct call *call, const char *what, const struct script_text *text,
-                   int64_t unix_s, char name[NAME_MAX_BYTES], uint8_t *len)
+bool count_step_expand_name(struct call *call, const char *what,
+                            const struct script_text *text, int64_t unix_s,
+                            char name[NAME_MAX_BYTES], uint8_t *len)
 {
     struct agi_text quoted = {name, 0};
     bool has_empty = false;
-    bool fits =
-        text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len, &has_empty) &&
-        text_put_time(call, unix_s, name, NAME_MAX_BYTES, &quoted.len);
+    bool fits = interpolate_text(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len,
+                                 &has_empty) &&
+                interpolate_time(call, unix_s, name, NAME_MAX_BYTES, &quoted.len);
 
     if (fits && !has_empty && name_valid(name, quoted.len)) {
         *len = (uint8_t)quoted.len;
         return true;
     }
     if (has_empty && quoted.len == 0)
-        why_set(call, "no %s is named", what);
+        call_error_set(call, "no %s is named", what);
     else if (!fits)
-        why_set(call, "the %s's name '%.*s...' has more than %d bytes", what,
-                CITED(&quoted), NAME_MAX_BYTES);
+        call_error_set(call, "the %s's name '%.*s...' has more than %d bytes", what,
+                       CALL_ERROR_QUOTE(&quoted), NAME_MAX_BYTES);
     else if (has_empty)
-        why_set(call, "the %s's name is '%.*s': a variable in it is empty", what,
-                CITED(&quoted));
+        call_error_set(call, "the %s's name is '%.*s': a variable in it is empty", what,
+                       CALL_ERROR_QUOTE(&quoted));
     else
-        why_set(call, "'%.*s' is no %s's name: expected letters, digits and ._-",
-                CITED(&quoted), what);
+        call_error_set(call, "'%.*s' is no %s's name: expected letters, digits and ._-",
+                       CALL_ERROR_QUOTE(&quoted), what);
     return false;
 }
 
@@ -46,8 +47,9 @@ static bool expand_option(struct call *call, const struct script_step *step,
     char value[32]; /* No valid value is longer. */
     size_t len;
     const char *expected;
-    bool has_empty = false, fits = text_expand(call, &step->option[option], unix_s, value,
-                                               sizeof value, &len, &has_empty);
+    bool has_empty = false,
+         fits = interpolate_text(call, &step->option[option], unix_s, value, sizeof value,
+                                 &len, &has_empty);
 
     if (len == 0)
         return true;
@@ -55,7 +57,7 @@ static bool expand_option(struct call *call, const struct script_step *step,
                     : verb_options[option].expected;
     if (expected == NULL)
         return true;
-    why_refuse(call, option, value, len, expected);
+    call_error_set_option(call, option, value, len, expected);
     return false;
 }
 
@@ -68,7 +70,7 @@ static void expand_tag(const struct call *call, const struct script_text *text,
     bool has_empty = false;
     size_t len;
 
-    text_expand(call, text, unix_s, tag, sizeof tag, &len, &has_empty);
+    interpolate_text(call, text, unix_s, tag, sizeof tag, &len, &has_empty);
     request->tag_len = tag_write(tag, len, request->tag);
 }
 
@@ -80,23 +82,24 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
     char value[OF_MAX_BYTES + 1]; /* The extra byte detects a key that is too long. */
     struct voter_text given = {.at = value,
                                .country = call->limits->country,
-                               .from = text_is_callers(call, of) ? VOTER_FROM_CALLER
-                                                                 : VOTER_FROM_USER};
+                               .from = interpolate_is_from_caller(call, of)
+                                           ? VOTER_FROM_CALLER
+                                           : VOTER_FROM_USER};
     const char *expected = "there is no memory left for it";
     bool has_empty = false;
 
-    if (!text_is_given(call, of))
+    if (!interpolate_is_given(call, of))
         return true;
-    text_expand(call, of, unix_s, value, sizeof value, &given.len, &has_empty);
-    if (call->key == NULL)
-        call->key = malloc(OF_MAX_BYTES);
-    if (call->key != NULL)
-        expected = note_parse_key(&given, call->key, &request->of.len);
-    request->of.bytes = call->key;
+    interpolate_text(call, of, unix_s, value, sizeof value, &given.len, &has_empty);
+    if (call->of_key == NULL)
+        call->of_key = malloc(OF_MAX_BYTES);
+    if (call->of_key != NULL)
+        expected = note_parse_key(&given, call->of_key, &request->of.len);
+    request->of.bytes = call->of_key;
     if (expected == NULL && request->of.len == 0)
         expected = "a caller without a number has no quota";
     if (expected != NULL)
-        why_refuse(call, VERB_OPTION_OF, value, given.len, expected);
+        call_error_set_option(call, VERB_OPTION_OF, value, given.len, expected);
     return expected == NULL;
 }
 
@@ -105,32 +108,32 @@ static bool check_quota_options(struct call *call, const struct script_step *ste
 {
     for (enum verb_option o = 0;
          o < VERB_OPTIONS && (request->of.len > 0 || request->for_ms > 0); o++) {
-        if (verb_quota_accepts(o) || !text_is_given(call, &step->option[o]))
+        if (verb_quota_accepts(o) || !interpolate_is_given(call, &step->option[o]))
             continue;
-        why_set(call, "%s=: %s", verb_options[o].name, verb_error_quota_option);
+        call_error_set(call, "%s=: %s", verb_options[o].name, verb_error_quota_option);
         return false;
     }
     return true;
 }
 
-bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
-                    struct msg_request *request)
+bool count_step_build_count(struct call *call, const struct script_step *step,
+                            int64_t unix_s, struct msg_request *request)
 {
     /* upper bound for wait=: three quarters of answer-time */
     const unsigned max_wait_ms = call->limits->answer_ms / 4 * 3;
 
     *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
-    if (!question_name(call, "counter", &step->text, unix_s, request->name,
-                       &request->name_len) ||
+    if (!count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
+                                &request->name_len) ||
         !expand_option(call, step, VERB_OPTION_BY, unix_s, request) ||
-        !call_name_request(call, &step->option[VERB_OPTION_ID], unix_s, request) ||
+        !call_voter_apply_id(call, &step->option[VERB_OPTION_ID], unix_s, request) ||
         !expand_option(call, step, VERB_OPTION_MAX, unix_s, request) ||
         !expand_option(call, step, VERB_OPTION_WAIT, unix_s, request) ||
         !expand_option(call, step, VERB_OPTION_LATE, unix_s, request) ||
         !expand_option(call, step, VERB_OPTION_FOR, unix_s, request) ||
         !expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request) ||
         !check_quota_options(call, step, request) ||
-        !call_name_voter(call, step, unix_s, request))
+        !call_voter_apply_once(call, step, unix_s, request))
         return false;
     if (request->wait_ms > max_wait_ms)
         request->wait_ms = max_wait_ms;
@@ -138,11 +141,11 @@ bool question_count(struct call *call, const struct script_step *step, int64_t u
     return true;
 }
 
-bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
-                  struct msg_request *request)
+bool count_step_build_get(struct call *call, const struct script_step *step,
+                          int64_t unix_s, struct msg_request *request)
 {
     *request = (struct msg_request){.verb = VERB_GET};
-    return question_name(call, "counter", &step->text, unix_s, request->name,
-                         &request->name_len) &&
+    return count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
+                                  &request->name_len) &&
            expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request);
 }

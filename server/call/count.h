@@ -6,15 +6,16 @@
 
 /* These two fill in *request. If the script gives no id, it stays zero for the worker to
  * generate. They return false, with ${error} set, if the step's arguments are invalid. */
-bool question_count(struct call *call, const struct script_step *step, int64_t unix_s,
-                    struct msg_request *request);
-bool question_get(struct call *call, const struct script_step *step, int64_t unix_s,
-                  struct msg_request *request);
+bool count_step_build_count(struct call *call, const struct script_step *step,
+                            int64_t unix_s, struct msg_request *request);
+bool count_step_build_get(struct call *call, const struct script_step *step,
+                          int64_t unix_s, struct msg_request *request);
 
 /* Expands and validates the name of a counter, note or limit. `what` is the noun for
  * error messages, such as "counter". Returns false, with ${error} set, if the name is
  * invalid. */
-bool question_name(struct call *call, const char *what, const struct script_text *text,
-                   int64_t unix_s, char name[NAME_MAX_BYTES], uint8_t *len);
+bool count_step_expand_name(struct call *call, const char *what,
+                            const struct script_text *text, int64_t unix_s,
+                            char name[NAME_MAX_BYTES], uint8_t *len);
 
 #endif

@@ -60,7 +60,7 @@ static void put_command(const struct call *call, struct agi_command *c)
         limit_step_put_variable(call, c);
         agi_puts(c, " \"");
         if (limit->stage == SET_LEASE_ID)
-            limit_step_put_mark(limit, c);
+            limit_step_put_lease_id(limit, c);
         agi_puts(c, "\"");
         break;
     case READ_LOCATION:
@@ -68,10 +68,10 @@ static void put_command(const struct call *call, struct agi_command *c)
         agi_puts(c, "GET FULL VARIABLE \"${PRIORITY}|${ARGC}|${CONTEXT}|${EXTEN}\"");
         break;
     case READ_ARGS:
-        for (int64_t i = 1; i <= limit->args; i++) {
+        for (int64_t i = 1; i <= limit->argc; i++) {
             agi_puts(c, i == 1 ? "GET FULL VARIABLE \"${ARG" : ",${ARG");
             put_number(c, i);
-            agi_puts(c, i == limit->args ? "}\"" : "}");
+            agi_puts(c, i == limit->argc ? "}\"" : "}");
         }
         break;
     case SET_SENTINEL:
@@ -93,7 +93,7 @@ static void put_command(const struct call *call, struct agi_command *c)
         break;
     case SET_ERROR:
         agi_puts(c, "SET VARIABLE TALLY_ERROR \"");
-        agi_put_escaped(c, why_text(call), strlen(why_text(call)));
+        agi_put_escaped(c, call_error_text(call), strlen(call_error_text(call)));
         agi_puts(c, "\"");
         break;
     case HANG_UP:
@@ -117,24 +117,24 @@ enum dialplan_next dialplan_next(struct call *call, struct agi_text *line)
     struct limit_step *limit = call->limit;
     struct agi_command c;
 
-    if (limit == NULL || !limit->any || limit->joined || limit->stage == DONE)
+    if (limit == NULL || !limit->has_lease || limit->joined || limit->stage == DONE)
         return DIALPLAN_DONE;
-    if (limit->stage == CALL_ENDED || !command_begin(call, &c))
-        return DIALPLAN_OVER;
+    if (limit->stage == CALL_ENDED || !call_command_begin(call, &c))
+        return DIALPLAN_CLOSE;
     put_command(call, &c);
     if (limit->stage == RUN_GOSUB || limit->stage == REPEAT_RETURN)
         saved_command_free(limit);
-    if (!command_finish(call, &c, line))
-        return DIALPLAN_OVER;
-    return limit->stage == RUN_GOSUB ? DIALPLAN_RUN : DIALPLAN_TELL;
+    if (!call_command_finish(call, &c, line))
+        return DIALPLAN_CLOSE;
+    return limit->stage == RUN_GOSUB ? DIALPLAN_GOSUB : DIALPLAN_COMMAND;
 }
 
 /* ---- AGI responses ---- */
 
 static enum stage abandon_leases(struct call *call, enum stage next, const char *reason)
 {
-    why_set(call, "the call goes on without its places: %s", reason);
-    call->unlogged = true;
+    call_error_set(call, "the call goes on without its places: %s", reason);
+    call->error_to_log = true;
     return next;
 }
 
@@ -177,11 +177,11 @@ static enum stage on_location(struct call *call, const struct agi_response *r)
     if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &limit->priority) ||
         limit->priority < 0 || limit->priority >= SENTINEL_PRIORITY)
         return abandon_leases(call, SET_STATUS, "Asterisk does not say where it stands");
-    if (limit_step_misleads_gosub(&field[CONTEXT]) ||
-        limit_step_misleads_gosub(&field[EXTEN]))
+    if (limit_step_unsafe_for_gosub(&field[CONTEXT]) ||
+        limit_step_unsafe_for_gosub(&field[EXTEN]))
         return abandon_leases(call, SET_STATUS, "its extension has a comma or a bracket");
-    if (!agi_number(field[ARGC].at, field[ARGC].len, &limit->args) || limit->args < 0)
-        limit->args = 0;
+    if (!agi_number(field[ARGC].at, field[ARGC].len, &limit->argc) || limit->argc < 0)
+        limit->argc = 0;
     c = saved_command_begin(call);
     agi_puts(&c, "GOSUB ");
     agi_put_word(&c, field[CONTEXT].at, field[CONTEXT].len);
@@ -189,11 +189,11 @@ static enum stage on_location(struct call *call, const struct agi_response *r)
     agi_put_word(&c, field[EXTEN].at, field[EXTEN].len);
     agi_puts(&c, " ");
     put_number(&c, limit->priority + 1);
-    if (!saved_command_end(limit, &c) || limit->args > ARGS_MAX)
+    if (!saved_command_end(limit, &c) || limit->argc > ARGS_MAX)
         return abandon_leases(
             call, SET_STATUS,
             "its subroutine has more than 100 arguments, or its extension is too long");
-    return limit->args > 0 ? READ_ARGS : SET_SENTINEL;
+    return limit->argc > 0 ? READ_ARGS : SET_SENTINEL;
 }
 
 /* Appends `before` and a quoted word to the saved command. */
@@ -232,8 +232,9 @@ static enum stage on_retval(struct call *call, const struct agi_response *r)
         return HANG_UP;
     if (saved_command_add_word(call, "EXEC Return", &field[VALUE]))
         return REPEAT_RETURN;
-    why_set(call, "a subroutine returns more than a command of Asterisk's can carry");
-    call->unlogged = true;
+    call_error_set(call,
+                   "a subroutine returns more than a command of Asterisk's can carry");
+    call->error_to_log = true;
     return HANG_UP;
 }
 
@@ -292,7 +293,7 @@ static enum stage next_stage(struct call *call, const struct agi_response *r)
     return CALL_ENDED;
 }
 
-void dialplan_heard(struct call *call, const struct agi_response *r)
+void dialplan_on_response(struct call *call, const struct agi_response *r)
 {
     call->limit->stage = (uint8_t)next_stage(call, r);
 }

@@ -10,14 +10,14 @@
 enum dialplan_next {
     /* send *line (call_command_free() frees it) and pass the response to
      * dialplan_on_response() */
-    DIALPLAN_TELL,
+    DIALPLAN_COMMAND,
     /* like DIALPLAN_COMMAND, but the response may not come until the call ends */
-    DIALPLAN_RUN,
+    DIALPLAN_GOSUB,
     /* the step is complete; Asterisk continues the dialplan once the script ends */
     DIALPLAN_DONE,
-    DIALPLAN_OVER, /* the call is over: close the connection */
+    DIALPLAN_CLOSE, /* the call is over: close the connection */
 };
 enum dialplan_next dialplan_next(struct call *call, struct agi_text *line);
-void dialplan_heard(struct call *call, const struct agi_response *r);
+void dialplan_on_response(struct call *call, const struct agi_response *r);
 
 #endif

@@ -5,38 +5,38 @@
 #include "server/call/state.h"
 
 enum {
-    WHY_MAX = 192,     /* size of the message in bytes, including its NUL */
-    WHY_NAME_MAX = 64, /* most bytes of untrusted text that a message quotes */
+    CALL_ERROR_SIZE = 192,     /* size of the message in bytes, including its NUL */
+    CALL_ERROR_QUOTE_MAX = 64, /* most bytes of untrusted text that a message quotes */
 };
 
 /* Expands to the two arguments of "%.*s" for a struct agi_text, truncated to
  * CALL_ERROR_QUOTE_MAX bytes. */
-#define CITED(text)                                                 \
-    (int)((text)->len < WHY_NAME_MAX ? (text)->len : WHY_NAME_MAX), \
+#define CALL_ERROR_QUOTE(text)                                                      \
+    (int)((text)->len < CALL_ERROR_QUOTE_MAX ? (text)->len : CALL_ERROR_QUOTE_MAX), \
         (text)->at != NULL ? (text)->at : ""
 
 /* Sets the error message, and records which script was running. Does nothing if out of
  * memory. */
-void why_set(struct call *call, const char *format, ...)
+void call_error_set(struct call *call, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* Sets the error message for an invalid option value, such as "by=0: expected a
  * number". */
-void why_refuse(struct call *call, enum verb_option option, const char *text, size_t len,
-                const char *expected);
+void call_error_set_option(struct call *call, enum verb_option option, const char *text,
+                           size_t len, const char *expected);
 
 /* Returns true if a failure of the current step would start the on-error steps. They and
  * the log then need an error message. */
-bool why_is_wanted(const struct call *call);
+bool call_error_is_needed(const struct call *call);
 
 /* Empties ${error} after a successful step. An earlier error that is waiting to be logged
  * is still logged. */
-void why_clear(struct call *call);
+void call_error_clear(struct call *call);
 
 /* Returns the value of ${error}, valid until the next call_error_set(). */
-const char *why_text(const struct call *call);
+const char *call_error_text(const struct call *call);
 
 /* If an error is waiting to be logged, puts it in *todo for the worker to log. */
-void why_report(struct call *call, struct call_todo *todo);
+void call_error_report(struct call *call, struct call_todo *todo);
 
 #endif

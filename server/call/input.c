@@ -6,8 +6,8 @@
 /* initial size of the buffer for incomplete input, in bytes */
 enum { PENDING_MIN = 1024 };
 
-size_t input_take_lines(struct call *call, const char *bytes, size_t len,
-                        struct lines *lines)
+size_t call_input_parse_lines(struct call *call, const char *bytes, size_t len,
+                              struct call_input_lines *lines)
 {
     const char *at = bytes, *end = bytes + len, *newline;
 
@@ -15,8 +15,8 @@ size_t input_take_lines(struct call *call, const char *bytes, size_t len,
         struct agi_response response;
         switch (agi_parse_line(&call->parser, at, (size_t)(newline - at), &response)) {
         case AGI_RESPONSE:
-            if (call->state == ANSWERING && !lines->answered) {
-                lines->answered = true;
+            if (call->state == CALL_STATE_COMMAND && !lines->has_response) {
+                lines->has_response = true;
                 lines->response = response;
             }
             break;
@@ -24,7 +24,7 @@ size_t input_take_lines(struct call *call, const char *bytes, size_t len,
             lines->hangup = true;
             break;
         case AGI_STRAY:
-            call->forged = true;
+            call->env_injected = true;
             break;
         case AGI_PART:
         case AGI_JUNK:
@@ -35,7 +35,7 @@ size_t input_take_lines(struct call *call, const char *bytes, size_t len,
     return (size_t)(at - bytes);
 }
 
-bool input_append(struct call *call, const char *bytes, size_t len)
+bool call_input_append(struct call *call, const char *bytes, size_t len)
 {
     size_t size = call->pending_size > 0 ? call->pending_size : PENDING_MIN;
     char *grown;
@@ -54,7 +54,7 @@ bool input_append(struct call *call, const char *bytes, size_t len)
     return true;
 }
 
-bool input_keep_rest(struct call *call, const char *rest, size_t len)
+bool call_input_keep_rest(struct call *call, const char *rest, size_t len)
 {
     if (len == 0) {
         free(call->pending);
@@ -63,7 +63,7 @@ bool input_keep_rest(struct call *call, const char *rest, size_t len)
         return true;
     }
     if (call->pending_len == 0)
-        return input_append(call, rest, len);
+        return call_input_append(call, rest, len);
     memmove(call->pending, rest, len);
     call->pending_len = len;
     return true;

@@ -14,21 +14,21 @@
 
 static char *variable_values(const struct call *call)
 {
-    return (char *)(call->slots + call->script->slots);
+    return (char *)(call->variables + call->script->slots);
 }
 
-enum err text_blame_argument(struct call *call, const char *name,
-                             const struct agi_text *value, enum err err)
+enum err interpolate_argument_error(struct call *call, const char *name,
+                                    const struct agi_text *value, enum err err)
 {
     const struct agi_var sent = agi_var_resolve(name, value);
     char message[AGI_VAR_ERROR_SIZE];
 
     if (err == ERR_EXISTS) {
-        why_set(call, "an argument NAME=... is there twice");
+        call_error_set(call, "an argument NAME=... is there twice");
         return ERR_MALFORMED;
     }
     agi_var_format_error(&sent, name, value, message);
-    why_set(call, "%s", message);
+    call_error_set(call, "%s", message);
     return ERR_MALFORMED;
 }
 
@@ -48,7 +48,8 @@ static enum err initial_value(struct call *call, const struct script_slot *slot,
         *out = argument_trim(env->arg[slot->index]);
     if (slot->kind == SCRIPT_SLOT_OPTION)
         err = argument_value(env, slot->name, out);
-    return err == ERR_OK ? ERR_OK : text_blame_argument(call, slot->name, out, err);
+    return err == ERR_OK ? ERR_OK
+                         : interpolate_argument_error(call, slot->name, out, err);
 }
 
 /* Returns true if the caller has no number or withholds it. An empty argument is then put
@@ -85,7 +86,7 @@ static bool is_caller_number(const struct script_slot *slot, const struct agi_en
            text->len == number->len && memcmp(text->at, number->at, text->len) == 0;
 }
 
-enum err text_keep_variables(struct call *call, const struct agi_env *env)
+enum err interpolate_init_variables(struct call *call, const struct agi_env *env)
 {
     struct agi_text text[SCRIPT_SLOTS_MAX];
     const struct script *script = call->script;
@@ -99,20 +100,20 @@ enum err text_keep_variables(struct call *call, const struct agi_env *env)
             return err;
         bytes += text[i].len + script->slot[i].max;
     }
-    free(call->slots);
-    call->slots = NULL;
+    free(call->variables);
+    call->variables = NULL;
     if (script->slots == 0)
         return ERR_OK;
-    call->slots = malloc(script->slots * sizeof *call->slots + bytes);
-    if (call->slots == NULL)
+    call->variables = malloc(script->slots * sizeof *call->variables + bytes);
+    if (call->variables == NULL)
         return ERR_MEMORY;
     for (size_t i = 0; i < script->slots; i++) {
-        call->slots[i] = (struct slot){
-            .at = offset,
+        call->variables[i] = (struct call_variable){
+            .offset = offset,
             .len = (uint32_t)text[i].len,
             .given = script->slot[i].kind != SCRIPT_SLOT_OPTION || text[i].at != NULL,
-            .callers = is_from_caller(&script->slot[i], env, &text[i]),
-            .number = is_caller_number(&script->slot[i], env, &text[i])};
+            .from_caller = is_from_caller(&script->slot[i], env, &text[i]),
+            .is_caller_number = is_caller_number(&script->slot[i], env, &text[i])};
         if (text[i].at != NULL)
             memcpy(variable_values(call) + offset, text[i].at, text[i].len);
         offset += (uint32_t)text[i].len + script->slot[i].max;
@@ -120,16 +121,18 @@ enum err text_keep_variables(struct call *call, const struct agi_env *env)
     return ERR_OK;
 }
 
-void text_set_variable(struct call *call, uint16_t slot, const struct agi_text *value)
+void interpolate_set_variable(struct call *call, uint16_t slot,
+                              const struct agi_text *value)
 {
     assert(value->len <= call->script->slot[slot].max);
-    call->slots[slot].len = (uint32_t)value->len;
+    call->variables[slot].len = (uint32_t)value->len;
     if (value->len > 0)
-        memcpy(variable_values(call) + call->slots[slot].at, value->at, value->len);
+        memcpy(variable_values(call) + call->variables[slot].offset, value->at,
+               value->len);
 }
 
 static size_t format_time_code(const struct call_limits *limits, char code,
-                               int64_t unix_s, char scratch[SCRATCH_SIZE])
+                               int64_t unix_s, char scratch[INTERPOLATE_BUF_SIZE])
 {
     time_t seconds = (time_t)unix_s;
     struct tm local;
@@ -140,27 +143,27 @@ static size_t format_time_code(const struct call_limits *limits, char code,
         return 0;
     switch (code) {
     case 'Y':
-        return strftime(scratch, SCRATCH_SIZE, "%Y", &local);
+        return strftime(scratch, INTERPOLATE_BUF_SIZE, "%Y", &local);
     case 'm':
-        return strftime(scratch, SCRATCH_SIZE, "%m", &local);
+        return strftime(scratch, INTERPOLATE_BUF_SIZE, "%m", &local);
     case 'd':
-        return strftime(scratch, SCRATCH_SIZE, "%d", &local);
+        return strftime(scratch, INTERPOLATE_BUF_SIZE, "%d", &local);
     case 'H':
-        return strftime(scratch, SCRATCH_SIZE, "%H", &local);
+        return strftime(scratch, INTERPOLATE_BUF_SIZE, "%H", &local);
     default:
-        return strftime(scratch, SCRATCH_SIZE, "%M", &local);
+        return strftime(scratch, INTERPOLATE_BUF_SIZE, "%M", &local);
     }
 }
 
-bool text_put_time(const struct call *call, int64_t unix_s, char *buf, size_t size,
-                   size_t *len)
+bool interpolate_time(const struct call *call, int64_t unix_s, char *buf, size_t size,
+                      size_t *len)
 {
-    char out[SCRATCH_SIZE];
+    char out[INTERPOLATE_BUF_SIZE];
     size_t out_len = 0;
 
     assert(size <= sizeof out);
     for (size_t i = 0; i < *len; i++) {
-        char scratch[SCRATCH_SIZE] = {buf[i]};
+        char scratch[INTERPOLATE_BUF_SIZE] = {buf[i]};
         bool is_time_code = buf[i] == '%' && i + 1 < *len && script_time_code(buf[i + 1]);
         size_t bytes =
             is_time_code ? format_time_code(call->limits, buf[++i], unix_s, scratch) : 1;
@@ -176,17 +179,17 @@ bool text_put_time(const struct call *call, int64_t unix_s, char *buf, size_t si
 }
 
 static size_t number_text(const struct call *call, int64_t number,
-                          char scratch[SCRATCH_SIZE])
+                          char scratch[INTERPOLATE_BUF_SIZE])
 {
     if (!call->has_number)
         return 0;
-    return (size_t)snprintf(scratch, SCRATCH_SIZE, "%" PRId64, number);
+    return (size_t)snprintf(scratch, INTERPOLATE_BUF_SIZE, "%" PRId64, number);
 }
 
 /* Returns the name of the call's counter: from the URL, or else from the script's
  * counter= line. It is empty if a variable in it is empty or it is too long. */
 static struct agi_text counter_text(const struct call *call, int64_t unix_s,
-                                    char scratch[SCRATCH_SIZE])
+                                    char scratch[INTERPOLATE_BUF_SIZE])
 {
     bool has_empty = false;
     size_t len;
@@ -194,18 +197,19 @@ static struct agi_text counter_text(const struct call *call, int64_t unix_s,
     if (call->counter_len > 0) {
         len = call->counter_len;
         memcpy(scratch, call->counter, len);
-    } else if (!text_expand(call, &call->script->counter, unix_s, scratch, SCRATCH_SIZE,
-                            &len, &has_empty) ||
+    } else if (!interpolate_text(call, &call->script->counter, unix_s, scratch,
+                                 INTERPOLATE_BUF_SIZE, &len, &has_empty) ||
                has_empty) {
         len = 0;
     }
-    if (!text_put_time(call, unix_s, scratch, SCRATCH_SIZE, &len))
+    if (!interpolate_time(call, unix_s, scratch, INTERPOLATE_BUF_SIZE, &len))
         len = 0;
     return (struct agi_text){scratch, len};
 }
 
-struct agi_text text_of_piece(const struct call *call, const struct script_piece *piece,
-                              int64_t unix_s, char scratch[SCRATCH_SIZE])
+struct agi_text interpolate_piece(const struct call *call,
+                                  const struct script_piece *piece, int64_t unix_s,
+                                  char scratch[INTERPOLATE_BUF_SIZE])
 {
     const char *status;
 
@@ -216,8 +220,9 @@ struct agi_text text_of_piece(const struct call *call, const struct script_piece
         return (struct agi_text){
             scratch, format_time_code(call->limits, piece->code, unix_s, scratch)};
     case SCRIPT_SLOT:
-        return (struct agi_text){variable_values(call) + call->slots[piece->slot].at,
-                                 call->slots[piece->slot].len};
+        return (struct agi_text){variable_values(call) +
+                                     call->variables[piece->slot].offset,
+                                 call->variables[piece->slot].len};
     case SCRIPT_COUNTER:
         return counter_text(call, unix_s, scratch);
     case SCRIPT_NUMBER:
@@ -231,20 +236,21 @@ struct agi_text text_of_piece(const struct call *call, const struct script_piece
         scratch[0] = call->counted_before ? '1' : '0';
         return (struct agi_text){scratch, call->has_number};
     case SCRIPT_ERROR:
-        return (struct agi_text){why_text(call), strlen(why_text(call))};
+        return (struct agi_text){call_error_text(call), strlen(call_error_text(call))};
     case SCRIPT_NODE:
         break;
     }
     return (struct agi_text){call->limits->node_name, strlen(call->limits->node_name)};
 }
 
-bool text_expand(const struct call *call, const struct script_text *text, int64_t unix_s,
-                 char *buf, size_t size, size_t *len, bool *has_empty)
+bool interpolate_text(const struct call *call, const struct script_text *text,
+                      int64_t unix_s, char *buf, size_t size, size_t *len,
+                      bool *has_empty)
 {
     *len = 0;
     for (size_t i = 0; i < text->count; i++) {
-        char scratch[SCRATCH_SIZE];
-        struct agi_text t = text_of_piece(call, &text->piece[i], unix_s, scratch);
+        char scratch[INTERPOLATE_BUF_SIZE];
+        struct agi_text t = interpolate_piece(call, &text->piece[i], unix_s, scratch);
         size_t fits = t.len < size - *len ? t.len : size - *len;
         *has_empty |= t.len == 0;
         if (fits > 0)
@@ -256,16 +262,17 @@ bool text_expand(const struct call *call, const struct script_text *text, int64_
     return true;
 }
 
-bool text_is_given(const struct call *call, const struct script_text *text)
+bool interpolate_is_given(const struct call *call, const struct script_text *text)
 {
     for (size_t i = 0; i < text->count; i++)
-        if (text->piece[i].from != SCRIPT_SLOT || call->slots[text->piece[i].slot].given)
+        if (text->piece[i].from != SCRIPT_SLOT ||
+            call->variables[text->piece[i].slot].given)
             return true;
     return false;
 }
 
-bool text_is_callers(const struct call *call, const struct script_text *text)
+bool interpolate_is_from_caller(const struct call *call, const struct script_text *text)
 {
     return text->count == 1 && text->piece->from == SCRIPT_SLOT &&
-           call->slots[text->piece->slot].callers;
+           call->variables[text->piece->slot].from_caller;
 }

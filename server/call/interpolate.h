@@ -4,44 +4,47 @@
 #define SERVER_CALL_INTERPOLATE_H
 #include "server/call/state.h"
 
-enum { SCRATCH_SIZE = NAME_MAX_BYTES + 1 };
+enum { INTERPOLATE_BUF_SIZE = NAME_MAX_BYTES + 1 };
 
 /* Copies the AGI environment values that the script uses into one allocation. env is NULL
  * when switching to the script "refused"; all variables are then empty.
  * Errors: ERR_MALFORMED  a NAME=VALUE argument that the script uses is invalid; ${error}
  *                        is set
  *         ERR_MEMORY */
-enum err text_keep_variables(struct call *call, const struct agi_env *env);
+enum err interpolate_init_variables(struct call *call, const struct agi_env *env);
 
 /* Replaces %Y %m %d %H %M in buf[0..*len) with local time. Returns false, leaving buf
  * unchanged, if the result would exceed `size` bytes. */
-bool text_put_time(const struct call *call, int64_t unix_s, char *buf, size_t size,
-                   size_t *len);
+bool interpolate_time(const struct call *call, int64_t unix_s, char *buf, size_t size,
+                      size_t *len);
 
 /* Sets ${error} for an argument that argument_value() rejected with `err`. Returns
  * ERR_MALFORMED. */
-enum err text_blame_argument(struct call *call, const char *name,
-                             const struct agi_text *value, enum err err);
+enum err interpolate_argument_error(struct call *call, const char *name,
+                                    const struct agi_text *value, enum err err);
 
 /* Sets the variable with index `slot`, to keys that the caller pressed or to a note's
  * value. */
-void text_set_variable(struct call *call, uint16_t slot, const struct agi_text *value);
+void interpolate_set_variable(struct call *call, uint16_t slot,
+                              const struct agi_text *value);
 
 /* Returns the value of one piece of a script string. It points into scratch, the script
  * or the call, and is valid until one of them changes. */
-struct agi_text text_of_piece(const struct call *call, const struct script_piece *piece,
-                              int64_t unix_s, char scratch[SCRATCH_SIZE]);
+struct agi_text interpolate_piece(const struct call *call,
+                                  const struct script_piece *piece, int64_t unix_s,
+                                  char scratch[INTERPOLATE_BUF_SIZE]);
 
 /* Returns false if the text is empty, or consists only of references to NAME=VALUE
  * arguments that were not passed to AGI(). */
-bool text_is_given(const struct call *call, const struct script_text *text);
+bool interpolate_is_given(const struct call *call, const struct script_text *text);
 /* Returns true if the text is a single variable whose value comes from the caller, such
  * as the caller ID. */
-bool text_is_callers(const struct call *call, const struct script_text *text);
+bool interpolate_is_from_caller(const struct call *call, const struct script_text *text);
 
 /* Expands the text into buf. Returns false if the result exceeds `size` bytes; buf then
  * holds the first `size`. Sets *has_empty if any variable in the text is empty. */
-bool text_expand(const struct call *call, const struct script_text *text, int64_t unix_s,
-                 char *buf, size_t size, size_t *len, bool *has_empty);
+bool interpolate_text(const struct call *call, const struct script_text *text,
+                      int64_t unix_s, char *buf, size_t size, size_t *len,
+                      bool *has_empty);
 
 #endif

@@ -16,7 +16,7 @@ static uint8_t copy_truncated(char *to, size_t size, const struct agi_text *text
     return (uint8_t)len;
 }
 
-bool limit_step_misleads_gosub(const struct agi_text *name)
+bool limit_step_unsafe_for_gosub(const struct agi_text *name)
 {
     return name->len > 0 && (memchr(name->at, ',', name->len) != NULL ||
                              memchr(name->at, '(', name->len) != NULL);
@@ -35,8 +35,8 @@ bool limit_step_begin(struct call *call, const struct agi_env *env)
         copy_truncated(limit->thread, sizeof limit->thread, &env->value[AGI_THREADID]);
     limit->channel_len =
         copy_truncated(limit->channel, sizeof limit->channel, &env->value[AGI_CHANNEL]);
-    limit->misleads = limit_step_misleads_gosub(&env->value[AGI_EXTENSION]) ||
-                      limit_step_misleads_gosub(&env->value[AGI_CONTEXT]);
+    limit->unsafe_for_gosub = limit_step_unsafe_for_gosub(&env->value[AGI_EXTENSION]) ||
+                              limit_step_unsafe_for_gosub(&env->value[AGI_CONTEXT]);
     return true;
 }
 
@@ -57,12 +57,12 @@ void limit_step_put_variable(const struct call *call, struct agi_command *c)
 
 /* The value is "ID/THREAD". A transfer can copy the variable to another channel; that
  * channel runs in a different Asterisk thread, so it will not join these leases. */
-void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c)
+void limit_step_put_lease_id(const struct limit_step *limit, struct agi_command *c)
 {
     for (size_t i = 0; i < ID_BYTES; i++) {
         char hex[3];
 
-        snprintf(hex, sizeof hex, "%02x", limit->id.byte[i]);
+        snprintf(hex, sizeof hex, "%02x", limit->lease_id.byte[i]);
         agi_puts(c, hex);
     }
     agi_puts(c, "/");
@@ -104,7 +104,7 @@ static bool build_location_query(struct call *call, struct agi_text *line)
 {
     struct agi_command c;
 
-    if (!command_begin(call, &c))
+    if (!call_command_begin(call, &c))
         return false;
     agi_puts(&c, "GET FULL VARIABLE \"${");
     limit_step_put_variable(call, &c);
@@ -112,7 +112,7 @@ static bool build_location_query(struct call *call, struct agi_text *line)
         &c,
         "}|${MACRO_DEPTH}|${DIALEDPEERNUMBER:0:1}|${DIALSTATUS:0:1}${BLINDTRANSFER:0:1}${ATTENDEDTRANSFER:0:1}|"
         "${STACK_PEEK(1,p,1)}|${STACK_PEEK(2,p,1)}|${STACK_PEEK(3,p,1)}|${STACK_PEEK(4,p,1)}\"");
-    return command_finish(call, &c, line);
+    return call_command_finish(call, &c, line);
 }
 
 static bool text_equals(const struct agi_text *text, const char *word)
@@ -141,22 +141,22 @@ static bool in_dial_subroutine(const struct limit_step *limit,
            (text_equals(&field[outermost], "1") || outermost == FIELDS - 1);
 }
 
-void limit_step_heard(struct call *call, const struct agi_response *r)
+void limit_step_on_agi_response(struct call *call, const struct agi_response *r)
 {
     struct limit_step *limit = call->limit;
     struct agi_text field[FIELDS];
     struct id id = {{0}};
 
-    limit->asked = true;
+    limit->location_read = true;
     agi_split(&r->value, field, FIELDS);
     limit->joined = parse_lease_id(limit, &field[LEASE_ID], &id);
     if (limit->joined)
-        limit->id = id;
+        limit->lease_id = id;
     else if (field[MACRO].len > 0 && !text_equals(&field[MACRO], "0"))
-        limit->unfit =
+        limit->unsupported =
             "limit cannot keep a place in a Macro(): put it before that, or use Gosub()";
     else if (in_dial_subroutine(limit, field))
-        limit->unfit =
+        limit->unsupported =
             "limit cannot keep a place in a subroutine that Dial() runs (options b and U): put it before Dial()";
 }
 
@@ -164,11 +164,11 @@ void limit_step_heard(struct call *call, const struct agi_response *r)
 
 static enum step_next fail_step(struct call *call, const char *name, const char *reason)
 {
-    why_set(call, "%s%s%s", name, name[0] != '\0' ? ": " : "", reason);
+    call_error_set(call, "%s%s%s", name, name[0] != '\0' ? ": " : "", reason);
     call->status = STATUS_ERROR;
-    call->untold = call->unlogged = true;
+    call->error_to_console = call->error_to_log = true;
     step_args_end(call);
-    return NEXT_FAILED;
+    return STEP_NEXT_FAILED;
 }
 
 /* Fails with DENIED rather than ERROR. Callers choose the extension, and most dialplans
@@ -185,7 +185,7 @@ static enum step_next deny_extension(struct call *call)
 static enum step_next finish_limit_request(struct call *call)
 {
     const struct limit_step *limit = call->limit;
-    const struct text *value = &call->said->value;
+    const struct step_text *value = &call->step_args->value;
     struct msg_request *request = &call->out.request;
     const char *expected = verb_parse_slots(value->at, value->len, &request->max);
     char given[NAME_MAX_BYTES + 32];
@@ -197,28 +197,29 @@ static enum step_next finish_limit_request(struct call *call)
         return fail_step(call, given, expected);
     }
     if (request->max <= 0 || limit->joined || !call->script->runs_dialplan)
-        return NEXT_ASK;
-    if (limit->unfit != NULL)
-        return fail_step(call, "", limit->unfit);
-    return limit->misleads ? deny_extension(call) : NEXT_ASK;
+        return STEP_NEXT_REQUEST;
+    if (limit->unsupported != NULL)
+        return fail_step(call, "", limit->unsupported);
+    return limit->unsafe_for_gosub ? deny_extension(call) : STEP_NEXT_REQUEST;
 }
 
 enum step_next limit_step_next(struct call *call, struct agi_text *line)
 {
     const struct limit_step *limit = call->limit;
-    const struct step_args *args = call->said;
+    const struct step_args *args = call->step_args;
 
     if (args->next == 0)
         call->has_number = false;
-    if (args->nobodys || args->next == args->count)
-        return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
-    if (!limit->asked)
+    if (args->anonymous || args->next == args->count)
+        return step_args_end(call) ? STEP_NEXT_DONE : STEP_NEXT_FAILED;
+    if (!limit->location_read)
         return build_location_query(call, line)
-                   ? NEXT_TELL
+                   ? STEP_NEXT_COMMAND
                    : fail_step(call, "", "there is no memory left for this step");
-    step_args_ask(args, &call->out.request);
-    call->out.request.id = limit->id;
-    return args->verb->number == VERB_LIMIT ? finish_limit_request(call) : NEXT_ASK;
+    step_args_build_request(args, &call->out.request);
+    call->out.request.id = limit->lease_id;
+    return args->verb->number == VERB_LIMIT ? finish_limit_request(call)
+                                            : STEP_NEXT_REQUEST;
 }
 
 static const char *status_message(enum status status)
@@ -235,21 +236,21 @@ static const char *status_message(enum status status)
     }
 }
 
-void limit_step_answered(struct call *call, const struct msg_response *response)
+void limit_step_on_response(struct call *call, const struct msg_response *response)
 {
     const struct msg_request *request = &call->out.request;
     struct limit_step *limit = call->limit;
 
     if (request->verb == VERB_LIMIT && request->max > 0 &&
         status_has_number(response->status)) {
-        limit->id = response->id;
-        limit->any = true;
+        limit->lease_id = response->id;
+        limit->has_lease = true;
     }
     call->has_number =
         status_has_number(response->status) || response->status == STATUS_DENIED;
     call->number = response->number;
     call->total = response->total;
-    call->said->next++;
-    if (step_args_answered(call, response->status))
-        why_set(call, "%s", status_message(response->status));
+    call->step_args->next++;
+    if (step_args_merge_status(call, response->status))
+        call_error_set(call, "%s", status_message(response->status));
 }

@@ -15,16 +15,16 @@ enum { LIMIT_STEP_THREAD_MAX = 24, LIMIT_STEP_CHANNEL_MAX = 80 };
 /* A call's state for the limit, free and dialplan steps. */
 struct limit_step {
     /* identifies the call's leases; zero until a slot is granted or the call joins */
-    struct id id;
-    bool asked;    /* the call's dialplan position has been read from Asterisk */
-    bool joined;   /* an earlier connection of this call holds the leases */
-    bool any;      /* a slot was granted on this connection */
-    bool misleads; /* the extension or context cannot safely be passed to GOSUB */
+    struct id lease_id;
+    bool location_read;    /* the call's dialplan position has been read from Asterisk */
+    bool joined;           /* an earlier connection of this call holds the leases */
+    bool has_lease;        /* a slot was granted on this connection */
+    bool unsafe_for_gosub; /* the extension or context cannot safely be passed to GOSUB */
     /* why the dialplan step cannot run at this position; NULL if it can */
-    const char *unfit;
+    const char *unsupported;
     /* State of the dialplan step (dialplan.c). */
     uint8_t stage;
-    int64_t priority, args;
+    int64_t priority, argc;
     char *command; /* AGI command saved for a later stage, or NULL */
     size_t command_len;
 
@@ -40,19 +40,19 @@ void limit_step_free(struct limit_step *limit);
 /* Returns the next action of a limit or free step; call step_args_begin() first. After
  * STEP_NEXT_COMMAND, pass Asterisk's response to limit_step_on_agi_response(). */
 enum step_next limit_step_next(struct call *call, struct agi_text *line);
-void limit_step_heard(struct call *call, const struct agi_response *r);
+void limit_step_on_agi_response(struct call *call, const struct agi_response *r);
 /* Handles the state process's response. Its id is zero if the request timed out. */
-void limit_step_answered(struct call *call, const struct msg_response *response);
+void limit_step_on_response(struct call *call, const struct msg_response *response);
 
 /* Returns true if a context or extension contains "," or "(". Asterisk joins GOSUB's
  * arguments and splits them again at these characters, even inside quotes, so a caller
  * who dialled "0123,7" could jump to priority 7. Source: apps/app_stack.c,
  * handle_gosub(). */
-bool limit_step_misleads_gosub(const struct agi_text *name);
+bool limit_step_unsafe_for_gosub(const struct agi_text *name);
 
 /* These two append the name and the value of the channel variable that holds the lease
  * id. */
 void limit_step_put_variable(const struct call *call, struct agi_command *c);
-void limit_step_put_mark(const struct limit_step *limit, struct agi_command *c);
+void limit_step_put_lease_id(const struct limit_step *limit, struct agi_command *c);
 
 #endif

@@ -150,8 +150,8 @@ static const char *suggest_option(const struct agi_env *env, const struct script
     return suggestion;
 }
 
-bool misspelt_find(const struct agi_env *env, const struct script *script,
-                   bool counter_in_url, struct misspelt *found)
+bool misspelled_args_find(const struct agi_env *env, const struct script *script,
+                          bool counter_in_url, struct misspelled_arg *found)
 {
     for (size_t i = 0; i < env->args && reads_any_option(script); i++) {
         struct agi_text suggestion;
@@ -160,18 +160,18 @@ bool misspelt_find(const struct agi_env *env, const struct script *script,
         if (reads_position(script, i, counter_in_url) ||
             argument_is_from_caller(env, &found->argument))
             continue;
-        found->meant = suggest_option(env, script, &found->argument);
-        if (found->meant == NULL)
+        found->suggestion = suggest_option(env, script, &found->argument);
+        if (found->suggestion == NULL)
             continue;
-        suggestion = (struct agi_text){found->meant, strlen(found->meant)};
+        suggestion = (struct agi_text){found->suggestion, strlen(found->suggestion)};
         if (reads_option(script, &suggestion))
             return true;
     }
     return false;
 }
 
-bool misspelt_ignores_by(const struct agi_env *env, const struct script *script,
-                         struct agi_text *value)
+bool misspelled_args_by_ignored(const struct agi_env *env, const struct script *script,
+                                struct agi_text *value)
 {
     bool by_one = false;
 

@@ -7,23 +7,23 @@
 #include "common/agi/agi.h"
 #include "common/script/script.h"
 
-struct misspelt {
+struct misspelled_arg {
     /* the argument as written; points into the AGI environment */
     struct agi_text argument;
     /* name of the option that was probably meant, such as "by"; static */
-    const char *meant;
+    const char *suggestion;
 };
 
 /* Finds an argument that the script does not read but that resembles one it does, such as
  * "amount=5" for by=5. Ignoring it would silently give a wrong count. Unrelated
  * arguments, such as ${CALLERID(num)}, are accepted. counter_in_url means that the URL
  * names the counter, so no argument does. Returns false if nothing is found. */
-bool misspelt_find(const struct agi_env *env, const struct script *script,
-                   bool counter_in_url, struct misspelt *found);
+bool misspelled_args_find(const struct agi_env *env, const struct script *script,
+                          bool counter_in_url, struct misspelled_arg *found);
 
 /* Returns true if AGI() has a by= other than 1, but a count step of the script always
  * counts by 1. Sets *value to the argument's value. */
-bool misspelt_ignores_by(const struct agi_env *env, const struct script *script,
-                         struct agi_text *value);
+bool misspelled_args_by_ignored(const struct agi_env *env, const struct script *script,
+                                struct agi_text *value);
 
 #endif

@@ -20,7 +20,7 @@ static void set_script_variable(struct call *call, const struct step_args *args,
 
         if (slot->kind == SCRIPT_SLOT_NOTE && strlen(slot->name) == len &&
             memcmp(slot->name, name, len) == 0)
-            text_set_variable(call, i, value);
+            interpolate_set_variable(call, i, value);
     }
 }
 
@@ -29,77 +29,77 @@ static void set_script_variable(struct call *call, const struct step_args *args,
 static bool build_set_variable(struct call *call, struct step_args *args,
                                struct agi_text *line)
 {
-    const struct text *text =
+    const struct step_text *text =
         args->verb->number == VERB_RECALL && args->note->stored.len == 0
-            ? &args->note->standard
+            ? &args->note->default_value
             : &args->note->stored;
     const struct agi_text value = {text->at, text->len};
     struct agi_command c;
 
-    if (!command_begin(call, &c))
+    if (!call_command_begin(call, &c))
         return false;
     agi_puts(&c, "SET VARIABLE ");
     agi_put(&c, args->name[args->next].at, args->name[args->next].len);
     agi_puts(&c, " \"");
     agi_put_escaped(&c, value.at, value.len);
     agi_puts(&c, "\"");
-    if (!command_finish(call, &c, line))
+    if (!call_command_finish(call, &c, line))
         return false;
     set_script_variable(call, args, &value);
     return true;
 }
 
-enum step_next notes_next(struct call *call, struct agi_text *line)
+enum step_next note_step_next(struct call *call, struct agi_text *line)
 {
-    struct step_args *args = call->said;
+    struct step_args *args = call->step_args;
 
     while (args->next < args->count) {
-        const bool skip_variable = args->silent;
+        const bool skip_variable = args->skip_variable;
 
-        if (!args->answered && !args->nobodys) {
-            step_args_ask(args, &call->out.request);
-            return NEXT_ASK;
+        if (!args->has_response && !args->anonymous) {
+            step_args_build_request(args, &call->out.request);
+            return STEP_NEXT_REQUEST;
         }
-        args->answered = args->silent = false;
+        args->has_response = args->skip_variable = false;
         if (!skip_variable && build_set_variable(call, args, line)) {
             args->next++;
-            return NEXT_TELL;
+            return STEP_NEXT_COMMAND;
         }
         args->next++;
     }
-    return step_args_end(call) ? NEXT_DONE : NEXT_FAILED;
+    return step_args_end(call) ? STEP_NEXT_DONE : STEP_NEXT_FAILED;
 }
 
 static void record_status_error(struct call *call, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        why_set(call, "something else is stored, so if= does not fit");
+        call_error_set(call, "something else is stored, so if= does not fit");
         break;
     case STATUS_UNAVAILABLE:
-        why_set(call,
-                "this node cannot do this now: its disk is full, it is not ready, or "
-                "another node is too old");
+        call_error_set(
+            call, "this node cannot do this now: its disk is full, it is not ready, or "
+                  "another node is too old");
         break;
     case STATUS_UNKNOWN:
-        why_set(call, "it is not known whether this was written");
+        call_error_set(call, "it is not known whether this was written");
         break;
     default:
-        why_set(call, "the node does not know this request");
+        call_error_set(call, "the node does not know this request");
         break;
     }
 }
 
-void notes_answered(struct call *call, const struct msg_response *response)
+void note_step_on_response(struct call *call, const struct msg_response *response)
 {
-    struct step_args *args = call->said;
+    struct step_args *args = call->step_args;
 
     assert(args != NULL && args->next < args->count);
-    args->answered = true;
-    args->silent = id_is_zero(&response->id) && args->verb->number != VERB_RECALL;
+    args->has_response = true;
+    args->skip_variable = id_is_zero(&response->id) && args->verb->number != VERB_RECALL;
     args->note->stored.len = response->text.len;
     if (response->text.len > 0)
         memcpy(args->note->stored.at, response->text.bytes, response->text.len);
-    if (step_args_answered(call, response->status))
+    if (step_args_merge_status(call, response->status))
         record_status_error(call, response->status);
 }

@@ -6,9 +6,9 @@
 #include "server/call/step_args.h"
 
 /* Returns the next action of a note step; call step_args_begin() first. */
-enum step_next notes_next(struct call *call, struct agi_text *line);
+enum step_next note_step_next(struct call *call, struct agi_text *line);
 
 /* Handles the state process's response. Its id is zero if the request timed out. */
-void notes_answered(struct call *call, const struct msg_response *response);
+void note_step_on_response(struct call *call, const struct msg_response *response);
 
 #endif

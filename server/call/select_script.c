@@ -7,16 +7,16 @@
 #include "server/call/limit.h"
 #include "server/call/misspelled_args.h"
 
-enum err start_refused(struct call *call)
+enum err select_script_refused(struct call *call)
 {
     call->script = script_refused(call->scripts);
     call->step = 0;
     call->on_error = false;
     call->refused = call->failed = true;
     call->status = STATUS_ERROR;
-    call->untold = false;
-    call->unlogged = true;
-    return text_keep_variables(call, NULL);
+    call->error_to_console = false;
+    call->error_to_log = true;
+    return interpolate_init_variables(call, NULL);
 }
 
 /* Returns true if the text will be a valid counter name once time codes such as %Y are
@@ -58,11 +58,11 @@ static bool parse_path(struct call *call, const struct agi_text *path)
     }
     call->script = script_find(call->scripts, name.at, name.len);
     if (call->script == NULL) {
-        why_set(call, "there is no script '%.*s'", CITED(&name));
+        call_error_set(call, "there is no script '%.*s'", CALL_ERROR_QUOTE(&name));
         return false;
     }
     if (counter.len > 0 && !is_valid_name_template(&counter)) {
-        why_set(call, "'%.*s' is no counter's name", CITED(&counter));
+        call_error_set(call, "'%.*s' is no counter's name", CALL_ERROR_QUOTE(&counter));
         return false;
     }
     call->counter_len = (uint8_t)counter.len;
@@ -75,9 +75,9 @@ static bool parse_path(struct call *call, const struct agi_text *path)
  * Errors: ERR_MALFORMED, with ${error} set; ERR_MEMORY */
 static enum err load_arguments(struct call *call, const struct agi_env *env)
 {
-    struct misspelt misspelled;
+    struct misspelled_arg misspelled;
     struct agi_text by;
-    enum err err = text_keep_variables(call, env);
+    enum err err = interpolate_init_variables(call, env);
 
     if (err == ERR_OK)
         err = step_args_read_arguments(call, env);
@@ -85,29 +85,29 @@ static enum err load_arguments(struct call *call, const struct agi_env *env)
         err = ERR_MEMORY;
     if (err != ERR_OK)
         return err;
-    if (misspelt_find(env, call->script, call->counter_len > 0, &misspelled)) {
-        why_set(call, "'%.*s' is no argument: did you mean %s=?",
-                CITED(&misspelled.argument), misspelled.meant);
+    if (misspelled_args_find(env, call->script, call->counter_len > 0, &misspelled)) {
+        call_error_set(call, "'%.*s' is no argument: did you mean %s=?",
+                       CALL_ERROR_QUOTE(&misspelled.argument), misspelled.suggestion);
         return ERR_MALFORMED;
     }
-    if (misspelt_ignores_by(env, call->script, &by)) {
-        why_set(call, "by=%.*s has no effect, because this script counts by 1",
-                CITED(&by));
-        call->unlogged = true;
+    if (misspelled_args_by_ignored(env, call->script, &by)) {
+        call_error_set(call, "by=%.*s has no effect, because this script counts by 1",
+                       CALL_ERROR_QUOTE(&by));
+        call->error_to_log = true;
     }
     return ERR_OK;
 }
 
-enum err start_script(struct call *call, const struct agi_env *env)
+enum err select_script_for_call(struct call *call, const struct agi_env *env)
 {
     enum err err = ERR_MALFORMED;
 
     call->command_max = (uint16_t)agi_command_max(&env->value[AGI_VERSION]);
-    call->say_most = agi_say_most(&env->value[AGI_LANGUAGE]);
+    call->say_max = agi_say_most(&env->value[AGI_LANGUAGE]);
     if (env->forged)
-        why_set(call,
-                "its AGI environment is out of order: a newline in one of its values");
+        call_error_set(
+            call, "its AGI environment is out of order: a newline in one of its values");
     else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
         err = load_arguments(call, env);
-    return err == ERR_MALFORMED ? start_refused(call) : err;
+    return err == ERR_MALFORMED ? select_script_refused(call) : err;
 }

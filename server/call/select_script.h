@@ -7,10 +7,10 @@
 /* Selects the script named in the AGI environment. If the URL, arguments or environment
  * are invalid, selects the script "refused" and sets ${error}.
  * Errors: ERR_MEMORY */
-enum err start_script(struct call *call, const struct agi_env *env);
+enum err select_script_for_call(struct call *call, const struct agi_env *env);
 
 /* Switches the call to the script "refused", which prints ${error} on Asterisk's console.
  * Errors: ERR_MEMORY */
-enum err start_refused(struct call *call);
+enum err select_script_refused(struct call *call);
 
 #endif

@@ -17,20 +17,21 @@ static struct step_args *step_args_new(struct call *call, enum verb verb)
 {
     const size_t notes = verb != VERB_LIMIT && verb != VERB_FREE;
 
-    free(call->said);
-    call->said = calloc(1, sizeof *call->said + notes * sizeof *call->said->note);
-    if (call->said != NULL)
-        call->said->verb = &verb_specs[verb];
-    return call->said;
+    free(call->step_args);
+    call->step_args =
+        calloc(1, sizeof *call->step_args + notes * sizeof *call->step_args->note);
+    if (call->step_args != NULL)
+        call->step_args->verb = &verb_specs[verb];
+    return call->step_args;
 }
 
 /* Copies a value, replacing bytes that a note cannot hold with spaces, so that any caller
  * name can be stored. Returns false if the value is too long. */
 static bool set_text(struct call *call, const char *what, const struct agi_text *text,
-                     struct text *to)
+                     struct step_text *to)
 {
     if (text->len > sizeof to->at) {
-        why_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
+        call_error_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
         return false;
     }
     for (size_t i = 0; i < text->len; i++) {
@@ -58,9 +59,9 @@ static bool set_key(struct call *call, struct step_args *step_args,
                                      .country = call->limits->country};
     const char *expected = note_parse_key(&given, step_args->key.at, &step_args->key.len);
 
-    step_args->nobodys = step_args->key.len == 0;
+    step_args->anonymous = step_args->key.len == 0;
     if (expected != NULL)
-        why_refuse(call, VERB_OPTION_OF, text->at, text->len, expected);
+        call_error_set_option(call, VERB_OPTION_OF, text->at, text->len, expected);
     return expected == NULL;
 }
 
@@ -73,7 +74,7 @@ static bool set_period(struct call *call, struct step_args *step_args,
 
     step_args->for_ms = request.for_ms;
     if (expected != NULL)
-        why_refuse(call, VERB_OPTION_FOR, text->at, text->len, expected);
+        call_error_set_option(call, VERB_OPTION_FOR, text->at, text->len, expected);
     return expected == NULL;
 }
 
@@ -90,9 +91,9 @@ static bool set_option(struct call *call, struct step_args *step_args,
         return set_period(call, step_args, text);
     case VERB_OPTION_IF:
         step_args->compares = true;
-        return set_text(call, "if=", text, &step_args->note->old);
+        return set_text(call, "if=", text, &step_args->note->expected);
     case VERB_OPTION_DEFAULT:
-        return set_text(call, "default=", text, &step_args->note->standard);
+        return set_text(call, "default=", text, &step_args->note->default_value);
     default:
         return true;
     }
@@ -106,13 +107,13 @@ static bool add_name(struct call *call, struct step_args *step_args,
                      const struct agi_text *name)
 {
     if (step_args->count == SCRIPT_NOTES_MAX) {
-        why_set(call, "at most %d %ss can be named at once", SCRIPT_NOTES_MAX,
-                step_args->verb->noun);
+        call_error_set(call, "at most %d %ss can be named at once", SCRIPT_NOTES_MAX,
+                       step_args->verb->noun);
         return false;
     }
     if (name->len == 0 || name->len > NAME_MAX_BYTES) {
-        why_set(call, "'%.*s' is no %s's name: expected 1 to %d bytes", CITED(name),
-                step_args->verb->noun, NAME_MAX_BYTES);
+        call_error_set(call, "'%.*s' is no %s's name: expected 1 to %d bytes",
+                       CALL_ERROR_QUOTE(name), step_args->verb->noun, NAME_MAX_BYTES);
         return false;
     }
     step_args->name[step_args->count].len = (uint8_t)name->len;
@@ -126,7 +127,8 @@ static bool reject_argument(struct call *call, const struct step_args *step_args
     char usage[VERB_USAGE_SIZE];
 
     verb_format_usage(step_args->verb, usage);
-    why_set(call, "'%.*s' is no argument here: expected %s", CITED(argument), usage);
+    call_error_set(call, "'%.*s' is no argument here: expected %s",
+                   CALL_ERROR_QUOTE(argument), usage);
     return false;
 }
 
@@ -146,7 +148,7 @@ static bool read_pair(struct call *call, struct step_args *step_args,
         return reject_argument(call, step_args, argument);
     err = argument_expand_variable(env, value_of, value);
     if (err != ERR_OK) {
-        text_blame_argument(call, value_of, value, err);
+        interpolate_argument_error(call, value_of, value, err);
         return false;
     }
     if (is_option)
@@ -165,10 +167,11 @@ static bool read_argument(struct call *call, struct step_args *step_args,
     if (argument.len == 0)
         return true;
     if (argument_is_injected(env, raw)) {
-        why_set(call,
-                "'%.*s' stands behind a comma in the caller's number or name: write "
-                "agi_callerid or agi_calleridname, without ${}",
-                CITED(&argument));
+        call_error_set(
+            call,
+            "'%.*s' stands behind a comma in the caller's number or name: write "
+            "agi_callerid or agi_calleridname, without ${}",
+            CALL_ERROR_QUOTE(&argument));
         return false;
     }
     if (argument_split(&argument, &name, &value))
@@ -193,9 +196,9 @@ static bool read_arguments(struct call *call, struct step_args *step_args,
     if (step_args->count > 0)
         return true;
     if (step_args->verb->has_value)
-        why_set(call, "expected NAME=VALUE, such as %s", step_args->verb->example);
+        call_error_set(call, "expected NAME=VALUE, such as %s", step_args->verb->example);
     else
-        why_set(call, "no %s is named", step_args->verb->noun);
+        call_error_set(call, "no %s is named", step_args->verb->noun);
     return false;
 }
 
@@ -220,7 +223,7 @@ enum err step_args_read_arguments(struct call *call, const struct agi_env *env)
         return ERR_OK;
     if (step_args_new(call, step->asks) == NULL)
         return ERR_MEMORY;
-    return read_arguments(call, call->said, env) ? ERR_OK : ERR_MALFORMED;
+    return read_arguments(call, call->step_args, env) ? ERR_OK : ERR_MALFORMED;
 }
 
 /* ---- arguments in the script ---- */
@@ -231,9 +234,10 @@ static bool expand(struct call *call, const char *what, const struct script_text
     bool has_empty = false;
 
     out->at = buffer;
-    if (text_expand(call, text, unix_s, buffer, TEXT_MAX_BYTES, &out->len, &has_empty))
+    if (interpolate_text(call, text, unix_s, buffer, TEXT_MAX_BYTES, &out->len,
+                         &has_empty))
         return true;
-    why_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
+    call_error_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
     return false;
 }
 
@@ -244,8 +248,8 @@ static bool read_step(struct call *call, struct step_args *step_args,
     struct agi_text text;
 
     for (size_t i = 0; i < step->notes; i++)
-        if (!question_name(call, step_args->verb->noun, &step->note[i], unix_s,
-                           step_args->name[i].at, &step_args->name[i].len))
+        if (!count_step_expand_name(call, step_args->verb->noun, &step->note[i], unix_s,
+                                    step_args->name[i].at, &step_args->name[i].len))
             return false;
     step_args->count = step->notes;
     if (step_args->verb->has_value &&
@@ -257,7 +261,7 @@ static bool read_step(struct call *call, struct step_args *step_args,
             (!expand(call, verb_options[o].name, &step->option[o], unix_s, buffer,
                      &text) ||
              !set_option(call, step_args, o, &text,
-                         text_is_callers(call, &step->option[o]))))
+                         interpolate_is_from_caller(call, &step->option[o]))))
             return false;
     return true;
 }
@@ -270,15 +274,15 @@ static bool finish_names(struct call *call, struct step_args *step_args, int64_t
 {
     for (size_t i = 0; i < step_args->count; i++) {
         struct agi_text name = {step_args->name[i].at, step_args->name[i].len};
-        const char *expected =
-            text_put_time(call, unix_s, step_args->name[i].at, NAME_MAX_BYTES, &name.len)
-                ? step_args->verb->check_name(name.at, name.len)
-                : "the name has more than 64 bytes";
+        const char *expected = interpolate_time(call, unix_s, step_args->name[i].at,
+                                                NAME_MAX_BYTES, &name.len)
+                                   ? step_args->verb->check_name(name.at, name.len)
+                                   : "the name has more than 64 bytes";
 
         step_args->name[i].len = (uint8_t)name.len;
         if (expected == NULL)
             continue;
-        why_set(call, "%.*s: %s", CITED(&name), expected);
+        call_error_set(call, "%.*s: %s", CALL_ERROR_QUOTE(&name), expected);
         return false;
     }
     return true;
@@ -286,45 +290,46 @@ static bool finish_names(struct call *call, struct step_args *step_args, int64_t
 
 static void step_args_free(struct call *call)
 {
-    free(call->said);
-    call->said = NULL;
+    free(call->step_args);
+    call->step_args = NULL;
 }
 
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s)
 {
     /* Discard the arguments of AGI() if they were parsed for a step with a different
      * verb. */
-    if (call->said != NULL && call->said->verb->number != step->asks)
+    if (call->step_args != NULL && call->step_args->verb->number != step->asks)
         step_args_free(call);
-    if (call->said != NULL && call->said->going)
+    if (call->step_args != NULL && call->step_args->started)
         return true;
     if (step->notes > 0 && step_args_new(call, step->asks) == NULL) {
-        why_set(call, "there is no memory left for this step");
+        call_error_set(call, "there is no memory left for this step");
         return false;
     }
-    if (call->said == NULL) {
-        why_set(
+    if (call->step_args == NULL) {
+        call_error_set(
             call,
             "no %s is named here, and an earlier step has used the arguments of AGI()",
             verb_specs[step->asks].noun);
         return false;
     }
-    if ((step->notes > 0 && !read_step(call, call->said, step, unix_s)) ||
-        !finish_names(call, call->said, unix_s)) {
+    if ((step->notes > 0 && !read_step(call, call->step_args, step, unix_s)) ||
+        !finish_names(call, call->step_args, unix_s)) {
         step_args_free(call);
         return false;
     }
-    call->said->going = true;
+    call->step_args->started = true;
     call->status = 0;
     return true;
 }
 
-static struct msg_text to_msg_text(const struct text *text)
+static struct msg_text to_msg_text(const struct step_text *text)
 {
     return (struct msg_text){text->at, text->len};
 }
 
-void step_args_ask(const struct step_args *step_args, struct msg_request *request)
+void step_args_build_request(const struct step_args *step_args,
+                             struct msg_request *request)
 {
     *request = (struct msg_request){.verb = step_args->verb->number,
                                     .compares = step_args->compares,
@@ -333,11 +338,11 @@ void step_args_ask(const struct step_args *step_args, struct msg_request *reques
                                     .text = to_msg_text(&step_args->value),
                                     .name_len = step_args->name[step_args->next].len};
     if (step_args->compares)
-        request->old = to_msg_text(&step_args->note->old);
+        request->old = to_msg_text(&step_args->note->expected);
     memcpy(request->name, step_args->name[step_args->next].at, request->name_len);
 }
 
-bool step_args_answered(struct call *call, enum status status)
+bool step_args_merge_status(struct call *call, enum status status)
 {
     if (call->status != 0 && !status_has_number(call->status))
         return false;
@@ -348,17 +353,17 @@ bool step_args_answered(struct call *call, enum status status)
 
 bool step_args_end(struct call *call)
 {
-    const struct verb_spec *verb = call->said->verb;
-    const bool anonymous_write = call->said->nobodys && verb->writes;
+    const struct verb_spec *verb = call->step_args->verb;
+    const bool anonymous_write = call->step_args->anonymous && verb->writes;
 
     step_args_free(call);
     if (anonymous_write) {
         call->status = STATUS_ERROR;
-        why_set(call, "of=: a caller without a number has no %ss", verb->noun);
+        call_error_set(call, "of=: a caller without a number has no %ss", verb->noun);
     } else if (call->status == 0) { /* No request was needed. */
         call->status = STATUS_FINAL;
     }
     if (status_has_number(call->status))
-        why_clear(call);
+        call_error_clear(call);
     return status_has_number(call->status);
 }

@@ -5,24 +5,24 @@
 #define SERVER_CALL_STEP_ARGS_H
 #include "server/call/state.h"
 
-struct text {
+struct step_text {
     uint8_t len;
     char at[TEXT_MAX_BYTES];
 };
 
-struct note_texts {
-    struct text old, standard, stored;
+struct step_note_values {
+    struct step_text expected, default_value, stored;
 };
 
 /* The parsed arguments of a note or limit step, and its progress through the names. */
 struct step_args {
     const struct verb_spec *verb;
-    bool going;
+    bool started;
     /* of= is a missing or withheld number, which cannot have notes or limit slots */
-    bool nobodys;
+    bool anonymous;
     bool compares;
     uint64_t for_ms;
-    struct text key, value;
+    struct step_text key, value;
     size_t count, next; /* number of names; index of the one being processed */
     struct {
         uint8_t len;
@@ -31,12 +31,12 @@ struct step_args {
 
     /* ---- used by note.c ---- */
     /* the response for name[next] has arrived; its value is in note->stored */
-    bool answered;
+    bool has_response;
     /* the write of name[next] timed out, so leave its channel variable unchanged */
-    bool silent;
+    bool skip_variable;
     /* One element for a note step, none for a limit step. This saves memory, as thousands
      * of calls may wait for a slot at once. */
-    struct note_texts note[];
+    struct step_note_values note[];
 };
 
 /* Parses the arguments of AGI(), if a step of the script takes its names from them. Any
@@ -48,20 +48,21 @@ enum err step_args_read_arguments(struct call *call, const struct agi_env *env);
  * started. Returns false, with ${error} set, if the arguments are invalid. */
 bool step_args_begin(struct call *call, const struct script_step *step, int64_t unix_s);
 /* Builds the request for name[next]. The request points into *step_args. */
-void step_args_ask(const struct step_args *step_args, struct msg_request *request);
+void step_args_build_request(const struct step_args *step_args,
+                             struct msg_request *request);
 /* Merges the status of one name's response into call->status, which keeps the worst: the
  * first failure, else PROVISIONAL, else FINAL. Returns true if this status is the first
  * failure. */
-bool step_args_answered(struct call *call, enum status status);
+bool step_args_merge_status(struct call *call, enum status status);
 /* Ends the step and frees call->step_args. Returns true if the step succeeded. */
 bool step_args_end(struct call *call);
 
 /* The next action of a note or limit step. */
 enum step_next {
-    NEXT_ASK,  /* send call->out.request to the state process */
-    NEXT_TELL, /* send *line to Asterisk; call_command_free() frees it */
-    NEXT_DONE, /* the step succeeded, and call->status is set */
-    NEXT_FAILED,
+    STEP_NEXT_REQUEST, /* send call->out.request to the state process */
+    STEP_NEXT_COMMAND, /* send *line to Asterisk; call_command_free() frees it */
+    STEP_NEXT_DONE,    /* the step succeeded, and call->status is set */
+    STEP_NEXT_FAILED,
 };
 
 #endif

@@ -19,7 +19,7 @@ static const struct script_slot *slot_of(const struct call *call,
 
 static bool is_caller_number(const struct call *call, const struct script_piece *piece)
 {
-    return piece->from == SCRIPT_SLOT && call->slots[piece->slot].number;
+    return piece->from == SCRIPT_SLOT && call->variables[piece->slot].is_caller_number;
 }
 
 /* Returns true if the piece can differ from one call to the next. */
@@ -41,7 +41,7 @@ static bool has_empty_uniqueid(const struct call *call, const struct script_text
         const struct script_slot *slot = slot_of(call, &text->piece[i]);
 
         if (slot != NULL && slot->kind == SCRIPT_SLOT_ENV &&
-            slot->index == AGI_UNIQUEID && call->slots[text->piece[i].slot].len == 0)
+            slot->index == AGI_UNIQUEID && call->variables[text->piece[i].slot].len == 0)
             return true;
     }
     return false;
@@ -81,8 +81,8 @@ static enum voter_kind read_pieces(const struct call *call, const struct key_sco
     size_t len = 0;
 
     for (size_t i = 0; i < text->count; i++) {
-        char scratch[SCRATCH_SIZE], number[PHONE_SIZE];
-        struct agi_text value = text_of_piece(call, &text->piece[i], unix_s, scratch);
+        char scratch[INTERPOLATE_BUF_SIZE], number[PHONE_SIZE];
+        struct agi_text value = interpolate_piece(call, &text->piece[i], unix_s, scratch);
         const struct voter_text caller = {.at = value.at,
                                           .len = value.len,
                                           .from = VOTER_FROM_CALLER,
@@ -124,7 +124,7 @@ static enum voter_kind read_key(const struct call *call, const struct key_scope 
         return VOTER_CONSTANT;
     if (text->count > 1)
         return read_pieces(call, scope, text, unix_s, given, names);
-    if (piece->from == SCRIPT_SLOT && call->slots[piece->slot].callers)
+    if (piece->from == SCRIPT_SLOT && call->variables[piece->slot].from_caller)
         key.from = VOTER_FROM_CALLER;
     return voter_parse(scope->use, scope->name, scope->name_len, &key, names);
 }
@@ -139,30 +139,31 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
     struct agi_text quoted = {key, 0};
     bool has_empty = false;
 
-    if (!text_expand(call, text, unix_s, key, sizeof key, &quoted.len, &has_empty)) {
-        why_set(call, "%s= has more than %d bytes", scope->option, KEY_MAX);
+    if (!interpolate_text(call, text, unix_s, key, sizeof key, &quoted.len, &has_empty)) {
+        call_error_set(call, "%s= has more than %d bytes", scope->option, KEY_MAX);
         return false;
     }
     *kind = has_empty && scope->use == VOTER_ONCE
                 ? VOTER_ANONYMOUS
                 : read_key(call, scope, text, unix_s, &quoted, names);
     if (*kind == VOTER_CONSTANT) {
-        why_set(call,
-                "%s=%.*s: this is the same for all callers; expected a variable, such as "
-                "%s=%s",
-                scope->option, CITED(&quoted), scope->option,
-                scope->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
+        call_error_set(
+            call,
+            "%s=%.*s: this is the same for all callers; expected a variable, such as "
+            "%s=%s",
+            scope->option, CALL_ERROR_QUOTE(&quoted), scope->option,
+            scope->use == VOTER_ONCE ? "agi_callerid" : "agi_uniqueid");
         return false;
     }
     if (*kind == VOTER_ANONYMOUS && quoted.len == 0 && text->count == 1 &&
-        !call->slots[text->piece->slot].callers) {
-        why_set(call, "%s= has no value: is its variable set in the dialplan?",
-                scope->option);
+        !call->variables[text->piece->slot].from_caller) {
+        call_error_set(call, "%s= has no value: is its variable set in the dialplan?",
+                       scope->option);
         return false;
     }
     if (*kind == VOTER_ANONYMOUS && scope->use == VOTER_ONCE) {
-        why_set(call, "%s=%.*s: a caller without a number cannot be counted once",
-                scope->option, CITED(&quoted));
+        call_error_set(call, "%s=%.*s: a caller without a number cannot be counted once",
+                       scope->option, CALL_ERROR_QUOTE(&quoted));
         return false;
     }
     return true;
@@ -170,14 +171,14 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
 
 /* With id=agi_callerid, all anonymous callers would share one id, so their requests are
  * treated as having no id=. */
-bool call_name_request(struct call *call, const struct script_text *id, int64_t unix_s,
-                       struct msg_request *request)
+bool call_voter_apply_id(struct call *call, const struct script_text *id, int64_t unix_s,
+                         struct msg_request *request)
 {
     const struct key_scope scope = {VOTER_ID, "id", request->name, request->name_len};
     struct voter_ids names;
     enum voter_kind kind;
 
-    if (id->count == 0 || !text_is_given(call, id) || has_empty_uniqueid(call, id))
+    if (id->count == 0 || !interpolate_is_given(call, id) || has_empty_uniqueid(call, id))
         return true;
     if (!expand_key(call, &scope, id, unix_s, &kind, &names))
         return false;
@@ -199,10 +200,11 @@ static bool reject_vote_without_once(struct call *call, const struct script_text
     struct agi_text quoted = {name, 0};
     bool has_empty = false;
 
-    if (!text_is_given(call, vote))
+    if (!interpolate_is_given(call, vote))
         return false;
-    text_expand(call, vote, unix_s, name, sizeof name, &quoted.len, &has_empty);
-    why_refuse(call, VERB_OPTION_VOTE, quoted.at, quoted.len, verb_error_needs_once);
+    interpolate_text(call, vote, unix_s, name, sizeof name, &quoted.len, &has_empty);
+    call_error_set_option(call, VERB_OPTION_VOTE, quoted.at, quoted.len,
+                          verb_error_needs_once);
     return true;
 }
 
@@ -214,32 +216,33 @@ static bool expand_vote(struct call *call, const struct script_text *text, int64
     struct agi_text quoted = {name, 0};
     bool has_empty = false;
 
-    if (!text_is_given(call, text)) {
+    if (!interpolate_is_given(call, text)) {
         memcpy(name, request->name, request->name_len);
         *len = request->name_len;
         return true;
     }
-    if (text_expand(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len, &has_empty) &&
+    if (interpolate_text(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len,
+                         &has_empty) &&
         !has_empty && name_valid(name, quoted.len)) {
         *len = (uint8_t)quoted.len;
         return true;
     }
-    why_refuse(call, VERB_OPTION_VOTE, quoted.at, quoted.len,
-               verb_options[VERB_OPTION_VOTE].expected);
+    call_error_set_option(call, VERB_OPTION_VOTE, quoted.at, quoted.len,
+                          verb_options[VERB_OPTION_VOTE].expected);
     return false;
 }
 
 /* Anonymous callers cannot vote. They cannot be told apart, so they would either vote
  * without limit or all share one vote. */
-bool call_name_voter(struct call *call, const struct script_step *step, int64_t unix_s,
-                     struct msg_request *request)
+bool call_voter_apply_once(struct call *call, const struct script_step *step,
+                           int64_t unix_s, struct msg_request *request)
 {
     char vote[NAME_MAX_BYTES];
     struct key_scope scope = {VOTER_ONCE, "once", vote, 0};
     struct voter_ids names;
     enum voter_kind kind;
 
-    if (!text_is_given(call, &step->option[VERB_OPTION_ONCE]))
+    if (!interpolate_is_given(call, &step->option[VERB_OPTION_ONCE]))
         return !reject_vote_without_once(call, &step->option[VERB_OPTION_VOTE], unix_s);
     if (!expand_vote(call, &step->option[VERB_OPTION_VOTE], unix_s, request, vote,
                      &scope.name_len) ||

@@ -376,7 +376,7 @@ static int bind_all(struct opening *o)
 static int backlog_of(const struct opening *o, enum listen_use use)
 {
     return use == LISTEN_METRICS ? METRICS_CONNECTIONS
-           : use == LISTEN_WEB   ? WEB_CONNECTIONS
+           : use == LISTEN_WEB   ? WEB_CONNECTIONS_MAX
                                  : (int)o->conf->backlog;
 }
 

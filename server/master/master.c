@@ -162,11 +162,11 @@ static void go_on_ending(struct master *m, uint64_t now)
     if (now >= leave_ms(m))
         leave(m, now);
     if (m->phase == PHASE_WORKERS_END && !tree_workers_left(m) &&
-        !old_workers_any(m->adopted))
+        !old_workers_any(m->old_workers))
         tree_end_state(m, now);
     if (m->phase == PHASE_WORKERS_END && now >= m->cut_ms) {
         tree_signal_workers(m, WORKER_CUT);
-        old_workers_end(m->adopted, WORKER_CUT);
+        old_workers_stop(m->old_workers, WORKER_CUT);
         m->cut_ms = UINT64_MAX;
     }
     if ((m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS) &&
@@ -175,7 +175,7 @@ static void go_on_ending(struct master *m, uint64_t now)
                   m->phase == PHASE_STATE_ENDS ? "the state process did not end"
                                                : "workers did not end");
         if (!m->leaves)
-            old_workers_end(m->adopted, SIGKILL);
+            old_workers_stop(m->old_workers, SIGKILL);
         tree_kill(m, EXIT_FAILED);
     }
 }
@@ -192,7 +192,7 @@ static void tell_served(struct master *m, uint64_t now)
     if (now < m->served_ms)
         return;
     m->served_ms = now + SERVED_MS;
-    shm_status_served(m->board, now, &served);
+    shm_status_readiness(m->shm_status, now, &served);
     service_served(&served);
 }
 
@@ -206,7 +206,7 @@ static bool turn(struct master *m)
     tree_watch(m, now);
     tell_served(m, now);
     tree_start_due(m, now);
-    old_workers_turn(m->adopted, tree_state(m, now), now);
+    old_workers_poll(m->old_workers, tree_state(m, now), now);
     if (m->phase == PHASE_RUN)
         tree_replace_one(m, now);
     go_on_ending(m, now);
@@ -225,8 +225,8 @@ static int timeout_ms(const struct master *m)
         return 0;
     if (leave_ms(m) < due)
         due = leave_ms(m);
-    if (old_workers_due_ms(m->adopted) < due)
-        due = old_workers_due_ms(m->adopted);
+    if (old_workers_due_ms(m->old_workers) < due)
+        due = old_workers_due_ms(m->old_workers);
     if (m->phase == PHASE_RUN && m->ready_said && m->served_ms < due)
         due = m->served_ms;
     if (m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS)
@@ -258,8 +258,8 @@ static int run(struct master *m)
     struct pollfd fds[5] = {{.fd = m->signals_fd, .events = POLLIN},
                             {.fd = m->ready_fd[0], .events = POLLIN},
                             {.events = POLLIN},
-                            {.fd = zone_fd(m->zone), .events = POLLIN},
-                            {.fd = old_workers_fd(m->adopted), .events = POLLIN}};
+                            {.fd = timezone_fd(m->zone), .events = POLLIN},
+                            {.fd = old_workers_fd(m->old_workers), .events = POLLIN}};
 
     while (!turn(m)) {
         /* One that has ended is not looked at until there is another: its end would be news for ever. */
@@ -270,7 +270,7 @@ static int run(struct master *m)
             tree_kill(m, EXIT_FAILED);
         }
         if (fds[3].revents != 0)
-            zone_answer(m->zone);
+            timezone_respond(m->zone);
         /* Who says that it is ready may have ended since: in this order it is still
          * known. */
         tree_read_ready(m);
@@ -328,14 +328,14 @@ static enum err prepare(struct master *m)
     m->conf_path = strdup(conf->path);
     m->figures = figures_map(PLACES);
     m->gauges = gauges_map();
-    m->board = shm_status_map();
-    m->page_board = shm_pages_map();
-    m->rates = rates_map();
-    m->warden_board = warden_status_map();
-    m->zone = zone_new();
+    m->shm_status = shm_status_map();
+    m->shm_pages = shm_pages_map();
+    m->rates = call_rates_map();
+    m->warden_status = warden_status_map();
+    m->zone = timezone_new();
     if (m->conf_path == NULL || m->figures == NULL || m->gauges == NULL ||
-        m->board == NULL || m->page_board == NULL || m->rates == NULL ||
-        m->warden_board == NULL || m->zone == NULL || control_settings_map() != ERR_OK) {
+        m->shm_status == NULL || m->shm_pages == NULL || m->rates == NULL ||
+        m->warden_status == NULL || m->zone == NULL || control_settings_map() != ERR_OK) {
         log_error("cannot start: out of memory");
         return ERR_MEMORY;
     }
@@ -360,7 +360,7 @@ static enum err prepare(struct master *m)
         reload_take_list(conf);
     if (err == ERR_OK && service_keeps())
         err = old_workers_open(m->figures, CONTROL_OLD_WORKERS_MAX, clock_mono_ms(),
-                               &m->adopted);
+                               &m->old_workers);
     return err;
 }
 

@@ -73,10 +73,10 @@ struct master {
     struct listeners listeners;
     struct figures *figures;
     struct gauges *gauges;
-    struct shm_status *board;
-    struct shm_pages *page_board;
-    struct rates *rates;
-    struct zone *zone;
+    struct shm_status *shm_status;
+    struct shm_pages *shm_pages;
+    struct call_rates *rates;
+    struct timezone_shm *zone;
     bool place_taken[PLACES];
     int lock_fd, signals_fd, ready_fd[2];
     int settings_fd; /* to the state process there is; -1: none was started yet */
@@ -93,7 +93,7 @@ struct master {
     struct slot state, worker[CONF_WORKERS_MAX];
     struct site metrics, web;
     struct slot warden; /* runs this node's member of etcd */
-    struct warden_status_shm *warden_board;
+    struct warden_status_shm *warden_status;
     bool warden_ends;   /* it was asked to */
     uint8_t state_bits; /* as the state process said them last */
     bool
@@ -101,8 +101,8 @@ struct master {
     unsigned workers;
     struct process old[OLD_MAX];
     size_t old_count;
-    struct old_workers *adopted; /* NULL: workers do not outlive masters here */
-    uint64_t ready_ms;           /* when the node became ready; 0: it has not */
+    struct old_workers *old_workers; /* NULL: workers do not outlive masters here */
+    uint64_t ready_ms;               /* when the node became ready; 0: it has not */
     bool leaves; /* the master ends, and its workers go on under the next one */
 
     unsigned generation;

@@ -214,7 +214,7 @@ static void accept_worker(struct old_workers *set, uint64_t now_ms)
     } else if (errno != EAGAIN && errno != ECONNABORTED) {
         err_errno("accept", "an old worker");
         if (watch(set, EPOLL_CTL_MOD, set->listen_fd, NULL, 0))
-            set->accept_resume_ms = now_ms + HANDOVER_MSG_BEAT_MS;
+            set->accept_resume_ms = now_ms + HANDOVER_MSG_HEARTBEAT_MS;
     }
 }
 
@@ -225,16 +225,16 @@ static void accept_worker(struct old_workers *set, uint64_t now_ms)
 static void send_heartbeat(struct old_workers *set, enum handover_msg_state state,
                            uint64_t now_ms)
 {
-    const struct handover_msg_beat heartbeat = {state, zone_look()};
+    const struct handover_msg_heartbeat heartbeat = {state, timezone_read_offset()};
     uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    handover_msg_put_beat(&w, &heartbeat);
+    handover_msg_put_heartbeat(&w, &heartbeat);
     for (size_t i = 0; i < table_size(set); i++)
         if (set->worker[i].reported)
             (void)send(set->worker[i].fd, w.start, w.len, MSG_NOSIGNAL);
     set->state = state;
-    set->heartbeat_due_ms = now_ms + HANDOVER_MSG_BEAT_MS;
+    set->heartbeat_due_ms = now_ms + HANDOVER_MSG_HEARTBEAT_MS;
 }
 
 static void publish_stats(struct old_workers *set)
@@ -260,7 +260,7 @@ static void publish_stats(struct old_workers *set)
     set->changed = false;
 }
 
-void old_workers_turn(struct old_workers *set, enum handover_msg_state state,
+void old_workers_poll(struct old_workers *set, enum handover_msg_state state,
                       uint64_t now_ms)
 {
     struct epoll_event events[EVENTS];
@@ -309,7 +309,7 @@ bool old_workers_any(const struct old_workers *set)
     return set != NULL && (set->count > 0 || set->grace_end_ms != 0);
 }
 
-void old_workers_end(struct old_workers *set, int signo)
+void old_workers_stop(struct old_workers *set, int signo)
 {
     if (set == NULL)
         return;

@@ -31,7 +31,7 @@ void old_workers_close(struct old_workers *set);
 int old_workers_fd(const struct old_workers *set);
 /* Handles new connections, reports and worker exits without blocking, and sends `state`,
  * the status of the state process, in heartbeats. */
-void old_workers_turn(struct old_workers *set, enum handover_msg_state state,
+void old_workers_poll(struct old_workers *set, enum handover_msg_state state,
                       uint64_t now_ms);
 /* Returns when old_workers_poll() must next run even if no event arrives, or UINT64_MAX
  * for never. */
@@ -42,6 +42,6 @@ uint64_t old_workers_due_ms(const struct old_workers *set);
 bool old_workers_any(const struct old_workers *set);
 /* Sends the terminating signal `signo` to all connected old workers, and to any that
  * connect later. */
-void old_workers_end(struct old_workers *set, int signo);
+void old_workers_stop(struct old_workers *set, int signo);
 
 #endif

@@ -46,7 +46,7 @@ static void child_begin(const struct master *m, const struct slot *slot,
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     close(m->signals_fd);
-    old_workers_close(m->adopted);
+    old_workers_close(m->old_workers);
     close(m->ready_fd[0]);
     if (m->settings_fd >= 0)
         close(m->settings_fd);
@@ -92,8 +92,8 @@ static int state_child(const struct master *m, int settings_fd)
     close(m->ready_fd[1]);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    return state_main(m->conf, settings_fd, m->gauges, m->board, m->page_board,
-                      m->warden_board, &calls);
+    return state_main(m->conf, settings_fd, m->gauges, m->shm_status, m->shm_pages,
+                      m->warden_status, &calls);
 }
 
 static int metrics_child(const struct master *m)
@@ -101,7 +101,7 @@ static int metrics_child(const struct master *m)
     const struct metrics_start start = {.conf = m->conf,
                                         .figures = m->figures,
                                         .gauges = m->gauges,
-                                        .board = m->board,
+                                        .shm_status = m->shm_status,
                                         .listen_fd =
                                             listeners_fd(&m->listeners, LISTEN_METRICS)};
 
@@ -114,8 +114,8 @@ static int web_child(const struct master *m)
 {
     const struct web_start start = {.conf = m->conf,
                                     .figures = m->figures,
-                                    .board = m->board,
-                                    .page_board = m->page_board,
+                                    .shm_status = m->shm_status,
+                                    .shm_pages = m->shm_pages,
                                     .rates = m->rates,
                                     .listen_fd = listeners_fd(&m->listeners, LISTEN_WEB)};
 
@@ -228,7 +228,7 @@ void spawn_warden(struct master *m)
         child_begin(m, &m->warden, LISTEN_NOBODY);
         close(m->lock_fd);
         close(m->ready_fd[1]);
-        exit(warden_main(m->conf, m->warden_board));
+        exit(warden_main(m->conf, m->warden_status));
     }
     if (pid > 0)
         started(m, &m->warden, &m->warden.now, pid, 0);

@@ -265,12 +265,12 @@ enum handover_msg_state tree_state(const struct master *m, uint64_t now)
     const struct process *state = &m->state.now;
 
     if (state->pid == 0)
-        return HANDOVER_MSG_AWAY;
+        return HANDOVER_MSG_DOWN;
     if (state->ready)
-        return HANDOVER_MSG_SERVES;
+        return HANDOVER_MSG_SERVING;
     return m->state.backoff.ends > 0 || now > state->started_ms + RECOVERY_MAX_MS
-               ? HANDOVER_MSG_AWAY
-               : HANDOVER_MSG_RECOVERS;
+               ? HANDOVER_MSG_DOWN
+               : HANDOVER_MSG_RECOVERING;
 }
 
 /* True if the state process is recovering, and got on with it since the last beat. One that hangs takes no CPU time. */
@@ -278,7 +278,7 @@ static bool recovers(struct master *m, uint64_t now)
 {
     uint64_t before = m->recovery_us;
 
-    if (tree_state(m, now) != HANDOVER_MSG_RECOVERS)
+    if (tree_state(m, now) != HANDOVER_MSG_RECOVERING)
         return false;
     m->recovery_us = cpu_us(m->state.now.pid);
     return m->recovery_us > before;
@@ -426,7 +426,7 @@ static void state_ended(struct master *m, int status, uint64_t now)
 
     m->state.now.pid = 0;
     gauges_clear(m->gauges);
-    shm_status_clear(m->board);
+    shm_status_clear(m->shm_status);
     how_text(status, how, sizeof how);
     if (m->phase == PHASE_KILLED)
         return;
@@ -468,7 +468,7 @@ static void warden_ended(struct master *m, int status, uint64_t now)
     const struct process process = m->warden.now;
 
     m->warden.now.pid = 0;
-    warden_status_publish(m->warden_board, &(struct warden_status){.reason = ""});
+    warden_status_publish(m->warden_status, &(struct warden_status){.reason = ""});
     if (!m->warden_ends && warden_wanted(m))
         start_later(&m->warden, &process, status, now);
     m->warden_ends = false;

@@ -59,7 +59,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
         strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
         return answer(connection, MHD_HTTP_METHOD_NOT_ALLOWED, plain,
                       strdup("only GET and HEAD\n"));
-    shm_status_served(start->board, clock_mono_ms(), &served);
+    shm_status_readiness(start->shm_status, clock_mono_ms(), &served);
     if (strcmp(url, "/metrics") == 0)
         return answer(
             connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
@@ -68,7 +68,7 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
         return answer(connection,
                       served.reason == READINESS_YES ? MHD_HTTP_OK
                                                      : MHD_HTTP_SERVICE_UNAVAILABLE,
-                      plain, metrics_health(&served));
+                      plain, metrics_text_health(&served));
     return answer(connection, MHD_HTTP_NOT_FOUND, plain,
                   strdup("there are /metrics and /healthz\n"));
 }

@@ -19,7 +19,7 @@ struct metrics_start {
     const struct conf *conf;
     const struct figures *figures;
     const struct gauges *gauges;
-    const struct shm_status *board;
+    const struct shm_status *shm_status;
     int listen_fd; /* it takes it over */
 };
 

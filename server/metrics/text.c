@@ -358,7 +358,7 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     return NULL;
 }
 
-char *metrics_health(const struct readiness *readiness)
+char *metrics_text_health(const struct readiness *readiness)
 {
     char *text = NULL;
 

@@ -11,6 +11,6 @@ char *metrics_text(const char *node_name, const struct figures *figures,
                    const struct gauges *gauges, const struct readiness *readiness);
 /* Returns the body of /healthz: "ok", or "REASON: explanation" with the remedy on a
  * second line. The caller frees it. Returns NULL if out of memory. */
-char *metrics_health(const struct readiness *readiness);
+char *metrics_text_health(const struct readiness *readiness);
 
 #endif

@@ -18,16 +18,16 @@
 enum { WAIT_MS = 20 };
 
 /* Requests have sequence numbers. A response satisfies every request up to its number. */
-struct zone {
+struct timezone_shm {
     int fd; /* eventfd that signals a pending request */
     _Atomic uint32_t request_seq, response_seq;
     _Atomic int32_t utc_offset_s; /* local time minus UTC, in seconds */
 };
 
-struct zone *zone_new(void)
+struct timezone_shm *timezone_new(void)
 {
-    struct zone *zone = mmap(NULL, sizeof *zone, PROT_READ | PROT_WRITE,
-                             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct timezone_shm *zone = mmap(NULL, sizeof *zone, PROT_READ | PROT_WRITE,
+                                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     if (zone == MAP_FAILED) {
         err_errno("map", "memory for the time zone");
@@ -42,7 +42,7 @@ struct zone *zone_new(void)
     return zone;
 }
 
-int zone_fd(const struct zone *zone)
+int timezone_fd(const struct timezone_shm *zone)
 {
     return zone->fd;
 }
@@ -61,16 +61,16 @@ static int32_t utc_offset_at(int64_t unix_s)
     return localtime_r(&moment, &local) != NULL ? (int32_t)local.tm_gmtoff : 0;
 }
 
-struct zone_offset zone_look(void)
+struct timezone_offset timezone_read_offset(void)
 {
     const int64_t now = now_s();
 
     /* The C library rereads /etc/localtime only in tzset(), and only if TZ is unset. */
     tzset();
-    return (struct zone_offset){now, utc_offset_at(now)};
+    return (struct timezone_offset){now, utc_offset_at(now)};
 }
 
-void zone_answer(struct zone *zone)
+void timezone_respond(struct timezone_shm *zone)
 {
     uint64_t requests;
     uint32_t seq;
@@ -78,18 +78,18 @@ void zone_answer(struct zone *zone)
     if (read(zone->fd, &requests, sizeof requests) != sizeof requests)
         return;
     seq = atomic_load(&zone->request_seq);
-    atomic_store(&zone->utc_offset_s, zone_look().east_s);
+    atomic_store(&zone->utc_offset_s, timezone_read_offset().utc_offset_s);
     atomic_store(&zone->response_seq, seq);
     syscall(SYS_futex, &zone->response_seq, FUTEX_WAKE, INT32_MAX, NULL, NULL, 0);
 }
 
-static bool has_response(const struct zone *zone, uint32_t seq)
+static bool has_response(const struct timezone_shm *zone, uint32_t seq)
 {
     return (int32_t)(atomic_load(&zone->response_seq) - seq) >= 0;
 }
 
 /* Returns false if the master does not respond within WAIT_MS. */
-static bool wait_for_response(struct zone *zone, uint32_t seq)
+static bool wait_for_response(struct timezone_shm *zone, uint32_t seq)
 {
     const uint64_t end = clock_mono_ms() + WAIT_MS;
 
@@ -120,13 +120,13 @@ static void set_fixed_offset(int32_t utc_offset_s)
         tzset();
 }
 
-void zone_use(const struct zone_offset *offset)
+void timezone_apply_offset(const struct timezone_offset *offset)
 {
-    if (utc_offset_at(offset->unix_s) != offset->east_s)
-        set_fixed_offset(offset->east_s);
+    if (utc_offset_at(offset->unix_s) != offset->utc_offset_s)
+        set_fixed_offset(offset->utc_offset_s);
 }
 
-void zone_follow(struct zone *zone)
+void timezone_refresh(struct timezone_shm *zone)
 {
     static uint32_t timed_out; /* number of the request that timed out; 0 if none */
     const uint64_t one = 1;
@@ -137,5 +137,6 @@ void zone_follow(struct zone *zone)
         return;
     timed_out = wait_for_response(zone, seq) ? 0 : seq;
     if (timed_out == 0)
-        zone_use(&(struct zone_offset){now_s(), atomic_load(&zone->utc_offset_s)});
+        timezone_apply_offset(
+            &(struct timezone_offset){now_s(), atomic_load(&zone->utc_offset_s)});
 }

@@ -130,7 +130,7 @@ void web_connections_notify(void *arg, struct MHD_Connection *connection,
         remove_connection(*socket_context);
 }
 
-bool web_connections_are_many(const struct web_connections *conns)
+bool web_connections_near_limit(const struct web_connections *conns)
 {
     return conns->connections > conns->connections_max / 10 * 9;
 }
@@ -172,8 +172,8 @@ static ssize_t read_stream(void *arg, uint64_t position, char *to, size_t max)
     return (ssize_t)left;
 }
 
-struct MHD_Response *web_connections_stream(struct web_connections *conns,
-                                            struct MHD_Connection *connection)
+struct MHD_Response *web_connections_open_stream(struct web_connections *conns,
+                                                 struct MHD_Connection *connection)
 {
     enum { BLOCK = 4096 }; /* bytes that libmicrohttpd requests at a time */
     const union MHD_ConnectionInfo *info =
@@ -192,7 +192,8 @@ struct MHD_Response *web_connections_stream(struct web_connections *conns,
     return response;
 }
 
-void web_connections_send(struct web_connections *conns, const char *text, size_t len)
+void web_connections_broadcast(struct web_connections *conns, const char *text,
+                               size_t len)
 {
     struct event *event = malloc(sizeof *event + len);
 
@@ -210,7 +211,7 @@ void web_connections_send(struct web_connections *conns, const char *text, size_
     }
 }
 
-void web_connections_end_slow(struct web_connections *conns, uint64_t now_ms)
+void web_connections_close_slow(struct web_connections *conns, uint64_t now_ms)
 {
     for (struct web_connection *conn = conns->oldest; conn != NULL; conn = conn->newer)
         if (conn->event != NULL && !conn->suspended &&

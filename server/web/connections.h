@@ -28,17 +28,18 @@ void web_connections_notify(void *arg, struct MHD_Connection *connection,
                             enum MHD_ConnectionNotificationCode what);
 
 /* Returns true above 90% of the connection limit, when keep-alive should be refused. */
-bool web_connections_are_many(const struct web_connections *conns);
+bool web_connections_near_limit(const struct web_connections *conns);
 
 /* Starts an event stream on the connection. Returns the response to queue, which the
  * caller destroys, or NULL if there are too many streams or memory is exhausted. */
-struct MHD_Response *web_connections_stream(struct web_connections *conns,
-                                            struct MHD_Connection *connection);
+struct MHD_Response *web_connections_open_stream(struct web_connections *conns,
+                                                 struct MHD_Connection *connection);
 
 /* Sends a copy of the event to all streams. If out of memory, the event is dropped. */
-void web_connections_send(struct web_connections *conns, const char *text, size_t len);
+void web_connections_broadcast(struct web_connections *conns, const char *text,
+                               size_t len);
 /* Disconnects viewers that have spent more than WEB_CONNECTIONS_SLOW_MS on one event.
  * now_ms is a recent clock_mono_ms(). */
-void web_connections_end_slow(struct web_connections *conns, uint64_t now_ms);
+void web_connections_close_slow(struct web_connections *conns, uint64_t now_ms);
 
 #endif

@@ -13,20 +13,20 @@
 enum {
     HOUR_POINTS = 60,
     DAY_POINTS = 144,
-    MINUTES_PER_POINT = RATES_MINUTES / DAY_POINTS
+    MINUTES_PER_POINT = CALL_RATES_MINUTES / DAY_POINTS
 };
 
 /* ---- call rates ---- */
 
-static json_t *hour_series(const struct rates *rates)
+static json_t *hour_series(const struct call_rates *rates)
 {
     json_t *list = json_array();
 
     for (unsigned ago = HOUR_POINTS; ago-- > 0;) {
-        uint32_t calls = rates_ago(rates, ago);
+        uint32_t calls = call_rates_get(rates, ago);
 
-        json_array_append_new(list,
-                              calls == RATES_UNKNOWN ? json_null() : json_integer(calls));
+        json_array_append_new(list, calls == CALL_RATES_UNKNOWN ? json_null()
+                                                                : json_integer(calls));
     }
     return list;
 }
@@ -34,14 +34,14 @@ static json_t *hour_series(const struct rates *rates)
 /* Returns the average calls per minute, to one decimal, over the ten minutes that end
  * `ago` minutes back. Unknown minutes are skipped; the result is null if all are
  * unknown. */
-static json_t *average(const struct rates *rates, unsigned ago)
+static json_t *average(const struct call_rates *rates, unsigned ago)
 {
     uint64_t sum = 0, known = 0, tenths;
 
     for (unsigned i = 0; i < MINUTES_PER_POINT; i++) {
-        uint32_t calls = rates_ago(rates, ago + i);
+        uint32_t calls = call_rates_get(rates, ago + i);
 
-        if (calls == RATES_UNKNOWN)
+        if (calls == CALL_RATES_UNKNOWN)
             continue;
         sum += calls;
         known++;
@@ -53,7 +53,7 @@ static json_t *average(const struct rates *rates, unsigned ago)
                             : json_real((double)tenths / 10);
 }
 
-static json_t *day_series(const struct rates *rates)
+static json_t *day_series(const struct call_rates *rates)
 {
     json_t *list = json_array();
 
@@ -65,16 +65,17 @@ static json_t *day_series(const struct rates *rates)
 /* ---- node status ---- */
 
 static enum verdict_word compute_verdict(const json_t *document,
-                                         const struct web_facts *input, json_t **problems)
+                                         const struct overview_json_input *input,
+                                         json_t **problems)
 {
     const json_t *disk = json_object_get(document, "disk");
     const struct verdict_around around = {.free = (uint64_t)json_get_number(disk, "free"),
                                           .size = (uint64_t)json_get_number(disk, "size"),
                                           .now_ms = input->now_ms};
 
-    if (input->served->reason == READINESS_AWAY ||
-        input->served->reason == READINESS_HANGS)
-        return verdict_of_unserved(input->served, problems);
+    if (input->readiness->reason == READINESS_AWAY ||
+        input->readiness->reason == READINESS_HANGS)
+        return verdict_of_unserved(input->readiness, problems);
     return verdict_of(json_object_get(document, "status"),
                       json_object_get(document, "peers"), &around, problems);
 }
@@ -102,9 +103,10 @@ static json_t *counters_of(const json_t *document)
     return list;
 }
 
-char *web_text(const struct web_facts *input)
+char *overview_json_render(const struct overview_json_input *input)
 {
-    json_t *document = json_loads(input->board, 0, NULL), *problems = NULL, *overview;
+    json_t *document = json_loads(input->status_json, 0, NULL), *problems = NULL,
+           *overview;
     const json_t *status = json_object_get(document, "status");
     enum verdict_word verdict = compute_verdict(document, input, &problems);
     char *text;
@@ -115,7 +117,7 @@ char *web_text(const struct web_facts *input)
         input->running, "verdict", verdict_name(verdict), "problems", problems, "numbers",
         json_get_text(status, "numbers", ""), "peers", peers_of(status), "counters",
         counters_of(document), "more", json_get_true(document, "more"), "calls", "open",
-        (json_int_t)input->open, "hour", hour_series(input->rates), "day",
+        (json_int_t)input->open_calls, "hour", hour_series(input->rates), "day",
         day_series(input->rates));
     text = overview != NULL ? json_dumps(overview, JSON_COMPACT | JSON_REAL_PRECISION(6))
                             : NULL;
@@ -192,7 +194,7 @@ void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX])
             name, name);
 }
 
-void web_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX])
+void web_security_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX])
 {
     static const char fixed[] =
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "

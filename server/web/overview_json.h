@@ -21,18 +21,18 @@
 #include "replica/health/readiness.h"
 #include "server/web/call_rates.h"
 
-struct web_facts {
+struct overview_json_input {
     /* latest document from replica/shm/status.h; "" if there is none yet */
-    const char *board;
+    const char *status_json;
     bool running; /* status_json comes from a state process that is still running */
-    const struct readiness *served;
-    uint64_t open; /* calls in progress */
-    const struct rates *rates;
+    const struct readiness *readiness;
+    uint64_t open_calls; /* calls in progress */
+    const struct call_rates *rates;
     uint64_t now_ms; /* wall clock */
 };
 
 /* Returns the JSON document, which the caller frees, or NULL if out of memory. */
-char *web_text(const struct web_facts *input);
+char *overview_json_render(const struct overview_json_input *input);
 
 /* Returns true if a request with this Host header (NULL if absent) may be served. This
  * guards a loopback listener against DNS rebinding, where a hostile site points its own
@@ -49,6 +49,6 @@ void web_host_refusal(const char *host, char text[WEB_REFUSAL_MAX]);
 /* Writes the Content-Security-Policy. `embed` lists the origins that may show the page in
  * a frame, as in struct conf. If it is "", none may, except for our own origin if
  * allow_self is true. */
-void web_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX]);
+void web_security_policy(const char *embed, bool allow_self, char text[WEB_POLICY_MAX]);
 
 #endif

@@ -47,14 +47,14 @@ static json_t *display_name(const struct conf_page *page,
  * takes precedence over a pattern; among patterns, the first wins. */
 static bool is_shown_elsewhere(const struct conf_pages *pages,
                                const struct conf_page *page,
-                               const struct page_totals *totals, size_t i)
+                               const struct shm_pages_totals *totals, size_t i)
 {
-    const struct page_total *total = &totals->total[i];
+    const struct shm_pages_total *total = &totals->total[i];
 
     if (!has_star(&pages->counter[total->pattern]))
         return false;
     for (size_t j = 0; j < totals->count; j++) {
-        const struct page_total *other = &totals->total[j];
+        const struct shm_pages_total *other = &totals->total[j];
 
         if (other->pattern - page->first < page->count && j != i &&
             strcmp(other->name, total->name) == 0 &&
@@ -65,12 +65,12 @@ static bool is_shown_elsewhere(const struct conf_pages *pages,
 }
 
 static json_t *counters_of(const struct conf_pages *pages, const struct conf_page *page,
-                           const struct page_totals *totals)
+                           const struct shm_pages_totals *totals)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < totals->count; i++) {
-        const struct page_total *total = &totals->total[i];
+        const struct shm_pages_total *total = &totals->total[i];
 
         if (total->pattern - page->first >= page->count ||
             is_shown_elsewhere(pages, page, totals, i))
@@ -105,7 +105,7 @@ static void hide_votes(json_t *counters)
     }
     json_array_foreach(counters, i, counter)
     {
-        double share = sum > 0 ? PAGE_TEXT_WHOLE * votes_of(counter) / sum : 0;
+        double share = sum > 0 ? PAGE_JSON_SHARE_SCALE * votes_of(counter) / sum : 0;
 
         json_object_set_new(counter, "total", json_integer((json_int_t)(share + 0.5)));
     }
@@ -154,8 +154,8 @@ static json_t *settings_of(const struct conf_page *page)
     return document;
 }
 
-char *page_text(const struct conf_pages *pages, const struct conf_page *page,
-                const struct page_facts *input)
+char *page_json_render(const struct conf_pages *pages, const struct conf_page *page,
+                       const struct page_json_input *input)
 {
     json_t *document = settings_of(page),
            *counters = counters_of(pages, page, input->totals);
@@ -165,19 +165,19 @@ char *page_text(const struct conf_pages *pages, const struct conf_page *page,
         hide_votes(counters);
     json_object_set_new(document, "version", json_string(TALLY_VERSION));
     json_object_set_new(document, "fresh", json_boolean(input->fresh));
-    json_object_set_new(document, "again", json_integer(input->again_ms));
+    json_object_set_new(document, "again", json_integer(input->poll_ms));
     json_object_set_new(document, "counters", counters);
     text = document != NULL ? json_dumps(document, JSON_COMPACT) : NULL;
     json_decref(document);
     return text;
 }
 
-unsigned page_again_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms)
+unsigned page_json_poll_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms)
 {
     uint64_t viewers = elapsed_ms > 0 ? requests * poll_ms / elapsed_ms : 0;
-    uint64_t wait_ms = viewers * 1000 / PAGE_ASKED_MAX;
+    uint64_t wait_ms = viewers * 1000 / PAGE_JSON_RATE_MAX;
 
-    return wait_ms < PAGE_AGAIN_MS       ? PAGE_AGAIN_MS
-           : wait_ms > PAGE_AGAIN_MAX_MS ? PAGE_AGAIN_MAX_MS
-                                         : (unsigned)wait_ms;
+    return wait_ms < PAGE_JSON_POLL_MS       ? PAGE_JSON_POLL_MS
+           : wait_ms > PAGE_JSON_POLL_MAX_MS ? PAGE_JSON_POLL_MAX_MS
+                                             : (unsigned)wait_ms;
 }

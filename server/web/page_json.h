@@ -18,26 +18,27 @@
 #include "replica/shm/pages.h"
 
 enum {
-    PAGE_TEXT_WHOLE = 10000,
-    PAGE_AGAIN_MS = 1000,
+    PAGE_JSON_SHARE_SCALE = 10000,
+    PAGE_JSON_POLL_MS = 1000,
     /* Longest poll interval: below the 10 s after which a page shows itself as stale. */
-    PAGE_AGAIN_MAX_MS = 5000,
-    PAGE_ASKED_MAX = 2000, /* target for polls per second, across all viewers */
+    PAGE_JSON_POLL_MAX_MS = 5000,
+    PAGE_JSON_RATE_MAX = 2000, /* target for polls per second, across all viewers */
 };
 
-struct page_facts {
-    const struct page_totals *totals; /* the totals of all pages, not just this one */
+struct page_json_input {
+    const struct shm_pages_totals
+        *totals; /* the totals of all pages, not just this one */
     bool fresh;
-    unsigned again_ms;
+    unsigned poll_ms;
 };
 
 /* Returns the JSON document, which the caller frees, or NULL if out of memory. */
-char *page_text(const struct conf_pages *pages, const struct conf_page *page,
-                const struct page_facts *input);
+char *page_json_render(const struct conf_pages *pages, const struct conf_page *page,
+                       const struct page_json_input *input);
 
 /* Returns the poll interval that keeps all viewers together within PAGE_JSON_RATE_MAX
  * requests per second, given that `requests` arrived in the last elapsed_ms while the
  * interval was poll_ms. */
-unsigned page_again_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms);
+unsigned page_json_poll_ms(uint64_t requests, uint64_t elapsed_ms, unsigned poll_ms);
 
 #endif

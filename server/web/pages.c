@@ -26,7 +26,7 @@ struct web_pages {
     const struct shm_status *shm_status;
     const struct shm_pages *shm_pages;
     uint64_t patterns_id; /* id of this process's struct conf_page_patterns */
-    struct page_totals totals;
+    struct shm_pages_totals totals;
     uint64_t requests, since_ms;
     unsigned poll_ms;
     struct page_cache cache[CONF_PAGES_MAX]; /* indexed like conf->page */
@@ -46,10 +46,10 @@ static bool open_page(struct page_cache *cache, const struct conf_page *page)
 {
     const struct web_file *file = find_page_html();
 
-    web_policy(conf_page_text(page, CONF_PAGE_EMBED), true, cache->policy);
+    web_security_policy(conf_page_text(page, CONF_PAGE_EMBED), true, cache->policy);
     if (file != NULL)
-        cache->html =
-            web_answer(cache->policy, file->bytes, file->len, file->type, "no-cache");
+        cache->html = web_response_new(cache->policy, file->bytes, file->len, file->type,
+                                       "no-cache");
     return cache->html != NULL;
 }
 
@@ -67,7 +67,7 @@ struct web_pages *web_pages_new(const struct conf *conf,
     pages->conf = &conf->pages;
     pages->shm_status = shm_status;
     pages->shm_pages = shm_pages;
-    pages->poll_ms = PAGE_AGAIN_MS;
+    pages->poll_ms = PAGE_JSON_POLL_MS;
     /* No cleanup: the process is about to exit. */
     for (size_t i = 0; i < conf->pages.count; i++)
         if (!open_page(&pages->cache[i], &conf->pages.page[i]))
@@ -84,7 +84,7 @@ static void count_poll(struct web_pages *pages, uint64_t now_ms)
     pages->requests++;
     if (elapsed_ms < pages->poll_ms)
         return;
-    pages->poll_ms = page_again_ms(pages->requests, elapsed_ms, pages->poll_ms);
+    pages->poll_ms = page_json_poll_ms(pages->requests, elapsed_ms, pages->poll_ms);
     pages->requests = 0;
     pages->since_ms = now_ms;
 }
@@ -95,7 +95,7 @@ static bool is_fresh(const struct web_pages *pages, uint64_t now_ms)
 {
     struct readiness readiness;
 
-    shm_status_served(pages->shm_status, now_ms, &readiness);
+    shm_status_readiness(pages->shm_status, now_ms, &readiness);
     return readiness.reason == READINESS_YES || readiness.reason >= READINESS_WORKERS;
 }
 
@@ -106,7 +106,7 @@ static void refresh_json(struct web_pages *pages, size_t i, uint64_t now_ms)
 {
     struct page_cache *cache = &pages->cache[i];
     uint64_t version = shm_pages_version(pages->shm_pages);
-    struct page_facts input = {.totals = &pages->totals, .again_ms = pages->poll_ms};
+    struct page_json_input input = {.totals = &pages->totals, .poll_ms = pages->poll_ms};
     struct MHD_Response *json = NULL;
     char *text;
 
@@ -114,15 +114,15 @@ static void refresh_json(struct web_pages *pages, size_t i, uint64_t now_ms)
         now_ms - cache->built_ms < CACHE_MS)
         return;
     if (!shm_pages_read(pages->shm_pages, &pages->totals) ||
-        pages->totals.id != pages->patterns_id)
+        pages->totals.patterns_id != pages->patterns_id)
         return;
     input.fresh = is_fresh(pages, now_ms);
-    text = page_text(pages->conf, &pages->conf->page[i], &input);
+    text = page_json_render(pages->conf, &pages->conf->page[i], &input);
     /* s-maxage lets a caching proxy serve any number of viewers with one request a
      * second. */
     if (text != NULL)
-        json = web_answer(cache->policy, text, strlen(text), "application/json",
-                          "max-age=0, s-maxage=1");
+        json = web_response_new(cache->policy, text, strlen(text), "application/json",
+                                "max-age=0, s-maxage=1");
     free(text);
     if (json == NULL)
         return;
@@ -143,7 +143,7 @@ static enum MHD_Result redirect(const struct web_pages *pages,
     const char *look =
         MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "look");
     struct MHD_Response *response =
-        web_answer(pages->cache[0].policy, "", 0, "text/plain", "no-cache");
+        web_response_new(pages->cache[0].policy, "", 0, "text/plain", "no-cache");
     char to[CONF_PAGE_NAME_MAX + 32];
     enum MHD_Result queued;
 
@@ -160,7 +160,8 @@ static enum MHD_Result redirect(const struct web_pages *pages,
     return queued;
 }
 
-enum MHD_Result web_pages_lead(struct web_pages *pages, struct MHD_Connection *connection)
+enum MHD_Result web_pages_redirect(struct web_pages *pages,
+                                   struct MHD_Connection *connection)
 {
     return redirect(pages, connection, pages->conf->page[0].name);
 }
@@ -169,8 +170,8 @@ static enum MHD_Result respond_unavailable(const struct web_pages *pages,
                                            struct MHD_Connection *connection)
 {
     static const char body[] = "the node starts: ask again\n";
-    struct MHD_Response *response = web_answer(pages->cache[0].policy, body,
-                                               sizeof body - 1, "text/plain", "no-store");
+    struct MHD_Response *response = web_response_new(
+        pages->cache[0].policy, body, sizeof body - 1, "text/plain", "no-store");
     enum MHD_Result queued;
 
     if (response == NULL)
@@ -181,8 +182,8 @@ static enum MHD_Result respond_unavailable(const struct web_pages *pages,
     return queued;
 }
 
-bool web_pages_answer(struct web_pages *pages, struct MHD_Connection *connection,
-                      const char *url, uint64_t now_ms, enum MHD_Result *queued)
+bool web_pages_respond(struct web_pages *pages, struct MHD_Connection *connection,
+                       const char *url, uint64_t now_ms, enum MHD_Result *queued)
 {
     const char *name = url + (url[0] == '/' ? 1 : 0), *rest = name + strcspn(name, "./");
     const struct conf_page *page =

@@ -21,11 +21,11 @@ struct web_pages *web_pages_new(const struct conf *conf,
 /* Serves the request if the path `url` belongs to a page, sets *queued to the result for
  * libmicrohttpd, and returns true. Returns false for any other path. now_ms is from
  * clock_mono_ms(). */
-bool web_pages_answer(struct web_pages *pages, struct MHD_Connection *connection,
-                      const char *url, uint64_t now_ms, enum MHD_Result *queued);
+bool web_pages_respond(struct web_pages *pages, struct MHD_Connection *connection,
+                       const char *url, uint64_t now_ms, enum MHD_Result *queued);
 
 /* Redirects the viewer to the first configured page. */
-enum MHD_Result web_pages_lead(struct web_pages *pages,
-                               struct MHD_Connection *connection);
+enum MHD_Result web_pages_redirect(struct web_pages *pages,
+                                   struct MHD_Connection *connection);
 
 #endif

@@ -2,8 +2,8 @@
 
 #include <stdint.h>
 
-void web_answer_headers(struct MHD_Response *response, const char *policy,
-                        const char *type, const char *caching)
+void web_response_add_headers(struct MHD_Response *response, const char *policy,
+                              const char *type, const char *caching)
 {
     const char *const headers[][2] = {{MHD_HTTP_HEADER_CONTENT_TYPE, type},
                                       {MHD_HTTP_HEADER_CACHE_CONTROL, caching},
@@ -16,13 +16,13 @@ void web_answer_headers(struct MHD_Response *response, const char *policy,
         (void)MHD_add_response_header(response, headers[i][0], headers[i][1]);
 }
 
-struct MHD_Response *web_answer(const char *policy, const void *bytes, size_t len,
-                                const char *type, const char *caching)
+struct MHD_Response *web_response_new(const char *policy, const void *bytes, size_t len,
+                                      const char *type, const char *caching)
 {
     struct MHD_Response *response = MHD_create_response_from_buffer(
         len, (void *)(uintptr_t)bytes, MHD_RESPMEM_MUST_COPY);
 
     if (response != NULL)
-        web_answer_headers(response, policy, type, caching);
+        web_response_add_headers(response, policy, type, caching);
     return response;
 }

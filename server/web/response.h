@@ -7,12 +7,12 @@
 
 /* Adds the common headers. `policy` is the Content-Security-Policy from
  * web_security_policy(), `type` the Content-Type and `caching` the Cache-Control. */
-void web_answer_headers(struct MHD_Response *response, const char *policy,
-                        const char *type, const char *caching);
+void web_response_add_headers(struct MHD_Response *response, const char *policy,
+                              const char *type, const char *caching);
 
 /* Returns a response with a copy of `bytes` and the common headers, or NULL if out of
  * memory. The caller destroys it. */
-struct MHD_Response *web_answer(const char *policy, const void *bytes, size_t len,
-                                const char *type, const char *caching);
+struct MHD_Response *web_response_new(const char *policy, const void *bytes, size_t len,
+                                      const char *type, const char *caching);
 
 #endif

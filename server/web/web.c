@@ -33,7 +33,7 @@ enum {
     FILES_MAX = 8,
     CLOSING_MAX =
         64, /* allowance for connections that are shut down but not yet closed */
-    DESCRIPTORS = WEB_CONNECTIONS + CLOSING_MAX + 32,
+    DESCRIPTORS = WEB_CONNECTIONS_MAX + CLOSING_MAX + 32,
     NICE = 10, /* lower priority than the processes that handle calls */
 };
 
@@ -58,8 +58,8 @@ static enum MHD_Result respond_error(const struct web *w,
                                      struct MHD_Connection *connection, unsigned code,
                                      const char *message)
 {
-    struct MHD_Response *response = web_answer(w->policy, message, strlen(message),
-                                               "text/plain; charset=utf-8", "no-store");
+    struct MHD_Response *response = web_response_new(
+        w->policy, message, strlen(message), "text/plain; charset=utf-8", "no-store");
     enum MHD_Result queued;
 
     if (response == NULL)
@@ -75,14 +75,15 @@ static enum MHD_Result respond_error(const struct web *w,
 
 static enum MHD_Result respond_stream(struct web *w, struct MHD_Connection *connection)
 {
-    struct MHD_Response *response = web_connections_stream(w->connections, connection);
+    struct MHD_Response *response =
+        web_connections_open_stream(w->connections, connection);
     enum MHD_Result queued;
 
     if (response == NULL)
         return respond_error(w, connection, MHD_HTTP_SERVICE_UNAVAILABLE,
                              "too many viewers: try again later\n");
-    web_answer_headers(response, w->policy, "text/event-stream",
-                       "no-store, no-transform");
+    web_response_add_headers(response, w->policy, "text/event-stream",
+                             "no-store, no-transform");
     /* Without this header, nginx would buffer the events. */
     (void)MHD_add_response_header(response, "X-Accel-Buffering", "no");
     queued = MHD_queue_response(connection, MHD_HTTP_OK, response);
@@ -95,7 +96,7 @@ static enum MHD_Result respond_stream(struct web *w, struct MHD_Connection *conn
  * checked for a body, so responding at once avoids reading one. */
 static bool may_keep_alive(const struct web *w, struct MHD_Connection *connection)
 {
-    return !web_connections_are_many(w->connections) &&
+    return !web_connections_near_limit(w->connections) &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
                                        MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
@@ -135,10 +136,10 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
         web_host_refusal(host, message);
         return respond_error(w, connection, MHD_HTTP_MISDIRECTED_REQUEST, message);
     }
-    if (web_pages_answer(w->pages, connection, url, clock_mono_ms(), &queued))
+    if (web_pages_respond(w->pages, connection, url, clock_mono_ms(), &queued))
         return queued;
     if (!overview && strcmp(url, "/") == 0)
-        return web_pages_lead(w->pages, connection);
+        return web_pages_redirect(w->pages, connection);
     if (overview && strcmp(url, "/api/now") == 0 && w->overview_response != NULL)
         return MHD_queue_response(connection, MHD_HTTP_OK, w->overview_response);
     if (overview && strcmp(url, "/api/events") == 0 && get)
@@ -156,19 +157,19 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection,
 static char *render_overview(struct web *w, uint64_t now_ms)
 {
     struct readiness readiness;
-    struct web_facts input = {.board = w->status_json,
-                              .served = &readiness,
-                              .rates = w->start->rates,
-                              .now_ms = clock_wall_ms()};
+    struct overview_json_input input = {.status_json = w->status_json,
+                                        .readiness = &readiness,
+                                        .rates = w->start->rates,
+                                        .now_ms = clock_wall_ms()};
     struct figures_worker sum;
 
     figures_sum(w->start->figures, &sum);
-    rates_note(w->start->rates, now_ms, figures_read(&sum.taken));
+    call_rates_sample(w->start->rates, now_ms, figures_read(&sum.taken));
     /* If no state process is running, w->status_json keeps the last document read. */
-    input.running = shm_status_read(w->start->board, w->status_json);
-    shm_status_served(w->start->board, now_ms, &readiness);
-    input.open = figures_read(&sum.open);
-    return web_text(&input);
+    input.running = shm_status_read(w->start->shm_status, w->status_json);
+    shm_status_readiness(w->start->shm_status, now_ms, &readiness);
+    input.open_calls = figures_read(&sum.open);
+    return overview_json_render(&input);
 }
 
 static void send_event(struct web *w, uint64_t now_ms)
@@ -178,7 +179,7 @@ static void send_event(struct web *w, uint64_t now_ms)
 
     if (len < 0)
         return;
-    web_connections_send(w->connections, event, (size_t)len);
+    web_connections_broadcast(w->connections, event, (size_t)len);
     free(event);
     w->sent_ms = now_ms;
 }
@@ -188,7 +189,7 @@ static void refresh_overview(struct web *w, uint64_t now_ms)
     char *text = render_overview(w, now_ms);
     struct MHD_Response *response;
 
-    web_connections_end_slow(w->connections, now_ms);
+    web_connections_close_slow(w->connections, now_ms);
     if (text == NULL)
         return;
     if (w->overview_json != NULL && strcmp(text, w->overview_json) == 0) {
@@ -199,7 +200,8 @@ static void refresh_overview(struct web *w, uint64_t now_ms)
     }
     free(w->overview_json);
     w->overview_json = text;
-    response = web_answer(w->policy, text, strlen(text), "application/json", "no-store");
+    response =
+        web_response_new(w->policy, text, strlen(text), "application/json", "no-store");
     if (response != NULL) {
         if (w->overview_response != NULL)
             MHD_destroy_response(w->overview_response);
@@ -226,7 +228,7 @@ static bool open_files(struct web *w)
         const struct web_file *file = &web_files[i];
 
         w->file[i] =
-            web_answer(w->policy, file->bytes, file->len, file->type, "no-cache");
+            web_response_new(w->policy, file->bytes, file->len, file->type, "no-cache");
         if (w->file[i] == NULL)
             return false;
     }
@@ -235,14 +237,14 @@ static bool open_files(struct web *w)
 
 static bool open_server(struct web *w)
 {
-    w->connections = web_connections_new(WEB_VIEWERS, WEB_CONNECTIONS);
-    w->pages = web_pages_new(w->start->conf, w->start->board, w->start->page_board);
+    w->connections = web_connections_new(WEB_STREAMS_MAX, WEB_CONNECTIONS_MAX);
+    w->pages = web_pages_new(w->start->conf, w->start->shm_status, w->start->shm_pages);
     if (w->connections == NULL || w->pages == NULL || !open_files(w))
         return false;
     w->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, w,
         MHD_OPTION_LISTEN_SOCKET, w->start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
-        (unsigned)(WEB_CONNECTIONS + CLOSING_MAX), MHD_OPTION_CONNECTION_TIMEOUT,
+        (unsigned)(WEB_CONNECTIONS_MAX + CLOSING_MAX), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
         MHD_OPTION_NOTIFY_CONNECTION, web_connections_notify, w->connections,
         MHD_OPTION_END);
@@ -287,7 +289,7 @@ int web_main(const struct web_start *start)
     sigaddset(&term, SIGTERM);
     web.start = start;
     web.on_loopback = on_loopback(&start->conf->web.listen);
-    web_policy(start->conf->web_embed, false, web.policy);
+    web_security_policy(start->conf->web_embed, false, web.policy);
     json_object_seed(0); /* Seeding reads a file, so it must precede the sandbox. */
     if (sandbox_drop_rights() != ERR_OK)
         return 1;

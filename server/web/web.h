@@ -13,19 +13,19 @@
 #include "server/web/call_rates.h"
 
 enum {
-    WEB_VIEWERS = 1000, /* concurrent event streams; further ones are refused */
+    WEB_STREAMS_MAX = 1000, /* concurrent event streams; further ones are refused */
     /* all connections, including streams; a further one evicts the oldest that is not
      * streaming */
-    WEB_CONNECTIONS = 1200,
+    WEB_CONNECTIONS_MAX = 1200,
 };
 
 /* What the master prepares before forking. All of it must outlive web_main(). */
 struct web_start {
     const struct conf *conf;
     const struct figures *figures;
-    const struct shm_status *board;
-    const struct shm_pages *page_board;
-    struct rates *rates;
+    const struct shm_status *shm_status;
+    const struct shm_pages *shm_pages;
+    struct call_rates *rates;
     int listen_fd; /* web_main() takes ownership */
 };
 

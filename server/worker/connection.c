@@ -99,7 +99,7 @@ void conn_close(struct conn *c)
     close(c->watch.fd); /* The only descriptor of this socket, so epoll forgets it too. */
     c->watch.fd = -1;
     drop_question(c);
-    leases_end(&w->holders, &c->holder, client_asks(w->client), w->now_ms);
+    leases_release(&w->leases, &c->leases, client_asks(w->client), w->now_ms);
     timers_stop(w->timers, &c->timer);
     call_free(c->call);
     free(c->unsent);
@@ -210,13 +210,13 @@ static struct id conn_hold(struct conn *c, const struct msg_request *request)
 {
     struct worker *w = c->worker;
 
-    if (id_is_zero(&c->holder.id))
-        c->holder.id = draw_id(w);
-    if (request->verb == VERB_LIMIT && request->max > 0 && c->holder.due_ms == 0) {
-        leases_add(&w->holders, &c->holder, w->now_ms);
+    if (id_is_zero(&c->leases.id))
+        c->leases.id = draw_id(w);
+    if (request->verb == VERB_LIMIT && request->max > 0 && c->leases.due_ms == 0) {
+        leases_add(&w->leases, &c->leases, w->now_ms);
         conn_probe(c, &probing_of_places);
     }
-    return c->holder.id;
+    return c->leases.id;
 }
 
 /* asks.c bounds the time for an answer. False without memory. */
@@ -263,7 +263,7 @@ static void conn_act(struct conn *c, struct call_todo *todo)
                 call_eof(c->call, todo);
                 continue;
             }
-            if (todo->ms == UINT_MAX && c->holder.due_ms == 0)
+            if (todo->ms == UINT_MAX && c->leases.due_ms == 0)
                 conn_probe(c, &probing_of_waits);
             else if (todo->ms == UINT_MAX)
                 c->whole_ms = UINT64_MAX; /* A place lasts as long as its call. */

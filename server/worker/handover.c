@@ -17,26 +17,26 @@ void handover_init(struct handover *handover, const struct conf *conf, int epoll
                    void *event, uint64_t now_ms)
 {
     *handover = (struct handover){
-        .gap = {.answer_ms = conf->answer_ms, .drain_ms = conf->drain_ms},
+        .wait = {.answer_ms = conf->answer_ms, .drain_ms = conf->drain_ms},
         .epoll = epoll,
         .event = event,
         .fd = -1,
-        .told = {.started_ms = now_ms, .version = TALLY_VERSION}};
+        .report = {.started_ms = now_ms, .version = TALLY_VERSION}};
 }
 
 void handover_begin(struct handover *handover, uint64_t now_ms)
 {
-    if (handover->is)
+    if (handover->is_old)
         return;
-    handover->is = true;
-    handover_wait_lose_master(&handover->gap, now_ms);
+    handover->is_old = true;
+    handover_wait_on_master_exit(&handover->wait, now_ms);
 }
 
 static void disconnect(struct handover *handover, uint64_t now_ms)
 {
     close(handover->fd);
     handover->fd = -1;
-    handover_wait_lose_master(&handover->gap, now_ms);
+    handover_wait_on_master_exit(&handover->wait, now_ms);
 }
 
 void handover_receive(struct handover *handover, uint64_t now_ms)
@@ -44,15 +44,15 @@ void handover_receive(struct handover *handover, uint64_t now_ms)
     uint8_t bytes[HANDOVER_MSG_MAX];
     ssize_t len = recv(handover->fd, bytes, sizeof bytes, 0);
     struct reader r = reader_of(bytes, len > 0 ? (size_t)len : 0);
-    struct handover_msg_beat heartbeat;
+    struct handover_msg_heartbeat heartbeat;
 
     if (len < 0 && errno == EAGAIN)
         return;
     if (len <= 0) {
         disconnect(handover, now_ms);
-    } else if (handover_msg_read_beat(&r, &heartbeat) == ERR_OK) {
-        handover_wait_hear(&handover->gap, heartbeat.state, now_ms);
-        zone_use(&heartbeat.zone);
+    } else if (handover_msg_read_heartbeat(&r, &heartbeat) == ERR_OK) {
+        handover_wait_on_heartbeat(&handover->wait, heartbeat.state, now_ms);
+        timezone_apply_offset(&heartbeat.zone);
     } else {
         log_error("a malformed message from the master is left out");
     }
@@ -72,7 +72,7 @@ static void try_to_connect(struct handover *handover)
         return;
     }
     handover->fd = fd;
-    handover->untold = true;
+    handover->report_pending = true;
 }
 
 /* If the send fails, the report stays pending and is retried. If the master has exited,
@@ -82,23 +82,24 @@ static void send_report(struct handover *handover)
     uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
-    handover_msg_put_report(&w, &handover->told);
-    handover->untold = send(handover->fd, w.start, w.len, MSG_NOSIGNAL) < 0;
+    handover_msg_put_report(&w, &handover->report);
+    handover->report_pending = send(handover->fd, w.start, w.len, MSG_NOSIGNAL) < 0;
 }
 
 static bool has_work(const struct handover *handover)
 {
-    return handover->is &&
-           (handover->fd >= 0 ? handover->untold : handover->told.calls > 0);
+    return handover->is_old &&
+           (handover->fd >= 0 ? handover->report_pending : handover->report.calls > 0);
 }
 
 void handover_send(struct handover *handover, uint32_t calls, uint64_t oldest_ms,
                    uint64_t now_ms)
 {
     /* An old worker accepts no new calls, so oldest_ms changes only when `calls` does. */
-    handover->untold = handover->untold || calls != handover->told.calls;
-    handover->told.calls = calls;
-    handover->told.oldest_ms = oldest_ms;
+    handover->report_pending =
+        handover->report_pending || calls != handover->report.calls;
+    handover->report.calls = calls;
+    handover->report.oldest_ms = oldest_ms;
     if (!has_work(handover) || now_ms < handover->next_ms)
         return;
     if (handover->fd < 0)

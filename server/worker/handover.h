@@ -12,14 +12,14 @@
 #include "server/worker/handover_wait.h"
 
 struct handover {
-    bool is;                  /* the master that forked this worker has exited */
-    struct handover_wait gap; /* timeouts for the worker to apply while is_old is true */
+    bool is_old;               /* the master that forked this worker has exited */
+    struct handover_wait wait; /* timeouts for the worker to apply while is_old is true */
 
     int epoll;
     void *event;
     int fd; /* connection to the new master; -1 if there is none */
-    struct handover_msg_report told; /* the latest report */
-    bool untold;                     /* `report` has not been sent to the master yet */
+    struct handover_msg_report report; /* the latest report */
+    bool report_pending;               /* `report` has not been sent to the master yet */
     uint64_t next_ms; /* earliest time for the next connection attempt or report */
 };
 

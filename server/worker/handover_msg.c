@@ -19,11 +19,12 @@ void handover_msg_put_report(struct writer *w, const struct handover_msg_report 
     write_bytes(w, report->version, len);
 }
 
-void handover_msg_put_beat(struct writer *w, const struct handover_msg_beat *heartbeat)
+void handover_msg_put_heartbeat(struct writer *w,
+                                const struct handover_msg_heartbeat *heartbeat)
 {
     write_u8(w, (uint8_t)heartbeat->state);
     write_u64(w, (uint64_t)heartbeat->zone.unix_s);
-    write_u32(w, (uint32_t)heartbeat->zone.east_s);
+    write_u32(w, (uint32_t)heartbeat->zone.utc_offset_s);
 }
 
 enum err handover_msg_read_report(struct reader *r, struct handover_msg_report *report)
@@ -44,14 +45,16 @@ enum err handover_msg_read_report(struct reader *r, struct handover_msg_report *
     return r->bad ? ERR_MALFORMED : ERR_OK;
 }
 
-enum err handover_msg_read_beat(struct reader *r, struct handover_msg_beat *heartbeat)
+enum err handover_msg_read_heartbeat(struct reader *r,
+                                     struct handover_msg_heartbeat *heartbeat)
 {
     uint8_t state = read_u8(r);
 
     heartbeat->zone.unix_s = (int64_t)read_u64(r);
-    heartbeat->zone.east_s = (int32_t)read_u32(r);
-    if (r->bad || state > HANDOVER_MSG_SERVES || heartbeat->zone.east_s < -2 * DAY_S ||
-        heartbeat->zone.east_s > 2 * DAY_S)
+    heartbeat->zone.utc_offset_s = (int32_t)read_u32(r);
+    if (r->bad || state > HANDOVER_MSG_SERVING ||
+        heartbeat->zone.utc_offset_s < -2 * DAY_S ||
+        heartbeat->zone.utc_offset_s > 2 * DAY_S)
         return ERR_MALFORMED;
     heartbeat->state = (enum handover_msg_state)state;
     return ERR_OK;

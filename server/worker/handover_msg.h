@@ -20,7 +20,7 @@
 #define HANDOVER_MSG_PATH IPC_FOLDER "/master"
 
 enum {
-    HANDOVER_MSG_BEAT_MS = 1000,
+    HANDOVER_MSG_HEARTBEAT_MS = 1000,
     HANDOVER_MSG_RETRY_MS = 50,    /* interval between a worker's connection attempts */
     HANDOVER_MSG_VERSION_MAX = 31, /* longest version string, in bytes */
     /* buffer size that holds all known fields of either message */
@@ -37,19 +37,25 @@ struct handover_msg_report {
 };
 
 /* The status of the new master's state process. */
-enum handover_msg_state { HANDOVER_MSG_AWAY, HANDOVER_MSG_RECOVERS, HANDOVER_MSG_SERVES };
+enum handover_msg_state {
+    HANDOVER_MSG_DOWN,
+    HANDOVER_MSG_RECOVERING,
+    HANDOVER_MSG_SERVING
+};
 
-struct handover_msg_beat {
+struct handover_msg_heartbeat {
     enum handover_msg_state state;
-    struct zone_offset zone;
+    struct timezone_offset zone;
 };
 
 void handover_msg_put_report(struct writer *w, const struct handover_msg_report *report);
-void handover_msg_put_beat(struct writer *w, const struct handover_msg_beat *heartbeat);
+void handover_msg_put_heartbeat(struct writer *w,
+                                const struct handover_msg_heartbeat *heartbeat);
 
 /* Both readers return ERR_MALFORMED if the message is truncated or a field is out of
  * range. */
 enum err handover_msg_read_report(struct reader *r, struct handover_msg_report *report);
-enum err handover_msg_read_beat(struct reader *r, struct handover_msg_beat *heartbeat);
+enum err handover_msg_read_heartbeat(struct reader *r,
+                                     struct handover_msg_heartbeat *heartbeat);
 
 #endif

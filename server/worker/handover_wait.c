@@ -3,37 +3,37 @@
 static void resume(struct handover_wait *w, uint64_t now_ms)
 {
     if (w->paused)
-        w->over_ms += now_ms - w->since_ms;
+        w->deadline_ms += now_ms - w->since_ms;
     w->paused = false;
 }
 
-void handover_wait_lose_master(struct handover_wait *w, uint64_t now_ms)
+void handover_wait_on_master_exit(struct handover_wait *w, uint64_t now_ms)
 {
     resume(w, now_ms);
-    if (!w->open)
-        w->over_ms = now_ms + HANDOVER_WAIT_MS;
-    w->open = true;
+    if (!w->waiting)
+        w->deadline_ms = now_ms + HANDOVER_WAIT_MS;
+    w->waiting = true;
 }
 
-void handover_wait_hear(struct handover_wait *w, enum handover_msg_state state,
-                        uint64_t now_ms)
+void handover_wait_on_heartbeat(struct handover_wait *w, enum handover_msg_state state,
+                                uint64_t now_ms)
 {
-    if (!w->open)
+    if (!w->waiting)
         return;
     resume(w, now_ms);
-    w->open = state != HANDOVER_MSG_SERVES;
-    w->paused = state == HANDOVER_MSG_RECOVERS;
+    w->waiting = state != HANDOVER_MSG_SERVING;
+    w->paused = state == HANDOVER_MSG_RECOVERING;
     w->since_ms = now_ms;
 }
 
-uint64_t handover_wait_holds_until_ms(const struct handover_wait *w)
+uint64_t handover_wait_hold_until_ms(const struct handover_wait *w)
 {
-    if (!w->open)
+    if (!w->waiting)
         return w->since_ms + w->answer_ms;
-    return w->paused ? UINT64_MAX : w->over_ms;
+    return w->paused ? UINT64_MAX : w->deadline_ms;
 }
 
-uint64_t handover_wait_cut_ms(const struct handover_wait *w)
+uint64_t handover_wait_drop_calls_ms(const struct handover_wait *w)
 {
-    return w->open && !w->paused ? w->over_ms + w->drain_ms : UINT64_MAX;
+    return w->waiting && !w->paused ? w->deadline_ms + w->drain_ms : UINT64_MAX;
 }

@@ -19,24 +19,24 @@ enum { HANDOVER_WAIT_MS = 60000 };
 struct handover_wait {
     unsigned answer_ms, drain_ms;
     /* the master has exited, and no new one has reported a serving state process */
-    bool open;
-    bool paused;       /* a state process has been recovering since since_ms */
-    uint64_t since_ms; /* when the wait was last paused, or when it ended */
-    uint64_t over_ms;  /* when the wait expires; extended by any time spent paused */
+    bool waiting;
+    bool paused;          /* a state process has been recovering since since_ms */
+    uint64_t since_ms;    /* when the wait was last paused, or when it ended */
+    uint64_t deadline_ms; /* when the wait expires; extended by any time spent paused */
 };
 
 /* Starts the wait. A wait in progress keeps its deadline, so masters that fail repeatedly
  * cannot extend it. */
-void handover_wait_lose_master(struct handover_wait *w, uint64_t now_ms);
+void handover_wait_on_master_exit(struct handover_wait *w, uint64_t now_ms);
 /* Applies the status from a master's heartbeat. A serving state process ends the wait,
  * even after it has expired. */
-void handover_wait_hear(struct handover_wait *w, enum handover_msg_state state,
-                        uint64_t now_ms);
+void handover_wait_on_heartbeat(struct handover_wait *w, enum handover_msg_state state,
+                                uint64_t now_ms);
 
 /* Returns the time before which no request to the state process may time out; see
  * asks_hold(). */
-uint64_t handover_wait_holds_until_ms(const struct handover_wait *w);
+uint64_t handover_wait_hold_until_ms(const struct handover_wait *w);
 /* Returns when the worker must drop its remaining calls, or UINT64_MAX for never. */
-uint64_t handover_wait_cut_ms(const struct handover_wait *w);
+uint64_t handover_wait_drop_calls_ms(const struct handover_wait *w);
 
 #endif

@@ -47,7 +47,7 @@ struct conn {
     uint64_t whole_ms;  /* the end of greeting-time, then of call-time */
     uint64_t taken_ms;
     uint64_t asked_us;
-    struct call_leases holder;
+    struct call_leases leases;
     struct unsent *unsent;
     struct conn *prev, *next;
     struct in6_addr peer; /* IPv4 as ::ffff:a.b.c.d */
@@ -66,11 +66,11 @@ struct worker {
     size_t listener_count;
     struct client *client;
     struct watch client_watch;
-    struct handover orphan;
+    struct handover handover;
     struct watch master_watch;
     uint64_t resends; /* already in the figures */
     struct timers *timers;
-    struct leases holders;
+    struct leases leases;
     struct conn *conns, *dead; /* conns: the oldest first */
     size_t conn_count;
     /* A refused connection that is closed once it has said what it is, or at refused_ms. fd -1: none; others are closed at once. */

@@ -25,8 +25,8 @@ static void send_request(struct asks *asks, const struct call_leases *call,
              now_ms);
 }
 
-void leases_end(struct leases *leases, struct call_leases *call, struct asks *asks,
-                uint64_t now_ms)
+void leases_release(struct leases *leases, struct call_leases *call, struct asks *asks,
+                    uint64_t now_ms)
 {
     if (call->due_ms == 0)
         return;

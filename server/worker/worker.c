@@ -47,13 +47,13 @@ static void stop(struct worker *w, uint64_t until_ms)
 /* When calls are waited for no longer; UINT64_MAX: never. */
 static uint64_t cut_ms(const struct worker *w)
 {
-    return min_u64(w->stop_ms, handover_wait_cut_ms(&w->orphan.gap));
+    return min_u64(w->stop_ms, handover_wait_drop_calls_ms(&w->handover.wait));
 }
 
 static void on_signal(struct worker *w, uint32_t number)
 {
     if (number == WORKER_ORPHAN)
-        handover_begin(&w->orphan, w->now_ms);
+        handover_begin(&w->handover, w->now_ms);
     if (number == WORKER_RETIRE || number == WORKER_ORPHAN)
         stop(w, UINT64_MAX);
     else if (number == WORKER_CUT)
@@ -109,11 +109,11 @@ static void on_event(struct worker *w, const struct epoll_event *event)
         break;
     case WATCHED_CLIENT:
         /* After a downgrade, an old worker's calls go on without counts. */
-        if (client_receive(w->client, w->now_ms) != ERR_OK && !w->orphan.is)
+        if (client_receive(w->client, w->now_ms) != ERR_OK && !w->handover.is_old)
             w->failed = true;
         break;
     case WATCHED_MASTER:
-        handover_receive(&w->orphan, w->now_ms);
+        handover_receive(&w->handover, w->now_ms);
         break;
     case WATCHED_REFUSED:
         accept_hear_refused(w);
@@ -130,7 +130,7 @@ static void on_timers(struct worker *w)
 
     while ((timer = timers_over(w->timers, w->now_ms)) != NULL)
         conn_timer((struct conn *)((char *)timer - offsetof(struct conn, timer)));
-    leases_renew(&w->holders, client_asks(w->client), w->now_ms);
+    leases_renew(&w->leases, client_asks(w->client), w->now_ms);
     if (w->refused.fd >= 0 && w->now_ms >= w->refused_ms)
         accept_close_refused(w);
     if (w->stopping && w->now_ms >= cut_ms(w))
@@ -151,9 +151,10 @@ static void free_dead(struct worker *w)
 /* A worker whose calls were cut waits for no next master: it has to end within answer-time. */
 static void go_on_as_orphan(struct worker *w)
 {
-    asks_hold(client_asks(w->client),
-              w->now_ms < w->stop_ms ? handover_wait_holds_until_ms(&w->orphan.gap) : 0);
-    handover_send(&w->orphan, (uint32_t)w->conn_count,
+    asks_hold(client_asks(w->client), w->now_ms < w->stop_ms
+                                          ? handover_wait_hold_until_ms(&w->handover.wait)
+                                          : 0);
+    handover_send(&w->handover, (uint32_t)w->conn_count,
                   w->conns != NULL ? w->conns->taken_ms : 0, w->now_ms);
 }
 
@@ -170,8 +171,8 @@ static int timeout_ms(const struct worker *w)
 {
     uint64_t due = min_u64(timers_due_ms(w->timers), client_due_ms(w->client));
 
-    due = min_u64(due, handover_due_ms(&w->orphan));
-    due = min_u64(due, leases_due_ms(&w->holders));
+    due = min_u64(due, handover_due_ms(&w->handover));
+    due = min_u64(due, leases_due_ms(&w->leases));
     if (!w->listening && !w->stopping && accept_has_room(w))
         due = min_u64(due, w->listen_again_ms);
     if (w->refused.fd >= 0)
@@ -203,12 +204,12 @@ static int run(struct worker *w)
         for (int i = 0; i < n; i++)
             on_event(w, &events[i]);
         on_timers(w);
-        if (w->orphan.is)
+        if (w->handover.is_old)
             go_on_as_orphan(w);
         client_send(w->client, w->conn_count, w->now_ms);
         free_dead(w);
         accept_if_room(w);
-        if (!w->ready && !w->orphan.is && client_served(w->client))
+        if (!w->ready && !w->handover.is_old && client_served(w->client))
             tell_ready(w);
         figures_add(&w->figures->resends,
                     asks_resends(client_asks(w->client)) - w->resends);
@@ -251,7 +252,7 @@ static enum err open_all(struct worker *w)
     w->client_watch = (struct watch){WATCHED_CLIENT, -1};
     w->refused = (struct watch){WATCHED_REFUSED, -1};
     w->master_watch = (struct watch){WATCHED_MASTER, -1};
-    handover_init(&w->orphan, w->conf, w->epoll, &w->master_watch, clock_mono_ms());
+    handover_init(&w->handover, w->conf, w->epoll, &w->master_watch, clock_mono_ms());
     err = open_signals(w);
     if (err == ERR_OK)
         err = sandbox_drop_rights();
@@ -293,10 +294,10 @@ static void follow_zone(void *owner)
 {
     struct worker *w = owner;
 
-    if (w->orphan.is || w->now_ms < w->zone_ms)
+    if (w->handover.is_old || w->now_ms < w->zone_ms)
         return;
     w->zone_ms = w->now_ms + ZONE_MS;
-    zone_follow(w->start->zone);
+    timezone_refresh(w->start->zone);
 }
 
 /* A peer under this node's own name is this node. */

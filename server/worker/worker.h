@@ -33,7 +33,7 @@ struct worker_start {
     const struct script_table *scripts;
     const struct listeners *listeners;
     struct figures_worker *figures;
-    struct zone *zone;
+    struct timezone_shm *zone;
     unsigned number; /* from 1, for the log */
     int ready_fd;    /* gets this process's pid_t once it serves */
 };

@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader r = reader_of(data, size);
     struct writer w = writer_of(bytes, sizeof bytes);
     struct handover_msg_report report;
-    struct handover_msg_beat beat;
+    struct handover_msg_heartbeat beat;
 
     if (handover_msg_read_report(&r, &report) == ERR_OK) {
         handover_msg_put_report(&w, &report);
@@ -27,8 +27,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     r = reader_of(data, size);
     w = writer_of(bytes, sizeof bytes);
-    if (handover_msg_read_beat(&r, &beat) == ERR_OK) {
-        handover_msg_put_beat(&w, &beat);
+    if (handover_msg_read_heartbeat(&r, &beat) == ERR_OK) {
+        handover_msg_put_heartbeat(&w, &beat);
         expect_same(&w, data, size);
     }
     return 0;

@@ -19,7 +19,7 @@ static struct conf_page_patterns patterns(size_t count, const char *const *names
 }
 
 /* "0:vote 0, 1:song-1 2, " */
-static void text_of(const struct page_totals *totals, char text[1024])
+static void text_of(const struct shm_pages_totals *totals, char text[1024])
 {
     size_t len = 0;
 
@@ -35,7 +35,7 @@ Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
     static const char *const counted[] = {"song-10",         "song-2",          "song-2",
                                           "served-20261224", "served-20261223", "secret"};
     static const char *const named[] = {"vote", "song-*", "served-%Y%m%d", "song-2"};
-    static struct page_totals totals;
+    static struct shm_pages_totals totals;
     struct conf_page_patterns wanted = patterns(4, named);
     struct cluster *c = cluster_new(1, 1);
     struct shm_pages *board = shm_pages_map();
@@ -51,7 +51,7 @@ Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
     text_of(&totals, text);
     cr_expect_str_eq(
         text, "0:vote 0, 1:song-2 2, 1:song-10 1, 2:served-20261224 1, 3:song-2 2, ");
-    cr_expect_eq(totals.id, 7);
+    cr_expect_eq(totals.patterns_id, 7);
     version = shm_pages_version(board);
     shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
     cr_expect_neq(shm_pages_version(board), version);
@@ -60,7 +60,7 @@ Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
 
 Test(page_board, what_is_beyond_its_room_is_left_out)
 {
-    static struct page_totals totals;
+    static struct shm_pages_totals totals;
     struct conf_page_patterns wanted = {.count = 12};
     struct cluster *c = cluster_new(1, 1);
     struct shm_pages *board = shm_pages_map();

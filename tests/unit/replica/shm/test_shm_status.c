@@ -67,16 +67,16 @@ Test(
     struct shm_status *board = shm_status_map();
     struct readiness served;
 
-    shm_status_served(board, 1000, &served);
+    shm_status_readiness(board, 1000, &served);
     cr_expect_eq(served.reason, READINESS_AWAY);
-    shm_status_live(board, 1000);
+    shm_status_heartbeat(board, 1000);
     cr_expect(shm_status_publish(board, cluster_node(c, 0), &about, NULL));
-    shm_status_served(board, 999 + SHM_STATUS_HANGS_MS, &served);
+    shm_status_readiness(board, 999 + SHM_STATUS_HUNG_MS, &served);
     cr_expect_eq(served.reason, READINESS_YES, "%s", served.what);
-    shm_status_served(board, 1000 + SHM_STATUS_HANGS_MS, &served);
+    shm_status_readiness(board, 1000 + SHM_STATUS_HUNG_MS, &served);
     cr_expect_eq(served.reason, READINESS_HANGS);
     shm_status_clear(board);
-    shm_status_served(board, 1000, &served);
+    shm_status_readiness(board, 1000, &served);
     cr_expect_eq(served.reason, READINESS_AWAY);
     cluster_free(c);
 }

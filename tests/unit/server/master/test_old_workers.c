@@ -66,7 +66,7 @@ static void turn(uint64_t end_ms)
 
     cr_assert_lt(clock_mono_ms(), end_ms, "it does not happen");
     poll(&news, 1, 10);
-    old_workers_turn(adopted, HANDOVER_MSG_SERVES, clock_mono_ms());
+    old_workers_poll(adopted, HANDOVER_MSG_SERVING, clock_mono_ms());
     figures_look_at_old(figures, &shown);
 }
 
@@ -126,7 +126,7 @@ Test(adopted, a_stop_ends_those_that_are_there_and_those_that_come_later)
 
     cr_expect(old_workers_any(adopted), "a new master expects some");
     wait_for_calls(1);
-    old_workers_end(adopted, WORKER_CUT);
+    old_workers_stop(adopted, WORKER_CUT);
     wait_for_cut(early);
     wait_for_cut(start_worker(200, 1));
     while (old_workers_any(adopted))

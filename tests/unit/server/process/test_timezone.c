@@ -12,7 +12,7 @@
 #include "server/process/timezone.h"
 
 /* A master in whose time zone it is this late. */
-static pid_t begin_master(struct zone *zone, const char *tz)
+static pid_t begin_master(struct timezone_shm *zone, const char *tz)
 {
     pid_t pid = fork();
 
@@ -21,9 +21,9 @@ static pid_t begin_master(struct zone *zone, const char *tz)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setenv("TZ", tz, 1);
     for (;;) {
-        struct pollfd fd = {.fd = zone_fd(zone), .events = POLLIN};
+        struct pollfd fd = {.fd = timezone_fd(zone), .events = POLLIN};
         poll(&fd, 1, -1);
-        zone_answer(zone);
+        timezone_respond(zone);
     }
 }
 
@@ -46,13 +46,13 @@ static void assert_time(int day, int hour, int minute)
 }
 
 /* Until the master has answered: it may take its time on a busy machine. */
-static void follow(struct zone *zone, long east_s)
+static void follow(struct timezone_shm *zone, long east_s)
 {
     for (int i = 0; i < 1000; i++) {
         const time_t now = (time_t)(clock_wall_ms() / 1000);
         struct tm local;
 
-        zone_follow(zone);
+        timezone_refresh(zone);
         if (localtime_r(&now, &local) != NULL && local.tm_gmtoff == east_s)
             return;
         usleep(1000);
@@ -71,7 +71,7 @@ Test(zone, a_new_time_zone_is_used_at_once)
                  {"ABC+11", -11 * 3600L, 22, 17, 22},
                  {"ABC-5:45", 5 * 3600L + 45 * 60L, 23, 10, 7},
                  {"UTC0", 0, 23, 4, 22}};
-    struct zone *zone = zone_new();
+    struct timezone_shm *zone = timezone_new();
 
     cr_assert_not_null(zone);
     setenv("TZ", "UTC0", 1);
@@ -86,14 +86,14 @@ Test(zone, a_new_time_zone_is_used_at_once)
 
 Test(zone, a_master_that_says_nothing_is_waited_for_once)
 {
-    struct zone *zone = zone_new();
+    struct timezone_shm *zone = timezone_new();
     uint64_t begun = clock_mono_ms();
 
     cr_assert_not_null(zone);
     setenv("TZ", "ABC-2", 1);
     tzset();
     for (int i = 0; i < 1000; i++)
-        zone_follow(zone);
+        timezone_refresh(zone);
     cr_expect_lt(clock_mono_ms() - begun, 5000, "1,000 waits take 20 s");
     assert_time(23, 6, 22);
 }

@@ -6,16 +6,16 @@
 
 #include "server/web/overview_json.h"
 
-static json_t *told(const char *board, bool running, const struct rates *rates)
+static json_t *told(const char *board, bool running, const struct call_rates *rates)
 {
     const struct readiness served = {.reason = running ? READINESS_YES : READINESS_AWAY};
-    struct web_facts facts = {.board = board,
-                              .running = running,
-                              .served = &served,
-                              .open = 3,
-                              .rates = rates,
-                              .now_ms = 1700000000000};
-    char *text = web_text(&facts);
+    struct overview_json_input facts = {.status_json = board,
+                                        .running = running,
+                                        .readiness = &served,
+                                        .open_calls = 3,
+                                        .rates = rates,
+                                        .now_ms = 1700000000000};
+    char *text = overview_json_render(&facts);
     json_t *json;
 
     cr_assert_not_null(text);
@@ -37,7 +37,7 @@ static const char board[] =
 
 Test(web_text, it_has_the_totals_and_the_verdict_and_nothing_private)
 {
-    json_t *json = told(board, true, rates_map());
+    json_t *json = told(board, true, call_rates_map());
     json_t *counter = json_array_get(json_object_get(json, "counters"), 0);
 
     cr_expect_str_eq(text_in(json, "node"), "a");
@@ -52,13 +52,13 @@ Test(web_text, it_has_the_totals_and_the_verdict_and_nothing_private)
 Test(web_text,
      while_the_state_process_is_away_the_last_totals_stay_and_the_verdict_is_not_ok)
 {
-    json_t *json = told(board, false, rates_map());
+    json_t *json = told(board, false, call_rates_map());
 
     cr_expect_str_eq(text_in(json, "verdict"), "not ok");
     cr_expect_eq(json_array_size(json_object_get(json, "counters")), 1);
     cr_expect_eq(json_array_size(json_object_get(json, "problems")), 1);
     json_decref(json);
-    json = told("", false, rates_map());
+    json = told("", false, call_rates_map());
     cr_expect_str_eq(text_in(json, "verdict"), "not ok");
     cr_expect_eq(json_array_size(json_object_get(json, "counters")), 0);
     json_decref(json);
@@ -66,11 +66,11 @@ Test(web_text,
 
 Test(web_text, calls_come_by_the_minute_and_as_the_average_of_ten)
 {
-    struct rates *rates = rates_map();
+    struct call_rates *rates = call_rates_map();
     json_t *json, *hour, *day;
 
     for (uint64_t i = 0; i < 15; i++)
-        rates_note(rates, i * 60000, (i + 1) * (i + 1));
+        call_rates_sample(rates, i * 60000, (i + 1) * (i + 1));
     json = told(board, true, rates);
     hour = json_object_get(json_object_get(json, "calls"), "hour");
     day = json_object_get(json_object_get(json, "calls"), "day");
@@ -141,14 +141,14 @@ Test(web_text, only_sites_that_are_set_may_show_it_in_a_frame)
 {
     char text[WEB_POLICY_MAX];
 
-    web_policy("", false, text);
+    web_security_policy("", false, text);
     cr_expect_not_null(strstr(text, "; frame-ancestors 'none'"));
-    web_policy("", true, text);
+    web_security_policy("", true, text);
     cr_expect_not_null(strstr(text, "; frame-ancestors 'self'"));
-    web_policy("https://www.example.org *.example.net:8080", false, text);
+    web_security_policy("https://www.example.org *.example.net:8080", false, text);
     cr_expect_not_null(strstr(
         text, "; frame-ancestors 'self' https://www.example.org *.example.net:8080"));
-    web_policy("any", false, text);
+    web_security_policy("any", false, text);
     cr_expect_null(strstr(text, "frame-ancestors"), "even a local file may");
     cr_expect_not_null(strstr(text, "default-src 'none'; script-src 'self';"));
 }

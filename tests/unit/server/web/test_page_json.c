@@ -31,9 +31,10 @@ struct counted {
 /* What the second page is told. Pattern 0 is of the first one. */
 static json_t *told(const char *lines, size_t count, const struct counted *counted)
 {
-    static struct page_totals totals;
+    static struct shm_pages_totals totals;
     struct conf *conf = parsed(lines);
-    const struct page_facts facts = {.totals = &totals, .fresh = true, .again_ms = 1000};
+    const struct page_json_input facts = {
+        .totals = &totals, .fresh = true, .poll_ms = 1000};
     json_t *json;
     char *text;
 
@@ -44,7 +45,7 @@ static json_t *told(const char *lines, size_t count, const struct counted *count
         snprintf(totals.total[i].name, sizeof totals.total[i].name, "%s",
                  counted[i].name);
     }
-    text = page_text(&conf->pages, &conf->pages.page[1], &facts);
+    text = page_json_render(&conf->pages, &conf->pages.page[1], &facts);
     cr_assert_not_null(text);
     json = json_loads(text, 0, NULL);
     cr_assert_not_null(json, "%s", text);
@@ -131,11 +132,11 @@ Test(page_text, hidden_votes_are_not_in_it_and_a_tie_stays_one)
 
 Test(page_text, more_viewers_ask_less_often)
 {
-    cr_expect_eq(page_again_ms(1, 0, 1000), 1000);
-    cr_expect_eq(page_again_ms(1000, 1000, 1000), 1000);
-    cr_expect_eq(page_again_ms(4000, 1000, 1000), 2000, "4,000 viewers");
-    cr_expect_eq(page_again_ms(4000, 2000, 2000), 2000,
+    cr_expect_eq(page_json_poll_ms(1, 0, 1000), 1000);
+    cr_expect_eq(page_json_poll_ms(1000, 1000, 1000), 1000);
+    cr_expect_eq(page_json_poll_ms(4000, 1000, 1000), 2000, "4,000 viewers");
+    cr_expect_eq(page_json_poll_ms(4000, 2000, 2000), 2000,
                  "the same ones, when they have heard it");
-    cr_expect_eq(page_again_ms(100000, 1000, 1000), 5000);
-    cr_expect_eq(page_again_ms(10, 3600000, 2000), 1000, "all have gone");
+    cr_expect_eq(page_json_poll_ms(100000, 1000, 1000), 5000);
+    cr_expect_eq(page_json_poll_ms(10, 3600000, 2000), 1000, "all have gone");
 }

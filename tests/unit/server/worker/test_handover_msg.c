@@ -41,13 +41,13 @@ Test(tether, a_beat_has_its_bytes_and_what_a_later_version_appends_is_ignored)
     struct reader r = reader_of(beat_bytes, sizeof beat_bytes);
     uint8_t bytes[HANDOVER_MSG_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct handover_msg_beat beat;
+    struct handover_msg_heartbeat beat;
 
-    cr_assert_eq(handover_msg_read_beat(&r, &beat), ERR_OK);
-    cr_expect(beat.state == HANDOVER_MSG_SERVES && beat.zone.unix_s == 0x807 &&
-              beat.zone.east_s == -3600);
-    cr_expect(HANDOVER_MSG_AWAY == 0 && HANDOVER_MSG_RECOVERS == 1);
-    handover_msg_put_beat(&w, &beat);
+    cr_assert_eq(handover_msg_read_heartbeat(&r, &beat), ERR_OK);
+    cr_expect(beat.state == HANDOVER_MSG_SERVING && beat.zone.unix_s == 0x807 &&
+              beat.zone.utc_offset_s == -3600);
+    cr_expect(HANDOVER_MSG_DOWN == 0 && HANDOVER_MSG_RECOVERING == 1);
+    handover_msg_put_heartbeat(&w, &beat);
     cr_assert_eq(w.len, sizeof beat_bytes - APPENDED);
     cr_expect_arr_eq(bytes, beat_bytes, w.len);
 }
@@ -55,7 +55,7 @@ Test(tether, a_beat_has_its_bytes_and_what_a_later_version_appends_is_ignored)
 Test(tether, messages_that_are_cut_short_are_malformed)
 {
     struct handover_msg_report report;
-    struct handover_msg_beat beat;
+    struct handover_msg_heartbeat beat;
 
     for (size_t len = 0; len < sizeof report_bytes - APPENDED; len++) {
         struct reader r = reader_of(report_bytes, len);
@@ -65,7 +65,7 @@ Test(tether, messages_that_are_cut_short_are_malformed)
     for (size_t len = 0; len < sizeof beat_bytes - APPENDED; len++) {
         struct reader r = reader_of(beat_bytes, len);
 
-        cr_expect_eq(handover_msg_read_beat(&r, &beat), ERR_MALFORMED, "%zu", len);
+        cr_expect_eq(handover_msg_read_heartbeat(&r, &beat), ERR_MALFORMED, "%zu", len);
     }
 }
 
