@@ -45,7 +45,8 @@ static json_t *do_epoch(const struct control_view *view, const json_t *json)
     (void)json;
     if (view->node == NULL)
         return control_error("the node is not running: its files are left as they are");
-    if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
+    if (view->about.final_numbers == NULL ||
+        !final_numbers_health(view->about.final_numbers, &health))
         return control_error("this node uses no etcd: see [etcd] in tally.conf");
     core_new_epoch(view->core);
     return json_pack("{s:s}", "numbers", status_name(core_number_status(view->core)));

@@ -165,16 +165,16 @@ struct control_about {
     const char *node_name;
     struct public_key key;
     bool key_known;
-    uint64_t started_ms;                /* wall clock */
-    uint64_t now_ms;                    /* as in peer_figures */
-    const struct network *network;      /* NULL: none */
-    const struct final_numbers *finals; /* NULL: none */
-    struct cluster *cluster;            /* NULL: none */
-    const char *peer_listen;            /* "": none */
-    bool programs_failed;               /* the socket of [programs] could not be opened */
-    const char *lost_zone;              /* TZ, if it names no time zone; or NULL */
-    struct control_calls_source calls;  /* read NULL: not known */
-    struct control_ask ask;             /* run NULL: it cannot */
+    uint64_t started_ms;                       /* wall clock */
+    uint64_t now_ms;                           /* as in peer_figures */
+    const struct network *network;             /* NULL: none */
+    const struct final_numbers *final_numbers; /* NULL: none */
+    struct cluster *cluster;                   /* NULL: none */
+    const char *peer_listen;                   /* "": none */
+    bool programs_failed;              /* the socket of [programs] could not be opened */
+    const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
+    struct control_calls_source calls; /* read NULL: not known */
+    struct control_ask ask;            /* run NULL: it cannot */
     struct control_close close;
     struct control_retire retire; /* run NULL: it cannot */
     const struct times *commits;  /* NULL: not known */

@@ -130,7 +130,8 @@ static json_t *status_etcd(const struct control_view *view)
     struct etcd_health health;
     bool has_error, gives_numbers;
 
-    if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
+    if (view->about.final_numbers == NULL ||
+        !final_numbers_health(view->about.final_numbers, &health))
         return json_null();
     has_error = health.error != ETCD_ERR_NONE;
     /* Check etcd_fails as well: a member that has lost quorum still responds to some
@@ -140,8 +141,8 @@ static json_t *status_etcd(const struct control_view *view)
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
         has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
         health.version, "answer_us", control_json_u64(health.latency_us), "answers",
-        control_json_times(final_numbers_latencies(view->about.finals)), "failed",
-        control_json_u64(final_numbers_failed(view->about.finals)), "says",
+        control_json_times(final_numbers_latencies(view->about.final_numbers)), "failed",
+        control_json_u64(final_numbers_failed(view->about.final_numbers)), "says",
         health.message, "numbers", gives_numbers, "epoch", control_json_u64(f->epoch),
         "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }

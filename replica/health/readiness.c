@@ -59,8 +59,8 @@ static enum readiness_reason reason_of(const struct readiness_facts *f)
 {
     const bool applies[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = f->stopping,
-        [READINESS_AWAY] = f->down,
-        [READINESS_HANGS] = f->hung,
+        [READINESS_DOWN] = f->down,
+        [READINESS_HUNG] = f->hung,
         [READINESS_REMOVED] = f->removed,
         [READINESS_FULL] = f->full,
         [READINESS_JOINING] = f->joining,
@@ -86,10 +86,10 @@ static const struct {
         {"the node stops: it takes no more calls; calls in progress go on to "
          "their end",
          "wait for its end. To have it back then, run: systemctl start tally"},
-    [READINESS_AWAY] =
+    [READINESS_DOWN] =
         {"the state process does not run, or is recovering, and nothing is counted",
          "wait. If it takes long, tallyd's log says why: journalctl -u tally"},
-    [READINESS_HANGS] =
+    [READINESS_HUNG] =
         {"the state process hangs, and nothing is counted",
          "look at the disk of the state directory, and at the machine's load"},
     [READINESS_REMOVED] =

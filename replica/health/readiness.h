@@ -15,8 +15,8 @@
  * tally_not_serving metric. If several apply, the first is reported. */
 #define READINESS_REASONS(X)                                                     \
     X(STOPPING, "stopping") /* shutting down: accepts no new calls */            \
-    X(AWAY, "starting")     /* the state process is down or recovering */        \
-    X(HANGS, "hanging")     /* the state process makes no progress */            \
+    X(DOWN, "starting")     /* the state process is down or recovering */        \
+    X(HUNG, "hanging")      /* the state process makes no progress */            \
     X(REMOVED, "removed")   /* the node was removed from its cluster */          \
     X(FULL, "disk-full")                                                         \
     X(JOINING, "joining")         /* the node must first catch up with a peer */ \

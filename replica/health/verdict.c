@@ -568,11 +568,12 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     return v.severity;
 }
 
-enum verdict_word verdict_of_unserved(const struct readiness *served, json_t **problems)
+enum verdict_word verdict_of_unserved(const struct readiness *readiness,
+                                      json_t **problems)
 {
     struct verdict v = {VERDICT_OK, json_array(), json_array(), false};
 
-    check_readiness(&v, served);
+    check_readiness(&v, readiness);
     json_decref(v.attention);
     *problems = v.not_ok;
     return v.severity;

@@ -30,7 +30,8 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
  * so: what was long ago is over. */
 bool verdict_refuses(const json_t *peer);
 /* Of a node that nobody can ask: the same with the one problem that readiness_evaluate() has found. */
-enum verdict_word verdict_of_unserved(const struct readiness *served, json_t **problems);
+enum verdict_word verdict_of_unserved(const struct readiness *readiness,
+                                      json_t **problems);
 /* "ok", "attention", "not ok" */
 const char *verdict_name(enum verdict_word word);
 

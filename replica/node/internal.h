@@ -15,16 +15,16 @@
 
 struct node {
     struct node_config config; /* its disk is the keeper's */
-    struct retention *keeper;
+    struct retention *retention;
     struct core *core;
     struct wal *wal;
     /* In the log. */
     struct holes holes;
     /* Each of these says itself where it is. */
-    struct compaction kept;
-    struct preallocation making;
+    struct compaction compaction;
+    struct preallocation preallocation;
     struct adoption adoption;
-    struct rejected_checkpoints refusals;
+    struct rejected_checkpoints rejected;
     struct search search;
     /* When the last checkpoint was made. If that was before this run: when the run began, with wall_ms 0. */
     struct node_time made;

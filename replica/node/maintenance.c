@@ -18,23 +18,23 @@ static bool changed(const struct node *node)
     struct wal_mark end = wal_mark(node->wal);
 
     /* A log that only just got its first segment holds nothing yet. */
-    return end.check != node->kept.last.mark.check;
+    return end.check != node->compaction.last.mark.check;
 }
 
 /* True if one of the two checkpoints that are kept needs a place of the log that cannot be read. */
 static bool needs_hole(const struct node *node)
 {
-    return holes_above(&node->holes, node->kept.previous.mark.lsn) &&
+    return holes_above(&node->holes, node->compaction.previous.mark.lsn) &&
            !MUTANT(rely_on_rot);
 }
 
 static bool checkpoint_due(const struct node *node, uint64_t now_ms)
 {
-    if (node->kept.no_fallback || needs_hole(node))
+    if (node->compaction.no_fallback || needs_hole(node))
         return true;
-    return changed(node) && (node->making.checkpoint_wanted ||
+    return changed(node) && (node->preallocation.checkpoint_wanted ||
                              now_ms - node->made.mono_ms >= node->config.checkpoint_ms ||
-                             wal_mark(node->wal).lsn - node->kept.last.mark.lsn >=
+                             wal_mark(node->wal).lsn - node->compaction.last.mark.lsn >=
                                  node->config.checkpoint_bytes);
 }
 
@@ -43,30 +43,32 @@ static enum err checkpoint_made(struct node *node, struct node_time now)
     enum err err;
 
     /* A checkpoint never runs ahead of the durable log. */
-    assert(node->making.mark.lsn <= wal_mark(node->wal).lsn);
-    err = compaction_add(&node->kept, &node->making.mark);
+    assert(node->preallocation.mark.lsn <= wal_mark(node->wal).lsn);
+    err = compaction_add(&node->compaction, &node->preallocation.mark);
     node->made = now;
-    node->making.checkpoint_wanted = node->making.checkpoint_wanted && changed(node);
+    node->preallocation.checkpoint_wanted =
+        node->preallocation.checkpoint_wanted && changed(node);
     return err;
 }
 
 enum err node_source(const struct node *node, struct checkpoint_source *source)
 {
     *source = (struct checkpoint_source){0};
-    if (node->kept.last.number == 0)
+    if (node->compaction.last.number == 0)
         return ERR_NOT_FOUND;
-    return checkpoint_source_open(node->config.disk, node->kept.last.number, source);
+    return checkpoint_source_open(node->config.disk, node->compaction.last.number,
+                                  source);
 }
 
 void node_source_failed(struct node *node, uint64_t number)
 {
-    if (number != 0 && number == node->kept.last.number)
-        compaction_drop_last(&node->kept);
+    if (number != 0 && number == node->compaction.last.number)
+        compaction_drop_last(&node->compaction);
 }
 
 uint64_t node_checkpoint(const struct node *node)
 {
-    return node->kept.last.number;
+    return node->compaction.last.number;
 }
 
 /* ---- going over to another node's checkpoint ---- */
@@ -79,7 +81,7 @@ enum err node_offer(struct node *node, uint8_t *state, size_t len,
     if (!core_trusts(node->core, &seal->maker) ||
         !checkpoint_sealed(node->config.core.crypto, hash, seal)) {
         log_alarm("a peer's checkpoint is not signed by a node of this cluster: refused");
-        node->refusals.count++;
+        node->rejected.count++;
         return ERR_REFUSED;
     }
     return adoption_begin(&node->adoption, &node->config.core, node->wal, &node->holes,
@@ -88,12 +90,12 @@ enum err node_offer(struct node *node, uint8_t *state, size_t len,
 
 uint64_t node_refusals(const struct node *node)
 {
-    return node->refusals.count;
+    return node->rejected.count;
 }
 
 void node_offered_again(struct node *node, uint64_t now_ms)
 {
-    node->refusals.last_ms = now_ms;
+    node->rejected.last_ms = now_ms;
 }
 
 static size_t slice(const struct node *node)
@@ -116,9 +118,10 @@ static enum err take_over(struct node *node, struct node_time now)
     node->core = adoption_take_over(&node->adoption, node->core);
     search_forked(&node->search);
     err = checkpoint_made(node, now);
-    node->kept.no_fallback = true; /* The log does not lead to it from the one before. */
-    node->refusals.stuck = NODE_GOES_ON;
-    checkpoint_name(node->kept.last.number, name);
+    node->compaction.no_fallback =
+        true; /* The log does not lead to it from the one before. */
+    node->rejected.stuck = NODE_GOES_ON;
+    checkpoint_name(node->compaction.last.number, name);
     log_info("went over to a peer's checkpoint, %s; blocks follow", name);
     return err;
 }
@@ -138,7 +141,7 @@ static enum err adopt(struct node *node, struct node_time now)
         return take_over(node, now);
     if (err == ERR_OK || err == ERR_MEMORY || err == ERR_IO || !refusable)
         return err;
-    rejected_checkpoints_add(&node->refusals, err, core_adopt_failed_stream(a->core),
+    rejected_checkpoints_add(&node->rejected, err, core_adopt_failed_stream(a->core),
                              now.mono_ms);
     adoption_reject(a);
     return ERR_OK;
@@ -149,7 +152,7 @@ static enum err adopt(struct node *node, struct node_time now)
 /* What a make leads to that has ended. */
 static enum err end_make(struct node *node, struct node_time now)
 {
-    switch (preallocation_poll(&node->making, node->wal, now.mono_ms)) {
+    switch (preallocation_poll(&node->preallocation, node->wal, now.mono_ms)) {
     case PREALLOCATION_SEGMENT:
         return wal_segment_made(node->wal);
     case PREALLOCATION_CHECKPOINT:
@@ -165,55 +168,56 @@ static enum err end_make(struct node *node, struct node_time now)
 
 static bool has_needless(const struct node *node)
 {
-    return compaction_has_obsolete(&node->kept, node->wal,
+    return compaction_has_obsolete(&node->compaction, node->wal,
                                    adoption_needed_lsn(&node->adoption));
 }
 
 static enum err release(struct node *node, uint64_t now_ms)
 {
     uint64_t first = wal_first(node->wal);
-    enum err err =
-        compaction_release(&node->kept, node->wal, adoption_needed_lsn(&node->adoption));
+    enum err err = compaction_release(&node->compaction, node->wal,
+                                      adoption_needed_lsn(&node->adoption));
 
     if (wal_first(node->wal) != first)
-        preallocation_space_freed(&node->making, now_ms);
+        preallocation_space_freed(&node->preallocation, now_ms);
     return err;
 }
 
 /* Soon counts will be refused, because there is room neither for a segment nor for the checkpoint that would let old log go. */
 static enum err make_room(struct node *node, uint64_t now_ms)
 {
-    struct preallocation *making = &node->making;
-    uint64_t bytes = making->failed_checkpoint_bytes;
+    struct preallocation *preallocation = &node->preallocation;
+    uint64_t bytes = preallocation->failed_checkpoint_bytes;
     bool made_room;
     enum err err;
 
-    if (bytes == 0 || preallocation_in_progress(making) || !making->segment_no_space ||
-        !wal_nears_end(node->wal) || node_wants_back(node) > 0)
+    if (bytes == 0 || preallocation_in_progress(preallocation) ||
+        !preallocation->segment_no_space || !wal_nears_end(node->wal) ||
+        node_wants_back(node) > 0)
         return ERR_OK;
-    making->failed_checkpoint_bytes = 0; /* Until the next one fails. */
-    err = compaction_free_space(&node->kept, node->wal,
+    preallocation->failed_checkpoint_bytes = 0; /* Until the next one fails. */
+    err = compaction_free_space(&node->compaction, node->wal,
                                 adoption_needed_lsn(&node->adoption),
                                 node->config.core.crypto, bytes, &made_room);
     if (made_room)
-        preallocation_retry_emergency(making, now_ms);
+        preallocation_retry_emergency(preallocation, now_ms);
     else
-        preallocation_skip_emergency(making);
+        preallocation_skip_emergency(preallocation);
     return err;
 }
 
 static bool needs_relief(struct node *node)
 {
-    if (node->making.state != PREALLOCATION_NO_SPACE ||
-        node->kept.log == COMPACTION_ARCHIVING)
+    if (node->preallocation.state != PREALLOCATION_NO_SPACE ||
+        node->compaction.log == COMPACTION_ARCHIVING)
         return false;
-    if (node->kept.no_fallback)
+    if (node->compaction.no_fallback)
         return true;
     if (!has_needless(node) &&
-        compaction_wants_checkpoint(&node->kept, node->wal,
+        compaction_wants_checkpoint(&node->compaction, node->wal,
                                     adoption_needed_lsn(&node->adoption)))
         return true;
-    preallocation_skip_emergency(&node->making);
+    preallocation_skip_emergency(&node->preallocation);
     return false;
 }
 
@@ -222,9 +226,9 @@ static enum err draft(struct node *node, enum preallocation_state as, struct cor
 {
     const struct wal_mark end = wal_mark(node->wal);
 
-    assert(node_is_flushed(node) && node->making.draft == NULL);
-    return preallocation_begin_draft(&node->making, as, core, &end,
-                                     node->kept.highest + 1, &node->config.core);
+    assert(node_is_flushed(node) && node->preallocation.draft == NULL);
+    return preallocation_begin_draft(&node->preallocation, as, core, &end,
+                                     node->compaction.highest + 1, &node->config.core);
 }
 
 /* The log tells of the adoption first, behind the last checkpoint, and the new core follows that, too. */
@@ -233,7 +237,7 @@ static enum err draft_adopted(struct node *node)
     assert(adoption_in_progress(&node->adoption));
     if (!is_level(node))
         return ERR_OK;
-    return node->adoption.logged_lsn > node->kept.last.mark.lsn
+    return node->adoption.logged_lsn > node->compaction.last.mark.lsn
                ? draft(node, PREALLOCATION_ADOPTED, node->adoption.core)
                : adoption_log(&node->adoption, node->wal);
 }
@@ -249,7 +253,7 @@ static enum err draft_next(struct node *node, uint64_t now_ms)
     if (adoption_in_progress(&node->adoption) && !relief)
         return draft_adopted(node);
     return (relief || checkpoint_due(node, now_ms)) &&
-                   !preallocation_defer_checkpoint(&node->making, now_ms)
+                   !preallocation_defer_checkpoint(&node->preallocation, now_ms)
                ? draft(node, PREALLOCATION_CHECKPOINT, node->core)
                : ERR_OK;
 }
@@ -258,15 +262,15 @@ static enum err start_make(struct node *node, uint64_t now_ms)
 {
     enum err err = ERR_OK;
 
-    assert(!preallocation_in_progress(&node->making));
+    assert(!preallocation_in_progress(&node->preallocation));
     /* make_room() lets log go for the next checkpoint: that comes first. */
-    if (node->making.state == PREALLOCATION_NO_SPACE && node->kept.no_fallback &&
-        has_needless(node))
+    if (node->preallocation.state == PREALLOCATION_NO_SPACE &&
+        node->compaction.no_fallback && has_needless(node))
         return ERR_OK;
     /* A draft is of what is durable. If blocks were put off, the next call flushes them first: flush_due(). */
-    if (node->making.draft == NULL && !core_has_unwritten(node->core))
+    if (node->preallocation.draft == NULL && !core_has_unwritten(node->core))
         err = draft_next(node, now_ms);
-    return err == ERR_OK ? preallocation_start(&node->making, node->wal) : err;
+    return err == ERR_OK ? preallocation_start(&node->preallocation, node->wal) : err;
 }
 
 /* ---- what is not on the way of a count ---- */
@@ -278,8 +282,8 @@ static bool flush_due(const struct node *node, uint64_t now_ms)
         return true;
     return core_has_unwritten(node->core) &&
            (!node_defers_sync(node, now_ms) || adoption_in_progress(&node->adoption) ||
-            (node->making.draft == NULL &&
-             (node->making.state == PREALLOCATION_NO_SPACE ||
+            (node->preallocation.draft == NULL &&
+             (node->preallocation.state == PREALLOCATION_NO_SPACE ||
               checkpoint_due(node, now_ms))));
 }
 
@@ -300,9 +304,9 @@ static enum err maintain(struct node *node, struct node_time now)
     enum err err = end_make(node, now);
 
     if (err == ERR_OK)
-        err = retention_enforce(node->keeper, now.wall_ms);
+        err = retention_enforce(node->retention, now.wall_ms);
     if (err == ERR_OK)
-        err = preallocation_encode(&node->making, slice(node));
+        err = preallocation_encode(&node->preallocation, slice(node));
     if (err == ERR_OK)
         err = go_on_searching(node, now.mono_ms);
     if (err == ERR_OK)
@@ -311,14 +315,15 @@ static enum err maintain(struct node *node, struct node_time now)
         err = release(node, now.mono_ms);
     if (err == ERR_OK)
         err = make_room(node, now.mono_ms);
-    if (err == ERR_OK && preallocation_may_start(&node->making, node->wal, now.mono_ms))
+    if (err == ERR_OK &&
+        preallocation_may_start(&node->preallocation, node->wal, now.mono_ms))
         err = start_make(node, now.mono_ms);
     return err;
 }
 
 bool node_has_slice(const struct node *node)
 {
-    return preallocation_is_encoding(&node->making) ||
+    return preallocation_is_encoding(&node->preallocation) ||
            adoption_has_work(&node->adoption) || has_needless(node) ||
            search_goes_on(&node->search);
 }
@@ -327,10 +332,10 @@ static uint64_t next_make(const struct node *node, uint64_t now_ms)
 {
     if (node_has_slice(node))
         return now_ms;
-    if (preallocation_in_progress(&node->making))
+    if (preallocation_in_progress(&node->preallocation))
         return UINT64_MAX; /* Its end calls. */
-    if (node->making.state != PREALLOCATION_IDLE)
-        return preallocation_retry_ms(&node->making, node->wal);
+    if (node->preallocation.state != PREALLOCATION_IDLE)
+        return preallocation_retry_ms(&node->preallocation, node->wal);
     return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
 }
 
@@ -367,7 +372,7 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
         node_respond(node, now);
     assert(err != ERR_OK || !core_gathered(node->core));
     holes_turn(&node->holes, node->wal, now.mono_ms);
-    rejected_checkpoints_expire(&node->refusals, now.mono_ms);
+    rejected_checkpoints_expire(&node->rejected, now.mono_ms);
     /* After a flush peers are to hear of it at once. */
     *next_ms = flushes ? now.mono_ms : next_turn(node, now.mono_ms);
     return err;
@@ -375,18 +380,19 @@ enum err node_maintain(struct node *node, struct node_time now, uint64_t *next_m
 
 void node_want_checkpoint(struct node *node)
 {
-    node->making.checkpoint_wanted = changed(node);
+    node->preallocation.checkpoint_wanted = changed(node);
 }
 
 bool node_busy(const struct node *node)
 {
-    return preallocation_in_progress(&node->making) || core_has_unwritten(node->core) ||
-           (node->making.state == PREALLOCATION_IDLE &&
-            (node->making.checkpoint_wanted || node->making.draft != NULL ||
+    return preallocation_in_progress(&node->preallocation) ||
+           core_has_unwritten(node->core) ||
+           (node->preallocation.state == PREALLOCATION_IDLE &&
+            (node->preallocation.checkpoint_wanted || node->preallocation.draft != NULL ||
              adoption_in_progress(&node->adoption)));
 }
 
 bool node_short(const struct node *node)
 {
-    return !node->making.failing && wal_room(node->wal) < BLOCK_MAX;
+    return !node->preallocation.failing && wal_room(node->wal) < BLOCK_MAX;
 }

@@ -23,23 +23,23 @@ enum err node_open(const struct node_config *config, struct node_time now,
     if (n == NULL)
         return ERR_MEMORY;
     n->config = *config;
-    err = retention_open(config->disk, &config->keep, now.wall_ms, &n->keeper);
+    err = retention_open(config->disk, &config->keep, now.wall_ms, &n->retention);
     if (err == ERR_OK) {
-        n->config.disk = retention_disk(n->keeper);
+        n->config.disk = retention_disk(n->retention);
         err = recovery_run(&n->config, &found);
         if (err != ERR_OK)
-            retention_close(n->keeper);
+            retention_close(n->retention);
     }
     if (err != ERR_OK) {
         free(n);
         return err;
     }
     *n = (struct node){.config = n->config,
-                       .keeper = n->keeper,
+                       .retention = n->retention,
                        .core = found.core,
                        .wal = found.wal,
-                       .kept = found.compaction,
-                       .making.disk = n->config.disk,
+                       .compaction = found.compaction,
+                       .preallocation.disk = n->config.disk,
                        .recovered_blocks = found.blocks,
                        .made.mono_ms = now.mono_ms};
     assert(node_is_flushed(n));
@@ -55,13 +55,13 @@ enum err node_open(const struct node_config *config, struct node_time now,
 
 void node_close(struct node *node)
 {
-    retention_stop_retries(node->keeper);
-    preallocation_close(&node->making);
+    retention_stop_retries(node->retention);
+    preallocation_close(&node->preallocation);
     search_clear(&node->search);
     adoption_close(&node->adoption);
     wal_close(node->wal);
     core_free(node->core);
-    retention_close(node->keeper);
+    retention_close(node->retention);
     free(node);
 }
 
@@ -79,13 +79,13 @@ const struct wal *node_wal(const struct node *node)
 
 void node_keep(struct node *node, uint64_t lsn)
 {
-    compaction_set_needed(&node->kept, lsn);
+    compaction_set_needed(&node->compaction, lsn);
 }
 
 uint64_t node_wants_back(const struct node *node)
 {
-    return node->making.segment_no_space && wal_nears_end(node->wal)
-               ? compaction_kept_for_peers(&node->kept, node->wal,
+    return node->preallocation.segment_no_space && wal_nears_end(node->wal)
+               ? compaction_kept_for_peers(&node->compaction, node->wal,
                                            adoption_needed_lsn(&node->adoption))
                : 0;
 }
@@ -113,7 +113,7 @@ void node_set_format(struct node *node, uint8_t format)
 
 void node_set_keep(struct node *node, const struct retention_limits *keep)
 {
-    retention_set_limits(node->keeper, keep);
+    retention_set_limits(node->retention, keep);
 }
 
 struct core *node_core(struct node *node)
@@ -131,13 +131,13 @@ void node_figures(const struct node *node, struct node_figures *figures)
         wal_place(node->wal, hole->from, figures->damaged_file, &figures->damaged_offset);
     figures->end = wal_mark(node->wal);
     figures->first = wal_first(node->wal);
-    figures->checkpoint = node->kept.last.number;
-    figures->checkpoint_lsn = node->kept.last.mark.lsn;
+    figures->checkpoint = node->compaction.last.number;
+    figures->checkpoint_lsn = node->compaction.last.mark.lsn;
     figures->checkpoint_wall_ms = node->made.wall_ms;
     figures->recovered_blocks = node->recovered_blocks;
     figures->commits = node->commits;
-    memcpy(figures->stays, node->kept.unremovable, sizeof figures->stays);
-    figures->full = node->making.failing;
-    figures->stuck = node->refusals.stuck;
-    figures->stuck_stream = node->refusals.stream;
+    memcpy(figures->stays, node->compaction.unremovable, sizeof figures->stays);
+    figures->full = node->preallocation.failing;
+    figures->stuck = node->rejected.stuck;
+    figures->stuck_stream = node->rejected.stream;
 }

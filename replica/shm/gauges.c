@@ -34,13 +34,13 @@ struct gauges_times *gauges_times(struct gauges *gauges)
     return &gauges->times;
 }
 
-static struct gauges_etcd etcd_of(const struct final_numbers *finals,
+static struct gauges_etcd etcd_of(const struct final_numbers *final_numbers,
                                   const struct core_stats *f)
 {
     struct etcd_health health;
 
-    if (finals == NULL || !giver_row(f->giver)->uses_etcd ||
-        !final_numbers_health(finals, &health))
+    if (final_numbers == NULL || !giver_row(f->giver)->uses_etcd ||
+        !final_numbers_health(final_numbers, &health))
         return (struct gauges_etcd){.used = false};
     return (struct gauges_etcd){.used = true,
                                 .reached = health.reached,
@@ -50,12 +50,12 @@ static struct gauges_etcd etcd_of(const struct final_numbers *finals,
                                 .open = f->giver == GIVER_ETCD,
                                 .doubted = giver_row(f->giver)->needs_new_epoch,
                                 .epoch = f->epoch,
-                                .failed = final_numbers_failed(finals),
+                                .failed = final_numbers_failed(final_numbers),
                                 .waiting = f->unnumbered};
 }
 
 static void view_of(struct node *node, const struct network *network,
-                    const struct final_numbers *finals, struct gauges_view *v)
+                    const struct final_numbers *final_numbers, struct gauges_view *v)
 {
     struct node_figures f;
     struct network_peer peer;
@@ -84,7 +84,7 @@ static void view_of(struct node *node, const struct network *network,
         v->disk = (uint64_t)fs.f_blocks * fs.f_frsize;
         v->disk_free = (uint64_t)fs.f_bavail * fs.f_frsize;
     }
-    v->etcd = etcd_of(finals, &f.core);
+    v->etcd = etcd_of(final_numbers, &f.core);
     if (network == NULL)
         return;
     network_figures(network, &v->network);
@@ -106,11 +106,12 @@ static void put(struct gauges *gauges, const struct gauges_view *view)
 }
 
 void gauges_publish(struct gauges *gauges, struct node *node,
-                    const struct network *network, const struct final_numbers *finals)
+                    const struct network *network,
+                    const struct final_numbers *final_numbers)
 {
     struct gauges_view view;
 
-    view_of(node, network, finals, &view);
+    view_of(node, network, final_numbers, &view);
     view.totals = gauges->view.totals;
     put(gauges, &view);
 }

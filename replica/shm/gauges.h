@@ -77,7 +77,8 @@ struct gauges *gauges_map(void);
 
 /* network, finals: NULL if there is none. */
 void gauges_publish(struct gauges *gauges, struct node *node,
-                    const struct network *network, const struct final_numbers *finals);
+                    const struct network *network,
+                    const struct final_numbers *final_numbers);
 /* Publish the totals of the counters that `metrics` lists; call gauges_publish() first. Logs a warning when more are listed
  * than fit. */
 void gauges_publish_totals(struct gauges *gauges, struct node *node,

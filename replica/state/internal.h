@@ -33,21 +33,21 @@ struct state {
     struct node *node;
     struct cluster cluster;
     struct cluster_settings in_force;
-    const struct warden_status_shm *warden_board;
+    const struct warden_status_shm *warden_status;
     char name[NODE_NAME_MAX + 1];
     unsigned copies_wait_ms;
     uint8_t told_bits;          /* that the master has heard */
     struct network *network;    /* NULL: it has listened for no peer so far */
     struct control_about about; /* for programs */
     struct control_calls_source calls;
-    struct gauges *gauges;    /* which /metrics shows */
-    struct conf_web metrics;  /* whether somebody does, and the counters that they show */
-    uint64_t shown_ms;        /* when they were last brought up to date; 0: never */
-    uint64_t totals_ms;       /* the same of those counters */
-    struct shm_status *board; /* for processes that show how the node is */
-    struct conf_web web;      /* what the page in the browser shows */
-    uint64_t board_ms;        /* as shown_ms */
-    struct shm_pages *page_board;
+    struct gauges *gauges;   /* which /metrics shows */
+    struct conf_web metrics; /* whether somebody does, and the counters that they show */
+    uint64_t shown_ms;       /* when they were last brought up to date; 0: never */
+    uint64_t totals_ms;      /* the same of those counters */
+    struct shm_status *shm_status; /* for processes that show how the node is */
+    struct conf_web web;           /* what the page in the browser shows */
+    uint64_t status_ms;            /* as shown_ms */
+    struct shm_pages *shm_pages;
     struct conf_page_patterns pages; /* whose counters are on it */
     uint64_t pages_ms;               /* as shown_ms */
     bool serves;                     /* callers and programs, at that time */
@@ -62,7 +62,7 @@ struct state {
     struct workers *workers;
     struct programs *control; /* tallyctl's socket */
     struct group_socket *group;
-    struct final_numbers *finals;
+    struct final_numbers *final_numbers;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */

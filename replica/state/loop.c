@@ -44,7 +44,7 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
 
     return now_ms < s->etcd_due_ms &&
            (giver == GIVER_VERIFYING || giver == GIVER_OPENING) &&
-           final_numbers_failed(s->finals) == 0;
+           final_numbers_failed(s->final_numbers) == 0;
 }
 
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
@@ -129,7 +129,7 @@ static bool is_over(struct state *s, uint64_t now_ms)
 void state_settle(struct state *s)
 {
     struct node_time now = node_time_now();
-    uint64_t next_ms, network_ms = UINT64_MAX, finals_ms, show_ms, wait_ms;
+    uint64_t next_ms, network_ms = UINT64_MAX, numbers_ms, show_ms, wait_ms;
     enum err err;
 
     workers_flush(s->workers);
@@ -147,7 +147,7 @@ void state_settle(struct state *s)
         uv_stop(&s->loop);
         return;
     }
-    final_numbers_tick(s->finals, now, &finals_ms);
+    final_numbers_tick(s->final_numbers, now, &numbers_ms);
     watch_slices(s);
     show_ms = state_publish(s, now.mono_ms);
     wait_before_counts(s, now.mono_ms);
@@ -158,7 +158,7 @@ void state_settle(struct state *s)
         next_ms = earlier(next_ms, s->etcd_due_ms);
     if (s->end_ms > now.mono_ms)
         next_ms = earlier(next_ms, s->end_ms);
-    next_ms = earlier(next_ms, earlier(network_ms, earlier(finals_ms, show_ms)));
+    next_ms = earlier(next_ms, earlier(network_ms, earlier(numbers_ms, show_ms)));
     next_ms = earlier(next_ms, see_archive(s, now.mono_ms));
     next_ms = earlier(next_ms, asked_due(s, now.mono_ms));
     if (next_ms == UINT64_MAX) {
@@ -349,7 +349,7 @@ static enum err watch(struct state *s, int door_fd, uv_poll_t *poll,
     return ERR_IO;
 }
 
-static enum err open_finals(struct state *s)
+static enum err open_final_numbers(struct state *s)
 {
     const struct final_numbers_config config = {.loop = &s->loop,
                                                 .conf_path = s->conf->path,
@@ -359,11 +359,11 @@ static enum err open_finals(struct state *s)
                                                 .processed = on_numbers,
                                                 .arg = s};
 
-    s->finals = final_numbers_new(&config);
-    if (s->finals == NULL)
+    s->final_numbers = final_numbers_new(&config);
+    if (s->final_numbers == NULL)
         return ERR_MEMORY;
-    s->about.finals = s->finals;
-    final_numbers_set(s->finals, &s->in_force.etcd);
+    s->about.final_numbers = s->final_numbers;
+    final_numbers_set(s->final_numbers, &s->in_force.etcd);
     return ERR_OK;
 }
 
@@ -397,7 +397,7 @@ enum err state_open_doors(struct state *s)
         return err;
     group_socket_configure(s->group, &s->conf->programs);
     s->about.programs_failed = group_socket_failed(s->group);
-    return open_finals(s);
+    return open_final_numbers(s);
 }
 
 enum err state_open_loop(struct state *s)

@@ -29,22 +29,22 @@ static void show(struct state *s, uint64_t now_ms, uint64_t *due_ms)
     if (s->metrics.listen.len == 0)
         return;
     if (is_to_show(&s->shown_ms, GAUGES_MS, now_ms, due_ms))
-        gauges_publish(s->gauges, s->node, s->network, s->finals);
+        gauges_publish(s->gauges, s->node, s->network, s->final_numbers);
     if (is_to_show(&s->totals_ms, SHM_STATUS_INTERVAL_MS, now_ms, due_ms))
         gauges_publish_totals(s->gauges, s->node, &s->metrics);
 }
 
 /* Whether the node serves, which the other processes tell, and what the page in the browser shows. */
-static void show_board(struct state *s, uint64_t now_ms, uint64_t *due_ms)
+static void show_status(struct state *s, uint64_t now_ms, uint64_t *due_ms)
 {
-    shm_status_heartbeat(s->board, now_ms);
+    shm_status_heartbeat(s->shm_status, now_ms);
     *due_ms = now_ms + SHM_STATUS_HEARTBEAT_MS;
-    if (!is_to_show(&s->board_ms,
+    if (!is_to_show(&s->status_ms,
                     s->serves ? SHM_STATUS_INTERVAL_MS : SHM_STATUS_UNREADY_MS, now_ms,
                     due_ms))
         return;
     s->about.now_ms = now_ms;
-    s->serves = shm_status_publish(s->board, s->node, &s->about,
+    s->serves = shm_status_publish(s->shm_status, s->node, &s->about,
                                    s->web.listen.len > 0 ? &s->web : NULL);
     if (!s->serves)
         *due_ms = now_ms + SHM_STATUS_UNREADY_MS;
@@ -62,15 +62,15 @@ static void show_pages(struct state *s, uint64_t now_ms, uint64_t *due_ms)
         return;
     tzset();
     localtime_r(&now, &local);
-    shm_pages_publish(s->page_board, s->node, &s->pages, &local);
+    shm_pages_publish(s->shm_pages, s->node, &s->pages, &local);
 }
 
 uint64_t state_publish(struct state *s, uint64_t now_ms)
 {
-    uint64_t show_ms, board_ms, pages_ms;
+    uint64_t show_ms, status_ms, pages_ms;
 
     show(s, now_ms, &show_ms);
-    show_board(s, now_ms, &board_ms);
+    show_status(s, now_ms, &status_ms);
     show_pages(s, now_ms, &pages_ms);
-    return earlier(show_ms, earlier(board_ms, pages_ms));
+    return earlier(show_ms, earlier(status_ms, pages_ms));
 }

@@ -91,10 +91,10 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
     if (err == ERR_OK) /* Some who wait may have enough now. */
         err = node_commit(s->node, node_time_now());
     if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
-        final_numbers_set(s->finals, &s->in_force.etcd);
+        final_numbers_set(s->final_numbers, &s->in_force.etcd);
     if (!reloaded || bits_for_master(s) != s->told_bits)
         state_tell_alive(s); /* The master reads the list, too. */
-    s->board_ms = 0;
+    s->status_ms = 0;
     return err;
 }
 
@@ -134,6 +134,6 @@ enum err state_reload(struct state *s, const struct state_settings *new)
     s->metrics = new->metrics;
     s->web = new->web;
     s->pages = new->pages;
-    s->shown_ms = s->totals_ms = s->board_ms = s->pages_ms = 0;
+    s->shown_ms = s->totals_ms = s->status_ms = s->pages_ms = 0;
     return state_follow_cluster(s, true);
 }

@@ -133,7 +133,7 @@ static enum err open_cluster(struct state *s, struct node_config *config)
 {
     const struct conf *conf = s->conf;
     enum err err =
-        cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_board);
+        cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_status);
 
     s->copies_wait_ms = conf->copies_wait_ms;
     state_take_written(s, conf->copies, &conf->etcd, conf->peers, conf->peer_count);
@@ -256,8 +256,8 @@ static void ignore_signals(void)
 }
 
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
-               struct shm_status *board, struct shm_pages *page_board,
-               const struct warden_status_shm *warden_board,
+               struct shm_status *shm_status, struct shm_pages *shm_pages,
+               const struct warden_status_shm *warden_status,
                const struct control_calls_source *calls)
 {
     static struct state state; /* all zero; one per process */
@@ -269,9 +269,9 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     s->conf = conf;
     s->settings_fd = settings_fd;
     s->gauges = gauges;
-    s->board = board;
-    s->page_board = page_board;
-    s->warden_board = warden_board;
+    s->shm_status = shm_status;
+    s->shm_pages = shm_pages;
+    s->warden_status = warden_status;
     s->metrics = conf->metrics;
     s->web = conf->web;
     conf_pages_patterns(&conf->pages, &s->pages);

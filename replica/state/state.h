@@ -51,8 +51,8 @@ struct state_settings {
  * the exit code. conf must live on. settings_fd: where state_settings come, not blocking; it takes it over. gauges, board,
  * shm_pages: where it shows itself. */
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
-               struct shm_status *board, struct shm_pages *page_board,
-               const struct warden_status_shm *warden_board,
+               struct shm_status *shm_status, struct shm_pages *shm_pages,
+               const struct warden_status_shm *warden_status,
                const struct control_calls_source *calls);
 
 /* In the state directory, where no state process runs: the node's public key, made where there is none and

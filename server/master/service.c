@@ -34,16 +34,16 @@ void service_ready(const char *where, const char *note)
     told(sd_notifyf(0, "READY=1\nSTATUS=%s", status.well));
 }
 
-void service_served(const struct readiness *served)
+void service_served(const struct readiness *readiness)
 {
-    if (served->reason == status.reason)
+    if (readiness->reason == status.reason)
         return;
-    status.reason = served->reason;
-    if (served->reason == READINESS_YES)
+    status.reason = readiness->reason;
+    if (readiness->reason == READINESS_YES)
         told(sd_notifyf(0, "STATUS=%s", status.well));
     else
-        told(sd_notifyf(0, "STATUS=NOT OK: %s. What to do: %s", served->what,
-                        served->remedy));
+        told(sd_notifyf(0, "STATUS=NOT OK: %s. What to do: %s", readiness->what,
+                        readiness->remedy));
 }
 
 bool service_listens(void)
@@ -59,10 +59,10 @@ void service_reloading(void)
 void service_stopping(void)
 {
     const struct readiness_facts facts = {.stopping = true};
-    struct readiness served;
+    struct readiness readiness;
 
-    readiness_evaluate(&facts, &served);
-    told(sd_notifyf(0, "STOPPING=1\nSTATUS=%s", served.what));
+    readiness_evaluate(&facts, &readiness);
+    told(sd_notifyf(0, "STOPPING=1\nSTATUS=%s", readiness.what));
 }
 
 uint64_t service_watchdog_ms(void)

@@ -12,7 +12,7 @@
  * administrator has to know, or "". */
 void service_ready(const char *where, const char *note);
 /* After service_ready(): whether the node serves. Told if it is not as before. */
-void service_served(const struct readiness *served);
+void service_served(const struct readiness *readiness);
 /* True if there is a service manager. */
 bool service_listens(void);
 /* A new tally.conf is being put into force; service_ready() ends it, also where it was refused. */

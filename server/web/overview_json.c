@@ -73,8 +73,8 @@ static enum verdict_word compute_verdict(const json_t *document,
                                           .size = (uint64_t)json_get_number(disk, "size"),
                                           .now_ms = input->now_ms};
 
-    if (input->readiness->reason == READINESS_AWAY ||
-        input->readiness->reason == READINESS_HANGS)
+    if (input->readiness->reason == READINESS_DOWN ||
+        input->readiness->reason == READINESS_HUNG)
         return verdict_of_unserved(input->readiness, problems);
     return verdict_of(json_object_get(document, "status"),
                       json_object_get(document, "peers"), &around, problems);

@@ -80,9 +80,9 @@ Test(served, a_state_process_that_is_away_or_hangs_is_told)
     struct readiness served;
 
     readiness_evaluate(&(struct readiness_facts){.down = true, .full = true}, &served);
-    cr_expect_eq(served.reason, READINESS_AWAY);
+    cr_expect_eq(served.reason, READINESS_DOWN);
     readiness_evaluate(&(struct readiness_facts){.hung = true, .full = true}, &served);
-    cr_expect_eq(served.reason, READINESS_HANGS);
+    cr_expect_eq(served.reason, READINESS_HUNG);
 }
 
 /* Monitors and people rely on all of it. */
@@ -90,8 +90,8 @@ Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
 {
     const struct readiness_facts facts[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = {.stopping = true},
-        [READINESS_AWAY] = {.down = true},
-        [READINESS_HANGS] = {.hung = true},
+        [READINESS_DOWN] = {.down = true},
+        [READINESS_HUNG] = {.hung = true},
         [READINESS_REMOVED] = {.removed = true},
         [READINESS_FULL] = {.full = true},
         [READINESS_JOINING] = {.joining = true, .alone = true},

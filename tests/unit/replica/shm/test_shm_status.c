@@ -68,16 +68,16 @@ Test(
     struct readiness served;
 
     shm_status_readiness(board, 1000, &served);
-    cr_expect_eq(served.reason, READINESS_AWAY);
+    cr_expect_eq(served.reason, READINESS_DOWN);
     shm_status_heartbeat(board, 1000);
     cr_expect(shm_status_publish(board, cluster_node(c, 0), &about, NULL));
     shm_status_readiness(board, 999 + SHM_STATUS_HUNG_MS, &served);
     cr_expect_eq(served.reason, READINESS_YES, "%s", served.what);
     shm_status_readiness(board, 1000 + SHM_STATUS_HUNG_MS, &served);
-    cr_expect_eq(served.reason, READINESS_HANGS);
+    cr_expect_eq(served.reason, READINESS_HUNG);
     shm_status_clear(board);
     shm_status_readiness(board, 1000, &served);
-    cr_expect_eq(served.reason, READINESS_AWAY);
+    cr_expect_eq(served.reason, READINESS_DOWN);
     cluster_free(c);
 }
 

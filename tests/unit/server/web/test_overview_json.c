@@ -8,7 +8,7 @@
 
 static json_t *told(const char *board, bool running, const struct call_rates *rates)
 {
-    const struct readiness served = {.reason = running ? READINESS_YES : READINESS_AWAY};
+    const struct readiness served = {.reason = running ? READINESS_YES : READINESS_DOWN};
     struct overview_json_input facts = {.status_json = board,
                                         .running = running,
                                         .readiness = &served,
