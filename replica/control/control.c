@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/text/nearest.h"
-#include "replica/control/components.h"
+#include "replica/control/component_requests.h"
 #include "replica/control/request.h"
 
 #define REQUESTS(X) \

@@ -7,7 +7,7 @@
  *   internal.c       what FINAL numbers, votes and entries may see
  *   entries/         limits and notes
  *   final/, votes/   these, as far as they only look or remember
- *   formats.c        which components may be written
+ *   format_negotiation.c        which components may be written
  *   core.c           a core from its beginning to its end, and what is asked of it
  *   apply_counter.c  what an op does to its counter, and to what this node remembers
  *   apply.c          blocks into the state: the one way there is
@@ -135,7 +135,7 @@ void core_join(struct core *core, const struct id *cluster);
 /* Room for so many bytes more among the unwritten blocks. False without memory. */
 bool core_unwritten_reserve(struct core *core, size_t bytes);
 
-/* ---- formats.c ---- */
+/* ---- format_negotiation.c ---- */
 
 /* True if this node writes nothing that the version with format 4 cannot read. */
 bool core_goes_back(const struct core *core);

@@ -6,7 +6,7 @@
 #include <utlist.h>
 
 #include "common/base/log.h"
-#include "replica/control/components.h"
+#include "replica/control/component_requests.h"
 #include "replica/control/count.h"
 #include "replica/core/final.h"
 #include "replica/state/completion.h"

@@ -2,7 +2,7 @@
  * step. */
 #ifndef SERVER_CALL_AGI_RESULT_H
 #define SERVER_CALL_AGI_RESULT_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 enum agi_result_outcome { AGI_RESULT_OK, AGI_RESULT_FAILED, AGI_RESULT_HANGUP };
 

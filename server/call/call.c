@@ -6,13 +6,13 @@
 
 #include "server/call/agi_result.h"
 #include "server/call/command.h"
-#include "server/call/count.h"
+#include "server/call/count_step.h"
 #include "server/call/dialplan.h"
 #include "server/call/error.h"
 #include "server/call/input.h"
-#include "server/call/note.h"
+#include "server/call/internal.h"
+#include "server/call/note_step.h"
 #include "server/call/select_script.h"
-#include "server/call/state.h"
 
 struct call *call_new(const struct script_table *scripts,
                       const struct call_limits *limits)

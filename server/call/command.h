@@ -1,7 +1,7 @@
 /* server/call/command.h: Builds the AGI command lines that a call sends to Asterisk. */
 #ifndef SERVER_CALL_COMMAND_H
 #define SERVER_CALL_COMMAND_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 /* Builds a step's command. *line is valid until call_command_free().
  * Errors: ERR_TOO_LONG   longer than this Asterisk version accepts

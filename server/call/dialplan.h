@@ -1,11 +1,11 @@
 /* server/call/dialplan.h: The `dialplan` step. It runs the dialplan lines after AGI()
  * through the AGI command GOSUB, so the connection stays open until the call ends, and
- * the call keeps its limit slots (limit.h). No I/O.
+ * the call keeps its limit slots (limit_step.h). No I/O.
  * Source: Asterisk apps/app_stack.c, handle_gosub() and return_exec(). server/FASTAGI.md
  * records the observed behaviour. */
 #ifndef SERVER_CALL_DIALPLAN_H
 #define SERVER_CALL_DIALPLAN_H
-#include "server/call/limit.h"
+#include "server/call/limit_step.h"
 
 enum dialplan_next {
     /* send *line (call_command_free() frees it) and pass the response to

@@ -2,7 +2,7 @@
  * console and the log. */
 #ifndef SERVER_CALL_ERROR_H
 #define SERVER_CALL_ERROR_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 enum {
     CALL_ERROR_SIZE = 192,     /* size of the message in bytes, including its NUL */

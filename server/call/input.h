@@ -1,7 +1,7 @@
 /* server/call/input.h: Buffers the input from Asterisk and splits it into lines. */
 #ifndef SERVER_CALL_INPUT_H
 #define SERVER_CALL_INPUT_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 /* Summary of the complete lines received in one read. */
 struct call_input_lines {

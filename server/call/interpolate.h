@@ -2,7 +2,7 @@
  * codes in the strings of its script. */
 #ifndef SERVER_CALL_INTERPOLATE_H
 #define SERVER_CALL_INTERPOLATE_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 enum { INTERPOLATE_BUF_SIZE = NAME_MAX_BYTES + 1 };
 

@@ -4,7 +4,7 @@
 
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
-#include "server/call/limit.h"
+#include "server/call/limit_step.h"
 #include "server/call/misspelled_args.h"
 
 enum err select_script_refused(struct call *call)

@@ -2,7 +2,7 @@
  * it uses. */
 #ifndef SERVER_CALL_SELECT_SCRIPT_H
 #define SERVER_CALL_SELECT_SCRIPT_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 /* Selects the script named in the AGI environment. If the URL, arguments or environment
  * are invalid, selects the script "refused" and sets ${error}.

@@ -6,7 +6,7 @@
 #include "common/agi/arguments.h"
 #include "common/agi/variables.h"
 #include "common/request/note.h"
-#include "server/call/count.h"
+#include "server/call/count_step.h"
 #include "server/call/error.h"
 #include "server/call/interpolate.h"
 

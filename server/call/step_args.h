@@ -3,7 +3,7 @@
  * No I/O. */
 #ifndef SERVER_CALL_STEP_ARGS_H
 #define SERVER_CALL_STEP_ARGS_H
-#include "server/call/state.h"
+#include "server/call/internal.h"
 
 struct step_text {
     uint8_t len;
@@ -29,7 +29,7 @@ struct step_args {
         char at[NAME_MAX_BYTES];
     } name[SCRIPT_NOTES_MAX];
 
-    /* ---- used by note.c ---- */
+    /* ---- used by note_step.c ---- */
     /* the response for name[next] has arrived; its value is in note->stored */
     bool has_response;
     /* the write of name[next] timed out, so leave its channel variable unchanged */

@@ -111,7 +111,7 @@ struct dedupe_id {
 };
 
 /* A voter has two ids while nodes may disagree on whether some member runs an older
- * version (votes/voter_hash.c): the id used here, and the alias under which another node
+ * version (votes/voter_ids.c): the id used here, and the alias under which another node
  * may count the same voter concurrently. */
 struct id_alias {
     struct id id, alias;

@@ -20,7 +20,7 @@ struct voting {
     uint8_t *encoded;
     size_t encoded_len; /* 0 once the buffer has been written to the snapshot */
     /* The secrets that this node has decrypted or created, and the number of copies that
-     * existed when it last checked for new ones. See voter_hash.c. */
+     * existed when it last checked for new ones. See voter_ids.c. */
     struct secret own[SECRETS_MAX];
     size_t own_count, copies_seen;
 };

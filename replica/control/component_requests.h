@@ -1,8 +1,8 @@
-/* replica/control/components.h: The control requests (control.h) derived from components:
+/* replica/control/component_requests.h: The control requests (control.h) derived from components:
  * one for each verb, and one that lists a component's keys. Counters have their own
  * requests. */
-#ifndef REPLICA_CONTROL_COMPONENTS_H
-#define REPLICA_CONTROL_COMPONENTS_H
+#ifndef REPLICA_CONTROL_COMPONENT_REQUESTS_H
+#define REPLICA_CONTROL_COMPONENT_REQUESTS_H
 #include "common/request/msg.h"
 
 struct control_request;

@@ -1,4 +1,4 @@
-/* replica/core/votes/voter_hash.c: Derives voter ids by hashing with a cluster secret,
+/* replica/core/votes/voter_ids.c: Derives voter ids by hashing with a cluster secret,
  * and finds the id under which a request or voter is known. */
 #include "replica/core/votes/internal.h"
 

@@ -1,4 +1,4 @@
-#include "server/call/count.h"
+#include "server/call/count_step.h"
 
 #include <stdlib.h>
 #include <string.h>

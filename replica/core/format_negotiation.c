@@ -1,4 +1,4 @@
-/* replica/core/formats.c: Decides which components this node may write, so that its
+/* replica/core/format_negotiation.c: Decides which components this node may write, so that its
  * peers, or the release it is being downgraded to, can read them. */
 #include "replica/core/parts.h"
 

@@ -1,4 +1,4 @@
-#include "server/call/note.h"
+#include "server/call/note_step.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
-/* server/call/limit.h: The `limit` and `free` steps. No I/O.
+/* server/call/limit_step.h: The `limit` and `free` steps. No I/O.
  *
  * A call's leases on limit slots belong to one FastAGI connection, and the worker
  * releases them when it closes. The `dialplan` step (dialplan.h) keeps that connection
  * open, and stores its lease id in a channel variable. A later AGI() of the same call
  * finds the id there and *joins*: it sends its requests under that id, then disconnects.
  * So a call keeps only one connection open to a node, however many limits it passes. */
-#ifndef SERVER_CALL_LIMIT_H
-#define SERVER_CALL_LIMIT_H
+#ifndef SERVER_CALL_LIMIT_STEP_H
+#define SERVER_CALL_LIMIT_STEP_H
 #include "server/call/step_args.h"
 
 /* agi_threadid and agi_channel are truncated to these lengths, in bytes. */

@@ -1,4 +1,4 @@
-#include "replica/control/components.h"
+#include "replica/control/component_requests.h"
 
 #include <sodium.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "server/call/limit.h"
+#include "server/call/limit_step.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* common/conf/page_patterns.c: Read access to the parsed [page NAME] sections, for the
+/* common/conf/page_lookup.c: Read access to the parsed [page NAME] sections, for the
  * web process, which serves the pages, and the state process, which matches their counter
  * patterns. */
 #include <stdio.h>

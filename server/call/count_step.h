@@ -1,8 +1,8 @@
-/* server/call/count.h: Builds the request that a count or get step sends to the state
+/* server/call/count_step.h: Builds the request that a count or get step sends to the state
  * process. */
-#ifndef SERVER_CALL_COUNT_H
-#define SERVER_CALL_COUNT_H
-#include "server/call/state.h"
+#ifndef SERVER_CALL_COUNT_STEP_H
+#define SERVER_CALL_COUNT_STEP_H
+#include "server/call/internal.h"
 
 /* These two fill in *request. If the script gives no id, it stays zero for the worker to
  * generate. They return false, with ${error} set, if the step's arguments are invalid. */

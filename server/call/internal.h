@@ -1,6 +1,6 @@
-/* server/call/state.h: The definition of struct call, private to server/call/. */
-#ifndef SERVER_CALL_STATE_H
-#define SERVER_CALL_STATE_H
+/* server/call/internal.h: The definition of struct call, private to server/call/. */
+#ifndef SERVER_CALL_INTERNAL_H
+#define SERVER_CALL_INTERNAL_H
 #include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
