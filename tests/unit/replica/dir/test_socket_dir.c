@@ -1,4 +1,6 @@
-/* tests/unit/replica/dir/test_socket_dir.c: which folders are fit for the socket of a group, and that nothing else is touched. */
+/* tests/unit/replica/dir/test_socket_dir.c: Tests which directories are accepted for the
+ * API clients' group socket, and that existing files and directories are never
+ * modified. */
 #include "replica/dir/socket_dir.h"
 
 #include <criterion/criterion.h>
@@ -13,38 +15,38 @@
 #include "common/base/log.h"
 #include "tests/lib/temp_dir.h"
 
-static char folder[TEMP_DIR_MAX];
+static char work_dir[TEMP_DIR_MAX];
 static struct conf conf;
 static struct conf_error error;
 
-static void init(void)
+static void set_up(void)
 {
     log_init("test", LOG_LEVEL_NONE);
-    temp_dir_enter(folder);
+    temp_dir_enter(work_dir);
     cr_assert_eq(chmod(".", 0755), 0);
-    /* A group that this process is in, whoever runs the tests. */
+    /* Use the process's own group, so that the tests work for any user. */
     snprintf(conf.programs.group, sizeof conf.programs.group, "%s",
              getgrgid(getegid())->gr_name);
     strcpy(conf.path, "/tally.conf");
 }
 
-static void fini(void)
+static void tear_down(void)
 {
-    temp_dir_remove(folder);
+    temp_dir_remove(work_dir);
 }
 
-TestSuite(programs_folder, .init = init, .fini = fini);
+TestSuite(socket_dir, .init = set_up, .fini = tear_down);
 
-static void at(const char *path)
+static void set_socket_path(const char *path)
 {
-    snprintf(conf.programs.socket, sizeof conf.programs.socket, "%s/%s", folder, path);
+    snprintf(conf.programs.socket, sizeof conf.programs.socket, "%s/%s", work_dir, path);
 }
 
-static void expect_unfit(const char *path, const char *said)
+static void expect_rejected(const char *path, const char *message)
 {
-    at(path);
+    set_socket_path(path);
     cr_expect_eq(socket_dir_check(&conf, &error), ERR_REFUSED, "%s", path);
-    cr_expect_not_null(strstr(error.text, said), "%s: %s", path, error.text);
+    cr_expect_not_null(strstr(error.text, message), "%s: %s", path, error.text);
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED, "%s", path);
 }
 
@@ -66,9 +68,9 @@ static void make_socket(const char *path)
     close(fd);
 }
 
-Test(programs_folder, a_missing_one_is_made_for_the_group_whatever_the_umask)
+Test(socket_dir, a_missing_directory_is_created_for_the_group_regardless_of_umask)
 {
-    at("run/web/socket");
+    set_socket_path("run/web/socket");
     umask(0077);
     cr_assert_eq(socket_dir_check(&conf, &error), ERR_OK, "%s", error.text);
     cr_expect_neq(access("run", F_OK), 0);
@@ -77,33 +79,33 @@ Test(programs_folder, a_missing_one_is_made_for_the_group_whatever_the_umask)
     cr_expect_eq(mode_of("run/web"), 02750);
     make_socket("run/web/socket");
     cr_assert_eq(socket_dir_check_socket(&conf.programs, &error), ERR_OK);
-    /* And once more, as after a restart. */
+    /* Both calls also succeed when the directory and socket exist, as after a restart. */
     cr_expect_eq(socket_dir_check(&conf, &error), ERR_OK, "%s", error.text);
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
 }
 
-Test(programs_folder, one_that_others_may_write_to_is_refused)
+Test(socket_dir, a_directory_writable_by_others_is_rejected)
 {
     cr_assert_eq(mkdir("open", 0700), 0);
     cr_assert_eq(chmod("open", 0770), 0);
-    expect_unfit("open/socket", "open: others than its owner may write to it");
+    expect_rejected("open/socket", "open: others than its owner may write to it");
     cr_assert_eq(chmod("open", 0777), 0);
-    expect_unfit("open/inner/socket", "open: everybody may write to it");
+    expect_rejected("open/inner/socket", "open: everybody may write to it");
     cr_assert_eq(chmod("open", 01777), 0);
-    at("open/inner/socket");
+    set_socket_path("open/inner/socket");
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_OK);
 }
 
-Test(programs_folder, one_that_the_group_cannot_reach_is_refused)
+Test(socket_dir, a_directory_that_the_group_cannot_reach_is_rejected)
 {
     cr_assert_eq(mkdir("state", 0700), 0);
-    expect_unfit("state/web/socket", "state: only its owner may enter it");
+    expect_rejected("state/web/socket", "state: only its owner may enter it");
 }
 
-Test(programs_folder, one_that_was_there_is_left_as_it_is)
+Test(socket_dir, an_existing_directory_is_never_modified)
 {
     cr_assert_eq(mkdir("old", 0755), 0);
-    at("old/socket");
+    set_socket_path("old/socket");
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED);
     cr_expect_eq(mode_of("old"), 0755);
     strcpy(conf.programs.socket, "/socket");
@@ -111,33 +113,33 @@ Test(programs_folder, one_that_was_there_is_left_as_it_is)
     cr_expect_eq(socket_dir_create(&conf.programs, "", &error), ERR_REFUSED);
 }
 
-Test(programs_folder, links_are_not_followed)
+Test(socket_dir, symlinks_are_not_followed)
 {
     cr_assert_eq(mkdir("real", 0755), 0);
     cr_assert_eq(symlink("real", "link"), 0);
-    expect_unfit("link/web/socket", "link: it is no folder, or a symbolic link");
+    expect_rejected("link/web/socket", "link: it is no folder, or a symbolic link");
     cr_expect_neq(access("real/web", F_OK), 0);
 }
 
-Test(programs_folder, a_file_in_the_socket_s_place_is_not_removed)
+Test(socket_dir, a_regular_file_at_the_socket_path_is_not_removed)
 {
     temp_file_write("file", "x", 1, 0600);
     cr_assert_eq(mkdir("web", 0750), 0);
     cr_assert_eq(chmod("web", 02750), 0);
     cr_assert_eq(rename("file", "web/socket"), 0);
-    expect_unfit("web/socket", "something else than a socket");
+    expect_rejected("web/socket", "something else than a socket");
 }
 
-Test(programs_folder, a_group_that_there_is_not_is_refused)
+Test(socket_dir, an_unknown_group_is_rejected)
 {
-    at("web/socket");
+    set_socket_path("web/socket");
     strcpy(conf.programs.group, "no-such-group");
     cr_expect_eq(socket_dir_check(&conf, &error), ERR_NOT_FOUND);
     cr_expect_not_null(strstr(error.text, "addgroup --system no-such-group"), "%s",
                        error.text);
 }
 
-Test(programs_folder, without_a_group_there_is_nothing_to_check)
+Test(socket_dir, without_a_group_there_is_nothing_to_check)
 {
     conf.programs.group[0] = '\0';
     cr_expect_eq(socket_dir_check(&conf, &error), ERR_OK);

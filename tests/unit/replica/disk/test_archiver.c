@@ -1,4 +1,6 @@
-/* tests/unit/replica/disk/test_archiver.c: old files reach an archive that rename() cannot reach, as one that systemd mounts. */
+/* tests/unit/replica/disk/test_archiver.c: Tests moving old log segments to the archive,
+ * including an archive on a separate mount (as under systemd), where rename() fails with
+ * EXDEV. */
 #include <criterion/criterion.h>
 #include <dirent.h>
 #include <errno.h>
@@ -19,7 +21,7 @@
 
 enum { BIG = 8 * 1024 * 1024 + 1 };
 
-static char folder[TEMP_DIR_MAX];
+static char work_dir[TEMP_DIR_MAX];
 static struct archiver archiver;
 static atomic_uint notified;
 
@@ -28,7 +30,7 @@ static void notify(void *arg)
     atomic_fetch_add((atomic_uint *)arg, 1);
 }
 
-static int open_folder(const char *path)
+static int open_dir(const char *path)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -39,7 +41,7 @@ static int open_folder(const char *path)
 static void open_archiver(void)
 {
     archiver = (struct archiver){
-        .log = open_folder("log"), .dir = "archive", .notify = notify, .arg = &notified};
+        .log = open_dir("log"), .dir = "archive", .notify = notify, .arg = &notified};
 }
 
 static void close_archiver(void)
@@ -50,7 +52,7 @@ static void close_archiver(void)
 
 static void set_up(void)
 {
-    temp_dir_enter(folder);
+    temp_dir_enter(work_dir);
     cr_assert_eq(mkdir("log", 0700), 0);
     cr_assert_eq(mkdir("archive", 0700), 0);
     open_archiver();
@@ -61,12 +63,13 @@ static void tear_down(void)
     close_archiver();
     while (umount2("archive", MNT_DETACH) == 0)
         ;
-    temp_dir_remove(folder);
+    temp_dir_remove(work_dir);
 }
 
 TestSuite(archiver, .init = set_up, .fini = tear_down, .timeout = 60);
 
-/* As systemd does for ReadWritePaths=: the same file system, mounted once more, for this process alone. */
+/* Bind-mounts the archive onto itself in a private mount namespace, as systemd does for
+ * ReadWritePaths=. Skips the test if mounting is not permitted. */
 static void mount_archive(void)
 {
     if (unshare(CLONE_NEWNS) != 0 ||
@@ -77,8 +80,8 @@ static void mount_archive(void)
     open_archiver();
 }
 
-/* Until it has been taken, or refused. */
-static enum err take(const char *name)
+/* Archives one file of the log, waits for the thread, and returns its result. */
+static enum err archive_file(const char *name)
 {
     cr_assert(archiver_start(&archiver, name));
     while (!archiver_is_done(&archiver))
@@ -88,14 +91,14 @@ static enum err take(const char *name)
 
 static void expect_text(const char *path, const char *text)
 {
-    char now[64];
-    ssize_t len = temp_file_read(path, now, sizeof now);
+    char actual[64];
+    ssize_t len = temp_file_read(path, actual, sizeof actual);
 
     cr_assert_eq(len, (ssize_t)strlen(text), "%s", path);
-    cr_expect_arr_eq(now, text, (size_t)len, "%s", path);
+    cr_expect_arr_eq(actual, text, (size_t)len, "%s", path);
 }
 
-static void put_text(const char *path, const char *text)
+static void write_text(const char *path, const char *text)
 {
     temp_file_write(path, text, strlen(text), 0600);
 }
@@ -113,23 +116,23 @@ static unsigned count_files(const char *path)
     return count;
 }
 
-Test(archiver, without_a_mount_a_file_is_moved_and_not_copied)
+Test(archiver, on_the_same_mount_a_file_is_moved_without_copying)
 {
     struct stat before, after;
 
-    put_text("log/1", "old");
+    write_text("log/1", "old");
     cr_assert_eq(stat("log/1", &before), 0);
-    cr_expect_eq(take("1"), ERR_OK);
+    cr_expect_eq(archive_file("1"), ERR_OK);
     expect_text("archive/1", "old");
     cr_expect_not(temp_file_exists("log/1"));
     cr_assert_eq(stat("archive/1", &after), 0);
     cr_expect_eq(after.st_ino, before.st_ino);
 }
 
-Test(archiver, behind_a_mount_a_file_is_copied_and_then_removed)
+Test(archiver, across_mounts_a_file_is_copied_and_then_removed)
 {
     mount_archive();
-    put_text("log/1", "old");
+    write_text("log/1", "old");
     cr_assert(archiver_start(&archiver, "1"));
     while (atomic_load(&notified) == 0)
         poll(NULL, 0, 1);
@@ -138,61 +141,61 @@ Test(archiver, behind_a_mount_a_file_is_copied_and_then_removed)
     cr_expect_eq(archiver_finish(&archiver), ERR_OK);
     cr_expect_not(temp_file_exists("log/1"));
     cr_expect_eq(count_files("archive"), 1);
-    cr_expect_eq(take("1"), ERR_NOT_FOUND);
+    cr_expect_eq(archive_file("1"), ERR_NOT_FOUND);
 }
 
-/* The crash came after the copy and before the removal. */
-Test(archiver, what_a_crash_left_in_both_places_is_in_the_archive_once)
+/* Simulates a crash after the file was copied but before it was removed from the log. */
+Test(archiver, a_file_left_in_both_directories_by_a_crash_is_archived_once)
 {
     mount_archive();
-    put_text("log/1", "old");
-    put_text("archive/1", "old");
-    cr_expect_eq(take("1"), ERR_OK);
+    write_text("log/1", "old");
+    write_text("archive/1", "old");
+    cr_expect_eq(archive_file("1"), ERR_OK);
     cr_expect_not(temp_file_exists("log/1"));
     cr_expect_eq(count_files("archive"), 1);
 }
 
-Test(archiver, half_a_copy_that_a_crash_left_is_removed_by_the_next_one)
+Test(archiver, a_partial_copy_left_by_a_crash_is_removed_by_the_next_copy)
 {
     mount_archive();
-    put_text("log/1", "old");
-    put_text("archive/1.0123456789abcdef.new", "o");
-    put_text("archive/1.note.new", "somebody else's");
-    cr_expect_eq(take("1"), ERR_OK);
+    write_text("log/1", "old");
+    write_text("archive/1.0123456789abcdef.new", "o");
+    write_text("archive/1.note.new", "somebody else's");
+    cr_expect_eq(archive_file("1"), ERR_OK);
     expect_text("archive/1", "old");
     cr_expect_not(temp_file_exists("archive/1.0123456789abcdef.new"));
     expect_text("archive/1.note.new", "somebody else's");
 }
 
-Test(archiver, what_another_log_is_copying_under_the_same_name_stays)
+Test(archiver, a_partial_copy_locked_by_another_log_is_kept)
 {
     int other;
 
     mount_archive();
-    put_text("log/1", "old");
-    put_text("archive/1.0123456789abcdef.new", "o");
+    write_text("log/1", "old");
+    write_text("archive/1.0123456789abcdef.new", "o");
     other = open("archive/1.0123456789abcdef.new", O_RDWR | O_CLOEXEC);
     cr_assert_eq(flock(other, LOCK_EX), 0);
-    cr_expect_eq(take("1"), ERR_OK);
+    cr_expect_eq(archive_file("1"), ERR_OK);
     expect_text("archive/1.0123456789abcdef.new", "o");
     close(other);
 }
 
-Test(archiver, behind_a_mount_too_no_log_replaces_what_another_has)
+Test(archiver, across_mounts_another_logs_file_is_never_overwritten)
 {
-    char own[17] = "", path[64];
+    char subdir[17] = "", path[64];
 
     mount_archive();
-    put_text("log/1", "one of this log");
-    put_text("archive/1", "one of another log");
-    cr_expect_eq(take("1"), ERR_OK);
+    write_text("log/1", "one of this log");
+    write_text("archive/1", "one of another log");
+    cr_expect_eq(archive_file("1"), ERR_OK);
     expect_text("archive/1", "one of another log");
-    cr_assert_eq(readlink("log/.archive", own, 16), 16);
-    snprintf(path, sizeof path, "archive/%s/1", own);
+    cr_assert_eq(readlink("log/.archive", subdir, 16), 16);
+    snprintf(path, sizeof path, "archive/%s/1", subdir);
     expect_text(path, "one of this log");
 }
 
-Test(archiver, an_archive_without_room_leaves_the_file_in_the_log)
+Test(archiver, a_full_archive_leaves_the_file_in_the_log)
 {
     static uint8_t bytes[BIG];
 
@@ -201,12 +204,12 @@ Test(archiver, an_archive_without_room_leaves_the_file_in_the_log)
     close_archiver();
     open_archiver();
     temp_file_write("log/1", bytes, sizeof bytes, 0600);
-    cr_expect_eq(take("1"), ERR_REFUSED);
+    cr_expect_eq(archive_file("1"), ERR_REFUSED);
     cr_expect(temp_file_exists("log/1"));
     cr_expect_eq(count_files("archive"), 0);
 }
 
-Test(archiver, a_stop_in_the_middle_of_a_copy_loses_nothing)
+Test(archiver, closing_during_a_copy_loses_nothing)
 {
     static uint8_t bytes[BIG];
 
@@ -216,66 +219,69 @@ Test(archiver, a_stop_in_the_middle_of_a_copy_loses_nothing)
     close_archiver();
     cr_expect(temp_file_exists("log/1"));
     open_archiver();
-    cr_expect_eq(take("1"), ERR_OK);
+    cr_expect_eq(archive_file("1"), ERR_OK);
     cr_expect_not(temp_file_exists("log/1"));
     cr_expect_eq(count_files("archive"), 1);
 }
 
-/* A link or a mount can lead there, whatever tally.conf says. */
-Test(archiver, the_log_s_own_folder_is_no_archive_and_loses_nothing)
+/* A symlink or a mount can make the archive the same directory as the log, even if their
+ * configured paths differ. */
+Test(archiver, the_log_directory_itself_is_refused_as_the_archive)
 {
-    put_text("log/1", "old");
+    write_text("log/1", "old");
     archiver.dir = "log";
-    cr_expect_eq(take("1"), ERR_REFUSED);
+    cr_expect_eq(archive_file("1"), ERR_REFUSED);
     expect_text("log/1", "old");
 }
 
-/* ---- a log whose archive may be away ---- */
+/* ---- disk wrapper with an unavailable archive ---- */
 
 static struct disk *disk;
-static struct archiver_disk *archived;
+static struct archiver_disk *wrapper;
 
-static void open_archived(void)
+static void open_wrapper(void)
 {
     cr_assert_eq(disk_posix_open("log", notify, &notified, &disk), ERR_OK);
-    cr_assert_eq(archiver_disk_open(disk, "log", "archive", notify, &notified, &archived),
+    cr_assert_eq(archiver_disk_open(disk, "log", "archive", notify, &notified, &wrapper),
                  ERR_OK);
 }
 
-static void close_archived(void)
+static void close_wrapper(void)
 {
-    archiver_disk_close(archived);
+    archiver_disk_close(wrapper);
     disk_posix_close(disk);
 }
 
-/* In turns, as the state process does it. Whatever a thread does has ended by the next call. */
-static enum err remove_old(const char *name)
+/* Removes a segment through the wrapper, retrying and polling as the state process's
+ * event loop does. Sleeps between attempts so that the background thread can finish. */
+static enum err remove_segment(const char *name)
 {
-    struct disk *with = archiver_disk_get(archived);
+    struct disk *wrapped = archiver_disk_get(wrapper);
     uint64_t next_ms;
     enum err err = ERR_AGAIN;
 
     for (int i = 0; i < 20 && err == ERR_AGAIN; i++) {
-        err = with->ops->remove(with, name, true);
+        err = wrapped->ops->remove(wrapped, name, true);
         poll(NULL, 0, 20);
-        archiver_disk_poll(archived, 1001, &next_ms);
+        archiver_disk_poll(wrapper, 1001, &next_ms);
     }
     return err;
 }
 
-/* Until the look at the archive has ended. Returns what archiver_disk_poll() does. */
-static bool turn(uint64_t now_ms)
+/* Polls the wrapper to start a probe of the archive, waits for the probe, and polls
+ * again. Returns true if either poll reported that the archive is available again. */
+static bool run_probe(uint64_t now_ms)
 {
     uint64_t next_ms;
     unsigned before = atomic_load(&notified);
-    bool back = archiver_disk_poll(archived, now_ms, &next_ms);
+    bool available = archiver_disk_poll(wrapper, now_ms, &next_ms);
 
     while (atomic_load(&notified) == before)
         poll(NULL, 0, 1);
-    return archiver_disk_poll(archived, now_ms, &next_ms) || back;
+    return archiver_disk_poll(wrapper, now_ms, &next_ms) || available;
 }
 
-static int trouble(void)
+static int archive_errno(void)
 {
     const char *path;
     int error = -1;
@@ -284,103 +290,105 @@ static int trouble(void)
     return error;
 }
 
-Test(archiver, while_the_archive_is_away_old_files_stay_and_its_return_is_noticed)
+Test(archiver, segments_stay_in_the_log_until_a_missing_archive_returns)
 {
-    put_text("log/1", "old");
-    put_text("log/2", "of no use");
+    write_text("log/1", "old");
+    write_text("log/2", "of no use");
     cr_assert_eq(rmdir("archive"), 0);
-    open_archived();
-    cr_expect_not(turn(1000));
-    cr_expect_eq(trouble(), ENOENT);
-    cr_expect_eq(remove_old("1"), ERR_REFUSED);
+    open_wrapper();
+    cr_expect_not(run_probe(1000));
+    cr_expect_eq(archive_errno(), ENOENT);
+    cr_expect_eq(remove_segment("1"), ERR_REFUSED);
     cr_expect_eq(
-        archiver_disk_get(archived)->ops->remove(archiver_disk_get(archived), "2", false),
+        archiver_disk_get(wrapper)->ops->remove(archiver_disk_get(wrapper), "2", false),
         ERR_OK, "what is not for the archive goes all the same");
     expect_text("log/1", "old");
     cr_assert_eq(mkdir("archive", 0700), 0);
-    cr_expect(turn(10000));
-    cr_expect_eq(trouble(), 0);
-    cr_expect_eq(remove_old("1"), ERR_OK);
+    cr_expect(run_probe(10000));
+    cr_expect_eq(archive_errno(), 0);
+    cr_expect_eq(remove_segment("1"), ERR_OK);
     expect_text("archive/1", "old");
-    close_archived();
+    close_wrapper();
 }
 
-Test(archiver, a_full_archive_is_in_trouble_until_it_has_taken_a_file)
+Test(archiver, a_full_archive_reports_enospc_until_a_copy_succeeds)
 {
     static uint8_t bytes[BIG];
 
     mount_archive();
     cr_assert_eq(mount("none", "archive", "tmpfs", 0, "size=1m"), 0);
     temp_file_write("log/1", bytes, sizeof bytes, 0600);
-    open_archived();
-    cr_expect_not(turn(1000));
-    cr_expect_eq(trouble(), 0);
-    cr_expect_eq(remove_old("1"), ERR_REFUSED);
-    cr_expect_eq(trouble(), ENOSPC);
+    open_wrapper();
+    cr_expect_not(run_probe(1000));
+    cr_expect_eq(archive_errno(), 0);
+    cr_expect_eq(remove_segment("1"), ERR_REFUSED);
+    cr_expect_eq(archive_errno(), ENOSPC);
     cr_assert_eq(umount("archive"), 0, "nothing holds the mount: %s", strerror(errno));
-    cr_expect_eq(remove_old("1"), ERR_OK);
-    cr_expect_eq(trouble(), 0);
-    close_archived();
+    cr_expect_eq(remove_segment("1"), ERR_OK);
+    cr_expect_eq(archive_errno(), 0);
+    close_wrapper();
 }
 
-/* ---- an archive that hangs ---- */
+/* ---- hung archive ---- */
 
-/* A folder on a mount whose server never answers: FUSE, and nobody reads its requests. The descriptor ends that when it is closed. */
-static int mount_hanging(void)
+/* Simulates a hung mount on the archive with a FUSE file system whose requests are never
+ * read. Closing the returned descriptor ends the hang. */
+static int mount_hung_archive(void)
 {
     char options[128];
-    int server;
+    int fuse_fd;
 
     mount_archive();
-    server = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    fuse_fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
     snprintf(options, sizeof options, "fd=%d,rootmode=40755,user_id=0,group_id=0",
-             server);
-    if (server < 0 || mount("test", "archive", "fuse", 0, options) != 0)
+             fuse_fd);
+    if (fuse_fd < 0 || mount("test", "archive", "fuse", 0, options) != 0)
         cr_skip_test("there is no FUSE: %s", strerror(errno));
-    return server;
+    return fuse_fd;
 }
 
-Test(archiver, a_mount_that_hangs_is_named_within_seconds_and_keeps_nobody_from_ending)
+Test(archiver, a_hung_mount_is_reported_within_seconds_and_does_not_block_shutdown)
 {
-    int server = mount_hanging();
+    int fuse_fd = mount_hung_archive();
     uint64_t next_ms;
 
-    put_text("log/1", "old");
-    /* This log has a folder of its own there. */
+    write_text("log/1", "old");
+    /* Record that this log has its own subdirectory in the archive. */
     cr_assert_eq(symlink("0123456789abcdef", "log/.archive"), 0);
-    open_archived();
+    open_wrapper();
     cr_expect_eq(
-        archiver_disk_get(archived)->ops->remove(archiver_disk_get(archived), "1", true),
+        archiver_disk_get(wrapper)->ops->remove(archiver_disk_get(wrapper), "1", true),
         ERR_AGAIN);
-    cr_expect_not(archiver_disk_poll(archived, 1000, &next_ms));
-    cr_expect_eq(trouble(), 0);
+    cr_expect_not(archiver_disk_poll(wrapper, 1000, &next_ms));
+    cr_expect_eq(archive_errno(), 0);
     cr_expect_leq(next_ms, 11000);
-    cr_expect_not(archiver_disk_poll(archived, next_ms, &next_ms));
-    cr_expect_eq(trouble(), ETIMEDOUT);
-    close_archived();
+    cr_expect_not(archiver_disk_poll(wrapper, next_ms, &next_ms));
+    cr_expect_eq(archive_errno(), ETIMEDOUT);
+    close_wrapper();
     expect_text("log/1", "old");
-    close(server);
+    close(fuse_fd);
 }
 
-Test(archiver, a_look_at_an_archive_that_hangs_ends)
+Test(archiver, probing_a_hung_archive_times_out)
 {
-    int server;
+    int fuse_fd;
 
     cr_expect_eq(archiver_probe("nowhere"), ENOENT);
     cr_expect_eq(archiver_probe("archive"), 0);
-    server = mount_hanging();
+    fuse_fd = mount_hung_archive();
     cr_expect_eq(archiver_probe("archive"), ETIMEDOUT);
-    close(server);
+    close(fuse_fd);
 }
 
-/* Whoever reads tally.conf may have to look whether the archive's name is meant as it stands. */
-Test(archiver, a_question_whether_a_file_exists_ends_on_a_mount_that_hangs)
+/* The parser of tally.conf may check whether an archive path that appears to end in a
+ * comment exists literally. That check must not block on a hung mount. */
+Test(archiver, file_exists_timed_returns_on_a_hung_mount)
 {
-    int server;
+    int fuse_fd;
 
     cr_expect(file_exists_timed("archive"));
     cr_expect_not(file_exists_timed("archive/old # weekly"));
-    server = mount_hanging();
+    fuse_fd = mount_hung_archive();
     cr_expect_not(file_exists_timed("archive/old # weekly"));
-    close(server);
+    close(fuse_fd);
 }

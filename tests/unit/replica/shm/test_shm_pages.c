@@ -1,4 +1,5 @@
-/* What the state process shows of the counters that [page NAME] names. */
+/* tests/unit/replica/shm/test_shm_pages.c: Tests publishing, in shared memory, the totals
+ * of the counters listed in [page NAME] sections. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,17 +10,18 @@
 static const struct tm noon = {
     .tm_year = 126, .tm_mon = 11, .tm_mday = 24, .tm_hour = 12};
 
-static struct conf_page_patterns patterns(size_t count, const char *const *names)
+static struct conf_page_patterns make_patterns(size_t count, const char *const *names)
 {
-    struct conf_page_patterns made = {.id = 7, .count = count};
+    struct conf_page_patterns result = {.id = 7, .count = count};
 
     for (size_t i = 0; i < count; i++)
-        snprintf(made.pattern[i], sizeof made.pattern[i], "%s", names[i]);
-    return made;
+        snprintf(result.pattern[i], sizeof result.pattern[i], "%s", names[i]);
+    return result;
 }
 
-/* "0:vote 0, 1:song-1 2, " */
-static void text_of(const struct shm_pages_totals *totals, char text[1024])
+/* Formats each total as "PATTERN_INDEX:NAME TOTAL, ", for example "0:vote 0, 1:song-1 2,
+ * ". */
+static void format_totals(const struct shm_pages_totals *totals, char text[1024])
 {
     size_t len = 0;
 
@@ -30,40 +32,40 @@ static void text_of(const struct shm_pages_totals *totals, char text[1024])
                                 (long long)totals->total[i].total);
 }
 
-Test(page_board, each_pattern_has_its_counters_in_the_order_that_people_expect)
+Test(shm_pages, counters_are_ordered_by_pattern_then_naturally_by_name)
 {
     static const char *const counted[] = {"song-10",         "song-2",          "song-2",
                                           "served-20261224", "served-20261223", "secret"};
-    static const char *const named[] = {"vote", "song-*", "served-%Y%m%d", "song-2"};
+    static const char *const listed[] = {"vote", "song-*", "served-%Y%m%d", "song-2"};
     static struct shm_pages_totals totals;
-    struct conf_page_patterns wanted = patterns(4, named);
+    struct conf_page_patterns patterns = make_patterns(4, listed);
     struct cluster *c = cluster_new(1, 1);
-    struct shm_pages *board = shm_pages_map();
+    struct shm_pages *shm = shm_pages_map();
     uint64_t version;
     char text[1024];
 
-    cr_assert_not_null(board);
-    cr_expect_not(shm_pages_read(board, &totals), "nothing was published");
+    cr_assert_not_null(shm);
+    cr_expect_not(shm_pages_read(shm, &totals), "nothing was published");
     for (size_t i = 0; i < sizeof counted / sizeof *counted; i++)
         cluster_count(c, 0, counted[i]);
-    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_assert(shm_pages_read(board, &totals));
-    text_of(&totals, text);
+    shm_pages_publish(shm, cluster_node(c, 0), &patterns, &noon);
+    cr_assert(shm_pages_read(shm, &totals));
+    format_totals(&totals, text);
     cr_expect_str_eq(
         text, "0:vote 0, 1:song-2 2, 1:song-10 1, 2:served-20261224 1, 3:song-2 2, ");
     cr_expect_eq(totals.patterns_id, 7);
-    version = shm_pages_version(board);
-    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_expect_neq(shm_pages_version(board), version);
+    version = shm_pages_version(shm);
+    shm_pages_publish(shm, cluster_node(c, 0), &patterns, &noon);
+    cr_expect_neq(shm_pages_version(shm), version);
     cluster_free(c);
 }
 
-Test(page_board, what_is_beyond_its_room_is_left_out)
+Test(shm_pages, counters_beyond_the_maximum_are_omitted)
 {
     static struct shm_pages_totals totals;
-    struct conf_page_patterns wanted = {.count = 12};
+    struct conf_page_patterns patterns = {.count = 12};
     struct cluster *c = cluster_new(1, 1);
-    struct shm_pages *board = shm_pages_map();
+    struct shm_pages *shm = shm_pages_map();
 
     for (unsigned i = 0; i < 100; i++) {
         char name[16];
@@ -71,10 +73,10 @@ Test(page_board, what_is_beyond_its_room_is_left_out)
         snprintf(name, sizeof name, "c-%u", i);
         cluster_count(c, 0, name);
     }
-    for (size_t i = 0; i < wanted.count; i++)
-        strcpy(wanted.pattern[i], "c-*");
-    shm_pages_publish(board, cluster_node(c, 0), &wanted, &noon);
-    cr_assert(shm_pages_read(board, &totals));
+    for (size_t i = 0; i < patterns.count; i++)
+        strcpy(patterns.pattern[i], "c-*");
+    shm_pages_publish(shm, cluster_node(c, 0), &patterns, &noon);
+    cr_assert(shm_pages_read(shm, &totals));
     cr_expect_eq(totals.count, SHM_PAGES_TOTALS_MAX);
     cr_expect_eq(totals.total[SHM_PAGES_TOTALS_MAX - 1].pattern, 9);
     cluster_free(c);

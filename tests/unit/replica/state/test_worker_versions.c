@@ -1,6 +1,7 @@
-/* tests/unit/replica/state/test_worker_versions.c: workers outlive an upgrade, so the state process speaks each version from MSG_OLDEST on. Here the
- * recorded bytes of each version's worker go through the real socket to a real node, and that worker's frozen code reads the
- * answers. */
+/* tests/unit/replica/state/test_worker_versions.c: Tests that the state process speaks
+ * every protocol version since MSG_OLDEST, which it must because workers outlive an
+ * upgrade. Each version's recorded requests go through a real socket to a real node, and
+ * a frozen copy of that version's decoder reads the responses. */
 #include "tests/lib/frozen_workers.h"
 
 #include <criterion/criterion.h>
@@ -19,16 +20,18 @@
 #include "tests/lib/temp_dir.h"
 #include "tests/unit/node_folder.h"
 
-enum { SOON_MS = 10000, ROOM = 4096 };
+enum { TIMEOUT_MS = 10000, BUFFER_SIZE = 4096 };
 
-/* An array takes no string in parentheses: NOLINTNEXTLINE(bugprone-macro-parentheses) */
+/* A string literal that initializes an array cannot be parenthesized.
+ * NOLINTNEXTLINE(bugprone-macro-parentheses) */
 #define NAME(text) .name = text, .name_len = sizeof(text) - 1
 #define TEXT(text)             \
     {                          \
         text, sizeof(text) - 1 \
     }
 
-/* What a worker asks, one after another, and what it has to hear. The bytes are in tests/golden/worker-VERSION-NAME.hex. */
+/* The requests that a worker sends, in order, with their expected responses. The encoded
+ * requests are in tests/golden/worker-VERSION-NAME.hex. */
 static const struct exchange {
     const char *name;
     struct msg_request request;
@@ -122,23 +125,23 @@ static const struct exchange {
 };
 
 static struct node_folder folder;
-static char sockets[TEMP_DIR_MAX];
+static char socket_dir[TEMP_DIR_MAX];
 static struct workers *workers;
 static struct dial worker;
 
-static void begin(void)
+static void set_up(void)
 {
     log_init("test", LOG_LEVEL_NONE);
-    temp_dir_enter(sockets);
+    temp_dir_enter(socket_dir);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
 }
 
-static void end(void)
+static void tear_down(void)
 {
-    temp_dir_remove(sockets);
+    temp_dir_remove(socket_dir);
 }
 
-TestSuite(spoken, .init = begin, .fini = end);
+TestSuite(worker_versions, .init = set_up, .fini = tear_down);
 
 static void start_node(void)
 {
@@ -159,17 +162,18 @@ static void stop_node(void)
     node_folder_remove(&folder);
 }
 
-/* Send the bytes, and let the state process do its turns. What it answers is good until the next message. */
+/* Sends a message and runs the state process's event loop until it responds. The returned
+ * bytes are valid until the next message. */
 static struct reader exchange(const void *sent, size_t sent_len)
 {
-    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     const uint8_t *bytes;
     size_t len;
 
-    cr_assert_eq(dial_connect(&worker, end_ms), ERR_OK);
-    cr_assert_eq(dial_send(&worker, sent, sent_len, end_ms), ERR_OK);
+    cr_assert_eq(dial_connect(&worker, deadline_ms), ERR_OK);
+    cr_assert_eq(dial_send(&worker, sent, sent_len, deadline_ms), ERR_OK);
     do {
-        cr_assert_lt(clock_mono_ms(), end_ms, "no answer");
+        cr_assert_lt(clock_mono_ms(), deadline_ms, "no answer");
         cr_assert_eq(workers_receive(workers, true), ERR_OK);
         cr_assert_eq(workers_submit_queued(workers), ERR_OK);
         cr_assert_eq(node_commit(folder.node, node_time_now()), ERR_OK);
@@ -178,22 +182,24 @@ static struct reader exchange(const void *sent, size_t sent_len)
     return reader_of(bytes, len);
 }
 
-/* today: a message of today's worker. That version's worker sends it, and reads the answer, which is returned in today's form. */
-static struct reader converse(unsigned version, const char *what,
-                              const struct writer *today)
+/* Translates the message `current` to protocol `version`, compares it with the golden
+ * file named by `what`, and sends it. Returns the response, translated back to the
+ * current version. */
+static struct reader exchange_in_version(unsigned version, const char *what,
+                                         const struct writer *current)
 {
-    static uint8_t sent_bytes[ROOM], heard_bytes[ROOM];
-    struct writer sent = writer_of(sent_bytes, ROOM),
-                  heard = writer_of(heard_bytes, ROOM);
-    struct reader answer;
+    static uint8_t sent_bytes[BUFFER_SIZE], received_bytes[BUFFER_SIZE];
+    struct writer sent = writer_of(sent_bytes, BUFFER_SIZE),
+                  received = writer_of(received_bytes, BUFFER_SIZE);
+    struct reader response;
     char name[64];
 
-    spoken_send(version, today->start, today->len, &sent);
+    spoken_send(version, current->start, current->len, &sent);
     snprintf(name, sizeof name, "worker-%u-%s", version, what);
     cr_assert_eq(golden_differs(TESTS_DIR, name, sent.start, sent.len), -1, "%s", name);
-    answer = exchange(sent.start, sent.len);
-    cr_assert(spoken_receive(version, answer.at, answer.left, &heard), "%s", name);
-    return reader_of(heard.start, heard.len);
+    response = exchange(sent.start, sent.len);
+    cr_assert(spoken_receive(version, response.at, response.left, &received), "%s", name);
+    return reader_of(received.start, received.len);
 }
 
 static void expect_header(struct reader *r, enum msg_type expected)
@@ -205,42 +211,43 @@ static void expect_header(struct reader *r, enum msg_type expected)
     cr_assert(type == expected && items == 1);
 }
 
-static void greet(unsigned version)
+static void handshake(unsigned version)
 {
-    uint8_t bytes[ROOM];
-    struct writer w = writer_of(bytes, ROOM);
+    uint8_t bytes[BUFFER_SIZE];
+    struct writer w = writer_of(bytes, BUFFER_SIZE);
     struct position position;
     struct reader r;
 
     msg_begin(&w, MSG_HELLO);
     msg_put_hello(&w);
     msg_end(&w, 1);
-    r = converse(version, "hello", &w);
+    r = exchange_in_version(version, "hello", &w);
     expect_header(&r, MSG_WELCOME);
     cr_assert_eq(msg_read_welcome(&r, &position), ERR_OK);
 }
 
-static void ask(unsigned version, const struct exchange *e, uint64_t question)
+static void check_exchange(unsigned version, const struct exchange *e,
+                           uint64_t correlation_id)
 {
-    uint8_t bytes[ROOM];
-    struct writer w = writer_of(bytes, ROOM);
-    struct msg_request asked = e->request;
+    uint8_t bytes[BUFFER_SIZE];
+    struct writer w = writer_of(bytes, BUFFER_SIZE);
+    struct msg_request request = e->request;
     struct position position;
     struct msg_response got;
     struct reader r;
 
-    asked.correlation_id = question;
+    request.correlation_id = correlation_id;
     msg_begin(&w, MSG_REQUEST);
-    msg_put_request(&w, &asked);
+    msg_put_request(&w, &request);
     msg_end(&w, 1);
-    r = converse(version, e->name, &w);
+    r = exchange_in_version(version, e->name, &w);
     expect_header(&r, MSG_POSITION);
     cr_assert_eq(msg_read_position(&r, &position), ERR_OK);
     cr_expect(position.number > 0 && position.number <= node_position(folder.node).number,
               "%s", e->name);
     expect_header(&r, MSG_RESPONSE);
     cr_assert_eq(msg_read_response(&r, &got), ERR_OK);
-    cr_expect_eq(got.correlation_id, question, "%s", e->name);
+    cr_expect_eq(got.correlation_id, correlation_id, "%s", e->name);
     cr_expect_eq(got.status, e->response.status, "%s: %s", e->name,
                  status_name(got.status));
     cr_expect_eq(got.repeat, e->response.repeat, "%s", e->name);
@@ -253,24 +260,24 @@ static void ask(unsigned version, const struct exchange *e, uint64_t question)
                   "%s", e->name);
 }
 
-Test(spoken, a_worker_of_each_kept_version_is_welcomed_and_all_its_verbs_are_answered)
+Test(worker_versions, every_supported_version_is_welcomed_and_can_use_all_its_verbs)
 {
     for (unsigned version = SPOKEN_OLDEST; version <= SPOKEN_NEWEST; version++) {
         start_node();
-        greet(version);
+        handshake(version);
         for (size_t i = 0; i < sizeof exchanges / sizeof *exchanges; i++)
-            ask(version, &exchanges[i], 100 + i);
+            check_exchange(version, &exchanges[i], 100 + i);
         stop_node();
     }
 }
 
-Test(spoken, a_worker_of_a_version_that_is_not_kept_is_told_another_one)
+Test(worker_versions, a_worker_of_an_unsupported_version_is_told_the_current_version)
 {
-    static const uint8_t others[] = {MSG_OLDEST - 1, MSG_VERSION + 1};
+    static const uint8_t unsupported[] = {MSG_OLDEST - 1, MSG_VERSION + 1};
 
     start_node();
-    for (size_t i = 0; i < sizeof others; i++) {
-        const uint8_t hello[] = {MSG_HELLO, 0, 1, 0, others[i], 0};
+    for (size_t i = 0; i < sizeof unsupported; i++) {
+        const uint8_t hello[] = {MSG_HELLO, 0, 1, 0, unsupported[i], 0};
         struct reader r = exchange(hello, sizeof hello);
 
         expect_header(&r, MSG_WELCOME);

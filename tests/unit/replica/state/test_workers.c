@@ -1,4 +1,5 @@
-/* tests/unit/replica/state/test_workers.c: what workers are answered while the node takes no counts, and after their connection broke. */
+/* tests/unit/replica/state/test_workers.c: Tests the responses to workers while the node
+ * is not ready for counts, and after a worker's connection breaks. */
 #include "replica/state/workers.h"
 
 #include <criterion/criterion.h>
@@ -13,21 +14,21 @@
 #include "tests/lib/temp_dir.h"
 #include "tests/unit/node_folder.h"
 
-enum { SOON_MS = 10000, AT_ONCE_MS = 1 };
+enum { TIMEOUT_MS = 10000, SHORT_TIMEOUT_MS = 1 };
 
 static struct node_folder folder;
-static char sockets[TEMP_DIR_MAX];
+static char socket_dir[TEMP_DIR_MAX];
 static struct workers *workers;
 static struct dial worker, other;
 
-static void begin(void)
+static void set_up(void)
 {
     log_init("test", LOG_LEVEL_NONE);
     node_folder_open(&folder);
     node_folder_stop(&folder);
     folder.config.reply = completion_deliver;
     node_folder_start(&folder);
-    temp_dir_enter(sockets);
+    temp_dir_enter(socket_dir);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
     cr_assert_eq(workers_open(folder.node, &workers), ERR_OK);
     cr_assert_eq(dial_init(&worker, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX),
@@ -35,44 +36,46 @@ static void begin(void)
     cr_assert_eq(dial_init(&other, IPC_WORKERS_PATH, SP_PAIR0, MSG_MAX, MSG_MAX), ERR_OK);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     dial_free(&worker);
     dial_free(&other);
-    temp_dir_remove(sockets);
+    temp_dir_remove(socket_dir);
     node_folder_stop(&folder);
     node_folder_remove(&folder);
 }
 
-TestSuite(workers, .init = begin, .fini = end);
+TestSuite(workers, .init = set_up, .fini = tear_down);
 
-/* Ask, and let the loop take it: its connection takes a turn of its own. */
-static void ask(struct dial *from, enum verb verb, uint64_t question, bool resent,
-                bool ready)
+/* Sends a request and runs enough event loop iterations to receive it. Accepting the
+ * connection takes an iteration of its own. */
+static void send_request(struct dial *from, enum verb verb, uint64_t correlation_id,
+                         bool resent, bool ready)
 {
     const struct msg_request request = {.verb = (uint8_t)verb,
                                         .id = {{1}},
-                                        .correlation_id = question,
+                                        .correlation_id = correlation_id,
                                         .resent = resent,
                                         .amount = verb == VERB_COUNT,
                                         .max = verb == VERB_COUNT ? -1 : 0,
                                         .name_len = 4,
                                         .name = "hits"};
-    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     uint8_t bytes[MSG_HEADER_SIZE + MSG_ITEM_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
 
     msg_begin(&w, MSG_REQUEST);
     msg_put_request(&w, &request);
     msg_end(&w, 1);
-    cr_assert_eq(dial_connect(from, end_ms), ERR_OK);
-    cr_assert_eq(dial_send(from, w.start, w.len, end_ms), ERR_OK);
+    cr_assert_eq(dial_connect(from, deadline_ms), ERR_OK);
+    cr_assert_eq(dial_send(from, w.start, w.len, deadline_ms), ERR_OK);
     for (int i = 0; i < 3; i++)
         cr_assert_eq(workers_receive(workers, ready), ERR_OK);
 }
 
-/* The answer that has come; its question is 0 if there is none. */
-static struct msg_response hear(struct dial *at, unsigned within_ms)
+/* Returns the next response, or one with correlation_id 0 if none arrives within
+ * timeout_ms. */
+static struct msg_response receive_response(struct dial *dial, unsigned timeout_ms)
 {
     struct msg_response response = {.correlation_id = 0};
     struct position position;
@@ -82,7 +85,7 @@ static struct msg_response hear(struct dial *at, unsigned within_ms)
     unsigned items;
     size_t len;
 
-    if (dial_receive(at, &bytes, &len, clock_mono_ms() + within_ms) != ERR_OK)
+    if (dial_receive(dial, &bytes, &len, clock_mono_ms() + timeout_ms) != ERR_OK)
         return response;
     r = reader_of(bytes, len);
     cr_assert_eq(msg_read_header(&r, &type, &items), ERR_OK);
@@ -102,25 +105,25 @@ static void commit(void)
     workers_flush(workers);
 }
 
-Test(workers, while_the_node_takes_no_counts_they_are_kept_and_gets_are_answered)
+Test(workers, counts_are_queued_while_the_node_is_not_ready_but_reads_are_served)
 {
-    ask(&worker, VERB_COUNT, 1, false, false);
+    send_request(&worker, VERB_COUNT, 1, false, false);
     cr_expect(workers_has_queued(workers));
-    ask(&worker, VERB_GET, 2, false, false);
-    cr_expect_eq(hear(&worker, SOON_MS).correlation_id, 2);
+    send_request(&worker, VERB_GET, 2, false, false);
+    cr_expect_eq(receive_response(&worker, TIMEOUT_MS).correlation_id, 2);
     cr_assert_eq(workers_submit_queued(workers), ERR_OK);
     cr_expect_not(workers_has_queued(workers));
     commit();
-    cr_expect_eq(hear(&worker, SOON_MS).number, 1);
+    cr_expect_eq(receive_response(&worker, TIMEOUT_MS).number, 1);
 }
 
-Test(workers,
-     a_count_that_waits_when_its_connection_ends_is_answered_once_over_the_next_one)
+Test(workers, a_count_resent_after_a_disconnect_gets_one_response_on_the_new_connection)
 {
-    ask(&worker, VERB_COUNT, 1, false, true);
+    send_request(&worker, VERB_COUNT, 1, false, true);
     dial_close(&worker);
-    ask(&other, VERB_COUNT, 1, true, true);
+    send_request(&other, VERB_COUNT, 1, true, true);
     commit();
-    cr_expect_eq(hear(&other, SOON_MS).number, 1);
-    cr_expect_eq(hear(&other, AT_ONCE_MS).correlation_id, 0, "it was asked once");
+    cr_expect_eq(receive_response(&other, TIMEOUT_MS).number, 1);
+    cr_expect_eq(receive_response(&other, SHORT_TIMEOUT_MS).correlation_id, 0,
+                 "it was asked once");
 }

@@ -1,5 +1,6 @@
-/* tests/unit/replica/ctl/cmd/etcd/test_ctl_etcd.c: the settings for etcd that tallyctl makes of tally.conf. That a real etcd works with them is
- * tests/servers/test_etcd_settings.py's to show. */
+/* tests/unit/replica/ctl/cmd/etcd/test_ctl_etcd.c: Tests the etcd settings that tallyctl
+ * generates from tally.conf. tests/servers/test_etcd_settings.py checks that a real etcd
+ * runs with them. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 static struct conf conf;
 static struct conf_error error;
 
-/* For the arrays of struct conf. */
+/* Copies a string into a char array member of struct conf. */
 #define SET(field, text) snprintf(field, sizeof(field), "%s", text)
 
 static void add_node(const char *name, const char *address)
@@ -28,7 +29,7 @@ static void add_endpoint(const char *url)
     SET(conf.etcd.endpoints[conf.etcd.endpoint_count++].url, url);
 }
 
-static void make_three_machines(void)
+static void set_up_three_nodes(void)
 {
     memset(&conf, 0, sizeof conf);
     SET(conf.path, "/etc/tally/tally.conf");
@@ -39,9 +40,9 @@ static void make_three_machines(void)
     add_node("tally-3", "192.0.2.3:4574");
 }
 
-static void make_cluster(void)
+static void set_up_with_endpoints(void)
 {
-    make_three_machines();
+    set_up_three_nodes();
     add_endpoint("http://192.0.2.1:2379");
     add_endpoint("http://192.0.2.2:2379");
     add_endpoint("http://192.0.2.3:2379");
@@ -49,21 +50,22 @@ static void make_cluster(void)
 
 static void expect_line(const char *node, const char *line)
 {
-    char *text = etcd_settings_generate(&conf, node, &error), whole[512];
+    char *text = etcd_settings_generate(&conf, node, &error), needle[512];
 
     cr_assert_not_null(text, "%s", error.text);
-    snprintf(whole, sizeof whole, "\n%s\n", line);
-    cr_expect_not_null(strstr(text, whole), "%s is not in\n%s", line, text);
+    snprintf(needle, sizeof needle, "\n%s\n", line);
+    cr_expect_not_null(strstr(text, needle), "%s is not in\n%s", line, text);
     free(text);
 }
 
-static void expect_refused(const char *node, const char *message)
+static void expect_error(const char *node, const char *message)
 {
     cr_expect_null(etcd_settings_generate(&conf, node, &error));
     cr_expect_str_eq(error.text, message);
 }
 
-Test(ctl_etcd, each_member_has_its_own_addresses_and_the_same_list, .init = make_cluster)
+Test(ctl_etcd, members_get_their_own_urls_and_the_same_initial_cluster,
+     .init = set_up_with_endpoints)
 {
     static const char list[] =
         "ETCD_INITIAL_CLUSTER=tally-1=http://192.0.2.1:2380,"
@@ -81,8 +83,8 @@ Test(ctl_etcd, each_member_has_its_own_addresses_and_the_same_list, .init = make
     cr_expect_null(etcd_settings_unmatched(&conf));
 }
 
-Test(ctl_etcd, etcd_binds_all_addresses_where_the_endpoint_is_a_name,
-     .init = make_three_machines)
+Test(ctl_etcd, etcd_listens_on_all_addresses_if_the_endpoint_is_a_host_name,
+     .init = set_up_three_nodes)
 {
     SET(conf.peers[0].address, "Tally-1.example.net:4574");
     SET(conf.peers[1].address, "[2001:db8::2]:4574");
@@ -93,8 +95,8 @@ Test(ctl_etcd, etcd_binds_all_addresses_where_the_endpoint_is_a_name,
     expect_line("tally-2", "ETCD_LISTEN_PEER_URLS=http://[2001:db8::2]:2380");
 }
 
-Test(ctl_etcd, nodes_of_one_machine_have_its_endpoints_in_their_order,
-     .init = make_three_machines)
+Test(ctl_etcd, nodes_on_one_host_are_matched_to_its_endpoints_in_order,
+     .init = set_up_three_nodes)
 {
     add_node("b", "192.0.2.1:4575");
     add_endpoint("http://192.0.2.1:65535");
@@ -103,19 +105,21 @@ Test(ctl_etcd, nodes_of_one_machine_have_its_endpoints_in_their_order,
     expect_line("b", "ETCD_LISTEN_PEER_URLS=http://192.0.2.1:1001");
 }
 
-Test(ctl_etcd, a_node_that_does_not_list_itself_is_where_it_listens, .init = make_cluster)
+Test(ctl_etcd, a_node_without_a_peer_section_uses_its_listen_address,
+     .init = set_up_with_endpoints)
 {
     SET(conf.node_name, "self");
     SET(conf.peer_listen, "192.0.2.9:4574");
     add_endpoint("http://192.0.2.9:2379");
     expect_line("self", "ETCD_ADVERTISE_CLIENT_URLS=http://192.0.2.9:2379");
     SET(conf.peer_listen, "[::]:4574");
-    expect_refused("self",
-                   "/etc/tally/tally.conf: there is no [peer self] with an address: "
-                   "expected one of: tally-1, tally-2, tally-3");
+    expect_error("self",
+                 "/etc/tally/tally.conf: there is no [peer self] with an address: "
+                 "expected one of: tally-1, tally-2, tally-3");
 }
 
-Test(ctl_etcd, an_encrypted_member_has_files_of_its_own, .init = make_three_machines)
+Test(ctl_etcd, an_https_endpoint_enables_certificate_authentication,
+     .init = set_up_three_nodes)
 {
     char *text;
 
@@ -129,26 +133,26 @@ Test(ctl_etcd, an_encrypted_member_has_files_of_its_own, .init = make_three_mach
     expect_line("tally-1", "ETCD_CLIENT_CERT_AUTH=true");
 }
 
-Test(ctl_etcd, what_tally_conf_lacks_is_named, .init = make_three_machines)
+Test(ctl_etcd, errors_name_what_is_missing_from_tally_conf, .init = set_up_three_nodes)
 {
-    expect_refused(
+    expect_error(
         "tally-1",
         "/etc/tally/tally.conf: there is no section [etcd]: add it, with "
         "endpoint = http://ADDRESS:2379 for each of three nodes, beside "
         "which etcd is to run. A cluster that tallyctl cluster has made needs none of this");
     add_endpoint("http://192.0.2.1:2379");
     add_endpoint("http://192.0.2.7:2379");
-    expect_refused("tally-2",
-                   "/etc/tally/tally.conf:20: tally-2 is at 192.0.2.2, and no "
-                   "endpoint in [etcd] is: if etcd is to run there, add endpoint = "
-                   "http://192.0.2.2:2379");
+    expect_error("tally-2",
+                 "/etc/tally/tally.conf:20: tally-2 is at 192.0.2.2, and no "
+                 "endpoint in [etcd] is: if etcd is to run there, add endpoint = "
+                 "http://192.0.2.2:2379");
     add_node("witness", "192.0.2.1:4575");
-    expect_refused("witness",
-                   "/etc/tally/tally.conf: the etcd on the machine of witness is "
-                   "that of tally-1: run: tallyctl etcd tally-1");
+    expect_error("witness",
+                 "/etc/tally/tally.conf: the etcd on the machine of witness is "
+                 "that of tally-1: run: tallyctl etcd tally-1");
     add_node("tally-4", "none");
-    expect_refused("tally-4",
-                   "/etc/tally/tally.conf: there is no [peer tally-4] with an "
-                   "address: expected one of: tally-1, tally-2, tally-3, witness");
+    expect_error("tally-4",
+                 "/etc/tally/tally.conf: there is no [peer tally-4] with an "
+                 "address: expected one of: tally-1, tally-2, tally-3, witness");
     cr_expect_eq(etcd_settings_unmatched(&conf), &conf.etcd.endpoints[1]);
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/ctl/cmd/export/test_ctl_sums.c: sums of counts by hour, day, counter and node. */
+/* tests/unit/replica/ctl/cmd/export/test_ctl_sums.c: Tests summing counts by hour, day,
+ * counter and node. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,7 +8,7 @@
 #include "replica/ctl/cmd/export/sums.h"
 #include "replica/output/out.h"
 
-Test(ctl_sums, each_way_is_named_once_and_hours_and_days_are_not_mixed)
+Test(ctl_sums, dimensions_must_be_distinct_and_hour_excludes_day)
 {
     static const char *const bad[] = {"",      ",",         "hour,",    ",hour",
                                       "hours", "hour,hour", "hour,day", "counter,,node",
@@ -35,8 +36,9 @@ static void count_at(struct sums *sums, uint64_t ms, const char *counter, bool c
     cr_assert(sums_add(sums, &count));
 }
 
-/* On 2026-10-25 in Berlin there are two hours from 02:00 on, and the day has 25. */
-Test(ctl_sums, an_hour_that_comes_twice_in_a_night_is_two_and_a_day_has_all_its_hours)
+/* Daylight saving time ends in Berlin on 2026-10-25: the hour from 02:00 occurs twice,
+ * and the day is 25 hours long. */
+Test(ctl_sums, the_repeated_hour_at_the_end_of_dst_gives_two_rows_and_a_25_hour_day)
 {
     const uint64_t midnight = 1792879200000, hour = 3600000;
     struct sums hours = {.dimensions = 0}, days = {.dimensions = 0};

@@ -1,4 +1,5 @@
-/* tests/unit/replica/ctl/cmd/import/test_totals_file.c: files of counters and totals, as databases and spreadsheets write them. */
+/* tests/unit/replica/ctl/cmd/import/test_totals_file.c: Tests parsing files of counter
+ * names and totals, as exported by databases and spreadsheets. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -6,59 +7,62 @@
 
 #include "replica/ctl/cmd/import/totals_file.h"
 
-/* All rows as "line name total", "line! what is wrong" or, for a sum, "line= name total", with a '|' behind each. */
-static const char *rows_of_bytes(const char *text, size_t len)
+/* Parses the text and returns its rows in a static buffer, each terminated by '|'. A
+ * counter is shown as "LINE NAME TOTAL", a sum row as "LINE= NAME TOTAL", and an invalid
+ * row as "LINE! ERROR". */
+static const char *parse_rows(const char *text, size_t len)
 {
     static char rows[4096];
     struct totals_file t;
     struct totals_file_row row;
-    size_t at = 0;
+    size_t used = 0;
 
     rows[0] = '\0';
     totals_file_init(&t, text, len);
     while (totals_file_next(&t, &row)) {
         if (row.error[0] != '\0')
-            at += (size_t)snprintf(rows + at, sizeof rows - at, "%u! %s|", row.line,
-                                   row.error);
+            used += (size_t)snprintf(rows + used, sizeof rows - used, "%u! %s|", row.line,
+                                     row.error);
         else
-            at += (size_t)snprintf(rows + at, sizeof rows - at, "%u%s %s %" PRId64 "|",
-                                   row.line, row.is_sum ? "=" : "", row.name, row.total);
-        cr_assert_lt(at, sizeof rows);
+            used +=
+                (size_t)snprintf(rows + used, sizeof rows - used, "%u%s %s %" PRId64 "|",
+                                 row.line, row.is_sum ? "=" : "", row.name, row.total);
+        cr_assert_lt(used, sizeof rows);
     }
     return rows;
 }
 
-static void are_rows(const char *text, const char *wanted)
+static void expect_rows(const char *text, const char *expected)
 {
-    const char *rows = rows_of_bytes(text, strlen(text));
+    const char *rows = parse_rows(text, strlen(text));
 
-    cr_expect_str_eq(rows, wanted, "%s\ngives\n%s\nand not\n%s", text, rows, wanted);
+    cr_expect_str_eq(rows, expected, "%s\ngives\n%s\nand not\n%s", text, rows, expected);
 }
 
-Test(ctl_totals, a_name_and_a_total_are_read_with_any_usual_separator)
+Test(totals_file, all_common_separators_are_accepted)
 {
-    are_rows("tickets,42\n", "1 tickets 42|");
-    are_rows("tickets;42", "1 tickets 42|");
-    are_rows("tickets\t42\n", "1 tickets 42|");
-    are_rows("  tickets   42  \n", "1 tickets 42|");
-    are_rows(" tickets , 42 \n", "1 tickets 42|");
-    are_rows("\"tickets\",\"42\"\n", "1 tickets 42|");
-    are_rows("tickets,42,,\n", "1 tickets 42|");
-    are_rows("a,0\nb,4611686018427387904\n", "1 a 0|2 b 4611686018427387904|");
+    expect_rows("tickets,42\n", "1 tickets 42|");
+    expect_rows("tickets;42", "1 tickets 42|");
+    expect_rows("tickets\t42\n", "1 tickets 42|");
+    expect_rows("  tickets   42  \n", "1 tickets 42|");
+    expect_rows(" tickets , 42 \n", "1 tickets 42|");
+    expect_rows("\"tickets\",\"42\"\n", "1 tickets 42|");
+    expect_rows("tickets,42,,\n", "1 tickets 42|");
+    expect_rows("a,0\nb,4611686018427387904\n", "1 a 0|2 b 4611686018427387904|");
 }
 
-Test(ctl_totals, line_ends_empty_lines_and_a_byte_order_mark_are_as_people_save_them)
+Test(totals_file, any_line_ending_empty_lines_and_a_byte_order_mark_are_accepted)
 {
-    are_rows("a,1\r\nb,2\r\n", "1 a 1|2 b 2|");
-    are_rows("a,1\rb,2", "1 a 1|2 b 2|");
-    are_rows("\n\na,1\n \n,,\n;\nb,2\n\n", "3 a 1|7 b 2|");
-    are_rows("\xef\xbb\xbf"
-             "a,1\n",
-             "1 a 1|");
-    are_rows("", "");
+    expect_rows("a,1\r\nb,2\r\n", "1 a 1|2 b 2|");
+    expect_rows("a,1\rb,2", "1 a 1|2 b 2|");
+    expect_rows("\n\na,1\n \n,,\n;\nb,2\n\n", "3 a 1|7 b 2|");
+    expect_rows("\xef\xbb\xbf"
+                "a,1\n",
+                "1 a 1|");
+    expect_rows("", "");
 }
 
-Test(ctl_totals, the_sum_of_a_column_is_no_counter_whatever_it_is_called)
+Test(totals_file, a_grand_total_row_is_recognized_in_any_language)
 {
     static const char *const names[] = {
         "Grand Total",
@@ -71,47 +75,48 @@ Test(ctl_totals, the_sum_of_a_column_is_no_counter_whatever_it_is_called)
         "\345\220\210\350\250\210"};
     char text[128];
 
-    are_rows("name;total\na;12\nb;30\nTotal;42\n", "2 a 12|3 b 30|4= Total 42|");
-    are_rows("a,12\nb,30\n\nSUMME:,42.00\n", "1 a 12|2 b 30|4= SUMME 42|");
-    are_rows("a;12\nb;30\n;42\n", "1 a 12|2 b 30|3=  42|");
-    are_rows("total;42\na;12\nb;30\n", "1= total 42|2 a 12|3 b 30|");
-    are_rows("a;12\nsum;=SUM(B1:B1)\n", "1 a 12|2=  0|");
+    expect_rows("name;total\na;12\nb;30\nTotal;42\n", "2 a 12|3 b 30|4= Total 42|");
+    expect_rows("a,12\nb,30\n\nSUMME:,42.00\n", "1 a 12|2 b 30|4= SUMME 42|");
+    expect_rows("a;12\nb;30\n;42\n", "1 a 12|2 b 30|3=  42|");
+    expect_rows("total;42\na;12\nb;30\n", "1= total 42|2 a 12|3 b 30|");
+    expect_rows("a;12\nsum;=SUM(B1:B1)\n", "1 a 12|2=  0|");
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         snprintf(text, sizeof text, "a;12\nb;30\n%s;42\n", names[i]);
-        are_rows(text, "1 a 12|2 b 30|3=  42|");
+        expect_rows(text, "1 a 12|2 b 30|3=  42|");
     }
 }
 
-Test(ctl_totals, so_is_the_sum_of_each_part)
+Test(totals_file, subtotal_rows_are_recognized)
 {
-    are_rows("a;1\nb;2\nSubtotal;3\nc;4\nd;5\nSubtotal;9\nTotal;12\n",
-             "1 a 1|2 b 2|3= Subtotal 3|4 c 4|5 d 5|6= Subtotal 9|7= Total 12|");
+    expect_rows("a;1\nb;2\nSubtotal;3\nc;4\nd;5\nSubtotal;9\nTotal;12\n",
+                "1 a 1|2 b 2|3= Subtotal 3|4 c 4|5 d 5|6= Subtotal 9|7= Total 12|");
 }
 
-Test(ctl_totals, a_counter_may_be_called_like_a_sum)
+Test(totals_file, a_counter_may_be_named_like_a_sum_row)
 {
-    are_rows("total,42\n", "1 total 42|");
-    are_rows("a,12\nb,30\ntotal,43\n", "1 a 12|2 b 30|3 total 43|");
-    are_rows("a,12\nb,30\nc,42\n", "1 a 12|2 b 30|3 c 42|");
-    are_rows("a,12\nvotes-total,12\n", "1 a 12|2 votes-total 12|");
-    are_rows("/a : 12\n/total : 12\n", "1 a 12|2 total 12|");
-    are_rows("a,1,234\ntotal,1234\n",
-             "1! 1,234 may be a thousand or a fraction: write the total with digits only|"
-             "2! it may be the sum of other lines. If it is a counter, run tallyctl set "
-             "total 1234|");
+    expect_rows("total,42\n", "1 total 42|");
+    expect_rows("a,12\nb,30\ntotal,43\n", "1 a 12|2 b 30|3 total 43|");
+    expect_rows("a,12\nb,30\nc,42\n", "1 a 12|2 b 30|3 c 42|");
+    expect_rows("a,12\nvotes-total,12\n", "1 a 12|2 votes-total 12|");
+    expect_rows("/a : 12\n/total : 12\n", "1 a 12|2 total 12|");
+    expect_rows(
+        "a,1,234\ntotal,1234\n",
+        "1! 1,234 may be a thousand or a fraction: write the total with digits only|"
+        "2! it may be the sum of other lines. If it is a counter, run tallyctl set "
+        "total 1234|");
 }
 
-Test(ctl_totals, only_the_first_line_can_be_a_header)
+Test(totals_file, only_the_first_line_can_be_a_header)
 {
-    are_rows("name,total\na,1\n", "2 a 1|");
-    are_rows("\n\"Name\";\"Anzahl\"\na;1\n", "3 a 1|");
-    are_rows("a,1\nb,many\n",
-             "1 a 1|2! many is no total: expected a whole number from 0 to 2^62|");
-    are_rows("/a/b : many\n",
-             "1! many is no total: expected a whole number from 0 to 2^62|");
+    expect_rows("name,total\na,1\n", "2 a 1|");
+    expect_rows("\n\"Name\";\"Anzahl\"\na;1\n", "3 a 1|");
+    expect_rows("a,1\nb,many\n",
+                "1 a 1|2! many is no total: expected a whole number from 0 to 2^62|");
+    expect_rows("/a/b : many\n",
+                "1! many is no total: expected a whole number from 0 to 2^62|");
 }
 
-Test(ctl_totals, a_first_line_is_a_header_only_if_it_names_a_column_of_totals)
+Test(totals_file, the_first_line_is_a_header_only_if_it_names_a_column_of_totals)
 {
     static const char *const headers[] = {"counter;Stand am Freitag",
                                           "id\tname\tvalue",
@@ -126,16 +131,16 @@ Test(ctl_totals, a_first_line_is_a_header_only_if_it_names_a_column_of_totals)
         "tickets\t\\N", "tickets,nan",    "tickets,-",     "tickets,x",   "my tickets"};
 
     for (size_t i = 0; i < sizeof headers / sizeof headers[0]; i++)
-        are_rows(headers[i], "");
+        expect_rows(headers[i], "");
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
-        cr_expect(strstr(rows_of_bytes(others[i], strlen(others[i])), "is no total: ") !=
+        cr_expect(strstr(parse_rows(others[i], strlen(others[i])), "is no total: ") !=
                       NULL,
                   "%s", others[i]);
 }
 
-Test(ctl_totals, what_asterisk_shows_of_its_database_is_read)
+Test(totals_file, the_output_of_asterisk_database_show_is_accepted)
 {
-    are_rows(
+    expect_rows(
         "/tickets/berlin                                   : 1042                     \n"
         "/hits                                             : 7\n"
         "/cidname/123                                      : Ann: sales              \n"
@@ -146,93 +151,95 @@ Test(ctl_totals, what_asterisk_shows_of_its_database_is_read)
         "4! the total is missing|");
 }
 
-Test(ctl_totals, a_colon_behind_a_name_is_a_separator_and_no_part_of_the_name)
+Test(totals_file, a_colon_after_a_name_is_a_separator)
 {
-    are_rows("tickets: 1042\nhits : 7\n\"votes\": 5,\n/a/b: 3\n/c/d:\t4\n",
-             "1 tickets 1042|2 hits 7|3 votes 5|4 a-b 3|5 c-d 4|");
-    are_rows("a:b: 5\n", "1 a-b 5|");
-    are_rows("tickets:,1042\nhits:\t7\n\"votes:\";5\n",
-             "1 tickets 1042|2 hits 7|3 votes 5|");
-    are_rows("tickets: 1,234\n",
-             "1! 1,234 may be a thousand or a fraction: write the total "
-             "with digits only|");
-    are_rows("tickets:\n", "1! the total is missing|");
+    expect_rows("tickets: 1042\nhits : 7\n\"votes\": 5,\n/a/b: 3\n/c/d:\t4\n",
+                "1 tickets 1042|2 hits 7|3 votes 5|4 a-b 3|5 c-d 4|");
+    expect_rows("a:b: 5\n", "1 a-b 5|");
+    expect_rows("tickets:,1042\nhits:\t7\n\"votes:\";5\n",
+                "1 tickets 1042|2 hits 7|3 votes 5|");
+    expect_rows("tickets: 1,234\n",
+                "1! 1,234 may be a thousand or a fraction: write the total "
+                "with digits only|");
+    expect_rows("tickets:\n", "1! the total is missing|");
 }
 
-Test(ctl_totals, a_line_whose_colon_may_be_part_of_the_name_is_refused)
+Test(totals_file, an_ambiguous_colon_is_rejected)
 {
-    are_rows("tickets:1042\n",
-             "1! tickets:1042 may be a name without a total: write a comma between name "
-             "and total|");
-    are_rows("/tickets/,5\ncounter::,5\n",
-             "1! /tickets/ is no counter's name: write tickets, for example|"
-             "2! counter: is no counter's name: write counter, for example|");
+    expect_rows(
+        "tickets:1042\n",
+        "1! tickets:1042 may be a name without a total: write a comma between name "
+        "and total|");
+    expect_rows("/tickets/,5\ncounter::,5\n",
+                "1! /tickets/ is no counter's name: write tickets, for example|"
+                "2! counter: is no counter's name: write counter, for example|");
 }
 
-Test(ctl_totals, what_asterisk_shows_of_one_key_is_refused_since_the_name_is_not_in_it)
+Test(totals_file, the_output_of_asterisk_database_get_is_rejected_for_having_no_name)
 {
     static const char *const texts[] = {"Value: 1042\n", "value: 1042   \n"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        are_rows(texts[i], "1! Asterisk does not say here whose value it is: use "
-                           "\"database show\"|");
+        expect_rows(texts[i], "1! Asterisk does not say here whose value it is: use "
+                              "\"database show\"|");
 }
 
-Test(ctl_totals, a_key_of_redis_becomes_a_name)
+Test(totals_file, redis_and_astdb_keys_are_converted_to_counter_names)
 {
-    are_rows("counter:tickets,42\n/a/b,1\n", "1 counter-tickets 42|2 a-b 1|");
+    expect_rows("counter:tickets,42\n/a/b,1\n", "1 counter-tickets 42|2 a-b 1|");
 }
 
-Test(ctl_totals, a_total_that_can_be_read_in_two_ways_is_refused_with_the_reason)
+Test(totals_file, an_ambiguous_thousands_separator_is_rejected)
 {
     static const char *const texts[] = {"a,1,234\n", "a;1.234\n", "a;1 234\n",
                                         "a,\"1,234,567\"\n", "a\t1'234\n"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        cr_expect(strstr(rows_of_bytes(texts[i], strlen(texts[i])),
+        cr_expect(strstr(parse_rows(texts[i], strlen(texts[i])),
                          "may be a thousand or a fraction: write the total with digits "
                          "only") != NULL,
                   "%s", texts[i]);
 }
 
-Test(ctl_totals, a_whole_number_with_decimals_is_read)
+Test(totals_file, a_total_with_a_zero_fraction_is_accepted)
 {
-    are_rows("a;99999,00\nb;99999.00\nc,99999.0\nd,\"99999,00\"\n",
-             "1 a 99999|2 b 99999|3 c 99999|4 d 99999|");
-    are_rows("a;99.999,00\nb\t1'234.00\nc: 7,00\nd;0,00\ne;1234,000\n",
-             "1 a 99999|2 b 1234|3 c 7|4 d 0|5 e 1234|");
-    are_rows("/a/b : 1042.000000 \n", "1 a-b 1042|");
-    are_rows("a,99999,00\n",
-             "1! 99999,00 are several columns: write only a name and a total|");
-    are_rows("a;99.000\n", "1! 99.000 may be a thousand or a fraction: write the total "
-                           "with digits only|");
-    are_rows("a;10,50\n",
-             "1! 10,50 is no total: expected a whole number from 0 to 2^62|");
+    expect_rows("a;99999,00\nb;99999.00\nc,99999.0\nd,\"99999,00\"\n",
+                "1 a 99999|2 b 99999|3 c 99999|4 d 99999|");
+    expect_rows("a;99.999,00\nb\t1'234.00\nc: 7,00\nd;0,00\ne;1234,000\n",
+                "1 a 99999|2 b 1234|3 c 7|4 d 0|5 e 1234|");
+    expect_rows("/a/b : 1042.000000 \n", "1 a-b 1042|");
+    expect_rows("a,99999,00\n",
+                "1! 99999,00 are several columns: write only a name and a total|");
+    expect_rows("a;99.000\n",
+                "1! 99.000 may be a thousand or a fraction: write the total "
+                "with digits only|");
+    expect_rows("a;10,50\n",
+                "1! 10,50 is no total: expected a whole number from 0 to 2^62|");
 }
 
-Test(ctl_totals, other_totals_are_refused)
+Test(totals_file, invalid_or_missing_totals_are_rejected)
 {
     static const char *const texts[] = {"a,-1",   "a,+1",  "a,1.5",
                                         "a,0x10", "a,1e3", "a,4611686018427387905"};
 
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
-        cr_expect(strstr(rows_of_bytes(texts[i], strlen(texts[i])), "is no total") !=
-                      NULL,
+        cr_expect(strstr(parse_rows(texts[i], strlen(texts[i])), "is no total") != NULL,
                   "%s", texts[i]);
-    are_rows("a,1,x\n", "1! 1,x are several columns: write only a name and a total|");
-    are_rows("a,\n", "1! the total is missing|");
-    are_rows("a\n", "1! the total is missing|");
+    expect_rows("a,1,x\n", "1! 1,x are several columns: write only a name and a total|");
+    expect_rows("a,\n", "1! the total is missing|");
+    expect_rows("a\n", "1! the total is missing|");
 }
 
-Test(ctl_totals, a_name_that_no_counter_can_have_is_refused_with_one_that_it_can)
+Test(totals_file, an_invalid_name_is_rejected_with_a_suggestion)
 {
-    are_rows("my tickets,1\n",
-             "1! my tickets is no counter's name: write my-tickets, for example|");
-    are_rows("/cid/+49 (0)30,1\n",
-             "1! /cid/+49 (0)30 is no counter's name: write cid-49-0-30, for example|");
-    are_rows("M\374ller,1\n",
-             "1! M?ller is no counter's name: write M-ller, for example|");
-    are_rows("\"\303\274\",1\n", "1! \303\274 is no counter's name: 1 to 64 letters, "
-                                 "digits and ._-|");
-    are_rows(",1\n", "1! the name is missing|");
+    expect_rows("my tickets,1\n",
+                "1! my tickets is no counter's name: write my-tickets, for example|");
+    expect_rows(
+        "/cid/+49 (0)30,1\n",
+        "1! /cid/+49 (0)30 is no counter's name: write cid-49-0-30, for example|");
+    expect_rows("M\374ller,1\n",
+                "1! M?ller is no counter's name: write M-ller, for example|");
+    expect_rows("\"\303\274\",1\n", "1! \303\274 is no counter's name: 1 to 64 letters, "
+                                    "digits and ._-|");
+    expect_rows(",1\n", "1! the name is missing|");
 }

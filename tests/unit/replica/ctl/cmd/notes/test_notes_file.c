@@ -1,45 +1,48 @@
-/* tests/unit/replica/ctl/cmd/notes/test_notes_file.c: files of notes, as Asterisk, spreadsheets and tallyctl write them. */
+/* tests/unit/replica/ctl/cmd/notes/test_notes_file.c: Tests parsing files of notes, as
+ * exported by Asterisk, spreadsheets and tallyctl. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/ctl/cmd/notes/notes_file.h"
 
-/* All rows as "line name/of=value until" or "line! what is wrong", with a '|' behind each; or what is wrong with the file. */
-static const char *rows_of(const char *name, const char *text)
+/* Parses the text and returns its rows in a static buffer, each terminated by '|'. A note
+ * is shown as "LINE NAME/KEY=VALUE UNTIL", and an invalid row as "LINE! ERROR". If the
+ * whole file is rejected, returns that error instead. */
+static const char *parse_rows(const char *name, const char *text)
 {
     static char rows[4096];
     static struct notes_file_row row;
     struct notes_file r;
-    const char *wrong = notes_file_init(&r, name, text, strlen(text));
-    size_t at = 0;
+    const char *error = notes_file_init(&r, name, text, strlen(text));
+    size_t len = 0;
 
-    if (wrong != NULL)
-        return wrong;
+    if (error != NULL)
+        return error;
     rows[0] = '\0';
     while (notes_file_next(&r, &row)) {
         if (row.error != NULL)
-            at += (size_t)snprintf(rows + at, sizeof rows - at, "%u! %s|", row.line,
-                                   row.error);
+            len += (size_t)snprintf(rows + len, sizeof rows - len, "%u! %s|", row.line,
+                                    row.error);
         else
-            at += (size_t)snprintf(rows + at, sizeof rows - at, "%u %s/%s=%s%s%s|",
-                                   row.line, row.name.at, row.of.at, row.value.at,
-                                   row.until.len > 0 ? " " : "", row.until.at);
-        cr_assert_lt(at, sizeof rows);
+            len += (size_t)snprintf(rows + len, sizeof rows - len, "%u %s/%s=%s%s%s|",
+                                    row.line, row.name.at, row.of.at, row.value.at,
+                                    row.until.len > 0 ? " " : "", row.until.at);
+        cr_assert_lt(len, sizeof rows);
     }
     return rows;
 }
 
-static void are_rows(const char *name, const char *text, const char *wanted)
+static void expect_rows(const char *name, const char *text, const char *expected)
 {
-    const char *rows = rows_of(name, text);
+    const char *rows = parse_rows(name, text);
 
-    cr_expect_str_eq(rows, wanted, "%s\ngives\n%s\nand not\n%s", text, rows, wanted);
+    cr_expect_str_eq(rows, expected, "%s\ngives\n%s\nand not\n%s", text, rows, expected);
 }
 
-Test(ctl_note_rows, the_first_part_of_a_key_of_asterisks_database_is_the_name)
+Test(notes_file, the_family_of_an_astdb_key_becomes_the_note_name)
 {
-    static const char shown[] =
+    static const char astdb_dump[] =
         "/CF/201                                           : 0301234567               \n"
         "/CF/202                                           : +49 30 99, home: \"Ann\"\n"
         "/AMPUSER/201/cidname                              : Ann: home\n"
@@ -47,81 +50,83 @@ Test(ctl_note_rows, the_first_part_of_a_key_of_asterisks_database_is_the_name)
         "/DND/203                                          : \n"
         "5 results found.\n";
 
-    are_rows(NULL, shown,
-             "1 CF/201=0301234567|2 CF/202=+49 30 99, home: \"Ann\"|"
-             "3 AMPUSER/201/cidname=Ann: home|4 night/=on|5! there is no value|");
-    are_rows("night", shown, "4 night/=on|5! there is no value|");
+    expect_rows(NULL, astdb_dump,
+                "1 CF/201=0301234567|2 CF/202=+49 30 99, home: \"Ann\"|"
+                "3 AMPUSER/201/cidname=Ann: home|4 night/=on|5! there is no value|");
+    expect_rows("night", astdb_dump, "4 night/=on|5! there is no value|");
 }
 
-Test(ctl_note_rows, a_list_has_keys_and_values_in_any_format_of_a_spreadsheet)
+Test(notes_file, a_key_value_list_is_accepted_in_any_spreadsheet_format)
 {
-    are_rows("cf", "0301,201\n0302,202\n", "1 cf/0301=201|2 cf/0302=202|");
-    are_rows("cf",
-             "\xef\xbb\xbf"
-             "0301;a, b\r\n;;\r\n0302;202\r\n",
-             "1 cf/0301=a, b|3 cf/0302=202|");
-    are_rows("cf", "0301\ta;b,c\r0302\t\"say \"\"hi\"\"\"\r",
-             "1 cf/0301=a;b,c|2 cf/0302=say \"hi\"|");
-    are_rows("cf", "\"0301\" , \" 201 \" ,,\n", "1 cf/0301= 201 |");
-    are_rows("cf", "0301,a;b\n0302,c\n", "1 cf/0301=a;b|2 cf/0302=c|");
-    are_rows("cf", "0301,201,2030-01-01 12:00\n", "1 cf/0301=201 2030-01-01 12:00|");
+    expect_rows("cf", "0301,201\n0302,202\n", "1 cf/0301=201|2 cf/0302=202|");
+    expect_rows("cf",
+                "\xef\xbb\xbf"
+                "0301;a, b\r\n;;\r\n0302;202\r\n",
+                "1 cf/0301=a, b|3 cf/0302=202|");
+    expect_rows("cf", "0301\ta;b,c\r0302\t\"say \"\"hi\"\"\"\r",
+                "1 cf/0301=a;b,c|2 cf/0302=say \"hi\"|");
+    expect_rows("cf", "\"0301\" , \" 201 \" ,,\n", "1 cf/0301= 201 |");
+    expect_rows("cf", "0301,a;b\n0302,c\n", "1 cf/0301=a;b|2 cf/0302=c|");
+    expect_rows("cf", "0301,201,2030-01-01 12:00\n", "1 cf/0301=201 2030-01-01 12:00|");
 }
 
-Test(ctl_note_rows, a_number_without_a_value_is_only_in_the_list)
+Test(notes_file, a_key_without_a_value_column_gets_the_value_1)
 {
-    are_rows("black", "+49 30 1\n0302\n", "1 black/+49 30 1=1|2 black/0302=1|");
-    are_rows("black", "0301,\n", "1! there is no value|");
+    expect_rows("black", "+49 30 1\n0302\n", "1 black/+49 30 1=1|2 black/0302=1|");
+    expect_rows("black", "0301,\n", "1! there is no value|");
 }
 
-Test(ctl_note_rows, a_first_line_without_a_number_has_titles)
+Test(notes_file, a_first_line_without_digits_is_a_header_if_all_keys_have_digits)
 {
-    are_rows("cf", "Nummer;Ziel\n0301;201\n", "2 cf/0301=201|");
-    are_rows("cf", "anna,201\nbob,202\n", "1 cf/anna=201|2 cf/bob=202|");
-    are_rows("cf", "anna,201\n", "1 cf/anna=201|");
-    are_rows("cf", "anna,1\n0301,1\n", "1 cf/anna=1|2 cf/0301=1|");
-    are_rows("cf", "Nummer,Ziel\n0301,201\n,202\n", "2 cf/0301=201|3! there is no key|");
+    expect_rows("cf", "Nummer;Ziel\n0301;201\n", "2 cf/0301=201|");
+    expect_rows("cf", "anna,201\nbob,202\n", "1 cf/anna=201|2 cf/bob=202|");
+    expect_rows("cf", "anna,201\n", "1 cf/anna=201|");
+    expect_rows("cf", "anna,1\n0301,1\n", "1 cf/anna=1|2 cf/0301=1|");
+    expect_rows("cf", "Nummer,Ziel\n0301,201\n,202\n",
+                "2 cf/0301=201|3! there is no key|");
 }
 
-Test(ctl_note_rows, a_text_in_quotes_may_have_separators_and_lines)
+Test(notes_file, a_quoted_cell_may_contain_separators_and_newlines)
 {
-    are_rows("cf", "0301,\"a\nb, \"\"c\"\"\"\n0302,5\" nail\n",
-             "1 cf/0301=a\nb, \"c\"|3 cf/0302=5\" nail|");
-    are_rows("cf", "0301,\"a\n0302,b\n", "1! a quotation mark is missing|2 cf/0302=b|");
-    are_rows("cf", "0301,\"a\"\"\nb\"\n", "1 cf/0301=a\"\nb|");
-    are_rows("cf", "\"=\"\"0301\"\"\",\"\"\"\"\n=\"0302\",\"\"\n",
-             "1 cf/0301=\"|2! there is no value|");
+    expect_rows("cf", "0301,\"a\nb, \"\"c\"\"\"\n0302,5\" nail\n",
+                "1 cf/0301=a\nb, \"c\"|3 cf/0302=5\" nail|");
+    expect_rows("cf", "0301,\"a\n0302,b\n",
+                "1! a quotation mark is missing|2 cf/0302=b|");
+    expect_rows("cf", "0301,\"a\"\"\nb\"\n", "1 cf/0301=a\"\nb|");
+    expect_rows("cf", "\"=\"\"0301\"\"\",\"\"\"\"\n=\"0302\",\"\"\n",
+                "1 cf/0301=\"|2! there is no value|");
 }
 
-Test(ctl_note_rows, what_tallyctl_has_written_is_read_again_also_after_a_spreadsheet)
+Test(notes_file, a_tallyctl_export_is_accepted_even_after_a_spreadsheet_resaved_it)
 {
     static const char saved[] = "note;of;value;until\n"
                                 "cf;0301;'=1+1;2030-01-01T00:00:00Z\n"
                                 "night;;on;\n";
 
-    are_rows(NULL,
-             "note,of,value,until\ncf,\"0301\",\"'=1+1\",2030-01-01T00:00:00Z\n"
-             "night,\"\",\"on\",\n",
-             "2 cf/0301==1+1 2030-01-01T00:00:00Z|3 night/=on|");
-    are_rows(NULL, saved, "2 cf/0301==1+1 2030-01-01T00:00:00Z|3 night/=on|");
-    are_rows("night", saved, "3 night/=on|");
+    expect_rows(NULL,
+                "note,of,value,until\ncf,\"0301\",\"'=1+1\",2030-01-01T00:00:00Z\n"
+                "night,\"\",\"on\",\n",
+                "2 cf/0301==1+1 2030-01-01T00:00:00Z|3 night/=on|");
+    expect_rows(NULL, saved, "2 cf/0301==1+1 2030-01-01T00:00:00Z|3 night/=on|");
+    expect_rows("night", saved, "3 night/=on|");
 }
 
-Test(ctl_note_rows, what_is_no_note_is_refused_with_the_cause)
+Test(notes_file, invalid_input_is_rejected_with_the_reason)
 {
-    static char longer[NOTES_FILE_ROW_MAX + 16];
+    static char too_long[NOTES_FILE_ROW_MAX + 16];
 
-    are_rows("cf", "4,93012E+11;201\n0301;2\n",
-             "1! a spreadsheet has cut this number: make its column a text there|"
-             "2 cf/0301=2|");
-    are_rows("cf", "301234567.0,2\n",
-             "1! a spreadsheet has cut this number: make its column a text there|");
-    are_rows("cf", "0301,M\374ller\n", "1! it is not UTF-8: save the file as UTF-8|");
-    are_rows(NULL, "note,of,value,until\n,0301,2,\n", "2! there is no name|");
-    are_rows("cf", "0301,a,b,c\n", "1! there are more columns than a note has|");
-    are_rows(NULL, "/cf/1 : 2\nand more\n",
-             "1 cf/1=2|2! expected a line as \"database show\" writes it|");
-    cr_expect(strstr(rows_of(NULL, "0301,201\n"), "write their name") != NULL);
-    cr_expect(strstr(rows_of("cf", "\n \n"), "no line with a note") != NULL);
-    memset(longer, '1', sizeof longer - 1);
-    are_rows("cf", longer, "1! the line is longer than any note|");
+    expect_rows("cf", "4,93012E+11;201\n0301;2\n",
+                "1! a spreadsheet has cut this number: make its column a text there|"
+                "2 cf/0301=2|");
+    expect_rows("cf", "301234567.0,2\n",
+                "1! a spreadsheet has cut this number: make its column a text there|");
+    expect_rows("cf", "0301,M\374ller\n", "1! it is not UTF-8: save the file as UTF-8|");
+    expect_rows(NULL, "note,of,value,until\n,0301,2,\n", "2! there is no name|");
+    expect_rows("cf", "0301,a,b,c\n", "1! there are more columns than a note has|");
+    expect_rows(NULL, "/cf/1 : 2\nand more\n",
+                "1 cf/1=2|2! expected a line as \"database show\" writes it|");
+    cr_expect(strstr(parse_rows(NULL, "0301,201\n"), "write their name") != NULL);
+    cr_expect(strstr(parse_rows("cf", "\n \n"), "no line with a note") != NULL);
+    memset(too_long, '1', sizeof too_long - 1);
+    expect_rows("cf", too_long, "1! the line is longer than any note|");
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/ctl/lib/history/test_history.c: the log is read by tallyctl while its node removes old files. */
+/* tests/unit/replica/ctl/lib/history/test_history.c: Tests that tallyctl can read a log
+ * while the node removes old segments. */
 #include <criterion/criterion.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -9,13 +10,13 @@
 static struct node_folder folder;
 static struct ctl ctl;
 static struct history history;
-static char home[] = "/tmp/tally_history_XXXXXX";
+static char work_dir[] = "/tmp/tally_history_XXXXXX";
 
-/* The rest of tallyctl. The node does not run, so nobody asks it. */
-enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **answer)
+/* Stubs for the rest of tallyctl. They behave as if the node were not running. */
+enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **response)
 {
     (void)c;
-    (void)answer;
+    (void)response;
     json_decref(request);
     return CTL_UNREACHABLE;
 }
@@ -31,7 +32,7 @@ enum ctl_exit ctl_usage_error(const char *format, ...)
     return CTL_USAGE;
 }
 
-static void count_together(int counts)
+static void commit_counts(int counts)
 {
     struct node_time now = {folder.now_ms, folder.now_ms};
     struct msg_request request = {.verb = VERB_COUNT,
@@ -49,45 +50,45 @@ static void count_together(int counts)
     node_folder_settle(&folder);
 }
 
-/* A log of two files. */
-static void begin(void)
+/* Writes a log of two segments and opens it for reading. */
+static void set_up(void)
 {
     node_folder_open(&folder);
     while (wal_mark(node_wal(folder.node)).lsn < folder.config.segment_bytes * 5 / 4)
-        count_together(200);
+        commit_counts(200);
     node_folder_stop(&folder);
-    cr_assert_not_null(mkdtemp(home));
-    cr_assert_eq(chdir(home), 0);
+    cr_assert_not_null(mkdtemp(work_dir));
+    cr_assert_eq(chdir(work_dir), 0);
     cr_assert_eq(symlink(folder.path, "log"), 0);
     history = (struct history){.ctl = &ctl};
     cr_assert_eq(history_open(&history), CTL_OK);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     history_close(&history);
     unlink("log");
-    rmdir(home);
+    rmdir(work_dir);
     node_folder_remove(&folder);
 }
 
-TestSuite(history, .init = begin, .fini = end);
+TestSuite(history, .init = set_up, .fini = tear_down);
 
 struct seen {
     uint64_t counts;
-    struct wal_mark third; /* the place before the third block */
+    struct wal_mark third_block; /* log position just before the third block */
 };
 
-static bool see(void *arg, const struct history_count *count)
+static bool record_count(void *arg, const struct history_count *count)
 {
     struct seen *seen = arg;
 
     if (seen->counts++ == 400)
-        seen->third = count->before;
+        seen->third_block = count->before;
     return true;
 }
 
-static void remove_first_file(void)
+static void remove_first_segment(void)
 {
     char path[128];
 
@@ -95,25 +96,25 @@ static void remove_first_file(void)
     cr_assert_eq(unlink(path), 0);
 }
 
-Test(history, what_is_read_twice_is_there_though_the_node_has_removed_it_in_between)
+Test(history, a_second_pass_still_reads_a_segment_removed_after_the_first)
 {
     struct seen all = {0}, again = {0};
 
     history.reads_twice = true;
-    cr_assert_eq(history_read(&history, see, &all), CTL_OK);
-    remove_first_file();
-    history.at = all.third;
-    cr_assert_eq(history_read(&history, see, &again), CTL_OK);
+    cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
+    remove_first_segment();
+    history.at = all.third_block;
+    cr_assert_eq(history_read(&history, record_count, &again), CTL_OK);
     cr_expect_eq(again.counts, all.counts - 400);
 }
 
-Test(history, a_place_that_was_removed_a_moment_ago_is_no_damage)
+Test(history, a_position_in_a_just_removed_segment_is_not_reported_as_corruption)
 {
     struct seen all = {0};
 
-    cr_assert_eq(history_read(&history, see, &all), CTL_OK);
-    history.at = all.third;
-    remove_first_file();
+    cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
+    history.at = all.third_block;
+    remove_first_segment();
     cr_expect_eq(history_where(&history, 0, UINT64_MAX), HISTORY_RELEASED);
-    cr_expect_eq(history_read(&history, see, &all), CTL_FAILED);
+    cr_expect_eq(history_read(&history, record_count, &all), CTL_FAILED);
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/ctl/lib/history/test_history_archive.c: tallyctl reads a log together with its old files in an archive, and says what is missing. */
+/* tests/unit/replica/ctl/lib/history/test_history_archive.c: Tests that tallyctl reads a
+ * log together with its archived segments, and reports any that are missing. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <sched.h>
@@ -12,19 +13,19 @@
 #include "tests/lib/temp_dir.h"
 #include "tests/unit/node_folder.h"
 
-enum { FILES = 5, HOUR_MS = 3600 * 1000, FILE_MS = 10 * HOUR_MS };
+enum { SEGMENTS = 5, HOUR_MS = 3600 * 1000, SEGMENT_MS = 10 * HOUR_MS };
 
-static char home[TEMP_DIR_MAX];
+static char work_dir[TEMP_DIR_MAX];
 static struct node_folder folder;
 static struct ctl ctl;
-static uint64_t counted,
-    begun_ms[FILES + 2]; /* when a file of the log began, by its number */
+static uint64_t counted;
+static uint64_t start_ms[SEGMENTS + 2]; /* start time of each segment, by its number */
 
-/* The rest of tallyctl. The node does not run, so nobody asks it. */
-enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **answer)
+/* Stubs for the rest of tallyctl. They behave as if the node were not running. */
+enum ctl_exit ctl_request(struct ctl *c, json_t *request, json_t **response)
 {
     (void)c;
-    (void)answer;
+    (void)response;
     json_decref(request);
     return CTL_UNREACHABLE;
 }
@@ -40,9 +41,9 @@ enum ctl_exit ctl_usage_error(const char *format, ...)
     return CTL_USAGE;
 }
 
-/* ---- a log, and an archive ---- */
+/* ---- fixture ---- */
 
-static void count_together(int counts)
+static void commit_counts(int counts)
 {
     struct node_time now = {folder.now_ms, folder.now_ms};
     struct msg_request request = {.verb = VERB_COUNT,
@@ -61,40 +62,42 @@ static void count_together(int counts)
     counted += (uint64_t)counts;
 }
 
-static void name_file(int file, const char *in, char path[128])
+static void segment_path(int segment, const char *dir, char path[128])
 {
-    snprintf(path, 128, "%s/%016d.log", in, file);
+    snprintf(path, 128, "%s/%016d.log", dir, segment);
 }
 
-static void link_file(int file, const char *from, const char *to)
+static void link_segment(int segment, const char *from, const char *to)
 {
     char old[128], new[128];
 
-    name_file(file, from, old);
-    name_file(file, to, new);
+    segment_path(segment, from, old);
+    segment_path(segment, to, new);
     cr_assert(link(old, new) == 0 || errno == EEXIST, "%s: %s", old, strerror(errno));
 }
 
-static void move(int file, const char *from, const char *to)
+static void move_segment(int segment, const char *from, const char *to)
 {
     char old[128], new[128];
 
-    name_file(file, from, old);
-    name_file(file, to, new);
+    segment_path(segment, from, old);
+    segment_path(segment, to, new);
     cr_assert_eq(rename(old, new), 0, "%s: %s", old, strerror(errno));
 }
 
-/* Each file begins FILE_MS after the one before it. The node removes old ones, so they are kept aside. */
-static void fill(void)
+/* Writes SEGMENTS segments, each starting SEGMENT_MS after the previous one. Each is
+ * hard-linked into the directory "all", because the node removes old segments. */
+static void fill_log(void)
 {
-    for (uint64_t file = 1; file <= FILES; file++) {
-        begun_ms[file] = folder.now_ms;
-        while (wal_mark(node_wal(folder.node)).lsn < file * folder.config.segment_bytes)
-            count_together(100);
-        folder.now_ms += FILE_MS;
-        begun_ms[file + 1] = folder.now_ms;
-        count_together(1);
-        link_file((int)file, "log", "all");
+    for (uint64_t segment = 1; segment <= SEGMENTS; segment++) {
+        start_ms[segment] = folder.now_ms;
+        while (wal_mark(node_wal(folder.node)).lsn <
+               segment * folder.config.segment_bytes)
+            commit_counts(100);
+        folder.now_ms += SEGMENT_MS;
+        start_ms[segment + 1] = folder.now_ms;
+        commit_counts(1);
+        link_segment((int)segment, "log", "all");
         node_folder_checkpoint(&folder);
     }
 }
@@ -108,19 +111,19 @@ static void write_key(void)
     temp_file_write("node.key", text, strlen(text), 0600);
 }
 
-/* All files are in the log. */
+/* Tests start with every segment in the log directory and an empty archive. */
 static void set_up(void)
 {
-    temp_dir_enter(home);
+    temp_dir_enter(work_dir);
     cr_assert_eq(mkdir("archive", 0700), 0);
     cr_assert_eq(mkdir("all", 0700), 0);
     counted = 0;
     node_folder_open(&folder);
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    fill();
+    fill_log();
     node_folder_stop(&folder);
-    for (int file = 1; file <= FILES; file++)
-        link_file(file, "all", "log");
+    for (int segment = 1; segment <= SEGMENTS; segment++)
+        link_segment(segment, "all", "log");
     write_key();
     snprintf(ctl.archive, sizeof ctl.archive, "archive");
 }
@@ -130,14 +133,14 @@ static void tear_down(void)
     node_folder_remove(&folder);
     while (umount2("archive", MNT_DETACH) == 0)
         ;
-    temp_dir_remove(home);
+    temp_dir_remove(work_dir);
 }
 
-TestSuite(past, .init = set_up, .fini = tear_down, .timeout = 60);
+TestSuite(history_archive, .init = set_up, .fini = tear_down, .timeout = 60);
 
 /* ---- reading ---- */
 
-static bool see(void *arg, const struct history_count *count)
+static bool add_one(void *arg, const struct history_count *count)
 {
     (void)count;
     ++*(uint64_t *)arg;
@@ -151,13 +154,14 @@ static uint64_t read_until(uint64_t until_ms)
     uint64_t seen = 0;
 
     cr_assert_eq(history_open(&history), CTL_OK);
-    cr_expect_eq(history_read(&history, see, &seen), CTL_OK);
+    cr_expect_eq(history_read(&history, add_one, &seen), CTL_OK);
     history_close(&history);
     return seen;
 }
 
-/* Returns how many counts there are from then on; 0: all. */
-static uint64_t read_since(uint64_t since_ms, enum ctl_exit wanted)
+/* Returns the number of counts at or after since_ms, or of all counts if since_ms is 0.
+ * Checks that the exit code is `expected`. */
+static uint64_t read_since(uint64_t since_ms, enum ctl_exit expected)
 {
     struct history history = {
         .ctl = &ctl,
@@ -167,73 +171,76 @@ static uint64_t read_since(uint64_t since_ms, enum ctl_exit wanted)
     enum ctl_exit code;
 
     cr_assert_eq(history_open(&history), CTL_OK);
-    code = history_end(&history, history_read(&history, see, &seen));
-    cr_expect_eq(code, wanted, "%d, not %d", code, wanted);
+    code = history_end(&history, history_read(&history, add_one, &seen));
+    cr_expect_eq(code, expected, "%d, not %d", code, expected);
     history_close(&history);
     return seen;
 }
 
-Test(past,
-     files_in_the_archive_and_in_the_log_are_one_list_and_what_is_in_both_comes_once)
+Test(history_archive, archive_and_log_are_read_as_one_and_a_segment_in_both_is_read_once)
 {
-    uint64_t late = read_since(begun_ms[4], CTL_OK),
-             middle = read_since(begun_ms[2], CTL_OK);
+    uint64_t late = read_since(start_ms[4], CTL_OK),
+             middle = read_since(start_ms[2], CTL_OK);
 
     cr_assert_eq(read_since(0, CTL_OK), counted);
-    for (int file = 1; file <= FILES; file++)
-        cr_expect_eq(read_until(begun_ms[file]) + read_since(begun_ms[file], CTL_OK),
-                     counted, "%d", file);
+    for (int segment = 1; segment <= SEGMENTS; segment++)
+        cr_expect_eq(read_until(start_ms[segment]) +
+                         read_since(start_ms[segment], CTL_OK),
+                     counted, "%d", segment);
     cr_assert(0 < late && late < middle && middle < counted);
-    for (int file = 1; file <= 3; file++)
-        move(file, "log", "archive");
-    link_file(4, "log", "archive");
+    for (int segment = 1; segment <= 3; segment++)
+        move_segment(segment, "log", "archive");
+    link_segment(4, "log", "archive");
     cr_expect_eq(read_since(0, CTL_OK), counted);
-    cr_expect_eq(read_since(begun_ms[2], CTL_OK), middle);
-    cr_expect_eq(read_since(begun_ms[4], CTL_OK), late);
+    cr_expect_eq(read_since(start_ms[2], CTL_OK), middle);
+    cr_expect_eq(read_since(start_ms[4], CTL_OK), late);
 }
 
-Test(past, files_that_a_node_has_set_aside_are_read_too)
+Test(history_archive, segments_that_the_node_renamed_to_old_are_read_too)
 {
-    char name[128], aside[128];
+    char name[128], renamed[128];
 
-    for (int file = 1; file <= 3; file++) {
-        name_file(file, "log", name);
-        snprintf(aside, sizeof aside, "log/%016d-%010d.old", file, 1000 + file);
-        cr_assert_eq(rename(name, aside), 0);
+    for (int segment = 1; segment <= 3; segment++) {
+        segment_path(segment, "log", name);
+        snprintf(renamed, sizeof renamed, "log/%016d-%010d.old", segment, 1000 + segment);
+        cr_assert_eq(rename(name, renamed), 0);
     }
-    move(1, "all", "archive"); /* The archive has it, too. */
+    /* Segment 1 is then both in the archive and in the log directory. */
+    move_segment(1, "all", "archive");
     cr_expect_eq(read_since(0, CTL_OK), counted);
     ctl.archive[0] = '\0';
     cr_expect_eq(read_since(0, CTL_OK), counted);
 }
 
-/* Files 2 and 3 are in this log's own folder, as after a conflict. The link to it was lost, as in a restored node. */
-Test(past, another_log_s_files_in_the_same_archive_are_left_alone)
+/* Segments 2 and 3 are in this log's own subdirectory of the archive, as after a name
+ * conflict with another log. The symlink to that subdirectory is missing, as on a node
+ * restored from a backup. */
+Test(history_archive, segments_of_another_log_in_the_same_archive_are_ignored)
 {
     struct node_folder first = folder;
-    uint64_t wanted = counted;
+    uint64_t expected = counted;
 
     cr_assert_eq(mkdir("archive/0123456789abcdef", 0700), 0);
-    move(1, "log", "archive");
-    move(2, "log", "archive/0123456789abcdef");
-    move(3, "log", "archive/0123456789abcdef");
+    move_segment(1, "log", "archive");
+    move_segment(2, "log", "archive/0123456789abcdef");
+    move_segment(3, "log", "archive/0123456789abcdef");
     unlink("log");
     temp_dir_remove("all");
     cr_assert_eq(mkdir("all", 0700), 0);
     node_folder_open(&folder);
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    fill();
+    fill_log();
     node_folder_stop(&folder);
-    for (int file = 2; file <= FILES; file++)
-        link_file(file, "all", "archive");
+    for (int segment = 2; segment <= SEGMENTS; segment++)
+        link_segment(segment, "all", "archive");
     node_folder_remove(&folder);
     folder = first;
     unlink("log");
     cr_assert_eq(symlink(folder.path, "log"), 0);
-    cr_expect_eq(read_since(0, CTL_OK), wanted);
+    cr_expect_eq(read_since(0, CTL_OK), expected);
 }
 
-static void damage(const char *path, off_t offset)
+static void corrupt_byte(const char *path, off_t offset)
 {
     int fd = open(path, O_RDWR | O_CLOEXEC);
 
@@ -241,64 +248,64 @@ static void damage(const char *path, off_t offset)
     close(fd);
 }
 
-Test(past, a_damaged_file_in_the_archive_costs_no_count_of_newer_files)
+Test(history_archive, a_corrupt_archived_segment_does_not_hide_newer_segments)
 {
     char path[128];
     uint64_t seen;
 
-    for (int file = 1; file <= 3; file++)
-        move(file, "log", "archive");
-    name_file(2, "archive", path);
-    damage(path, 500000);
+    for (int segment = 1; segment <= 3; segment++)
+        move_segment(segment, "log", "archive");
+    segment_path(2, "archive", path);
+    corrupt_byte(path, 500000);
     seen = read_since(0, CTL_INCOMPLETE);
     cr_expect(seen > counted * 4 / 5 && seen < counted, "%d of %d", (int)seen,
               (int)counted);
-    damage(path, 20);
+    corrupt_byte(path, 20);
     seen = read_since(0, CTL_INCOMPLETE);
     cr_expect(seen > counted / 2 && seen < counted * 4 / 5, "%d of %d", (int)seen,
               (int)counted);
 }
 
-/* A folder on a mount whose server never answers: FUSE, and nobody reads its requests. */
-Test(past, an_archive_that_hangs_keeps_nobody_waiting_for_ever)
+/* Simulates a hung mount with a FUSE file system whose requests are never read. */
+Test(history_archive, opening_a_hung_archive_times_out)
 {
     char options[128];
     struct disk *disk;
-    int server;
+    int fuse_fd;
 
     if (unshare(CLONE_NEWNS) != 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
         cr_skip_test("only root can mount: %s", strerror(errno));
-    server = open("/dev/fuse", O_RDWR | O_CLOEXEC);
+    fuse_fd = open("/dev/fuse", O_RDWR | O_CLOEXEC);
     snprintf(options, sizeof options, "fd=%d,rootmode=40755,user_id=0,group_id=0",
-             server);
-    if (server < 0 || mount("test", "archive", "fuse", 0, options) != 0)
+             fuse_fd);
+    if (fuse_fd < 0 || mount("test", "archive", "fuse", 0, options) != 0)
         cr_skip_test("there is no FUSE: %s", strerror(errno));
-    move(1, "log", "all");
+    move_segment(1, "log", "all");
     cr_assert_eq(with_archive_open("log", &disk), ERR_OK);
     cr_expect_eq(with_archive_add(disk, "archive", 1), ETIMEDOUT);
     with_archive_close(disk);
-    close(server);
+    close(fuse_fd);
 }
 
-Test(past, whoever_asks_for_what_is_gone_is_told_and_the_exit_code_says_so)
+Test(history_archive, requesting_a_period_that_is_no_longer_kept_exits_as_incomplete)
 {
-    uint64_t late = read_since(begun_ms[4], CTL_OK);
+    uint64_t late = read_since(start_ms[4], CTL_OK);
 
-    move(1, "log", "archive");
-    move(2, "log", "archive");
+    move_segment(1, "log", "archive");
+    move_segment(2, "log", "archive");
     ctl.archive[0] = '\0';
-    cr_expect_eq(read_since(begun_ms[4], CTL_OK), late);
-    cr_expect_gt(read_since(begun_ms[2], CTL_INCOMPLETE), late);
+    cr_expect_eq(read_since(start_ms[4], CTL_OK), late);
+    cr_expect_gt(read_since(start_ms[2], CTL_INCOMPLETE), late);
     cr_expect_gt(read_since(0, CTL_OK), late, "all that the log has was asked for");
-    cr_expect_gt(read_since(begun_ms[3], CTL_OK), late);
+    cr_expect_gt(read_since(start_ms[3], CTL_OK), late);
 }
 
-Test(past, an_archive_that_is_away_is_told_only_if_it_is_needed)
+Test(history_archive, a_missing_archive_is_reported_only_if_it_is_needed)
 {
-    move(1, "log", "archive");
+    move_segment(1, "log", "archive");
     cr_assert_eq(rename("archive", "elsewhere"), 0);
-    read_since(begun_ms[4], CTL_OK);
-    read_since(begun_ms[1], CTL_INCOMPLETE);
+    read_since(start_ms[4], CTL_OK);
+    read_since(start_ms[1], CTL_INCOMPLETE);
     read_since(0, CTL_INCOMPLETE);
 }
