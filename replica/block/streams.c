@@ -4,6 +4,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "common/base/array.h"
 #include "common/text/name.h"
 
 void streams_clear(struct streams *s)
@@ -30,15 +31,8 @@ struct stream *streams_find(const struct streams *s, const struct id *id)
 
 bool streams_add_own(struct streams *s, struct stream *stream)
 {
-    if (s->own_count == s->own_size) {
-        size_t size = s->own_size == 0 ? 16 : 2 * s->own_size;
-        struct stream **own = realloc(s->own, size * sizeof *own);
-
-        if (own == NULL)
-            return false;
-        s->own = own;
-        s->own_size = size;
-    }
+    if (!ARRAY_RESERVE(s->own, s->own_count, s->own_size))
+        return false;
     s->own[s->own_count++] = stream;
     stream->own = s->own_count;
     return true;

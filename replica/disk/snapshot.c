@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "common/base/array.h"
 #include "common/base/log.h"
 
 /* Attempts to get a consistent listing. A node creates or removes a file at most every
@@ -127,15 +128,9 @@ static void add_file(void *arg, const char *name)
 {
     struct dir_snapshot *s = arg;
 
-    if (s->count == s->capacity) {
-        size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
-        struct snapshot_file *files = reallocarray(s->files, capacity, sizeof *files);
-
-        s->no_memory = s->no_memory || files == NULL;
-        if (files == NULL)
-            return;
-        s->files = files;
-        s->capacity = capacity;
+    if (!ARRAY_RESERVE(s->files, s->count, s->capacity)) {
+        s->no_memory = true;
+        return;
     }
     s->files[s->count] = (struct snapshot_file){.file = NULL};
     snprintf(s->files[s->count++].name, sizeof s->files->name, "%s", name);

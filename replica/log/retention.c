@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "replica/block/mutant.h"
 #include "replica/log/wal.h"
 
@@ -69,16 +70,8 @@ bool retention_name_parse(const char *name, uint64_t *number, uint64_t *seconds)
 
 static bool add_segment(struct retention *r, const struct retained *segment)
 {
-    if (r->count == r->capacity) {
-        size_t capacity = r->capacity == 0 ? 64 : 2 * r->capacity;
-        struct retained *list = reallocarray(r->list, capacity, sizeof *list);
-
-        if (list == NULL)
-            return false;
-        r->list = list;
-        r->capacity = capacity;
-    }
-    assert(r->count < r->capacity);
+    if (!ARRAY_RESERVE(r->list, r->count, r->capacity))
+        return false;
     r->list[r->count++] = *segment;
     r->bytes += segment->size;
     return true;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/base/byte.h"
 #include "common/base/log.h"
 #include "replica/block/mutant.h"
@@ -97,15 +98,8 @@ enum err wal_read_patiently(struct disk *disk, struct disk_file *file, uint64_t 
 
 bool wal_segments_add(struct segments *s, const struct wal_segment *segment)
 {
-    if (s->count == s->size) {
-        size_t size = s->size == 0 ? 16 : 2 * s->size;
-        struct wal_segment *list = realloc(s->list, size * sizeof *list);
-
-        if (list == NULL)
-            return false;
-        s->list = list;
-        s->size = size;
-    }
+    if (!ARRAY_RESERVE(s->list, s->count, s->size))
+        return false;
     s->list[s->count++] = *segment;
     return true;
 }

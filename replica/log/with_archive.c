@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/array.h"
 #include "common/base/log.h"
 #include "replica/disk/archive.h"
 #include "replica/disk/snapshot.h"
@@ -169,16 +170,9 @@ static struct segment_dir *add_dir(struct merged_disk *m, const char *archive,
 {
     struct segment_dir *dir;
 
-    if (m->count == m->capacity) {
-        size_t capacity = m->capacity == 0 ? 4 : 2 * m->capacity;
-        struct segment_dir *dirs = reallocarray(m->dirs, capacity, sizeof *dirs);
-
-        if (dirs == NULL) {
-            m->no_memory = true;
-            return NULL;
-        }
-        m->dirs = dirs;
-        m->capacity = capacity;
+    if (!ARRAY_RESERVE(m->dirs, m->count, m->capacity)) {
+        m->no_memory = true;
+        return NULL;
     }
     dir = &m->dirs[m->count++];
     *dir = (struct segment_dir){.exclusive = exclusive};
@@ -342,15 +336,8 @@ static bool record_segment(struct merged_disk *m, size_t dir)
 {
     size_t count = (size_t)(m->log_first - m->first);
 
-    if (count == m->dir_of_capacity) {
-        size_t capacity = m->dir_of_capacity == 0 ? 64 : 2 * m->dir_of_capacity;
-        size_t *all = reallocarray(m->dir_of, capacity, sizeof *all);
-
-        if (all == NULL)
-            return false;
-        m->dir_of = all;
-        m->dir_of_capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(m->dir_of, count, m->dir_of_capacity))
+        return false;
     m->dir_of[count] = dir;
     m->first--;
     return true;
@@ -397,15 +384,9 @@ static void add_retained(void *arg, const char *name)
 
     if (!retention_name_parse(name, &retained.number, &retained.seconds))
         return;
-    if (m->retained_count == m->retained_capacity) {
-        size_t capacity = m->retained_capacity == 0 ? 64 : 2 * m->retained_capacity;
-        struct retained *all = reallocarray(m->retained, capacity, sizeof *all);
-
-        m->no_memory = m->no_memory || all == NULL;
-        if (all == NULL)
-            return;
-        m->retained = all;
-        m->retained_capacity = capacity;
+    if (!ARRAY_RESERVE(m->retained, m->retained_count, m->retained_capacity)) {
+        m->no_memory = true;
+        return;
     }
     m->retained[m->retained_count++] = retained;
 }

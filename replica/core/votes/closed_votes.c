@@ -4,24 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { GROW = 8 };
-
-/* Grows an array, if necessary, to hold one more element. Returns false if out of
- * memory. */
-static bool grow_array(void **list, size_t count, size_t *size, size_t element_size)
-{
-    void *larger;
-
-    assert(count <= *size);
-    if (count < *size)
-        return true;
-    larger = realloc(*list, (count + GROW + count / 2) * element_size);
-    if (larger == NULL)
-        return false;
-    *list = larger;
-    *size = count + GROW + count / 2;
-    return true;
-}
+#include "common/base/array.h"
 
 static int compare_names(const char *a, uint8_t a_len, const char *b, uint8_t b_len)
 {
@@ -88,8 +71,7 @@ struct closed_vote *closed_votes_add(struct closed_votes *table, const char *nam
 
     if (closed != NULL)
         return closed;
-    if (!grow_array((void **)&table->list, table->count, &table->size,
-                    sizeof *table->list))
+    if (!ARRAY_RESERVE(table->list, table->count, table->size))
         return NULL;
     memmove(&table->list[i + 1], &table->list[i],
             (table->count - i) * sizeof *table->list);
@@ -122,8 +104,7 @@ bool closed_votes_add_void(struct closed_vote *closed, const char *counter, uint
             (int64_t)((uint64_t)closed->voids[i].amount + (uint64_t)amount);
         return true;
     }
-    if (!grow_array((void **)&closed->voids, closed->void_count, &closed->void_size,
-                    sizeof *closed->voids))
+    if (!ARRAY_RESERVE(closed->voids, closed->void_count, closed->void_size))
         return false;
     memmove(&closed->voids[i + 1], &closed->voids[i],
             (closed->void_count - i) * sizeof *closed->voids);

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
+
 enum { COPY_BYTES = 2 * PUBLIC_KEY_BYTES + ID_BYTES + SECRET_BOX_BYTES };
 
 struct secret secret_from_bytes(const struct crypto *crypto,
@@ -96,8 +98,7 @@ const struct secret_copy *secrets_find(const struct secrets *s,
 
 bool secrets_add(struct secrets *s, const struct secret_copy *copy)
 {
-    size_t i = lower_bound(s, &copy->to, &copy->id), size = s->size > 0 ? 2 * s->size : 8;
-    struct secret_copy *list;
+    size_t i = lower_bound(s, &copy->to, &copy->id);
 
     assert(s->count <= s->size);
     if (i < s->count && compare_copy(&s->list[i], &copy->to, &copy->id) == 0) {
@@ -105,13 +106,8 @@ bool secrets_add(struct secrets *s, const struct secret_copy *copy)
             s->list[i] = *copy;
         return true;
     }
-    if (s->count == s->size) {
-        list = realloc(s->list, size * sizeof *list);
-        if (list == NULL)
-            return false;
-        s->list = list;
-        s->size = size;
-    }
+    if (!ARRAY_RESERVE(s->list, s->count, s->size))
+        return false;
     memmove(&s->list[i + 1], &s->list[i], (s->count - i) * sizeof *s->list);
     s->list[i] = *copy;
     s->count++;

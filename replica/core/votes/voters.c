@@ -8,6 +8,7 @@
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
+#include "common/base/array.h"
 #include "common/text/name.h"
 #include "replica/tables/digest.h"
 
@@ -326,21 +327,13 @@ static struct page *writable_page(struct voters *v, const struct id *voter)
  * if the array is full or memory runs out. */
 static size_t epoch_index(struct voters *v, uint64_t epoch)
 {
-    size_t size = v->epoch_size > 0 ? 2 * v->epoch_size : GROW_MIN;
-    uint64_t *epochs;
-
     for (size_t i = v->epoch_count; i-- > 0;)
         if (v->epochs[i] == epoch)
             return i;
     if (v->epoch_count == EPOCHS_MAX)
         return EPOCHS_MAX;
-    if (v->epoch_count == v->epoch_size) {
-        epochs = realloc(v->epochs, size * sizeof *epochs);
-        if (epochs == NULL)
-            return EPOCHS_MAX;
-        v->epochs = epochs;
-        v->epoch_size = size;
-    }
+    if (!ARRAY_RESERVE(v->epochs, v->epoch_count, v->epoch_size))
+        return EPOCHS_MAX;
     v->epochs[v->epoch_count] = epoch;
     return v->epoch_count++;
 }

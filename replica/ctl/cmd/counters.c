@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "common/text/name.h"
 #include "replica/ctl/lib/ctl.h"
 
@@ -21,16 +22,9 @@ struct found {
 
 static bool found_add(struct found *found, const char *name, int64_t total, bool retired)
 {
-    if (found->count == found->size) {
-        size_t size = found->size == 0 ? 256 : 2 * found->size;
-        struct counter *list = reallocarray(found->list, size, sizeof *list);
-
-        if (list == NULL) {
-            ctl_complain("out of memory");
-            return false;
-        }
-        found->list = list;
-        found->size = size;
+    if (!ARRAY_RESERVE(found->list, found->count, found->size)) {
+        ctl_complain("out of memory");
+        return false;
     }
     snprintf(found->list[found->count].name, sizeof found->list->name, "%s", name);
     found->list[found->count].retired = retired;

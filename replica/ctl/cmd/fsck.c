@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/array.h"
 #include "common/base/log.h"
 #include "replica/ctl/lib/history/history.h"
 #include "replica/ctl/lib/history/progress.h"
@@ -90,15 +91,9 @@ static void see_key(struct fsck *f)
 
 static void add_segment(struct fsck *f, uint64_t number)
 {
-    if (f->segment_count == f->segment_room) {
-        size_t room = f->segment_room > 0 ? 2 * f->segment_room : 1024;
-        uint64_t *more = realloc(f->segments, room * sizeof *more);
-
-        f->no_memory = f->no_memory || more == NULL;
-        if (more == NULL)
-            return;
-        f->segments = more;
-        f->segment_room = room;
+    if (!ARRAY_RESERVE(f->segments, f->segment_count, f->segment_room)) {
+        f->no_memory = true;
+        return;
     }
     f->segments[f->segment_count++] = number;
 }

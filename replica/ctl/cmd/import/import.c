@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "replica/ctl/cmd/import/import.h"
 #include "replica/ctl/cmd/import/totals_file.h"
 #include "replica/ctl/lib/input/read_file.h"
@@ -16,15 +17,8 @@ static bool add_entry(struct import *import, const struct totals_file_row *row)
 {
     struct import_entry *e;
 
-    if (import->count == import->capacity) {
-        size_t capacity = import->capacity == 0 ? 256 : 2 * import->capacity;
-
-        e = reallocarray(import->entry, capacity, sizeof *e);
-        if (e == NULL)
-            return false;
-        import->entry = e;
-        import->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(import->entry, import->count, import->capacity))
+        return false;
     e = &import->entry[import->count++];
     *e = (struct import_entry){.line = row->line,
                                .target = row->total,

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/array.h"
 #include "common/base/log.h"
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
@@ -34,15 +35,8 @@ static bool is_checkpoint(const char *name)
 
 static enum err add(struct copy *c, const char *name)
 {
-    if (c->count == c->size) {
-        size_t size = c->size == 0 ? 64 : 2 * c->size;
-        struct copy_file *list = reallocarray(c->list, size, sizeof *list);
-
-        if (list == NULL)
-            return ERR_MEMORY;
-        c->list = list;
-        c->size = size;
-    }
+    if (!ARRAY_RESERVE(c->list, c->count, c->size))
+        return ERR_MEMORY;
     c->list[c->count] = (struct copy_file){.fd = -1, .base = UINT64_MAX};
     snprintf(c->list[c->count++].name, sizeof c->list->name, "%.*s", DISK_NAME_MAX, name);
     return ERR_OK;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "replica/block/block.h"
 
 struct index_builder {
@@ -15,16 +16,8 @@ struct index_builder {
 static struct history_seek_segment *add_segment(struct history_seek_index *index,
                                                 const struct wal_mark *mark)
 {
-    if (index->count == index->capacity) {
-        size_t capacity = index->capacity == 0 ? 64 : 2 * index->capacity;
-        struct history_seek_segment *segments =
-            reallocarray(index->segments, capacity, sizeof *segments);
-
-        if (segments == NULL)
-            return NULL;
-        index->segments = segments;
-        index->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(index->segments, index->count, index->capacity))
+        return NULL;
     assert(index->segments != NULL);
     index->segments[index->count] =
         (struct history_seek_segment){.mark = *mark, .bound_ms = UINT64_MAX};
