@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -79,7 +80,7 @@ uint64_t core_gather_due(const struct core *core)
 
     for (size_t i = 1; i < COMPONENT_END; i++)
         if (components[i]->due != NULL)
-            due = least(due, components[i]->due(core));
+            due = min_u64(due, components[i]->due(core));
     return due;
 }
 
@@ -464,10 +465,10 @@ uint64_t core_due(const struct core *core)
     uint64_t due = core->numbered_due_ms;
 
     if (fresh != NULL)
-        due = least(due, fresh->due_ms);
+        due = min_u64(due, fresh->due_ms);
     if (again != NULL)
-        due = least(due, again->due_ms);
-    return settling != NULL ? least(due, settling->due_ms) : due;
+        due = min_u64(due, again->due_ms);
+    return settling != NULL ? min_u64(due, settling->due_ms) : due;
 }
 
 struct position core_position(const struct core *core)

@@ -9,16 +9,6 @@
 #include "replica/core/peers.h"
 #include "replica/tables/requests.h"
 
-static inline uint64_t least(uint64_t one, uint64_t other)
-{
-    return one < other ? one : other;
-}
-
-static inline uint64_t most(uint64_t one, uint64_t other)
-{
-    return one > other ? one : other;
-}
-
 /* ---- identity, clocks and membership ---- */
 
 const struct crypto *core_crypto(const struct core *core);

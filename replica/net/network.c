@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/net/route.h"
 #include "replica/net/sockets.h"
 
@@ -89,11 +90,6 @@ static struct pipe *pipe_find(struct network *n, int id)
     return NULL;
 }
 
-static uint64_t sooner(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* When its time will be over. */
 static uint64_t pipe_limit(const struct pipe *pipe)
 {
@@ -146,7 +142,7 @@ static void on_pipe_come(nng_pipe pipe, nng_pipe_ev event, void *arg)
     if (place != NULL) {
         yields = place->id;
         *place = (struct pipe){.id = nng_pipe_id(pipe), .addr = addr, .heard_ms = now_ms};
-        n->sweep_ms = sooner(n->sweep_ms, pipe_limit(place));
+        n->sweep_ms = min_u64(n->sweep_ms, pipe_limit(place));
     }
     uv_mutex_unlock(&n->lock);
     if (yields != 0)
@@ -204,10 +200,10 @@ static size_t find_late(struct network *n, uint64_t now_ms, int late[NETWORK_PIP
         if (pipe->id == 0)
             continue;
         if (now_ms < pipe_limit(pipe)) {
-            n->sweep_ms = sooner(n->sweep_ms, pipe_limit(pipe));
+            n->sweep_ms = min_u64(n->sweep_ms, pipe_limit(pipe));
             continue;
         }
-        n->sweep_ms = sooner(n->sweep_ms, now_ms + AGAIN_MS);
+        n->sweep_ms = min_u64(n->sweep_ms, now_ms + AGAIN_MS);
         n->figures.cut_off += !pipe->proven;
         late[count++] = pipe->id;
     }
@@ -407,7 +403,7 @@ static uint64_t turn_ways(struct network *n, uint64_t now_ms)
 
     for (size_t i = 0; i < n->count; i++) {
         route_tick(n->way[i], now_ms, &due_ms);
-        next_ms = sooner(next_ms, due_ms);
+        next_ms = min_u64(next_ms, due_ms);
         if (route_is_new(n->way[i]))
             peers_reached(n->peers, i);
     }
@@ -552,11 +548,11 @@ static uint64_t listen_again(struct network *n, uint64_t now_ms)
 
 void network_turn(struct network *n, uint64_t now_ms, uint64_t *next_ms)
 {
-    uint64_t due_ms = sooner(sweep(n, now_ms), listen_again(n, now_ms));
+    uint64_t due_ms = min_u64(sweep(n, now_ms), listen_again(n, now_ms));
 
-    due_ms = sooner(due_ms, turn_ways(n, now_ms));
+    due_ms = min_u64(due_ms, turn_ways(n, now_ms));
     peers_turn(n->peers, now_ms, next_ms);
-    *next_ms = sooner(*next_ms, due_ms);
+    *next_ms = min_u64(*next_ms, due_ms);
 }
 
 static void on_reached(uv_async_t *async)

@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdio.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
 /* ---- checkpoints ---- */
@@ -100,18 +101,13 @@ static uint64_t log_bytes_below(const struct wal *wal, uint64_t lsn)
     return lsn - offset - wal_first(wal);
 }
 
-static uint64_t min_lsn(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Returns true if `bytes` would be free after removing the older checkpoint and the
  * segments that only it needs. */
 static bool fits_without_older(const struct compaction *compaction, const struct wal *wal,
                                uint64_t reader_lsn, uint64_t bytes)
 {
     uint64_t lsn =
-        min_lsn(min_lsn(compaction->last.mark.lsn, compaction->needed_lsn), reader_lsn);
+        min_u64(min_u64(compaction->last.mark.lsn, compaction->needed_lsn), reader_lsn);
     uint64_t gain =
         checkpoint_size(compaction, compaction->previous.number) +
         (compaction->log == COMPACTION_RELEASING ? log_bytes_below(wal, lsn) : 0);
@@ -180,8 +176,8 @@ bool compaction_wants_checkpoint(struct compaction *compaction, const struct wal
     assert(!compaction_has_obsolete(compaction, wal, reader_lsn));
     if (compaction->log == COMPACTION_KEEP_ALL)
         return wal_has_old(wal);
-    if (!wal_releases(wal, min_lsn(compaction->previous.mark.lsn, reader_lsn)))
-        return wal_releases(wal, min_lsn(wal_mark(wal).lsn, reader_lsn));
+    if (!wal_releases(wal, min_u64(compaction->previous.mark.lsn, reader_lsn)))
+        return wal_releases(wal, min_u64(wal_mark(wal).lsn, reader_lsn));
     if (compaction->log == COMPACTION_BLOCKED)
         compaction->log = COMPACTION_RELEASING;
     return false;
@@ -190,10 +186,10 @@ bool compaction_wants_checkpoint(struct compaction *compaction, const struct wal
 uint64_t compaction_kept_for_peers(const struct compaction *compaction,
                                    const struct wal *wal, uint64_t reader_lsn)
 {
-    uint64_t lsn = min_lsn(compaction->previous.mark.lsn, reader_lsn);
+    uint64_t lsn = min_u64(compaction->previous.mark.lsn, reader_lsn);
 
     return compaction->log == COMPACTION_RELEASING &&
-                   !wal_releases(wal, min_lsn(lsn, compaction->needed_lsn)) &&
+                   !wal_releases(wal, min_u64(lsn, compaction->needed_lsn)) &&
                    wal_releases(wal, lsn)
                ? lsn
                : 0;

@@ -5,6 +5,7 @@
 #include <assert.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/checkpoint.h"
 #include "replica/core/final.h"
@@ -339,22 +340,17 @@ static uint64_t next_make(const struct node *node, uint64_t now_ms)
     return changed(node) ? node->made.mono_ms + node->config.checkpoint_ms : UINT64_MAX;
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* When node_maintain() is to be called next. */
 static uint64_t next_turn(const struct node *node, uint64_t now_ms)
 {
     uint64_t next_ms = next_make(node, now_ms);
 
-    next_ms = earlier(next_ms, core_due(node->core));
-    next_ms = earlier(next_ms, core_gather_due(node->core));
-    next_ms = earlier(next_ms, search_due(&node->search));
-    next_ms = earlier(next_ms, holes_due(&node->holes));
+    next_ms = min_u64(next_ms, core_due(node->core));
+    next_ms = min_u64(next_ms, core_gather_due(node->core));
+    next_ms = min_u64(next_ms, search_due(&node->search));
+    next_ms = min_u64(next_ms, holes_due(&node->holes));
     return core_has_unwritten(node->core)
-               ? earlier(next_ms, node->synced_ms + NODE_SHARE_MS)
+               ? min_u64(next_ms, node->synced_ms + NODE_SHARE_MS)
                : next_ms;
 }
 

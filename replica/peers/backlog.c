@@ -1,6 +1,7 @@
 #include "replica/peers/backlog.h"
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/peers/catchup.h"
 #include "replica/peers/peer.h"
@@ -28,11 +29,11 @@ static bool needs_whole_log(const struct peers *p, uint64_t now_ms)
 /* Returns the first LSN that the peer still needs, or UINT64_MAX if it needs none. */
 static uint64_t first_needed_lsn(const struct peer *peer)
 {
-    uint64_t lsn = sooner(peer->own.low, peer->relay.low);
+    uint64_t lsn = min_u64(peer->own.low, peer->relay.low);
 
     if (peer->without)
         return UINT64_MAX;
-    return peer->sending.open ? sooner(lsn, peer->sending.low) : lsn;
+    return peer->sending.open ? min_u64(lsn, peer->sending.low) : lsn;
 }
 
 /* Returns the peer that needs the oldest part of the log, or NULL if there are no

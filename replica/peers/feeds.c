@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
@@ -82,8 +83,8 @@ uint64_t feed_read(const struct feed *feed)
 /* What was acknowledged need not be read again. */
 static void feed_lower(struct feed *feed)
 {
-    feed->low = sooner(feed->held_lsn, feed->count > 0 ? feed->unacked[feed->first].lsn
-                                                       : feed_read(feed));
+    feed->low = min_u64(feed->held_lsn, feed->count > 0 ? feed->unacked[feed->first].lsn
+                                                        : feed_read(feed));
 }
 
 static void feed_acknowledge(struct peer *peer, struct feed *feed, uint64_t now_ms)
@@ -142,9 +143,9 @@ static bool is_held_back(struct feed *feed, const struct progress *progress,
         (now_ms >= progress->retry_ms &&
          (progress->losses == 1 || number == progress->have + 1)))
         return false;
-    feed->held_lsn = sooner(feed->held_lsn, lsn);
+    feed->held_lsn = min_u64(feed->held_lsn, lsn);
     if (now_ms < progress->retry_ms)
-        feed->retry_ms = sooner(feed->retry_ms, progress->retry_ms);
+        feed->retry_ms = min_u64(feed->retry_ms, progress->retry_ms);
     return true;
 }
 
@@ -288,7 +289,7 @@ static uint64_t feed_end(const struct peers *p, const struct feed *feed)
 {
     uint64_t end = feed->relay ? p->relay_lsn : wal_mark(node_wal(p->config.node)).lsn;
 
-    return sooner(end, feed_read(feed) + READ_TURN);
+    return min_u64(end, feed_read(feed) + READ_TURN);
 }
 
 /* What is durable now may go out with what follows it: unless callers wait for copies, and nothing is under way. */
@@ -330,15 +331,15 @@ static uint64_t feed_turn(struct peers *p, size_t i, struct feed *feed, uint64_t
         feeds_rewind(p->peer[i], false);
     due_ms = feed_out(p, i, feed, now_ms);
     if (!MUTANT(never_resend))
-        due_ms = sooner(due_ms, pace_due(&feed->pace));
-    return feed->held_lsn != UINT64_MAX ? sooner(due_ms, feed->retry_ms) : due_ms;
+        due_ms = min_u64(due_ms, pace_due(&feed->pace));
+    return feed->held_lsn != UINT64_MAX ? min_u64(due_ms, feed->retry_ms) : due_ms;
 }
 
 uint64_t feeds_turn(struct peers *p, size_t i, uint64_t now_ms)
 {
     uint64_t own_ms = feed_turn(p, i, &p->peer[i]->own, now_ms);
 
-    return sooner(own_ms, feed_turn(p, i, &p->peer[i]->relay, now_ms));
+    return min_u64(own_ms, feed_turn(p, i, &p->peer[i]->relay, now_ms));
 }
 
 /* The log's end as it was some time ago. */

@@ -1,6 +1,7 @@
 #include "replica/peers/join.h"
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
@@ -75,5 +76,5 @@ uint64_t join_turn(struct peers *p, uint64_t now_ms)
 
     if (!core_is_open(core))
         join_if_caught_up(p, now_ms);
-    return core_is_open(core) ? UINT64_MAX : sooner(now_ms + PEERS_STEP_MS, p->join_ms);
+    return core_is_open(core) ? UINT64_MAX : min_u64(now_ms + PEERS_STEP_MS, p->join_ms);
 }

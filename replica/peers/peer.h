@@ -138,9 +138,4 @@ void peer_send(struct peers *p, size_t i, uint8_t type, size_t len);
 /* Say what was wrong with what it sent, at a bounded rate. */
 void peer_log_dropped(struct peer *peer, const char *what, uint64_t now_ms);
 
-static inline uint64_t sooner(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 #endif

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/block/streams.h"
 #include "replica/core/peers.h"
@@ -489,18 +490,18 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
 
     watch_rivals(peer, now_ms);
     due_ms = watch_silence(p, peer, now_ms);
-    due_ms = sooner(due_ms, greet(p, i, now_ms));
+    due_ms = min_u64(due_ms, greet(p, i, now_ms));
     if (!link_up(peer->link))
         return due_ms;
-    due_ms = sooner(due_ms, tell_holdings(p, i, now_ms));
-    due_ms = sooner(due_ms, tell_rivals(p, i, now_ms));
+    due_ms = min_u64(due_ms, tell_holdings(p, i, now_ms));
+    due_ms = min_u64(due_ms, tell_rivals(p, i, now_ms));
     if (!peer->heard_have)
         return due_ms;
     if (peer->untold && !MUTANT(tell_none))
-        due_ms = sooner(due_ms, tell_forks(p, i, now_ms));
-    due_ms = sooner(due_ms, feeds_turn(p, i, now_ms));
-    due_ms = sooner(due_ms, catchup_send(p, i, now_ms));
-    return sooner(due_ms, catchup_fetch(p, i, now_ms));
+        due_ms = min_u64(due_ms, tell_forks(p, i, now_ms));
+    due_ms = min_u64(due_ms, feeds_turn(p, i, now_ms));
+    due_ms = min_u64(due_ms, catchup_send(p, i, now_ms));
+    return min_u64(due_ms, catchup_fetch(p, i, now_ms));
 }
 
 void peers_tell_nodes(struct peers *p, const struct public_key *to, const uint8_t *bytes,
@@ -529,12 +530,12 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
     if (p->count > 0 && p->join_ms == 0)
         p->join_ms = now_ms + p->config.join_wait_ms;
     *next_ms = p->count > 0 ? feeds_clock(p, now_ms) : UINT64_MAX;
-    *next_ms = sooner(*next_ms, agreement_update(p, now_ms));
-    *next_ms = sooner(*next_ms, watch_copied(p, now_ms));
-    *next_ms = sooner(*next_ms, copies_log_availability(p, now_ms));
-    *next_ms = sooner(*next_ms, join_turn(p, now_ms));
+    *next_ms = min_u64(*next_ms, agreement_update(p, now_ms));
+    *next_ms = min_u64(*next_ms, watch_copied(p, now_ms));
+    *next_ms = min_u64(*next_ms, copies_log_availability(p, now_ms));
+    *next_ms = min_u64(*next_ms, join_turn(p, now_ms));
     for (size_t i = 0; i < p->count; i++)
-        *next_ms = sooner(*next_ms, peer_turn(p, i, now_ms));
+        *next_ms = min_u64(*next_ms, peer_turn(p, i, now_ms));
     backlog_update(p, now_ms);
 }
 

@@ -74,11 +74,6 @@ struct state {
     int exit_code;
 };
 
-static inline uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* ---- loop.c ---- */
 
 /* Nothing may be answered any more: what was not answered is asked again after the recovery. */

@@ -10,6 +10,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/ipc/ipc.h"
 #include "replica/core/final.h"
 #include "replica/core/peers.h"
@@ -86,7 +87,7 @@ static uint64_t asked_due(struct state *s, uint64_t now_ms)
     bool kept = programs_has_queued(s->control) || workers_has_queued(s->workers);
 
     if (group != NULL) {
-        due_ms = earlier(due_ms, programs_expire(group, now_ms));
+        due_ms = min_u64(due_ms, programs_expire(group, now_ms));
         kept = kept || programs_has_queued(group);
     }
     return kept && !s->waiting ? now_ms : due_ms;
@@ -135,7 +136,7 @@ void state_settle(struct state *s)
     workers_flush(s->workers);
     if (s->network != NULL)
         network_turn(s->network, now.mono_ms, &network_ms);
-    network_ms = earlier(network_ms, cluster_tick(&s->cluster, now.mono_ms));
+    network_ms = min_u64(network_ms, cluster_tick(&s->cluster, now.mono_ms));
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
     workers_flush(s->workers); /* Some may have waited long enough. */
@@ -152,15 +153,15 @@ void state_settle(struct state *s)
     show_ms = state_publish(s, now.mono_ms);
     wait_before_counts(s, now.mono_ms);
     if (awaits_peers(s, now.mono_ms))
-        next_ms = earlier(next_ms, now.mono_ms < s->members_due_ms ? s->members_due_ms
+        next_ms = min_u64(next_ms, now.mono_ms < s->members_due_ms ? s->members_due_ms
                                                                    : s->peers_due_ms);
     if (awaits_etcd(s, now.mono_ms))
-        next_ms = earlier(next_ms, s->etcd_due_ms);
+        next_ms = min_u64(next_ms, s->etcd_due_ms);
     if (s->end_ms > now.mono_ms)
-        next_ms = earlier(next_ms, s->end_ms);
-    next_ms = earlier(next_ms, earlier(network_ms, earlier(numbers_ms, show_ms)));
-    next_ms = earlier(next_ms, see_archive(s, now.mono_ms));
-    next_ms = earlier(next_ms, asked_due(s, now.mono_ms));
+        next_ms = min_u64(next_ms, s->end_ms);
+    next_ms = min_u64(next_ms, min_u64(network_ms, min_u64(numbers_ms, show_ms)));
+    next_ms = min_u64(next_ms, see_archive(s, now.mono_ms));
+    next_ms = min_u64(next_ms, asked_due(s, now.mono_ms));
     if (next_ms == UINT64_MAX) {
         uv_timer_stop(&s->due);
         return;

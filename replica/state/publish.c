@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 
 enum {
     GAUGES_MS = 250, /* between two looks that others get */
@@ -15,7 +16,7 @@ static bool is_to_show(uint64_t *shown_ms, uint64_t every_ms, uint64_t now_ms,
                        uint64_t *due_ms)
 {
     if (*shown_ms != 0 && now_ms - *shown_ms < every_ms) {
-        *due_ms = earlier(*due_ms, *shown_ms + every_ms);
+        *due_ms = min_u64(*due_ms, *shown_ms + every_ms);
         return false;
     }
     *shown_ms = now_ms;
@@ -72,5 +73,5 @@ uint64_t state_publish(struct state *s, uint64_t now_ms)
     show(s, now_ms, &show_ms);
     show_status(s, now_ms, &status_ms);
     show_pages(s, now_ms, &pages_ms);
-    return earlier(show_ms, earlier(status_ms, pages_ms));
+    return min_u64(show_ms, min_u64(status_ms, pages_ms));
 }

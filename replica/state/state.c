@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/cluster/join.h"
 #include "replica/dir/dir.h"
 #include "replica/dir/disk_full.h"
@@ -176,7 +177,7 @@ static enum err open_node(struct state *s)
         s->cluster.core = node_core(s->node);
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
-    s->etcd_due_ms = clock_mono_ms() + earlier(s->conf->etcd.wait_ms, ETCD_MS);
+    s->etcd_due_ms = clock_mono_ms() + min_u64(s->conf->etcd.wait_ms, ETCD_MS);
     if (err == ERR_OK && !cluster_join_is_staged())
         err = state_set_peers(s);
     s->about = (struct control_about){.node_name = s->name,

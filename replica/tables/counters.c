@@ -9,6 +9,7 @@
 #include <bsd/sys/tree.h>
 #include <uthash.h>
 
+#include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/block/op_text.h"
 #include "replica/tables/digest.h"
@@ -92,16 +93,9 @@ struct counters {
     struct digest digest; /* of all counters */
 };
 
-static int name_order(const char *a, size_t a_len, const char *b, size_t b_len)
-{
-    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
-
-    return order != 0 ? order : (int)a_len - (int)b_len;
-}
-
 static int counter_order(const struct counter *a, const struct counter *b)
 {
-    return name_order(a->name, a->item.key_len, b->name, b->item.key_len);
+    return name_compare(a->name, a->item.key_len, b->name, b->item.key_len);
 }
 
 /* As RB_GENERATE_STATIC(), which says __unused: libbsd's, and not known to a program of glibc's. */
@@ -525,7 +519,7 @@ struct item *counters_seek(struct counters *c, const char *key, size_t key_len, 
     put_in_order(c);
     at = RB_ROOT(&c->order);
     while (at != NULL) {
-        int order = name_order(at->name, at->item.key_len, key, key_len);
+        int order = name_compare(at->name, at->item.key_len, key, key_len);
 
         if (order > 0 || (order == 0 && !past)) {
             found = at;

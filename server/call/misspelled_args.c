@@ -4,6 +4,7 @@
 
 #include "common/agi/arguments.h"
 #include "common/request/verb.h"
+#include "common/text/name.h"
 #include "common/text/nearest.h"
 
 enum { LETTERS_MAX = 16 };
@@ -55,11 +56,6 @@ static const char *similar_option(const struct agi_text *name)
         if (verb_accepts(&verb_specs[VERB_COUNT], VERB_IN_CALL, o) && o < VERB_OPTION_MAX)
             nearest_try(&near, verb_options[o].name);
     return near.best;
-}
-
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
 }
 
 static bool is_number(const struct agi_text *text)

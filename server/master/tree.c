@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/state/state.h"
 #include "server/master/service.h"
 #include "server/master/spawn.h"
@@ -168,11 +169,6 @@ void tree_start_due(struct master *m, uint64_t now)
     for (unsigned i = 0; i < m->workers && workers_wanted(m); i++)
         if (now >= slot_due(&m->worker[i]))
             spawn_worker(m, &m->worker[i], &m->worker[i].now);
-}
-
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* When tree_replace_one() forks a successor. */

@@ -16,6 +16,7 @@
 #include <utlist.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 
 /* How a connection notices that Asterisk's machine has gone. */
 struct probing {

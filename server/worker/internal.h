@@ -97,11 +97,6 @@ struct worker {
     char buffer[READ_BYTES];
 };
 
-static inline uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Adds a descriptor to the epoll set. Returns false, with errno set, on failure. */
 static inline bool worker_watch(struct worker *w, struct watch *watch, uint32_t events)
 {

@@ -12,6 +12,7 @@
 #include <utlist.h>
 
 #include "common/base/clock.h"
+#include "common/base/minmax.h"
 #include "server/process/sandbox.h"
 
 enum {

@@ -12,6 +12,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
@@ -72,7 +73,7 @@ static struct usage sum_usage(const struct core *core, const struct limit_name *
             complete = false;
         else if (!has_expired(core, sum->ends_ms))
             amount += sum->amount;
-    return (struct usage){(int64_t)least(amount, TOTAL_MAX), complete};
+    return (struct usage){(int64_t)min_u64(amount, TOTAL_MAX), complete};
 }
 
 static struct usage usage_of(const struct core *core, const struct limit *limit)
@@ -91,7 +92,7 @@ static int64_t usage_above(const struct core *core, const struct lease *lease)
         if (!is_presumed_dead(core, lease->limit->name, &lease->at.stream) &&
             !has_expired(core, lease->ends_ms))
             amount += (uint64_t)lease->amount;
-    return (int64_t)least(amount, TOTAL_MAX);
+    return (int64_t)min_u64(amount, TOTAL_MAX);
 }
 
 /* Returns the expiry time for a new quota lease, or 0 for never. A quota uses a fixed
@@ -105,7 +106,7 @@ static uint64_t quota_expiry(const struct core *core, const struct limit *limit,
     for (const struct lease_sum *sum = limit != NULL ? limit->sums : NULL; sum != NULL;
          sum = sum->next)
         if (sum->ends_ms != 0 && !has_expired(core, sum->ends_ms) && !MUTANT(slide_quota))
-            ends_ms = ends_ms == 0 ? sum->ends_ms : least(ends_ms, sum->ends_ms);
+            ends_ms = ends_ms == 0 ? sum->ends_ms : min_u64(ends_ms, sum->ends_ms);
     return ends_ms;
 }
 
@@ -179,7 +180,7 @@ static void drop(struct core *core, struct lease *lease)
  * that an op can carry, which only a faulty peer can cause. */
 static uint64_t next_rank(struct limit_index *index)
 {
-    index->top_rank = least(index->top_rank + 1, INT64_MAX);
+    index->top_rank = min_u64(index->top_rank + 1, INT64_MAX);
     return index->top_rank;
 }
 
@@ -441,7 +442,7 @@ static void gather(struct core *core, size_t space)
 {
     struct limit_index *index = limit_index_of(state_of(core));
     const uint64_t now_ms = core_now(core),
-                   elapsed_ms = now_ms - least(index->scanned_ms, now_ms);
+                   elapsed_ms = now_ms - min_u64(index->scanned_ms, now_ms);
     struct lease *lease;
     size_t scanned = 0;
 
@@ -450,7 +451,7 @@ static void gather(struct core *core, size_t space)
     if (space > 0)
         index->awake_ms += MUTANT(expire_asleep)
                                ? elapsed_ms
-                               : least(elapsed_ms, 2 * (uint64_t)SCAN_INTERVAL_MS);
+                               : min_u64(elapsed_ms, 2 * (uint64_t)SCAN_INTERVAL_MS);
     index->scanned_ms = now_ms;
     while ((lease = find_due(core, index)) != NULL && scanned < SCAN_LEASES_MAX &&
            entries_fit(

@@ -8,6 +8,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/entries.h"
 #include "replica/core/internal.h"
@@ -135,7 +136,7 @@ static uint64_t next_rank(const struct core *core, const char *key, uint8_t key_
         rank = first.rank + 1;
     else
         rank = base_rank(now_ms);
-    return claims && !MUTANT(claim_by_clock) ? rank : most(rank, now_ms);
+    return claims && !MUTANT(claim_by_clock) ? rank : max_u64(rank, now_ms);
 }
 
 static bool writes_tombstone(const struct msg_request *request)
@@ -253,7 +254,7 @@ static void gather(struct core *core, size_t space)
     const size_t keys = ordered_map_count(state);
     struct ordered_map_cursor at;
 
-    for (size_t i = 0; i < least(keys, SCAN_KEYS) && ordered_map_walk(state, &at); i++)
+    for (size_t i = 0; i < min_u64(keys, SCAN_KEYS) && ordered_map_walk(state, &at); i++)
         collect_garbage(core, &at, space);
 }
 

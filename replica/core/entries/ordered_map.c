@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/text/name.h"
 #include "replica/block/mutant.h"
 #include "replica/core/entries/key_counts.h"
 #include "replica/tables/digest.h"
@@ -53,16 +54,9 @@ struct ordered_map {
 /* Sentinel for node.before: the key did not exist when the snapshot began. */
 static struct node absent;
 
-static int key_order(const char *a, size_t a_len, const char *b, size_t b_len)
-{
-    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
-
-    return order != 0 ? order : (int)a_len - (int)b_len;
-}
-
 static int node_order(const struct node *a, const struct node *b)
 {
-    return key_order(a->key, a->key_len, b->key, b->key_len);
+    return name_compare(a->key, a->key_len, b->key, b->key_len);
 }
 
 /* Equivalent to RB_GENERATE_STATIC(), which cannot be used because glibc does not define
@@ -80,7 +74,7 @@ static struct node *seek(const struct ordered_map *map, const char *key, uint8_t
     struct node *node = RB_ROOT(&map->order), *found = NULL;
 
     while (node != NULL) {
-        int order = key_order(node->key, node->key_len, key, key_len);
+        int order = name_compare(node->key, node->key_len, key, key_len);
 
         if (order > 0 || (order == 0 && inclusive)) {
             found = node;
@@ -95,8 +89,9 @@ static struct node *find(const struct ordered_map *map, const char *key, uint8_t
 {
     struct node *node = seek(map, key, key_len, true);
 
-    return node != NULL && key_order(node->key, node->key_len, key, key_len) == 0 ? node
-                                                                                  : NULL;
+    return node != NULL && name_compare(node->key, node->key_len, key, key_len) == 0
+               ? node
+               : NULL;
 }
 
 static struct ordered_map_value value_of(const struct node *node)
@@ -432,7 +427,7 @@ static enum err decode_one(struct ordered_map *map, struct reader *r,
 
     if (r->bad || key_len == 0 || len == 0 || len > UINT32_MAX ||
         !is_valid(bytes, (uint32_t)len) ||
-        (last != NULL && key_order(last->key, last->key_len, key, key_len) >= 0))
+        (last != NULL && name_compare(last->key, last->key_len, key, key_len) >= 0))
         return ERR_MALFORMED;
     if (!ordered_map_set(map, key, key_len, bytes, (uint32_t)len))
         return ERR_MEMORY;

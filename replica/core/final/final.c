@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
 enum { VERSIONS_SETTLE_MS = 60 * 1000 };
@@ -190,7 +191,7 @@ const struct id *core_find_alias(const struct core *core, const struct id *id)
 {
     const struct dedupe *d = &core_final(core)->dedupe;
 
-    for (size_t i = least(d->alias_count, FINAL_ALIASES_MAX); i-- > 0;)
+    for (size_t i = min_u64(d->alias_count, FINAL_ALIASES_MAX); i-- > 0;)
         if (id_equal(&d->aliases[i].id, id))
             return &d->aliases[i].alias;
     return NULL;

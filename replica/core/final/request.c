@@ -5,6 +5,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
 /* Writes the ops that a READ and the failure branch of a CLAIM have in common. Returns
@@ -185,9 +186,9 @@ static bool add_entry(struct core *core, struct claim *claim, bool claiming)
                                       claim->item->numbering.assigned_epoch == f->epoch
                                           ? claim->item->numbering.revision
                                           : 0};
-    if (claiming &&
-        !core_plan_claim(core, entry,
-                         least(FINAL_OPS_MAX - ops, FINAL_IDS_MAX - f->dedupe.id_count)))
+    if (claiming && !core_plan_claim(
+                        core, entry,
+                        min_u64(FINAL_OPS_MAX - ops, FINAL_IDS_MAX - f->dedupe.id_count)))
         return false;
     f->entry_count++;
     return true;
@@ -343,6 +344,6 @@ uint64_t core_etcd_request_due(const struct core *core)
         due < f->heartbeat_ms + FINAL_HEARTBEAT_MS)
         due = f->heartbeat_ms + FINAL_HEARTBEAT_MS;
     if (final_is_open(f) && core_purge_due(core) < due)
-        due = most(core_purge_due(core), f->not_before_ms);
+        due = max_u64(core_purge_due(core), f->not_before_ms);
     return due;
 }

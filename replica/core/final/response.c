@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 
 /* Returns true if a READ shows that etcd was rolled back: the counter's keys are older
@@ -200,7 +201,7 @@ static void handle_claimed(struct core *core, const struct kv_response *response
     core_giver_event(core, GIVER_ON_EPOCH_OPEN);
     f->batch_target = core_final(core)->claims.open_requests;
     f->batch_deadline_ms =
-        core_now(core) + least(core_now(core) - f->sent_ms + 1, FINAL_BATCH_MS);
+        core_now(core) + min_u64(core_now(core) - f->sent_ms + 1, FINAL_BATCH_MS);
     f->dedupe.lease_ids_left -= f->dedupe.id_count;
     for (size_t i = 0; i < f->entry_count; i++)
         core_handle_counter_claimed(core, &f->entries[i], &sums[i]);
@@ -223,7 +224,7 @@ static void handle_failure(struct core *core)
         backoff_ms *= 2;
     if (f->failures++ == 0)
         f->failing_since_ms = f->sent_ms;
-    if (core_now(core) - f->failing_since_ms >= most(f->wait_ms, FINAL_UNREACHABLE_MS))
+    if (core_now(core) - f->failing_since_ms >= max_u64(f->wait_ms, FINAL_UNREACHABLE_MS))
         core_giver_event(core, GIVER_ON_TIMEOUT);
     f->not_before_ms =
         core_now(core) +

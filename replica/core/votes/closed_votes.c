@@ -5,13 +5,7 @@
 #include <string.h>
 
 #include "common/base/array.h"
-
-static int compare_names(const char *a, uint8_t a_len, const char *b, uint8_t b_len)
-{
-    int order = memcmp(a, b, a_len < b_len ? a_len : b_len);
-
-    return order != 0 ? order : (int)a_len - (int)b_len;
-}
+#include "common/text/name.h"
 
 void closed_votes_clear(struct closed_votes *table)
 {
@@ -85,7 +79,7 @@ struct closed_vote *closed_votes_add(struct closed_votes *table, const char *nam
 static int compare_void(const struct void_amount *a, const char *counter, uint8_t len,
                         uint64_t epoch)
 {
-    int order = compare_names(a->counter, a->len, counter, len);
+    int order = name_compare(a->counter, a->len, counter, len);
 
     return order != 0 ? order : (a->epoch > epoch) - (a->epoch < epoch);
 }

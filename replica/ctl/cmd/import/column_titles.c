@@ -5,11 +5,6 @@
 
 #include "common/text/name.h"
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 /* Words that occur in the title of a column of totals, or in an SQL expression used as
  * its title. */
 static const char title_words[] =

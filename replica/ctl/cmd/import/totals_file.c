@@ -5,17 +5,13 @@
 #include <string.h>
 
 #include "common/text/lenient.h"
+#include "common/text/name.h"
 #include "replica/ctl/cmd/import/column_titles.h"
 #include "replica/ctl/lib/input/cells.h"
 
 enum { EXCERPT_MAX = 40 }; /* maximum bytes of input quoted in an error message */
 
 /* ---- characters ---- */
-
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
 
 static bool is_name_char(char c)
 {

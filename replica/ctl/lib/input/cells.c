@@ -2,14 +2,11 @@
 
 #include <string.h>
 
+#include "common/text/name.h"
+
 static bool is_blank(char c)
 {
     return c == ' ' || c == '\t';
-}
-
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
 }
 
 struct slice cells_next_line(const char **at, const char *end)

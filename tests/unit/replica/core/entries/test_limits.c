@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/core/entries/limit_index.h"
 #include "replica/core/internal.h"
 #include "tests/lib/cluster.h"
@@ -77,7 +78,7 @@ static void last(uint64_t ms, size_t node, uint64_t first, uint64_t calls)
             core_read(core_at(node),
                       &(struct msg_request){.verb = VERB_RENEW, .id = history_id(call)},
                       &response);
-        cluster_run(c, least(LEASE_RENEW_MS, ms - passed));
+        cluster_run(c, min_u64(LEASE_RENEW_MS, ms - passed));
     }
 }
 
