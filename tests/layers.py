@@ -1,14 +1,18 @@
 #!/usr/bin/python3
-"""Checks the order of the folders, that no two source files need each other, and that each header has a user.
+"""Checks the structure of the source tree.
 
-  layers.py FOLDER
+  layers.py BUILD_DIRECTORY
 
-FOLDER is a build folder that holds the objects of all programs. A folder may include headers of its own and of the
-layers before it, and a file may not call one that calls it back, not even by way of others. Who uses a table of
-functions, such as that of the components, does not call these functions.
-Exit code: 0 all is in order, 1 findings, one a line, 2 there is nothing to check.
-"""
+- A directory includes only its own headers and those of the layers below it.
+- No source directory has more than FILES_MAX files, and tests/unit mirrors the source directories.
+- Every header is included somewhere.
+- The call graph between files has no cycle. A call through a table of functions, such as that of the components, is not
+  an edge.
 
+BUILD_DIRECTORY must hold the object files of all programs.
+Exit code: 0 no findings, 1 findings (one per line), 2 nothing to check."""
+
+import glob
 import os
 import re
 import subprocess
@@ -17,34 +21,34 @@ from collections import Counter
 from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-FILES_MAX = 30  # in one folder
+FILES_MAX = 30  # per directory
 
 
 def under(top: str, names: str) -> tuple[str, ...]:
-    """The folders of these names in `top`."""
+    """Return the paths of the named subdirectories of `top`."""
     return tuple(f"{top}/{name}" for name in names.split())
 
 
 def stack(below: tuple[str, ...], folders: tuple[str, ...]) -> dict[str, tuple[str, ...]]:
-    """Each of the folders may include all that is below, and those before it."""
-    return {folder: below + folders[:place] for place, folder in enumerate(folders)}
+    """Let each directory include everything in `below`, and the directories listed before it."""
+    return {folder: below + folders[:index] for index, folder in enumerate(folders)}
 
 
 COMMON = under("common", "base text conf request ipc")
 SCRIPT = under("common", "agi script")
 CORE = under("replica", "block tables core")
-ROOMS = under("replica/core", "final votes entries")
+CORE_PLUGINS = under("replica/core", "final votes entries")
 NODE = under("replica", "disk log node link peers net membership etcd dir cluster output health control")
 STATE = under("replica", "shm state")
 CTL = ("replica/ctl/lib", *under("replica/ctl/lib", "input client history backup"), "replica/ctl/cmd")
 COMMANDS = under("replica/ctl/cmd", "cluster doctor etcd export import notes restore top verify watch")
 SERVER = under("server", "process metrics web listen worker master")
 REPLICA = COMMON + CORE + NODE
-# Each folder, and those whose headers it may include beside its own.
+# For each directory, the other directories whose headers it may include.
 LAYERS = {
     **stack((), REPLICA + STATE),
     **stack(COMMON, SCRIPT + ("server/call",)),
-    **dict.fromkeys(ROOMS + ("replica/etcd",), COMMON + CORE),
+    **dict.fromkeys(CORE_PLUGINS + ("replica/etcd",), COMMON + CORE),
     "replica/disk": COMMON,
     "replica/output": COMMON,
     "replica/warden": REPLICA,
@@ -55,16 +59,16 @@ LAYERS = {
     **stack(COMMON, ("server/agicall/fake", "server/agicall")),
     "server/relay": COMMON,
 }
-# Headers with a wall around them, and the folders that may include them all the same.
-WALLS = {
+# Private headers, and the only directories that may include them.
+PRIVATE_HEADERS = {
     "replica/core/parts.h": ("replica/core",),
     "replica/log/wal_internal.h": ("replica/log",),
     "replica/node/internal.h": ("replica/node",),
     "replica/state/internal.h": ("replica/state",),
     "server/worker/internal.h": ("server/worker",),
-    "replica/core/internal.h": ("replica/core", *ROOMS),
-    "replica/core/final_hooks.h": ("replica/core", *ROOMS[:2]),
-    "replica/core/vote_hooks.h": ("replica/core", *ROOMS[:2]),
+    "replica/core/internal.h": ("replica/core", *CORE_PLUGINS),
+    "replica/core/final_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
+    "replica/core/vote_hooks.h": ("replica/core", *CORE_PLUGINS[:2]),
 }
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 
@@ -72,34 +76,44 @@ Graph = dict[str, set[str]]
 
 
 def sources() -> list[str]:
-    """All .c and .h files of the programs."""
+    """Return all .c and .h files of the programs."""
     found = [os.path.join(folder, name) for top in ("common", "replica", "server")
              for folder, _, names in os.walk(os.path.join(ROOT, top)) for name in names]
     return sorted(os.path.relpath(path, ROOT) for path in found if path.endswith((".c", ".h")))
 
 
 def headers(name: str) -> list[str]:
-    """What the file includes of the project."""
+    """Return the project headers that the file includes."""
     with open(os.path.join(ROOT, name), encoding="utf-8") as file:
         return INCLUDE.findall(file.read())
 
 
-def against_the_order(name: str) -> Iterator[str]:
-    """A finding for each header that the file may not include."""
+def forbidden_includes(name: str) -> Iterator[str]:
+    """Yield a finding for each header that the file is not allowed to include."""
     folder = os.path.dirname(name)
     if folder not in LAYERS:
         yield f"{name}: LAYERS in tests/layers.py does not name its folder"
         return
     for header in headers(name):
-        if header in WALLS:
-            if folder not in WALLS[header]:
-                yield f"{name} includes {header}, which is only for {', '.join(WALLS[header])}"
+        if header in PRIVATE_HEADERS:
+            if folder not in PRIVATE_HEADERS[header]:
+                yield f"{name} includes {header}, which is only for {', '.join(PRIVATE_HEADERS[header])}"
         elif os.path.dirname(header) not in (folder, *LAYERS[folder]):
             yield f"{name} includes {header}: {folder} may include only {', '.join((folder, *LAYERS[folder]))}"
 
 
+def misplaced_unit_tests() -> Iterator[str]:
+    """Yield a finding for each unit test whose directory has no counterpart in the source or the simulator."""
+    top = os.path.join(ROOT, "tests", "unit")
+    for path in sorted(glob.glob("**/test_*.c", root_dir=top, recursive=True)):
+        folder = os.path.dirname(path)
+        of_simulator = folder.startswith("simulation") and os.path.isdir(os.path.join(ROOT, "tests", folder))
+        if folder not in LAYERS and not of_simulator:
+            yield f"tests/unit/{path}: move it to the directory of the code that it tests"
+
+
 def calls(build: str) -> Graph:
-    """For each source file, the others that define what it uses, as the compiled objects tell."""
+    """Map each source file to the files that define the symbols it uses, according to the object files."""
     defined: dict[str, str] = {}
     used: Graph = {}
     for top in ("common", "replica", "server"):
@@ -122,30 +136,29 @@ def calls(build: str) -> Graph:
             for source, symbols in used.items()}
 
 
-def circles(graph: Graph) -> Iterator[list[str]]:
-    """Each group of files that all reach one another."""
+def cycles(graph: Graph) -> Iterator[list[str]]:
+    """Yield each group of files that form a cycle."""
     reached = {start: reach(graph, start) for start in graph}
-    told: set[str] = set()
+    reported: set[str] = set()
     for start in sorted(graph):
         group = sorted(name for name in reached[start] if start in reached[name])
-        if group and start not in told:
-            told.update(group)
+        if group and start not in reported:
+            reported.update(group)
             yield group
 
 
 def reach(graph: Graph, start: str) -> set[str]:
-    """All files that `start` needs, itself only if one of them needs it."""
+    """Return all files reachable from `start`. That includes `start` only if it is part of a cycle."""
     found: set[str] = set()
-    ahead = [start]
-    while ahead:
-        for name in graph[ahead.pop()] - found:
+    pending = [start]
+    while pending:
+        for name in graph[pending.pop()] - found:
             found.add(name)
-            ahead.append(name)
+            pending.append(name)
     return found
 
 
 def main() -> int:
-    """Print the findings."""
     if len(sys.argv) != 2:
         print(__doc__, file=sys.stderr)
         return 2
@@ -154,14 +167,15 @@ def main() -> int:
         print(f"{sys.argv[1]} holds no objects", file=sys.stderr)
         return 2
     names = sources()
-    findings = [finding for name in names for finding in against_the_order(name)]
+    findings = [finding for name in names for finding in forbidden_includes(name)]
     included = {header for name in names for header in headers(name)}
     findings += [f"no file includes {name}" for name in names if name.endswith(".h") and name not in included]
     folders = Counter(os.path.dirname(name) for name in names)
     findings += [f"{folder} has {count} files: split it" for folder, count in folders.items() if count > FILES_MAX]
-    for group in circles(graph):
+    findings += misplaced_unit_tests()
+    for group in cycles(graph):
         needs = [f"{name} needs {', '.join(sorted(graph[name] & set(group)))}" for name in group]
-        findings.append("a circle: " + "; ".join(needs))
+        findings.append("a cycle: " + "; ".join(needs))
     print("\n".join(findings))
     return 1 if findings else 0
 
