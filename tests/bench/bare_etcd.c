@@ -1,11 +1,12 @@
-/* tests/bench/bare_etcd.c: numbers from etcd without anything else: no log, no peers, no callers. What three nodes do is
- * compared with it.
+/* tests/bench/bare_etcd.c: Baseline for the benchmark of FINAL numbers. Claims numbers
+ * from etcd with no log, peers or callers, for comparison with three Tally nodes.
  *
  *   bare_etcd [--clients N] [--batch N] [--seconds S] URL
  *
- * Each client (3) has one transaction under way. It claims numbers for so many counts (1) as a node does: it adds them to a
- * key of its own, provided that the key is as the client left it, and reads the keys of all clients, whose sum is the last
- * number. Prints one line of JSON, as bench_ipc does. */
+ * Each client (default 3) keeps one transaction in flight. A transaction claims numbers
+ * for one batch of counts (default 1), as a node does: it adds the batch to the client's
+ * own key if that key is unchanged, then reads all clients' keys, whose sum is the last
+ * number claimed. Prints one line of JSON in the format of bench_ipc. */
 #include <curl/curl.h>
 #include <getopt.h>
 #include <inttypes.h>
@@ -18,25 +19,27 @@
 
 #include "lib/samples.h"
 
-enum { CLIENTS_MAX = 16, TEXT_MAX = 32, REPLY_MAX = 16 * 1024 };
+enum { CLIENTS_MAX = 16, TEXT_MAX = 32, RESPONSE_MAX = 16 * 1024 };
 
 struct client {
     pthread_t thread;
     const char *url;
-    unsigned number; /* from 1 */
+    unsigned number; /* client number, starting at 1 */
     CURL *curl;
     struct curl_slist *headers;
-    char reply[REPLY_MAX];
-    size_t reply_len;
-    uint64_t changed; /* revision of its key; 0: there is none */
-    int64_t sum;      /* in it */
-    int64_t total;    /* the last number that it got */
+    char response[RESPONSE_MAX];
+    size_t response_len;
+    uint64_t mod_revision; /* mod revision of the client's key; 0 until it exists */
+    int64_t sum;           /* value of the client's key */
+    int64_t total;         /* last number that this client claimed */
     struct samples samples;
 };
 
 static unsigned batch = 1;
-static char prefix[TEXT_MAX / 2]; /* of all keys: no run finds those of another */
-static double end;
+/* Prefix of all keys. It contains the pid, so that a run does not see another run's
+ * keys. */
+static char prefix[TEXT_MAX / 2];
+static double deadline;
 
 static void fail(const char *what, const char *why)
 {
@@ -44,7 +47,7 @@ static void fail(const char *what, const char *why)
     exit(1);
 }
 
-/* ---- one transaction ---- */
+/* ---- transactions ---- */
 
 static void base64(const char *text, char out[TEXT_MAX])
 {
@@ -52,16 +55,16 @@ static void base64(const char *text, char out[TEXT_MAX])
                       sodium_base64_VARIANT_ORIGINAL);
 }
 
-static size_t on_reply(char *bytes, size_t one, size_t len, void *arg)
+static size_t on_response_data(char *bytes, size_t item_size, size_t len, void *arg)
 {
     struct client *c = arg;
 
-    (void)one;
-    if (len >= sizeof c->reply - c->reply_len)
+    (void)item_size;
+    if (len >= sizeof c->response - c->response_len)
         return 0;
-    memcpy(c->reply + c->reply_len, bytes, len);
-    c->reply_len += len;
-    c->reply[c->reply_len] = '\0';
+    memcpy(c->response + c->response_len, bytes, len);
+    c->response_len += len;
+    c->response[c->response_len] = '\0';
     return len;
 }
 
@@ -74,7 +77,7 @@ static void client_open(struct client *c)
     c->samples = samples_new();
     curl_easy_setopt(c->curl, CURLOPT_URL, c->url);
     curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, c->headers);
-    curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_reply);
+    curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_response_data);
     curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, c);
     curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(c->curl, CURLOPT_PROXY, "");
@@ -87,7 +90,8 @@ static void client_close(struct client *c)
     samples_free(&c->samples);
 }
 
-/* What stands behind a member's name, from *at on, which moves on behind it. NULL: it does not come again. */
+/* Finds the next occurrence of `member` at or after *at, advances *at past it, and
+ * returns the new *at. Returns NULL if there is none. */
 static const char *next_member(const char **at, const char *member)
 {
     const char *found = strstr(*at, member);
@@ -97,13 +101,13 @@ static const char *next_member(const char **at, const char *member)
     return found != NULL ? *at : NULL;
 }
 
-/* The sum of all clients' keys. */
-static int64_t read_total(const char *reply)
+/* Returns the sum of the values of all clients' keys in an etcd response. */
+static int64_t read_total(const char *response)
 {
     const char *value;
     int64_t total = 0;
 
-    while ((value = next_member(&reply, "\"value\":\"")) != NULL) {
+    while ((value = next_member(&response, "\"value\":\"")) != NULL) {
         char text[TEXT_MAX] = "";
         size_t len;
 
@@ -118,16 +122,17 @@ static int64_t read_total(const char *reply)
 
 static void claim(struct client *c)
 {
-    char text[TEXT_MAX], key[TEXT_MAX], value[TEXT_MAX], all[TEXT_MAX], behind[TEXT_MAX];
+    char text[TEXT_MAX], key[TEXT_MAX], value[TEXT_MAX], range_start[TEXT_MAX],
+        range_end[TEXT_MAX];
     char body[512];
-    const char *at = c->reply, *revision;
+    const char *at = c->response, *revision;
 
     snprintf(text, sizeof text, "%s/%02u", prefix, c->number);
     base64(text, key);
     snprintf(text, sizeof text, "%s/", prefix);
-    base64(text, all);
+    base64(text, range_start);
     snprintf(text, sizeof text, "%s0", prefix);
-    base64(text, behind);
+    base64(text, range_end);
     snprintf(text, sizeof text, "%" PRId64, c->sum + batch);
     base64(text, value);
     snprintf(
@@ -135,46 +140,46 @@ static void claim(struct client *c)
         "{\"compare\":[{\"key\":\"%s\",\"target\":\"MOD\",\"mod_revision\":\"%" PRIu64
         "\"}],\"success\":[{\"requestPut\":{\"key\":\"%s\",\"value\":\"%s\"}},"
         "{\"requestRange\":{\"key\":\"%s\",\"range_end\":\"%s\"}}]}",
-        key, c->changed, key, value, all, behind);
-    c->reply_len = 0;
+        key, c->mod_revision, key, value, range_start, range_end);
+    c->response_len = 0;
     curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
     if (curl_easy_perform(c->curl) != CURLE_OK)
         fail(c->url, "no answer");
     revision = next_member(&at, "\"revision\":\"");
-    if (revision == NULL || strstr(c->reply, "\"succeeded\":true") == NULL)
-        fail("reply", c->reply);
-    c->changed = strtoull(revision, NULL, 10);
+    if (revision == NULL || strstr(c->response, "\"succeeded\":true") == NULL)
+        fail("reply", c->response);
+    c->mod_revision = strtoull(revision, NULL, 10);
     c->sum += batch;
     c->total = read_total(at);
 }
 
-/* ---- all clients ---- */
+/* ---- load generation ---- */
 
-static void *run(void *arg)
+static void *run_client(void *arg)
 {
     struct client *c = arg;
 
-    while (samples_now() < end) {
-        double begun = samples_now();
+    while (samples_now() < deadline) {
+        double start = samples_now();
 
         claim(c);
-        samples_add(&c->samples, samples_now() - begun);
+        samples_add(&c->samples, samples_now() - start);
     }
     return NULL;
 }
 
-static void load(const char *url, unsigned count, double seconds)
+static void run_load(const char *url, unsigned count, double seconds)
 {
     static struct client clients[CLIENTS_MAX];
     struct samples all = samples_new();
-    double begun = samples_now();
+    double start = samples_now();
     int64_t sum = 0, total = 0;
 
-    end = begun + seconds;
+    deadline = start + seconds;
     for (unsigned i = 0; i < count; i++) {
         clients[i] = (struct client){.url = url, .number = i + 1};
         client_open(&clients[i]);
-        if (pthread_create(&clients[i].thread, NULL, run, &clients[i]) != 0)
+        if (pthread_create(&clients[i].thread, NULL, run_client, &clients[i]) != 0)
             fail("load", "no thread");
     }
     for (unsigned i = 0; i < count; i++) {
@@ -188,17 +193,17 @@ static void load(const char *url, unsigned count, double seconds)
     if (total != sum)
         fail("load", "the last number is not the sum of all counts");
     printf("{\"counts\": %" PRId64 ", \"rate\": %.0f", sum,
-           (double)sum / (samples_now() - begun));
+           (double)sum / (samples_now() - start));
     samples_print(&all);
     samples_free(&all);
 }
 
-static double number(const char *text, double most)
+static double parse_number(const char *text, double max)
 {
-    char *behind;
-    double n = strtod(text, &behind);
+    char *rest;
+    double n = strtod(text, &rest);
 
-    if (*behind != '\0' || n <= 0 || n > most)
+    if (*rest != '\0' || n <= 0 || n > max)
         fail(text, "is out of range");
     return n;
 }
@@ -216,11 +221,11 @@ int main(int argc, char **argv)
 
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
         if (option == 'c')
-            clients = (unsigned)number(optarg, CLIENTS_MAX);
+            clients = (unsigned)parse_number(optarg, CLIENTS_MAX);
         else if (option == 'b')
-            batch = (unsigned)number(optarg, 100000);
+            batch = (unsigned)parse_number(optarg, 100000);
         else if (option == 's')
-            seconds = number(optarg, 3600);
+            seconds = parse_number(optarg, 3600);
         else
             return 2;
     }
@@ -230,6 +235,6 @@ int main(int argc, char **argv)
         return 1;
     snprintf(prefix, sizeof prefix, "bare-%d", (int)getpid());
     snprintf(url, sizeof url, "%s/v3/kv/txn", argv[optind]);
-    load(url, clients, seconds);
+    run_load(url, clients, seconds);
     return 0;
 }

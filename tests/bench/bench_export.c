@@ -1,10 +1,12 @@
-/* tests/bench/bench_export.c: how long tallyctl takes to export one day of a month. A state directory of its own under build/ gets the log of a
- * node that was called once a second for 31 days. Its signatures are none, since to make 2.7 million of them takes a minute.
+/* tests/bench/bench_export.c: Measures how long tallyctl takes to export one day from a
+ * month of log. Creates a temporary state directory under build/, with the log of a node
+ * that took calls for 31 days. The signatures are fake, because 2.7 million real ones
+ * would take a minute to compute.
  *
  *   bench_export TALLYCTL [SECONDS]
  *
- *   SECONDS   between two calls: 1 unless told otherwise
- * Prints one line of JSON: for a day at the beginning, in the middle and at the end, how many lines it had and how long that took. */
+ * SECONDS is the interval between calls (default 1). Prints one line of JSON with the
+ * line count and export time for a day at the start, middle and end of the month. */
 #include <errno.h>
 #include <inttypes.h>
 #include <semaphore.h>
@@ -23,7 +25,7 @@ enum { DAYS = 31 };
 
 static const uint64_t day_s = UINT64_C(24) * 3600;
 
-static sem_t made;
+static sem_t disk_done;
 
 static void check(enum err err, const char *what)
 {
@@ -33,7 +35,7 @@ static void check(enum err err, const char *what)
     exit(1);
 }
 
-static double seconds(void)
+static double now_s(void)
 {
     struct timespec t;
 
@@ -41,17 +43,17 @@ static double seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-/* ---- the node ---- */
+/* ---- log generation ---- */
 
-static void no_sign(uint8_t signature[SIGNATURE_BYTES], const struct hash *hash,
-                    const struct key_pair *key)
+static void fake_sign(uint8_t signature[SIGNATURE_BYTES], const struct hash *hash,
+                      const struct key_pair *key)
 {
     (void)key;
     for (size_t i = 0; i < SIGNATURE_BYTES; i++)
         signature[i] = hash->byte[i % HASH_BYTES];
 }
 
-static enum err no_sync(struct disk_file *file)
+static enum err skip_sync(struct disk_file *file)
 {
     (void)file;
     return ERR_OK;
@@ -60,11 +62,11 @@ static enum err no_sync(struct disk_file *file)
 static void notify(void *arg)
 {
     (void)arg;
-    sem_post(&made);
+    sem_post(&disk_done);
 }
 
-static void ignore_reply(void *arg, uint64_t completion_id,
-                         const struct msg_response *response)
+static void check_response(void *arg, uint64_t completion_id,
+                           const struct msg_response *response)
 {
     (void)arg;
     (void)completion_id;
@@ -72,19 +74,19 @@ static void ignore_reply(void *arg, uint64_t completion_id,
         check(ERR_REFUSED, status_name(response->status));
 }
 
-static void settle(struct node *node, struct node_time now)
+static void finish_maintenance(struct node *node, struct node_time now)
 {
     uint64_t next_ms;
 
     check(node_maintain(node, now, &next_ms), "maintain");
     while (node_busy(node)) {
         if (!node_has_slice(node))
-            sem_wait(&made);
+            sem_wait(&disk_done);
         check(node_maintain(node, now, &next_ms), "maintain");
     }
 }
 
-static void call(struct node *node, struct node_time now, uint64_t number)
+static void count_call(struct node *node, struct node_time now, uint64_t number)
 {
     struct msg_request request = {
         .verb = VERB_COUNT, .amount = 1, .tag_len = 11, .heard = node_position(node)};
@@ -95,11 +97,11 @@ static void call(struct node *node, struct node_time now, uint64_t number)
     memcpy(request.tag, "03012345678", request.tag_len);
     check(node_count(node, &request, 1, now), "count");
     check(node_commit(node, now), "commit");
-    settle(node, now);
+    finish_maintenance(node, now);
 }
 
-static void fill(struct disk *disk, const struct key_pair *key, uint64_t begin_ms,
-                 uint64_t every_s)
+static void fill_log(struct disk *disk, const struct key_pair *key, uint64_t start_ms,
+                     uint64_t interval_s)
 {
     static struct crypto crypto;
     struct node_config config = {.disk = disk,
@@ -107,12 +109,12 @@ static void fill(struct disk *disk, const struct key_pair *key, uint64_t begin_m
                                  .checkpoint_bytes = UINT64_C(64) << 20,
                                  .checkpoint_ms = UINT64_C(3600) * 1000,
                                  .keep = {.max_bytes = 1 << 30, .max_age_ms = UINT64_MAX},
-                                 .reply = ignore_reply};
-    struct node_time now = {begin_ms, begin_ms};
+                                 .reply = check_response};
+    struct node_time now = {start_ms, start_ms};
     struct node *node;
 
     crypto = crypto_real;
-    crypto.sign = no_sign;
+    crypto.sign = fake_sign;
     config.core = (struct core_config){.crypto = &crypto,
                                        .key = *key,
                                        .node_name = "bench",
@@ -121,15 +123,15 @@ static void fill(struct disk *disk, const struct key_pair *key, uint64_t begin_m
     randombytes_buf(&config.core.cluster, sizeof config.core.cluster);
     randombytes_buf(&config.core.stream, sizeof config.core.stream);
     check(node_open(&config, now, &node), "open");
-    settle(node, now);
-    for (uint64_t s = 0; s < DAYS * day_s; s += every_s) {
-        now.mono_ms = now.wall_ms = begin_ms + s * 1000;
-        call(node, now, s);
+    finish_maintenance(node, now);
+    for (uint64_t s = 0; s < DAYS * day_s; s += interval_s) {
+        now.mono_ms = now.wall_ms = start_ms + s * 1000;
+        count_call(node, now, s);
     }
     node_close(node);
 }
 
-/* ---- its state directory ---- */
+/* ---- state directory ---- */
 
 static void write_file(const char *name, const char *text)
 {
@@ -140,7 +142,7 @@ static void write_file(const char *name, const char *text)
         check(err_errno("write", name), "make the folder");
 }
 
-static void make_state(uint64_t begin_ms, uint64_t every_s)
+static void make_state_dir(uint64_t start_ms, uint64_t interval_s)
 {
     struct key_pair key;
     char hex[2 * crypto_sign_SEEDBYTES + 1], text[96];
@@ -156,18 +158,18 @@ static void make_state(uint64_t begin_ms, uint64_t every_s)
         check(err_errno("make", "log"), "make the folder");
     check(disk_posix_open("log", notify, NULL, &disk), "open the folder");
     ops = *disk->ops;
-    ops.sync = no_sync;
+    ops.sync = skip_sync;
     disk->ops = &ops;
-    fill(disk, &key, begin_ms, every_s);
+    fill_log(disk, &key, start_ms, interval_s);
     disk_posix_close(disk);
 }
 
-/* ---- measuring ---- */
+/* ---- measurement ---- */
 
 static void measure(const char *tallyctl, const char *name, uint64_t from_ms)
 {
     char command[1024];
-    double begun = seconds();
+    double start = now_s();
     uint64_t lines = 0;
     FILE *out;
 
@@ -180,29 +182,30 @@ static void measure(const char *tallyctl, const char *name, uint64_t from_ms)
     if (out == NULL || pclose(out) != 0)
         check(ERR_IO, command);
     printf(", \"%s\": {\"lines\": %" PRIu64 ", \"seconds\": %.2f}", name, lines - 1,
-           seconds() - begun);
+           now_s() - start);
 }
 
 int main(int argc, char **argv)
 {
-    uint64_t every_s = argc > 2 ? strtoull(argv[2], NULL, 10) : 1, day_ms = day_s * 1000,
-             begin_ms = ((uint64_t)time(NULL) - DAYS * day_s) * 1000;
+    uint64_t interval_s = argc > 2 ? strtoull(argv[2], NULL, 10) : 1,
+             day_ms = day_s * 1000,
+             start_ms = ((uint64_t)time(NULL) - DAYS * day_s) * 1000;
     char path[] = "build/bench-past.XXXXXX", command[64], *tallyctl;
 
-    if (argc < 2 || every_s == 0 || (tallyctl = realpath(argv[1], NULL)) == NULL) {
+    if (argc < 2 || interval_s == 0 || (tallyctl = realpath(argv[1], NULL)) == NULL) {
         fputs("usage: bench_export TALLYCTL [SECONDS]\n", stderr);
         return 2;
     }
     log_init("bench", LOG_LEVEL_WARN);
     mkdir("build", 0777);
-    if (sodium_init() < 0 || sem_init(&made, 0, 0) != 0 || mkdtemp(path) == NULL ||
+    if (sodium_init() < 0 || sem_init(&disk_done, 0, 0) != 0 || mkdtemp(path) == NULL ||
         chdir(path) != 0)
         return 1;
-    make_state(begin_ms, every_s);
-    printf("{\"counts\": %" PRIu64, DAYS * day_s / every_s);
-    measure(tallyctl, "first", begin_ms + day_ms);
-    measure(tallyctl, "middle", begin_ms + DAYS / 2 * day_ms);
-    measure(tallyctl, "last", begin_ms + (DAYS - 1) * day_ms);
+    make_state_dir(start_ms, interval_s);
+    printf("{\"counts\": %" PRIu64, DAYS * day_s / interval_s);
+    measure(tallyctl, "first", start_ms + day_ms);
+    measure(tallyctl, "middle", start_ms + DAYS / 2 * day_ms);
+    measure(tallyctl, "last", start_ms + (DAYS - 1) * day_ms);
     puts("}");
     free(tallyctl);
     snprintf(command, sizeof command, "rm -r %s", path);

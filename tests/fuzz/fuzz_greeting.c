@@ -1,5 +1,6 @@
-/* tests/fuzz/fuzz_greeting.c: any bytes as what Asterisk writes to tally-agi, and as the words of AGI(). The greeting that the
- * node gets has the room that was asked for, ends once, and has those words' arguments and no others. */
+/* tests/fuzz/fuzz_greeting.c: Fuzzes the FastAGI greeting that tally-agi builds from
+ * Asterisk's environment and the arguments of AGI(). The greeting must fit in
+ * greeting_size() bytes, be terminated, and contain exactly the given arguments. */
 #include <assert.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -9,7 +10,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static size_t count_of(const char *text, size_t len, const char *name)
+static size_t count_occurrences(const char *text, size_t len, const char *name)
 {
     size_t found = 0;
 
@@ -21,28 +22,30 @@ static size_t count_of(const char *text, size_t len, const char *name)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    enum { WORDS_MAX = 8 };
-    char *words[WORDS_MAX], *copy = malloc(size + 1), *rest = copy, *out;
-    struct greeting_args call = {words, 0};
+    enum { ARGS_MAX = 8 };
+    char *argv[ARGS_MAX], *copy = malloc(size + 1), *rest = copy, *out;
+    struct greeting_args args = {argv, 0};
     size_t end, len;
 
     assert(copy != NULL);
     if (size > 0)
         memcpy(copy, data, size);
     copy[size] = '\0';
-    /* The words come first, each ended by byte 1; then what Asterisk writes. */
-    while (call.count < WORDS_MAX && strchr(rest, 1) != NULL)
-        words[call.count++] = strsep(&rest, "\1");
+    /* The input is the arguments of AGI(), each terminated by the byte 0x01, followed by
+     * Asterisk's environment. */
+    while (args.count < ARGS_MAX && strchr(rest, 1) != NULL)
+        argv[args.count++] = strsep(&rest, "\1");
     len = size - (size_t)(rest - copy);
     end = greeting_end(rest, len);
     if (end > 0) {
-        size_t most = greeting_size(end, &call), got;
+        size_t max_len = greeting_size(end, &args), out_len;
 
-        out = malloc(most);
+        out = malloc(max_len);
         assert(out != NULL);
-        got = greeting_write(rest, end, &call, out);
-        assert(got <= most && greeting_end(out, got) > 0);
-        assert(count_of(out, got, "\nagi_arg_") == (call.count > 0 ? call.count - 1 : 0));
+        out_len = greeting_write(rest, end, &args, out);
+        assert(out_len <= max_len && greeting_end(out, out_len) > 0);
+        assert(count_occurrences(out, out_len, "\nagi_arg_") ==
+               (args.count > 0 ? args.count - 1 : 0));
         free(out);
     }
     free(copy);

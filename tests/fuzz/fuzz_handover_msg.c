@@ -1,5 +1,6 @@
-/* tests/fuzz/fuzz_handover_msg.c: any bytes as a message between an old worker and a master. What is taken has one encoding: written
- * again, it is the beginning of these bytes. */
+/* tests/fuzz/fuzz_handover_msg.c: Fuzzes the decoders of messages between an old worker
+ * and a master. The encoding must be canonical: re-encoding an accepted message must give
+ * a prefix of the input. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,7 +20,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader r = reader_of(data, size);
     struct writer w = writer_of(bytes, sizeof bytes);
     struct handover_msg_report report;
-    struct handover_msg_heartbeat beat;
+    struct handover_msg_heartbeat heartbeat;
 
     if (handover_msg_read_report(&r, &report) == ERR_OK) {
         handover_msg_put_report(&w, &report);
@@ -27,8 +28,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     r = reader_of(data, size);
     w = writer_of(bytes, sizeof bytes);
-    if (handover_msg_read_heartbeat(&r, &beat) == ERR_OK) {
-        handover_msg_put_heartbeat(&w, &beat);
+    if (handover_msg_read_heartbeat(&r, &heartbeat) == ERR_OK) {
+        handover_msg_put_heartbeat(&w, &heartbeat);
         expect_same(&w, data, size);
     }
     return 0;

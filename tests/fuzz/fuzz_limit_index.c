@@ -1,5 +1,7 @@
-/* tests/fuzz/fuzz_limit_index.c: any entries that a peer may sign for limits, with any keys and texts. The index has one share for each key
- * that is a share's, in the order of ranks, and the same after a checkpoint. */
+/* tests/fuzz/fuzz_limit_index.c: Fuzzes the index of limits with any ops that a peer
+ * could sign, with arbitrary keys and texts. Each indexed lease must have an entry in the
+ * map, leases must be ordered by rank, and a checkpoint round trip must preserve their
+ * number. */
 #include <assert.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -11,31 +13,33 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* Few names, keys and ids, so that ops meet; or bytes as they come. */
-static void read_key(struct reader *r, uint8_t how, struct op *op, struct lease_key *key)
+/* Sets the op's key. Depending on `flags`, it is either one of a few well-formed lease
+ * keys, so that ops often hit the same lease, or raw bytes from the input. */
+static void read_key(struct reader *r, uint8_t flags, struct op *op,
+                     struct lease_key *key)
 {
     const struct msg_request request = {.id = op->id,
                                         .name_len = 1,
-                                        .name = {(char)('a' + (how & 1))},
-                                        .of = {"k", (how >> 1) & 1}};
+                                        .name = {(char)('a' + (flags & 1))},
+                                        .of = {"k", (flags >> 1) & 1}};
 
-    *key = lease_key_of(&request, (how & 4) != 0 ? LEASE_QUOTA : LEASE_SLOT);
-    op->key_len = (how & 8) != 0 ? read_u8(r) : key->len;
-    op->key = (how & 8) != 0 ? (const char *)read_bytes(r, op->key_len) : key->bytes;
+    *key = lease_key_of(&request, (flags & 4) != 0 ? LEASE_QUOTA : LEASE_SLOT);
+    op->key_len = (flags & 8) != 0 ? read_u8(r) : key->len;
+    op->key = (flags & 8) != 0 ? (const char *)read_bytes(r, op->key_len) : key->bytes;
 }
 
 static void apply_one(struct core *core, struct reader *r, uint64_t number)
 {
-    const uint8_t how = read_u8(r);
-    const struct origin from = {.at = {history_id(how >> 6), number}};
+    const uint8_t flags = read_u8(r);
+    const struct origin from = {.at = {history_id(flags >> 6), number}};
     const struct id stream = history_id(read_u8(r) % 4);
     struct op op = {.component = COMPONENT_LIMITS,
                     .format = FORMAT_ENTRIES,
-                    .kind = (how & 16) != 0 ? OP_DROP : OP_PUT,
+                    .kind = (flags & 16) != 0 ? OP_DROP : OP_PUT,
                     .id = history_id(read_u8(r) % 4)};
     struct lease_key key;
 
-    read_key(r, how, &op, &key);
+    read_key(r, flags, &op, &key);
     op.before = read_u8(r);
     op.value = read_u8(r);
     op.text_len = op.kind == OP_DROP ? ID_BYTES : read_u8(r);
@@ -46,7 +50,7 @@ static void apply_one(struct core *core, struct reader *r, uint64_t number)
         abort();
 }
 
-static size_t count_shares(const struct ordered_map *state)
+static size_t check_leases(const struct ordered_map *state)
 {
     size_t count = 0;
 
@@ -56,12 +60,12 @@ static size_t count_shares(const struct ordered_map *state)
 
         for (const struct lease_sum *sum = limit->sums; sum != NULL; sum = sum->next)
             summed += sum->leases;
-        for (const struct lease *share = limit->leases; share != NULL;
-             share = share->above, listed++) {
-            const struct lease_key key = lease_key(share);
+        for (const struct lease *lease = limit->leases; lease != NULL;
+             lease = lease->above, listed++) {
+            const struct lease_key key = lease_key(lease);
 
-            assert(share->above == NULL || share->above->rank >= share->rank);
-            assert(limit_index_find_lease(limit_index_of(state), &key) == share &&
+            assert(lease->above == NULL || lease->above->rank >= lease->rank);
+            assert(limit_index_find_lease(limit_index_of(state), &key) == lease &&
                    ordered_map_get(state, key.bytes, key.len).bytes != NULL);
         }
         assert(listed > 0 && listed == summed);
@@ -84,7 +88,7 @@ static void check_checkpoint(const struct core *core, struct ordered_map *state)
     r = reader_of(bytes, w.len);
     if (limit_index_store.decode_begin(copy, &r, 1) == ERR_OK &&
         limit_index_store.decode_step(copy, &r, SIZE_MAX) == ERR_OK)
-        assert(count_shares(copy) == count_shares(state));
+        assert(check_leases(copy) == check_leases(state));
     while (!limit_index_store.clear(copy, 2))
         continue;
     limit_index_store.destroy(copy);
@@ -104,7 +108,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         abort();
     for (uint64_t number = 1; !r.bad && r.left > 0; number++)
         apply_one(core, &r, number);
-    count_shares(core_component_state(core, COMPONENT_LIMITS));
+    check_leases(core_component_state(core, COMPONENT_LIMITS));
     while (limits_component.next(core, at.key, at.key_len, &at))
         assert(at.amount >= 0 && at.max >= 0);
     core_limits(core, limits, sizeof limits / sizeof *limits);

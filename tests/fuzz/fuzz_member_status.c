@@ -1,5 +1,7 @@
-/* tests/fuzz/fuzz_member_status.c: any bytes as what etcd tells the warden, and the step that follows from it. The first two bytes are the
- * warden's own state. The rest is a version, or a JSON array of etcd's status and its list of members. */
+/* tests/fuzz/fuzz_member_status.c: Fuzzes the parsing of etcd's status by the warden (the
+ * process that manages etcd), and the step that it plans as a result. The first two bytes
+ * encode the warden's own state. The rest is parsed both as a version and as a JSON array
+ * of etcd's status and its member list. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +9,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* The third node replaces the second, at the same address. */
+/* In this roster, the third node replaces the removed second node at the same address. */
 static const struct roster roster = {
     .era = 1,
     .count = 5,
@@ -17,10 +19,10 @@ static const struct roster roster = {
              {.key = {{4}}, .address = "c:1"},
              {.key = {{5}}, .address = "d:1"}}};
 
-static struct plan_view view_of(unsigned bits, const struct member_status *sight)
+static struct plan_view make_view(unsigned bits, const struct member_status *status)
 {
     static const size_t live[] = {0, 2, 3, 4};
-    const uint64_t lasted_ms = (bits >> 12) * UINT64_C(2000);
+    const uint64_t elapsed_ms = (bits >> 12) * UINT64_C(2000);
 
     return (struct plan_view){.roster = &roster,
                               .self = &roster.node[live[bits & 3]],
@@ -32,14 +34,14 @@ static struct plan_view view_of(unsigned bits, const struct member_status *sight
                               .others_healthy = bits >> 7 & 1,
                               .leader_reachable = bits >> 8 & 1,
                               .failures = (bits >> 9 & 1) * PLAN_FAILURES,
-                              .is_leader = (bits >> 10 & 1) && sight->count > 0,
-                              .stale_ms = lasted_ms,
-                              .learner_unreachable_ms = lasted_ms,
-                              .leader = sight->count > 0 ? sight : NULL};
+                              .is_leader = (bits >> 10 & 1) && status->count > 0,
+                              .stale_ms = elapsed_ms,
+                              .learner_unreachable_ms = elapsed_ms,
+                              .leader = status->count > 0 ? status : NULL};
 }
 
-/* True if the step can be taken from this state. */
-static bool fits(const struct plan_view *v, const struct step *step)
+/* Returns true if the step's preconditions hold in the state `v`. */
+static bool step_is_valid(const struct plan_view *v, const struct step *step)
 {
     const struct member *own =
         v->leader != NULL ? member_status_find(v->leader, v->self) : NULL;
@@ -75,21 +77,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct reader r = reader_of(data, size);
     const unsigned bits = read_u16(&r);
     char *text = r.bad ? NULL : strndup((const char *)r.at, r.left);
-    struct member_status sight;
+    struct member_status status;
     struct plan_view view;
     struct step step;
-    json_t *answers;
+    json_t *responses;
 
     if (text == NULL)
         return 0;
-    answers = json_loads(text, 0, NULL);
-    member_status_parse(json_array_get(answers, 0), json_array_get(answers, 1), &sight);
-    view = view_of(bits, &sight);
+    responses = json_loads(text, 0, NULL);
+    member_status_parse(json_array_get(responses, 0), json_array_get(responses, 1),
+                        &status);
+    view = make_view(bits, &status);
     step = plan_next(&view);
-    if (member_status_version(text) > 9999 || sight.count > MEMBER_STATUS_MEMBERS_MAX ||
-        !fits(&view, &step))
+    if (member_status_version(text) > 9999 || status.count > MEMBER_STATUS_MEMBERS_MAX ||
+        !step_is_valid(&view, &step))
         abort();
-    json_decref(answers);
+    json_decref(responses);
     free(text);
     return 0;
 }

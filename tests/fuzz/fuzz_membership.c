@@ -1,5 +1,7 @@
-/* tests/fuzz/fuzz_membership.c: any bytes as each file, message and word of replica/membership/. What is taken can be written, and reads the
- * same then. Up to three lists with form feeds between them are merged: order and repetition do not matter. */
+/* tests/fuzz/fuzz_membership.c: Fuzzes the parsers of every file, message and token in
+ * replica/membership/. Accepted input must survive a write/read round trip. Also merges
+ * up to three rosters, separated by form feeds, and checks that the merge is
+ * order-independent and idempotent. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,14 +10,14 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void expect(bool holds)
+static void expect(bool condition)
 {
-    if (!holds)
+    if (!condition)
         abort();
 }
 
-/* It is good until the next call. */
-static struct writer room(size_t size)
+/* Returns a writer for `size` bytes of a static buffer, which the next call reuses. */
+static struct writer scratch_writer(size_t size)
 {
     static uint8_t bytes[INVITATIONS_TEXT_MAX];
 
@@ -31,16 +33,16 @@ static bool same_node(const struct roster_node *a, const struct roster_node *b)
            strcmp(a->address, b->address) == 0;
 }
 
-static void expect_same_list(const struct roster *a, const struct roster *b)
+static void expect_same_roster(const struct roster *a, const struct roster *b)
 {
     expect(a->era == b->era && a->count == b->count);
     for (size_t i = 0; i < a->count; i++)
         expect(same_node(&a->node[i], &b->node[i]));
 }
 
-/* ---- lists of nodes ---- */
+/* ---- rosters ---- */
 
-static void use_node(const struct roster *roster, const struct roster_node *node)
+static void check_node(const struct roster *roster, const struct roster_node *node)
 {
     char name[ROSTER_NAME_SIZE], url[ROSTER_URL_SIZE];
 
@@ -51,52 +53,52 @@ static void use_node(const struct roster *roster, const struct roster_node *node
     expect(name[0] != '\0' && roster_port(url, PORT_PEERS) <= UINT16_MAX);
 }
 
-static void try_roster(const uint8_t *data, size_t size)
+static void fuzz_roster(const uint8_t *data, size_t size)
 {
-    struct writer w = room(ROSTER_TEXT_MAX);
+    struct writer w = scratch_writer(ROSTER_TEXT_MAX);
     struct public_key self, self_again;
     struct roster roster, again;
 
     if (roster_read(data, size, &roster, &self) != ERR_OK)
         return;
     for (size_t i = 0; i < roster.count; i++)
-        use_node(&roster, &roster.node[i]);
+        check_node(&roster, &roster.node[i]);
     roster_write(&roster, &self, &w);
     expect(!w.full && roster_read(w.start, w.len, &again, &self_again) == ERR_OK);
     expect(roster_same_key(&self, &self_again));
-    expect_same_list(&roster, &again);
+    expect_same_roster(&roster, &again);
     expect(!roster_merge(&again, &roster));
 }
 
-static void try_merges(const uint8_t *data, size_t size)
+static void fuzz_merge(const uint8_t *data, size_t size)
 {
-    static struct roster list[3], forward, backward;
+    static struct roster rosters[3], forward, backward;
     size_t count = 0, nodes = 0;
 
     while (count < 3 && size > 0) {
         const uint8_t *feed = memchr(data, '\f', size);
         const size_t len = feed != NULL ? (size_t)(feed - data) : size;
 
-        if (roster_read(data, len, &list[count], NULL) != ERR_OK)
+        if (roster_read(data, len, &rosters[count], NULL) != ERR_OK)
             return;
-        nodes += list[count++].count;
+        nodes += rosters[count++].count;
         data += len + (feed != NULL);
         size -= len + (feed != NULL);
     }
-    /* Nodes fall out of a list that is full. */
+    /* Skip merges that could exceed ROSTER_MAX, because a full roster drops nodes. */
     if (count < 2 || nodes > ROSTER_MAX)
         return;
-    forward = list[0];
-    backward = list[count - 1];
+    forward = rosters[0];
+    backward = rosters[count - 1];
     for (size_t i = 1; i < count; i++) {
-        roster_merge(&forward, &list[i]);
-        roster_merge(&backward, &list[count - 1 - i]);
+        roster_merge(&forward, &rosters[i]);
+        roster_merge(&backward, &rosters[count - 1 - i]);
     }
-    expect_same_list(&forward, &backward);
+    expect_same_roster(&forward, &backward);
     for (size_t i = 0; i < count; i++) {
-        expect(!roster_merge(&forward, &list[i]) && forward.era >= list[i].era);
-        for (const struct roster_node *n = list[i].node; n < list[i].node + list[i].count;
-             n++)
+        expect(!roster_merge(&forward, &rosters[i]) && forward.era >= rosters[i].era);
+        for (const struct roster_node *n = rosters[i].node;
+             n < rosters[i].node + rosters[i].count; n++)
             expect(roster_find(&forward, &n->key) != NULL &&
                    !(n->removed && roster_is_live(&forward, &n->key)));
     }
@@ -104,10 +106,10 @@ static void try_merges(const uint8_t *data, size_t size)
 
 /* ---- invitations ---- */
 
-static void try_invitations(const uint8_t *data, size_t size)
+static void fuzz_invitations(const uint8_t *data, size_t size)
 {
     static struct invitations list, again;
-    struct writer w = room(INVITATIONS_TEXT_MAX);
+    struct writer w = scratch_writer(INVITATIONS_TEXT_MAX);
 
     if (invitations_read(data, size, &list) != ERR_OK)
         return;
@@ -123,44 +125,43 @@ static void try_invitations(const uint8_t *data, size_t size)
     }
 }
 
-static void try_word(const uint8_t *data, size_t size)
+static void fuzz_token(const uint8_t *data, size_t size)
 {
-    char *typed = strndup((const char *)data, size), text[INVITATION_TOKEN_SIZE];
-    struct invitation_token word, again;
+    char *input = strndup((const char *)data, size), text[INVITATION_TOKEN_SIZE];
+    struct invitation_token token, again;
 
-    if (typed != NULL && invitation_read_token(typed, &word) == ERR_OK) {
-        invitation_write_token(&word, text);
+    if (input != NULL && invitation_read_token(input, &token) == ERR_OK) {
+        invitation_write_token(&token, text);
         expect(invitation_read_token(text, &again) == ERR_OK);
-        expect(roster_same_key(&word.inviter, &again.inviter) &&
-               memcmp(word.secret, again.secret, sizeof word.secret) == 0);
-        /* The port may have been typed with zeros before it. */
-        expect(roster_port(word.address, PORT_PEERS) ==
+        expect(roster_same_key(&token.inviter, &again.inviter) &&
+               memcmp(token.secret, again.secret, sizeof token.secret) == 0);
+        /* Compare the ports numerically, because the input may have leading zeros. */
+        expect(roster_port(token.address, PORT_PEERS) ==
                roster_port(again.address, PORT_PEERS));
-        expect(strncmp(word.address, again.address,
-                       (size_t)(strrchr(word.address, ':') + 1 - word.address)) == 0);
+        expect(strncmp(token.address, again.address,
+                       (size_t)(strrchr(token.address, ':') + 1 - token.address)) == 0);
     }
-    free(typed);
+    free(input);
 }
 
 /* ---- messages ---- */
 
-static void try_application(const uint8_t *data, size_t size)
+static void fuzz_join_request(const uint8_t *data, size_t size)
 {
     static const struct key_pair key;
-    struct writer w = room(JOIN_REQUEST_MAX);
-    struct join_request application;
+    struct writer w = scratch_writer(JOIN_REQUEST_MAX);
+    struct join_request request;
 
-    if (join_msg_read_request(data, size, &weak_crypto, &key.public, &application) !=
-        ERR_OK)
+    if (join_msg_read_request(data, size, &weak_crypto, &key.public, &request) != ERR_OK)
         return;
-    join_msg_write_request(&application, &weak_crypto, &key, &key.public, &w);
+    join_msg_write_request(&request, &weak_crypto, &key, &key.public, &w);
     expect(!w.full && w.len == size &&
            memcmp(w.start, data, size - SIGNATURE_BYTES) == 0);
 }
 
-static void try_admission(const uint8_t *data, size_t size)
+static void fuzz_join_response(const uint8_t *data, size_t size)
 {
-    struct writer w = room(JOIN_RESPONSE_MAX);
+    struct writer w = scratch_writer(JOIN_RESPONSE_MAX);
     struct join_response a, again;
 
     if (join_msg_read_response(data, size, &a) != ERR_OK)
@@ -170,12 +171,12 @@ static void try_admission(const uint8_t *data, size_t size)
     expect(a.verdict == again.verdict && a.time_s == again.time_s &&
            strcmp(a.name, again.name) == 0 && strcmp(a.address, again.address) == 0);
     if (a.verdict == ADMISSION_GRANTED)
-        expect_same_list(&a.roster, &again.roster);
+        expect_same_roster(&a.roster, &again.roster);
 }
 
-static void try_report(const uint8_t *data, size_t size)
+static void fuzz_report(const uint8_t *data, size_t size)
 {
-    struct writer w = room(NODES_MESSAGE_MAX);
+    struct writer w = scratch_writer(NODES_MESSAGE_MAX);
     struct roster roster, roster_again;
     struct node_report a, b;
 
@@ -190,17 +191,17 @@ static void try_report(const uint8_t *data, size_t size)
            a.voters == b.voters && a.unreachable_count == b.unreachable_count &&
            memcmp(a.unreachable, b.unreachable,
                   a.unreachable_count * sizeof *a.unreachable) == 0);
-    expect_same_list(&roster, &roster_again);
+    expect_same_roster(&roster, &roster_again);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    try_roster(data, size);
-    try_merges(data, size);
-    try_invitations(data, size);
-    try_word(data, size);
-    try_application(data, size);
-    try_admission(data, size);
-    try_report(data, size);
+    fuzz_roster(data, size);
+    fuzz_merge(data, size);
+    fuzz_invitations(data, size);
+    fuzz_token(data, size);
+    fuzz_join_request(data, size);
+    fuzz_join_response(data, size);
+    fuzz_report(data, size);
     return 0;
 }

@@ -1,5 +1,6 @@
-/* tests/fuzz/fuzz_notes_file.c: any bytes as a file for tallyctl notes --import. Each row's texts end where they say and are in the row, or it
- * says what is wrong; lines only go up. */
+/* tests/fuzz/fuzz_notes_file.c: Fuzzes the file parser of `tallyctl notes --import`. Each
+ * row must have either an error, or NUL-terminated fields and a nonempty value. Line
+ * numbers must increase. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,8 +40,8 @@ static void read_all(const char *name, const char *text, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *text =
-        malloc(size > 0 ? size : 1); /* no byte more: a read behind the end is seen */
+    /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
+    char *text = malloc(size > 0 ? size : 1);
 
     if (text == NULL)
         abort();

@@ -1,6 +1,7 @@
-/* tests/fuzz/fuzz_registers.c: any bytes as what etcd holds of a counter. A value that is taken has one encoding. The bytes
- * are also read as keys and values: u8 revision, u8 length and key, u8 length and value. If the registers of these have a
- * sum, it does not depend on their order. */
+/* tests/fuzz/fuzz_registers.c: Fuzzes the decoders of the values that Tally stores in
+ * etcd for a counter. An accepted value must survive a round trip through its encoder.
+ * The input is also read as a list of key/value pairs (u8 revision, u8 length and key, u8
+ * length and value), whose registers_sum() must not depend on their order. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +20,8 @@ static void expect_same(const struct writer *w, const struct kv_bytes *value)
         abort();
 }
 
-/* Several versions can hold the same, and the oldest one is written: so the meaning stays, not each byte. */
+/* Checks the round trip of an id record. Compares fields rather than bytes, because
+ * several format versions can hold the same record and the encoder picks the oldest. */
 static void check_id(const struct kv_bytes *value)
 {
     uint8_t bytes[REGISTER_ID_VALUE_MAX];
@@ -84,8 +86,9 @@ static size_t read_pairs(struct reader *r, struct kv_pair pairs[PAIRS_MAX])
     return count;
 }
 
-/* The first one stays: it may be the counter's start. */
-static void turn_round(struct kv_pair *pairs, size_t count)
+/* Reverses all pairs but the first, which may be the counter's start key and must then
+ * stay first. */
+static void reverse_tail(struct kv_pair *pairs, size_t count)
 {
     for (size_t i = 1, j = count - 1; i < j; i++, j--) {
         struct kv_pair pair = pairs[i];
@@ -107,7 +110,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     check_value(&all);
     if (found.count > 0)
-        turn_round(pairs, found.count);
+        reverse_tail(pairs, found.count);
     if (registers_sum(&found, &node, &again) != err)
         abort();
     if (err == ERR_OK &&

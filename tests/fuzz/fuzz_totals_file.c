@@ -1,5 +1,6 @@
-/* tests/fuzz/fuzz_totals_file.c: any bytes as a file for tallyctl import. Each row has a valid name and total, is a sum, or says in UTF-8 what
- * is wrong; lines only go up. */
+/* tests/fuzz/fuzz_totals_file.c: Fuzzes the file parser of `tallyctl import`. Each row
+ * must have a valid name and total, be a sum row, or have a printable UTF-8 error
+ * message. Line numbers must increase. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,8 +27,8 @@ static void check(const struct totals_file_row *row)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    char *text =
-        malloc(size > 0 ? size : 1); /* no byte more: a read behind the end is seen */
+    /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
+    char *text = malloc(size > 0 ? size : 1);
     struct totals_file t;
     struct totals_file_row row;
     unsigned line = 0;

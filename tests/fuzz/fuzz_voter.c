@@ -1,5 +1,6 @@
-/* tests/fuzz/fuzz_voter.c: any text as a caller's number, in any country. What is a phone's number consists of digits, and each
- * of its spellings is the same phone. The first two bytes are the country's code. */
+/* tests/fuzz/fuzz_voter.c: Fuzzes the parsing of caller IDs. The first two bytes are the
+ * country calling code. A normalized phone number must consist of digits, and each of its
+ * spellings must normalize to the same number. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,13 +24,13 @@ static void check_number(const char *number, unsigned country)
             abort();
 }
 
-static void check_names(const struct voter_text *text)
+static void check_ids(const struct voter_text *text)
 {
-    struct voter_ids names;
+    struct voter_ids ids;
 
     for (int use = VOTER_ONCE; use <= VOTER_ID; use++)
-        if (voter_parse((enum voter_use)use, "final", 5, text, &names) == VOTER_KNOWN &&
-            (id_is_zero(&names.id) || names.count > VOTER_SPELLINGS))
+        if (voter_parse((enum voter_use)use, "final", 5, text, &ids) == VOTER_KNOWN &&
+            (id_is_zero(&ids.id) || ids.count > VOTER_SPELLINGS))
             abort();
 }
 
@@ -37,7 +38,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const unsigned country = size >= 2 ? data[0] | (unsigned)data[1] << 8 : 0;
     const size_t len = size >= 2 ? size - 2 : 0;
-    char *text = malloc(len > 0 ? len : 1); /* no byte more: a read behind it is seen */
+    /* Allocate no spare byte, so that AddressSanitizer catches a read past the end. */
+    char *text = malloc(len > 0 ? len : 1);
     char number[PHONE_SIZE];
 
     if (text == NULL)
@@ -47,7 +49,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (phone_parse(text, len, country, number) == PHONE_NUMBER)
         check_number(number, country);
     for (int from = VOTER_FROM_CALLER; from <= VOTER_FROM_USER; from++)
-        check_names(&(struct voter_text){text, len, (enum voter_source)from, country});
+        check_ids(&(struct voter_text){text, len, (enum voter_source)from, country});
     free(text);
     return 0;
 }

@@ -1,4 +1,5 @@
-/* tests/servers/duplicate_number_log.c: prints the only segment of a log that is good, but gives the FINAL number 7 of `hits` twice. */
+/* tests/servers/duplicate_number_log.c: Writes a one-segment log to standard output. The
+ * log is valid, except that it assigns the FINAL number 7 of the counter `hits` twice. */
 #include <assert.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -9,7 +10,7 @@
 #include "tests/lib/history.h"
 #include "tests/lib/memory_disk.h"
 
-static enum err ignore(void *arg, const struct wal_frame *frame)
+static enum err ignore_frame(void *arg, const struct wal_frame *frame)
 {
     (void)arg;
     (void)frame;
@@ -20,7 +21,7 @@ static struct wal *open_log(struct disk *disk)
 {
     struct disk_make make;
     struct wal *wal;
-    enum err err = wal_open(disk, WAL_SEGMENT_MIN, NULL, ignore, NULL, &wal);
+    enum err err = wal_open(disk, WAL_SEGMENT_MIN, NULL, ignore_frame, NULL, &wal);
     bool wants = err == ERR_OK && wal_wants_segment(wal, &make);
 
     assert(wants);
@@ -33,17 +34,18 @@ static struct wal *open_log(struct disk *disk)
     return wal;
 }
 
-/* The next block of *head's stream. It says which number the last count of `hits` has, and counts once more. */
+/* Appends the next block of head's stream. The block assigns the FINAL number `last` to
+ * the previous block's count of `hits`, if there is one, and adds a new count. */
 static void log_block(struct wal *wal, struct block *head, int64_t last)
 {
     const struct key_pair key = history_key(1);
-    const struct assignment note = {.until = {head->stream, head->number},
-                                    .last = last,
-                                    .amount = 1,
-                                    .revision = 8 + head->number};
+    const struct assignment assignment = {.until = {head->stream, head->number},
+                                          .last = last,
+                                          .amount = 1,
+                                          .revision = 8 + head->number};
     const struct id id = history_id(head->number);
     char text[ASSIGNMENT_TEXT_MAX];
-    uint8_t text_len = assignment_write(&note, text), bytes[1024];
+    uint8_t text_len = assignment_write(&assignment, text), bytes[1024];
     struct writer w = writer_of(bytes, sizeof bytes);
     enum err err;
 
@@ -78,7 +80,8 @@ int main(void)
     size_t size;
     enum err err;
 
-    log_block(wal, &head, 0); /* There is no count before it. */
+    /* The first block has no earlier count to assign a number to. */
+    log_block(wal, &head, 0);
     log_block(wal, &head, 7);
     log_block(wal, &head, 7);
     err = wal_sync(wal);

@@ -1,14 +1,17 @@
-/* tests/servers/kv_client.c: asks a real etcd through replica/etcd/etcd.h.
+/* tests/servers/kv_client.c: Test client that sends requests to a real etcd through
+ * replica/etcd/etcd.h.
  *
- *   kv_client [--timeout MS] [--user NAME --password WORD] [--ca FILE] [--cert FILE --key FILE] ENDPOINT...
+ *   kv_client [OPTION...] ENDPOINT...     (usage() lists the options)
  *
- * Each line of standard input is a request, and its answer is a line of standard output, written before the next request is
- * read. tests/lib/kv_lines.h has both formats, and the functions that read and write them. Two requests are for this
- * program alone:
- *   about      "about CLUSTER TERM" of the last answer that had them
- *   health     one line, "yes" or "no" (is etcd reached), then endpoint, microseconds, version and the sentence about what
- *              is wrong, with a blank between them and "-" for what is empty
- * What etcd.h logs goes to standard error. Exit code: 0 at the end of the input, 2 usage, or a line that is no request. */
+ * Reads one request per line from standard input, and writes its response as one line to
+ * standard output before reading the next. tests/lib/kv_lines.h defines both formats. Two
+ * more requests are specific to this program:
+ *   about   prints "about CLUSTER TERM", from the last successful response
+ *   health  prints "yes" or "no" (whether etcd is reachable), the endpoint, the latency
+ *           in microseconds, the version and the error message, separated by spaces, with
+ *           "-" for an empty field
+ * Log messages go to standard error. Exits with 0 at the end of the input, or with 2
+ * after a usage error or an invalid request. */
 #include <getopt.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -31,17 +34,17 @@ static int usage(void)
     return 2;
 }
 
-static void on_answer(void *arg, const struct kv_response *answer)
+static void on_response(void *arg, const struct kv_response *response)
 {
     (void)arg;
-    if (answer->outcome == KV_OK) {
-        cluster = answer->cluster_id;
-        term = answer->term;
+    if (response->outcome == KV_OK) {
+        cluster = response->cluster_id;
+        term = response->term;
     }
-    kv_lines_write(&lines, answer, stdout);
+    kv_lines_write(&lines, response, stdout);
 }
 
-static const char *shown(const char *text)
+static const char *or_dash(const char *text)
 {
     return *text == '\0' ? "-" : text;
 }
@@ -51,11 +54,13 @@ static void write_health(const struct etcd *etcd)
     struct etcd_health health = etcd_health(etcd);
 
     printf("%s %s %" PRIu64 " %s %s\n", health.reached ? "yes" : "no", health.endpoint,
-           health.latency_us, shown(health.version), shown(health.message));
+           health.latency_us, or_dash(health.version), or_dash(health.message));
 }
 
-/* Returns false if the line is no request. */
-static bool do_line(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms, char *line)
+/* Executes one request line and prints its response. Returns false if the line is not a
+ * valid request. */
+static bool handle_line(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms,
+                        char *line)
 {
     if (strcmp(line, "about\n") == 0) {
         printf("about %" PRIu64 " %" PRIu64 "\n", cluster, term);
@@ -64,27 +69,27 @@ static bool do_line(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms, cha
     } else if (!kv_lines_read(&lines, line)) {
         return false;
     } else {
-        if (etcd_send(etcd, &lines.request, timeout_ms, on_answer, NULL) != ERR_OK)
+        if (etcd_send(etcd, &lines.request, timeout_ms, on_response, NULL) != ERR_OK)
             abort();
-        /* To the end of all that is under way. */
+        /* Run the loop until no request is in flight. */
         uv_run(loop, UV_RUN_DEFAULT);
     }
     fflush(stdout);
     return true;
 }
 
-static int do_lines(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms)
+static int handle_input(struct etcd *etcd, uv_loop_t *loop, uint64_t timeout_ms)
 {
     char *line = NULL;
     size_t size = 0;
-    bool good = true;
+    bool ok = true;
 
-    while (good && getline(&line, &size, stdin) > 0)
-        good = do_line(etcd, loop, timeout_ms, line);
+    while (ok && getline(&line, &size, stdin) > 0)
+        ok = handle_line(etcd, loop, timeout_ms, line);
     free(line);
-    if (!good)
+    if (!ok)
         fputs("kv_client: this line is no request\n", stderr);
-    return good ? 0 : 2;
+    return ok ? 0 : 2;
 }
 
 int main(int argc, char **argv)
@@ -136,7 +141,7 @@ int main(int argc, char **argv)
     uv_loop_init(&loop);
     if (etcd_new(&config, &etcd) != ERR_OK)
         return 2;
-    code = do_lines(etcd, &loop, timeout_ms);
+    code = handle_input(etcd, &loop, timeout_ms);
     etcd_free(etcd);
     uv_run(&loop, UV_RUN_DEFAULT);
     return uv_loop_close(&loop) == 0 ? code : 1;

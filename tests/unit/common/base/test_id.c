@@ -1,4 +1,5 @@
-/* tests/unit/common/base/test_id.c: ids that stay the same for ever, because logs hold them. */
+/* tests/unit/common/base/test_id.c: Tests that ids derived from text never change, since
+ * logs store them. */
 #include "common/base/id.h"
 
 #include <criterion/criterion.h>
@@ -13,8 +14,9 @@ static void expect_id(const char *counter, const char *text, const char *expecte
     cr_expect_str_eq(hex, expected, "%s, %s: %s", counter, text, hex);
 }
 
-/* By Python: hashlib.blake2b(b"\x07ticketsorder-1", digest_size=16).hexdigest() */
-Test(id, of_a_text_is_a_hash_of_the_counter_and_the_text)
+/* The expected values were computed in Python, for example:
+ * hashlib.blake2b(b"\x07ticketsorder-1", digest_size=16).hexdigest() */
+Test(id, id_of_text_hashes_the_counter_name_and_the_text)
 {
     expect_id("tickets", "order-1", "a514cbc1aeabb603d3027644ded60532");
     expect_id("ab", "c", "dec139c19addc9a119f0cf923c9e41e0");

@@ -1,4 +1,5 @@
-/* tests/unit/common/base/test_std_fds.c: a program that is started without its standard files. */
+/* tests/unit/common/base/test_std_fds.c: Tests starting a program with stdin, stdout and
+ * stderr closed. */
 #include <criterion/criterion.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -7,7 +8,8 @@
 
 #include "common/base/std_fds.h"
 
-/* In a process of its own, because Criterion needs these files. Returns the exit code. */
+/* Calls `run` in a child process, because Criterion needs its own standard descriptors.
+ * Returns the child's exit code, or -1 if a signal killed it. */
 static int in_child(int (*run)(void))
 {
     int status = 0;
@@ -19,7 +21,7 @@ static int in_child(int (*run)(void))
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-static int open_without_files(void)
+static int check_with_fds_closed(void)
 {
     char byte;
 
@@ -33,12 +35,12 @@ static int open_without_files(void)
     return write(STDOUT_FILENO, "x", 1) == -1 && errno == EBADF ? 0 : 3;
 }
 
-Test(standard, files_that_are_missing_are_filled_so_that_no_other_file_gets_their_number)
+Test(std_fds, closed_descriptors_are_reopened_so_that_no_other_file_gets_their_numbers)
 {
-    cr_expect_eq(in_child(open_without_files), 0);
+    cr_expect_eq(in_child(check_with_fds_closed), 0);
 }
 
-static int keep_files(void)
+static int check_with_fds_open(void)
 {
     int before = open("/dev/null", O_RDONLY);
 
@@ -47,7 +49,7 @@ static int keep_files(void)
     return open("/dev/null", O_RDONLY) == before ? 0 : 1;
 }
 
-Test(standard, files_that_are_there_are_left_alone)
+Test(std_fds, open_descriptors_are_left_alone)
 {
-    cr_expect_eq(in_child(keep_files), 0);
+    cr_expect_eq(in_child(check_with_fds_open), 0);
 }

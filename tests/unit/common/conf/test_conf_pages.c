@@ -1,4 +1,5 @@
-/* The sections [page NAME] of tally.conf: what they take, and what is said back where they are wrong. */
+/* tests/unit/common/conf/test_conf_pages.c: Tests the [page NAME] sections of tally.conf:
+ * the accepted settings and the error messages. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 
 static struct conf_error error;
 
-static struct conf *parsed(const char *text)
+static struct conf *parse(const char *text)
 {
     struct conf *conf = NULL;
     enum err err = conf_parse(text, strlen(text), "/etc/tally/tally.conf", &conf, &error);
@@ -18,8 +19,9 @@ static struct conf *parsed(const char *text)
     return conf;
 }
 
-/* The lines stand behind WEB, from line 6 on. */
-static void refused(const char *lines, enum err expected, const char *message)
+/* Parses WEB followed by `lines`, which therefore start at line 6, and checks the error
+ * code and message. */
+static void expect_error(const char *lines, enum err expected, const char *message)
 {
     struct conf *conf = NULL;
     char text[1024];
@@ -33,41 +35,41 @@ static void refused(const char *lines, enum err expected, const char *message)
         conf_free(conf);
 }
 
-static const char *text_of(const struct conf *conf, size_t page,
-                           enum conf_page_setting setting)
+static const char *page_setting(const struct conf *conf, size_t page,
+                                enum conf_page_setting setting)
 {
     return conf_page_text(&conf->pages.page[page], setting);
 }
 
 Test(conf_pages, a_page_needs_only_its_counters)
 {
-    struct conf *conf = parsed(WEB "[page final]\ncounter = song-1\ncounter = song-2\n");
+    struct conf *conf = parse(WEB "[page final]\ncounter = song-1\ncounter = song-2\n");
     const struct conf_page *page = conf->pages.page;
 
     cr_assert_eq(conf->pages.count, 1);
     cr_assert_not_null(page);
     cr_expect_str_eq(page->name, "final");
     cr_expect_eq(page->count, 2);
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_TITLE), "final");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_KIND), "results");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_ORDER), "votes");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_SOUND), "no");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_TITLE), "final");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_KIND), "results");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_ORDER), "votes");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_SOUND), "no");
     cr_expect(conf->web_overview);
     conf_free(conf);
 }
 
-Test(conf_pages, texts_are_taken_as_people_write_them)
+Test(conf_pages, quotes_comments_and_utf8_are_handled_in_text_values)
 {
-    struct conf *conf = parsed(WEB "[page final]\n"
-                                   "title = Song #1 of the Year ; the best one\n"
-                                   "note = \"Call 0800 100; it is free\"\n"
-                                   "counter = song-1 Zw\xc3\xb6lf Laternen\n"
-                                   "counter = song-2 \"Salt & Thimble\"\n"
-                                   "counter => song-3\n");
+    struct conf *conf = parse(WEB "[page final]\n"
+                                  "title = Song #1 of the Year ; the best one\n"
+                                  "note = \"Call 0800 100; it is free\"\n"
+                                  "counter = song-1 Zw\xc3\xb6lf Laternen\n"
+                                  "counter = song-2 \"Salt & Thimble\"\n"
+                                  "counter => song-3\n");
     const struct conf_page_counter *counter = conf->pages.counter;
 
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_TITLE), "Song #1 of the Year");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_NOTE), "Call 0800 100; it is free");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_TITLE), "Song #1 of the Year");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_NOTE), "Call 0800 100; it is free");
     cr_assert_eq(conf->pages.counter_count, 3);
     cr_assert_not_null(counter);
     cr_expect_str_eq(counter[0].pattern, "song-1");
@@ -78,7 +80,7 @@ Test(conf_pages, texts_are_taken_as_people_write_them)
     conf_free(conf);
 }
 
-Test(conf_pages, what_a_page_is_follows_from_its_lines)
+Test(conf_pages, the_kind_of_page_is_inferred_from_its_settings)
 {
     static const char *const kinds[][2] = {
         {"counter = a", "number"},
@@ -95,36 +97,36 @@ Test(conf_pages, what_a_page_is_follows_from_its_lines)
         struct conf *conf;
 
         snprintf(text, sizeof text, WEB "[page p]\n%s\n", kinds[i][0]);
-        conf = parsed(text);
-        cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_KIND), kinds[i][1], "%s",
+        conf = parse(text);
+        cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_KIND), kinds[i][1], "%s",
                          kinds[i][0]);
         conf_free(conf);
     }
 }
 
-Test(conf_pages, each_value_has_one_spelling_in_force)
+Test(conf_pages, values_are_normalized)
 {
-    struct conf *conf =
-        parsed(WEB "[page p]\ncounter = a\ncounter = b\n"
-                   "color = C8102E\nlanguage = DE_at\nsound = On\n"
-                   "hide = Total, votes total\ndecimals = 1\nlook = Dark\n"
-                   "embed = https://www.example.org/, any\n");
+    struct conf *conf = parse(WEB "[page p]\ncounter = a\ncounter = b\n"
+                                  "color = C8102E\nlanguage = DE_at\nsound = On\n"
+                                  "hide = Total, votes total\ndecimals = 1\nlook = Dark\n"
+                                  "embed = https://www.example.org/, any\n");
 
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_COLOR), "#c8102e");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_LANGUAGE), "de-AT");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_SOUND), "yes");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_HIDE), "total votes");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_DECIMALS), "1");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_LOOK), "dark");
-    cr_expect_str_eq(text_of(conf, 0, CONF_PAGE_EMBED), "https://www.example.org any");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_COLOR), "#c8102e");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_LANGUAGE), "de-AT");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_SOUND), "yes");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_HIDE), "total votes");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_DECIMALS), "1");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_LOOK), "dark");
+    cr_expect_str_eq(page_setting(conf, 0, CONF_PAGE_EMBED),
+                     "https://www.example.org any");
     cr_expect(conf_page_has_word(&conf->pages.page[0], CONF_PAGE_HIDE, "votes"));
     cr_expect_not(conf_page_has_word(&conf->pages.page[0], CONF_PAGE_HIDE, "title"));
     conf_free(conf);
 }
 
-Test(conf_pages, a_mistake_is_told_with_its_line_and_what_is_expected)
+Test(conf_pages, errors_give_the_line_and_what_was_expected)
 {
-    static const char *const mistakes[][2] = {
+    static const char *const cases[][2] = {
         {"[page a.b]",
          "6: [page a.b]: expected a name of 1 to 32 letters, digits, - and _"},
         {"[page Api]", "6: [page Api]: /api/ is for programs: expected another name"},
@@ -169,17 +171,17 @@ Test(conf_pages, a_mistake_is_told_with_its_line_and_what_is_expected)
          "to"},
     };
 
-    for (size_t i = 0; i < sizeof mistakes / sizeof *mistakes; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         char message[512];
 
-        snprintf(message, sizeof message, "tally.conf:%s", mistakes[i][1]);
-        refused(mistakes[i][0],
-                strstr(mistakes[i][1], " already") != NULL ? ERR_EXISTS : ERR_MALFORMED,
-                message);
+        snprintf(message, sizeof message, "tally.conf:%s", cases[i][1]);
+        expect_error(cases[i][0],
+                     strstr(cases[i][1], " already") != NULL ? ERR_EXISTS : ERR_MALFORMED,
+                     message);
     }
 }
 
-Test(conf_pages, a_counter_s_name_may_have_the_time_in_it)
+Test(conf_pages, a_counter_pattern_may_contain_time_codes)
 {
     static const char *const bad[] = {"%q", "%", "a%", "a**", "a b*", "*a", ""};
     const struct tm local = {
@@ -198,10 +200,10 @@ Test(conf_pages, a_counter_s_name_may_have_the_time_in_it)
     cr_expect(conf_page_expand_pattern(longest, &local, name));
 }
 
-Test(conf_pages, a_page_is_found_by_its_name_in_any_letter_case)
+Test(conf_pages, page_lookup_is_case_insensitive)
 {
     struct conf *conf =
-        parsed(WEB "[page final]\ncounter = a\n[page Hall-2]\ncounter = b\n");
+        parse(WEB "[page final]\ncounter = a\n[page Hall-2]\ncounter = b\n");
 
     cr_expect_eq(conf_pages_find(&conf->pages, "Final.json", 5), &conf->pages.page[0]);
     cr_expect_eq(conf_pages_find(&conf->pages, "hall-2", 6), &conf->pages.page[1]);
@@ -210,7 +212,7 @@ Test(conf_pages, a_page_is_found_by_its_name_in_any_letter_case)
     conf_free(conf);
 }
 
-Test(conf_pages, pages_are_the_same_if_only_their_lines_moved)
+Test(conf_pages, comparing_pages_ignores_line_numbers)
 {
     static const char *const others[] = {
         "[page p]\ncounter = a A\ntitle = t\n[page q]\ncounter = c\n",
@@ -219,9 +221,9 @@ Test(conf_pages, pages_are_the_same_if_only_their_lines_moved)
         "[page p]\ncounter = a A\ntitle = T\n",
     };
     struct conf *conf =
-        parsed(WEB "[page p]\ncounter = a A\ntitle = T\n[page q]\ncounter = c\n");
+        parse(WEB "[page p]\ncounter = a A\ntitle = T\n[page q]\ncounter = c\n");
     struct conf *same =
-        parsed(WEB "\n[page p]\ntitle = T\n\ncounter = a A\n[page q]\ncounter = c\n");
+        parse(WEB "\n[page p]\ntitle = T\n\ncounter = a A\n[page q]\ncounter = c\n");
 
     cr_expect(conf_pages_equal(&conf->pages, &same->pages));
     conf_free(same);
@@ -230,16 +232,16 @@ Test(conf_pages, pages_are_the_same_if_only_their_lines_moved)
         struct conf *other;
 
         snprintf(text, sizeof text, WEB "%s", others[i]);
-        other = parsed(text);
+        other = parse(text);
         cr_expect_not(conf_pages_equal(&conf->pages, &other->pages), "%s", others[i]);
         conf_free(other);
     }
     conf_free(conf);
 }
 
-Test(conf_pages, a_page_that_nobody_can_open_is_a_warning)
+Test(conf_pages, a_page_without_a_web_listener_gives_a_warning)
 {
-    struct conf *conf = parsed("[node]\nname = n\nstate = s\n[page p]\ncounter = a\n");
+    struct conf *conf = parse("[node]\nname = n\nstate = s\n[page p]\ncounter = a\n");
 
     cr_expect_str_eq(
         conf->warning.text,
@@ -263,9 +265,9 @@ static void list_page(void *user, const struct conf_value *value)
             "%u [%s] %s = %s\n", value->line, value->section, value->name, value->value);
 }
 
-Test(conf_pages, the_listing_has_each_counter_and_each_setting)
+Test(conf_pages, conf_each_lists_every_counter_and_setting)
 {
-    struct conf *conf = parsed(WEB "[page p]\ncounter = a A b\ngoal = 7\n");
+    struct conf *conf = parse(WEB "[page p]\ncounter = a A b\ngoal = 7\n");
     struct listing listing = {.len = 0};
 
     conf_each(conf, list_page, &listing);

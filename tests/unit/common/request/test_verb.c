@@ -1,11 +1,12 @@
-/* A question is the same wherever people write it, and so is what is refused. */
+/* tests/unit/common/request/test_verb.c: Tests that requests are parsed and validated
+ * alike in calls, in tallyctl and in the JSON API. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/request/verb.h"
 
-static struct msg_request ask;
+static struct msg_request request;
 static char error[VERB_ERROR_SIZE];
 
 static struct voter_text text_of(const char *text)
@@ -13,64 +14,68 @@ static struct voter_text text_of(const char *text)
     return (struct voter_text){.at = text, .len = strlen(text), .from = VOTER_FROM_USER};
 }
 
-/* Give a count of hits this option, and `once` where the vote needs it. */
-static bool read_with(enum verb_context place, enum verb_option option, const char *text)
+/* Parses a count of "hits" with the given option into `request`. The option `vote`
+ * requires `once`, so that is added for it. */
+static bool parse_count(enum verb_context context, enum verb_option option,
+                        const char *text)
 {
     struct verb_args given = {.name = text_of("hits")};
 
     if (option == VERB_OPTION_VOTE)
         given.option[VERB_OPTION_ONCE] = text_of("+4930123");
     given.option[option] = text_of(text);
-    return verb_parse_request(&verb_specs[VERB_COUNT], place, &given, &ask, error);
+    return verb_parse_request(&verb_specs[VERB_COUNT], context, &given, &request, error);
 }
 
-Test(verb, what_is_not_given_is_a_count_of_one_without_a_ceiling)
+Test(verb, the_default_is_a_count_of_one_with_no_maximum)
 {
     struct verb_args given = {.name = text_of("hits")};
 
     cr_assert(
-        verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &ask, error),
+        verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &request, error),
         "%s", error);
-    cr_expect(ask.verb == VERB_COUNT && ask.amount == 1 && ask.max == -1);
-    cr_expect(!ask.votes && !ask.waits && !ask.late_provisional && !ask.late_fails);
-    cr_expect(id_is_zero(&ask.id));
+    cr_expect(request.verb == VERB_COUNT && request.amount == 1 && request.max == -1);
+    cr_expect(!request.votes && !request.waits && !request.late_provisional &&
+              !request.late_fails);
+    cr_expect(id_is_zero(&request.id));
 }
 
-Test(verb, each_option_reaches_the_question)
+Test(verb, each_option_is_stored_in_the_request)
 {
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_BY, "2147483647") &&
-              ask.amount == INT32_MAX);
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_ID, "order-7") && !id_is_zero(&ask.id));
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_TAG, "web") && ask.tag_len == 3);
-    cr_assert(read_with(VERB_IN_CALL, VERB_OPTION_WAIT, "3s") && ask.waits &&
-              ask.wait_ms == 3000);
-    cr_assert(read_with(VERB_IN_CALL, VERB_OPTION_WAIT, "9999h") &&
-              ask.wait_ms == UINT32_MAX);
-    cr_assert(read_with(VERB_IN_CALL, VERB_OPTION_LATE, "fail") && ask.late_fails);
-    cr_assert(read_with(VERB_IN_CALL, VERB_OPTION_LATE, "provisional") &&
-              ask.late_provisional);
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_ONCE, "+4930123") && ask.votes);
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_BY, "2147483647") &&
+              request.amount == INT32_MAX);
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_ID, "order-7") &&
+              !id_is_zero(&request.id));
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_TAG, "web") && request.tag_len == 3);
+    cr_assert(parse_count(VERB_IN_CALL, VERB_OPTION_WAIT, "3s") && request.waits &&
+              request.wait_ms == 3000);
+    cr_assert(parse_count(VERB_IN_CALL, VERB_OPTION_WAIT, "9999h") &&
+              request.wait_ms == UINT32_MAX);
+    cr_assert(parse_count(VERB_IN_CALL, VERB_OPTION_LATE, "fail") && request.late_fails);
+    cr_assert(parse_count(VERB_IN_CALL, VERB_OPTION_LATE, "provisional") &&
+              request.late_provisional);
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_ONCE, "+4930123") && request.votes);
 }
 
-Test(verb, a_voter_is_another_one_in_another_vote)
+Test(verb, the_voter_id_depends_on_the_vote)
 {
     struct id final;
 
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_VOTE, "final"), "%s", error);
-    final = ask.voter;
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_VOTE, "semifinal"));
-    cr_expect(!id_equal(&final, &ask.voter));
-    cr_assert(read_with(VERB_IN_CTL, VERB_OPTION_VOTE, "final"));
-    cr_expect(id_equal(&final, &ask.voter));
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_VOTE, "final"), "%s", error);
+    final = request.voter;
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_VOTE, "semifinal"));
+    cr_expect(!id_equal(&final, &request.voter));
+    cr_assert(parse_count(VERB_IN_CTL, VERB_OPTION_VOTE, "final"));
+    cr_expect(id_equal(&final, &request.voter));
 }
 
-Test(verb, a_mistake_is_told_as_people_write_options_in_that_place)
+Test(verb, errors_show_the_option_in_the_syntax_of_its_context)
 {
     static const struct {
-        enum verb_context place;
+        enum verb_context context;
         enum verb_option option;
-        const char *given, *said;
-    } wrong[] = {
+        const char *given, *message;
+    } cases[] = {
         {VERB_IN_CALL, VERB_OPTION_BY, "0",
          "by=0: expected a number from 1 to 2147483647; tallyctl add takes counts back"},
         {VERB_IN_CTL, VERB_OPTION_BY, "0",
@@ -87,24 +92,24 @@ Test(verb, a_mistake_is_told_as_people_write_options_in_that_place)
          "--id: expected a text that no other count of this counter has"},
     };
 
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        cr_expect(!read_with(wrong[i].place, wrong[i].option, wrong[i].given));
-        cr_expect_str_eq(error, wrong[i].said);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        cr_expect(!parse_count(cases[i].context, cases[i].option, cases[i].given));
+        cr_expect_str_eq(error, cases[i].message);
     }
 }
 
-Test(verb, a_vote_needs_somebody_who_votes)
+Test(verb, the_vote_option_requires_once)
 {
     struct verb_args given = {.name = text_of("hits"),
                               .option[VERB_OPTION_VOTE] = text_of("final")};
 
-    cr_assert(
-        !verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &ask, error));
+    cr_assert(!verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, &given, &request,
+                                  error));
     cr_expect_str_eq(error,
                      "--vote final: this needs once, which says who is counted once");
 }
 
-Test(verb, usage_has_each_option_that_a_step_takes)
+Test(verb, usage_lists_every_option_that_a_step_accepts)
 {
     char usage[VERB_USAGE_SIZE], option[32];
 
@@ -119,8 +124,8 @@ Test(verb, usage_has_each_option_that_a_step_takes)
     cr_expect_str_eq(usage, "get [COUNTER] [of=KEY]");
 }
 
-/* deploy/SCRIPTS.md has the usage that a mistake in a step shows. */
-Test(verb, the_page_about_scripts_has_the_same_usage)
+/* deploy/SCRIPTS.md must contain the usage line that an invalid count step prints. */
+Test(verb, the_documented_usage_matches)
 {
     static char page[65536];
     char usage[VERB_USAGE_SIZE];
@@ -133,7 +138,7 @@ Test(verb, the_page_about_scripts_has_the_same_usage)
     cr_expect_not_null(strstr(page, usage), "%s", usage);
 }
 
-Test(verb, a_note_is_read_with_its_key_and_its_end)
+Test(verb, remember_parses_its_key_expiry_and_condition)
 {
     struct verb_args given = {.name = text_of("agent"),
                               .value = text_of("201"),
@@ -141,20 +146,21 @@ Test(verb, a_note_is_read_with_its_key_and_its_end)
                               .option[VERB_OPTION_FOR] = text_of("30d"),
                               .option[VERB_OPTION_IF] = text_of("")};
 
-    cr_assert(
-        verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &given, &ask, error),
-        "%s", error);
-    cr_expect(ask.text.len == 3 && ask.of.len == 10 && ask.compares && ask.old.len == 0);
-    cr_expect_arr_eq(ask.of.bytes, "4930123456", 10);
-    cr_expect_eq(ask.for_ms, UINT64_C(30) * 86400000);
+    cr_assert(verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &given,
+                                 &request, error),
+              "%s", error);
+    cr_expect(request.text.len == 3 && request.of.len == 10 && request.compares &&
+              request.old.len == 0);
+    cr_expect_arr_eq(request.of.bytes, "4930123456", 10);
+    cr_expect_eq(request.for_ms, UINT64_C(30) * 86400000);
 }
 
-/* What callers and dialplans cannot read again is not stored. */
-Test(verb, a_note_that_nobody_could_read_is_refused)
+/* A note must not be stored if no caller or dialplan could read it back. */
+Test(verb, an_unusable_note_is_rejected)
 {
     static const struct {
-        const char *name, *value, *of, *lasts, *said;
-    } wrong[] = {
+        const char *name, *value, *of, *duration, *message;
+    } cases[] = {
         {"a b", "1", NULL, NULL, "a b: expected a note's name"},
         {"CHANNEL", "1", NULL, NULL, "CHANNEL: Asterisk has a variable of this name"},
         {"ASTVARLIBDIR", "1", NULL, NULL, "ASTVARLIBDIR: Asterisk has a variable"},
@@ -166,23 +172,24 @@ Test(verb, a_note_that_nobody_could_read_is_refused)
         {"a", "1", NULL, "99999999999d", "--for 99999999999d: expected a duration"},
     };
 
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        struct verb_args given = {.name = text_of(wrong[i].name),
-                                  .value = text_of(wrong[i].value)};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct verb_args given = {.name = text_of(cases[i].name),
+                                  .value = text_of(cases[i].value)};
 
-        if (wrong[i].of != NULL)
-            given.option[VERB_OPTION_OF] = text_of(wrong[i].of);
-        if (wrong[i].lasts != NULL)
-            given.option[VERB_OPTION_FOR] = text_of(wrong[i].lasts);
+        if (cases[i].of != NULL)
+            given.option[VERB_OPTION_OF] = text_of(cases[i].of);
+        if (cases[i].duration != NULL)
+            given.option[VERB_OPTION_FOR] = text_of(cases[i].duration);
         cr_expect(!verb_parse_request(&verb_specs[VERB_REMEMBER], VERB_IN_CTL, &given,
-                                      &ask, error),
+                                      &request, error),
                   "%zu", i);
-        cr_expect_eq(strncmp(error, wrong[i].said, strlen(wrong[i].said)), 0, "%s",
+        cr_expect_eq(strncmp(error, cases[i].message, strlen(cases[i].message)), 0, "%s",
                      error);
     }
 }
 
-/* A team's name may look like a variable. */
+/* A key such as the team name SALES_EN is valid, although it looks like the name of a
+ * variable. */
 Test(verb, a_key_may_be_any_other_text)
 {
     static const char *const keys[] = {"8001", "SALES_EN", "on", "anna@example.org"};
@@ -191,10 +198,10 @@ Test(verb, a_key_may_be_any_other_text)
         struct verb_args given = {.name = text_of("a"),
                                   .option[VERB_OPTION_OF] = text_of(keys[i])};
 
-        cr_assert(verb_parse_request(&verb_specs[VERB_RECALL], VERB_IN_CTL, &given, &ask,
-                                     error),
+        cr_assert(verb_parse_request(&verb_specs[VERB_RECALL], VERB_IN_CTL, &given,
+                                     &request, error),
                   "%s", error);
-        cr_expect(ask.of.len == strlen(keys[i]) &&
-                  memcmp(ask.of.bytes, keys[i], ask.of.len) == 0);
+        cr_expect(request.of.len == strlen(keys[i]) &&
+                  memcmp(request.of.bytes, keys[i], request.of.len) == 0);
     }
 }

@@ -1,28 +1,28 @@
-/* tests/unit/common/request/test_voter.c: who is somebody, who is nobody, and what is the same for everybody. */
+/* tests/unit/common/request/test_voter.c: Tests classifying the values of once= and id=
+ * as known, anonymous or constant, and the ids derived from them. */
 #include "common/request/voter.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-static struct voter_ids names;
+static struct voter_ids ids;
 
-static enum voter_kind read_as(enum voter_use use, const char *text,
-                               enum voter_source from)
+static enum voter_kind parse(enum voter_use use, const char *text, enum voter_source from)
 {
     const struct voter_text given = {.at = text, .len = strlen(text), .from = from};
 
-    return voter_parse(use, "final", 5, &given, &names);
+    return voter_parse(use, "final", 5, &given, &ids);
 }
 
 static void expect_kind(enum voter_use use, const char *text, enum voter_source from,
                         enum voter_kind kind)
 {
-    enum voter_kind found = read_as(use, text, from);
+    enum voter_kind found = parse(use, text, from);
 
     cr_expect_eq(found, kind, "'%s' from %d: %d", text, (int)from, (int)found);
 }
 
-Test(voter, is_one_whether_he_calls_or_writes)
+Test(voter, a_phone_number_has_one_id_in_any_format_and_from_any_source)
 {
     static const char *const same[] = {
         "+49301234567",       "+49 30 1234567",
@@ -33,14 +33,15 @@ Test(voter, is_one_whether_he_calls_or_writes)
 
     for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_CALLER, VOTER_KNOWN);
-        cr_expect(id_equal(&names.id, &id), "%s", same[i]);
+        cr_expect(id_equal(&ids.id, &id), "%s", same[i]);
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_USER, VOTER_KNOWN);
-        cr_expect(id_equal(&names.id, &id), "%s", same[i]);
+        cr_expect(id_equal(&ids.id, &id), "%s", same[i]);
     }
 }
 
-/* Earlier versions hashed what they were given. */
-Test(voter, is_also_known_by_what_earlier_versions_made_of_his_number)
+/* Earlier releases hashed the text without normalizing it, so existing votes may be
+ * recorded under any spelling. */
+Test(voter, the_ids_used_by_earlier_releases_are_included)
 {
     static const char *const before[] = {"+49 30 1234567", "+49301234567",
                                          "0049301234567", "49301234567"};
@@ -48,16 +49,16 @@ Test(voter, is_also_known_by_what_earlier_versions_made_of_his_number)
     expect_kind(VOTER_ONCE, before[0], VOTER_FROM_CALLER, VOTER_KNOWN);
     for (size_t i = 0; i < sizeof before / sizeof *before; i++) {
         const struct id id = id_of_voter("final", 5, before[i], strlen(before[i]));
-        bool found = id_equal(&id, &names.id);
+        bool found = id_equal(&id, &ids.id);
 
-        for (size_t j = 0; j < names.count; j++)
-            found = found || id_equal(&id, &names.spelling[j]);
+        for (size_t j = 0; j < ids.count; j++)
+            found = found || id_equal(&id, &ids.spelling[j]);
         cr_expect(found, "%s", before[i]);
     }
 }
 
-/* A program reads them out of a file of Windows. */
-Test(voter, is_the_same_with_blanks_or_a_line_s_end_around_the_name)
+/* An API client may read the names from a file with CRLF line endings. */
+Test(voter, whitespace_around_a_name_is_ignored)
 {
     static const char *const same[][2] = {{"anna\r", "anna"}, {" anna ", "anna"}};
     struct id id;
@@ -67,14 +68,14 @@ Test(voter, is_the_same_with_blanks_or_a_line_s_end_around_the_name)
 
         id = id_of_voter("final", 5, same[i][1], strlen(same[i][1]));
         expect_kind(VOTER_ONCE, same[i][0], VOTER_FROM_USER, VOTER_KNOWN);
-        cr_expect(id_equal(&names.id, &id) && id_equal(&names.spelling[0], &before));
+        cr_expect(id_equal(&ids.id, &id) && id_equal(&ids.spelling[0], &before));
     }
     expect_kind(VOTER_ONCE, "+49301234567\r", VOTER_FROM_USER, VOTER_KNOWN);
     id = id_of_voter("final", 5, "49301234567", 11);
-    cr_expect(id_equal(&names.id, &id));
+    cr_expect(id_equal(&ids.id, &id));
 }
 
-Test(voter, with_a_name_keeps_it)
+Test(voter, a_name_that_is_not_a_phone_number_is_hashed_unchanged)
 {
     static const char *const others[] = {"anna",
                                          "Anna",
@@ -89,38 +90,38 @@ Test(voter, with_a_name_keeps_it)
         const struct id id = id_of_voter("final", 5, others[i], strlen(others[i]));
 
         expect_kind(VOTER_ONCE, others[i], VOTER_FROM_USER, VOTER_KNOWN);
-        cr_expect(id_equal(&names.id, &id) && names.count == 0, "%s", others[i]);
+        cr_expect(id_equal(&ids.id, &id) && ids.count == 0, "%s", others[i]);
     }
 }
 
-Test(voter, is_nobody_without_a_number)
+Test(voter, a_missing_or_withheld_number_is_anonymous)
 {
-    static const char *const nobody[] = {"",
-                                         " ",
-                                         "anonymous",
-                                         "Anonymous",
-                                         "unknown",
-                                         "<unknown>",
-                                         "withheld",
-                                         "Blocked",
-                                         "Out of Area",
-                                         "NO CALLER ID",
-                                         "0000000000",
-                                         "+266696687",
-                                         "sip:anonymous@anonymous.invalid",
-                                         "unavailable@unknown.invalid",
-                                         "\"Anonymous\" <anonymous>",
-                                         "asterisk",
-                                         "undefined"};
+    static const char *const anonymous[] = {"",
+                                            " ",
+                                            "anonymous",
+                                            "Anonymous",
+                                            "unknown",
+                                            "<unknown>",
+                                            "withheld",
+                                            "Blocked",
+                                            "Out of Area",
+                                            "NO CALLER ID",
+                                            "0000000000",
+                                            "+266696687",
+                                            "sip:anonymous@anonymous.invalid",
+                                            "unavailable@unknown.invalid",
+                                            "\"Anonymous\" <anonymous>",
+                                            "asterisk",
+                                            "undefined"};
 
-    for (size_t i = 0; i < sizeof nobody / sizeof *nobody; i++) {
-        expect_kind(VOTER_ONCE, nobody[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
-        expect_kind(VOTER_ONCE, nobody[i], VOTER_FROM_USER, VOTER_ANONYMOUS);
-        expect_kind(VOTER_ID, nobody[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
+    for (size_t i = 0; i < sizeof anonymous / sizeof *anonymous; i++) {
+        expect_kind(VOTER_ONCE, anonymous[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
+        expect_kind(VOTER_ONCE, anonymous[i], VOTER_FROM_USER, VOTER_ANONYMOUS);
+        expect_kind(VOTER_ID, anonymous[i], VOTER_FROM_CALLER, VOTER_ANONYMOUS);
     }
 }
 
-Test(voter, is_not_made_of_a_variable_s_name_or_a_word_that_all_callers_share)
+Test(voter, a_variable_name_or_a_boolean_is_a_constant)
 {
     static const char *const same[] = {
         "UNIQUEID",   "uniqueid", "CALL_ID",   "CALLERID(num)", "callerid(num)",
@@ -130,16 +131,16 @@ Test(voter, is_not_made_of_a_variable_s_name_or_a_word_that_all_callers_share)
     for (size_t i = 0; i < sizeof same / sizeof *same; i++) {
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_USER, VOTER_CONSTANT);
         expect_kind(VOTER_ID, same[i], VOTER_FROM_USER, VOTER_CONSTANT);
-        /* A caller may have such a name. */
+        /* Caller data is never treated as a typo: a caller may really have this name. */
         expect_kind(VOTER_ONCE, same[i], VOTER_FROM_CALLER, VOTER_KNOWN);
     }
-    /* An account may have this number. */
+    /* Unlike "yes" and "TRUE", "1" is not a constant: it may be an account number. */
     expect_kind(VOTER_ONCE, "1", VOTER_FROM_USER, VOTER_KNOWN);
     expect_kind(VOTER_ID, "1", VOTER_FROM_USER, VOTER_KNOWN);
 }
 
-/* Orders and vouchers are no telephone numbers. */
-Test(voter, ids_of_requests_differ_when_their_digits_do)
+/* Order and voucher numbers must not be normalized as if they were phone numbers. */
+Test(voter, request_ids_are_not_normalized)
 {
     static const char *const texts[] = {"0012345678", "12345678", "123-45678", "0", "000",
                                         "ORDER-1042", "ABCDEF",   "ARGENTINA"};
@@ -148,6 +149,6 @@ Test(voter, ids_of_requests_differ_when_their_digits_do)
         const struct id id = id_of_text("final", 5, texts[i], strlen(texts[i]));
 
         expect_kind(VOTER_ID, texts[i], VOTER_FROM_USER, VOTER_KNOWN);
-        cr_expect(id_equal(&names.id, &id) && names.count == 0, "%s", texts[i]);
+        cr_expect(id_equal(&ids.id, &id) && ids.count == 0, "%s", texts[i]);
     }
 }

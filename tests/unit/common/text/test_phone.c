@@ -1,10 +1,12 @@
-/* tests/unit/common/text/test_phone.c: one phone has one number, however networks and people write it. */
+/* tests/unit/common/text/test_phone.c: Tests that all ways of writing a phone number
+ * normalize to the same digits. */
 #include "common/text/phone.h"
 
 #include <criterion/criterion.h>
 #include <string.h>
 
-/* number: NULL if the text is no phone's; "" if it is hidden. */
+/* Checks that `text` normalizes to `number`. Pass NULL to expect that it is not a phone
+ * number, or "" to expect a withheld number. */
 static void expect_number(unsigned country, const char *text, const char *number)
 {
     char read[PHONE_SIZE] = "";
@@ -19,7 +21,7 @@ static void expect_number(unsigned country, const char *text, const char *number
         cr_expect_str_eq(read, number, "%s", text);
 }
 
-Test(phone, has_one_number_with_a_plus_with_00_and_with_neither)
+Test(phone, international_prefixes_and_punctuation_are_normalized)
 {
     static const char *const same[] = {
         "+49301234567",
@@ -32,16 +34,16 @@ Test(phone, has_one_number_with_a_plus_with_00_and_with_neither)
         "+49 (0)30 1234567",
         "0049 (0) 30 1234567",
         "+49.30.123.45.67",
-        "+49\302\24030\342\200\2571234567",       /* with blanks that do not break, */
-        "\342\200\252+49 30 1234567\342\200\254", /* as some address books copy it, */
-        "+49 30 123\342\200\2234567" /* and with a dash */};
+        "+49\302\24030\342\200\2571234567",       /* non-breaking spaces */
+        "\342\200\252+49 30 1234567\342\200\254", /* bidi marks from address books */
+        "+49 30 123\342\200\2234567" /* en dash */};
 
     for (size_t i = 0; i < sizeof same / sizeof *same; i++)
         expect_number(0, same[i], "49301234567");
 }
 
-/* Trunks send national numbers with the country's prefix or without it. */
-Test(phone, has_one_number_with_and_without_the_code_of_its_country)
+/* Trunks send national numbers both with and without the country calling code. */
+Test(phone, national_numbers_get_the_country_code)
 {
     static const struct {
         unsigned country;
@@ -65,7 +67,7 @@ Test(phone, has_one_number_with_and_without_the_code_of_its_country)
         expect_number(cases[i].country, cases[i].text, cases[i].number);
 }
 
-Test(phone, is_hidden_behind_zeros_and_words_that_are_typed_on_its_keys)
+Test(phone, zeros_and_keypad_spellings_of_anonymous_or_restricted_are_hidden)
 {
     static const char *const hidden[] = {"0",          "00",         "0000000000",
                                          "+0000000",   "+490000000", "+10000000000",
@@ -74,11 +76,11 @@ Test(phone, is_hidden_behind_zeros_and_words_that_are_typed_on_its_keys)
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
         expect_number(0, hidden[i], "");
     expect_number(1, "000 000 0000", "");
-    expect_number(1, "7378742833", "17378742833");   /* a phone in Texas */
-    expect_number(351, "266696687", "351266696687"); /* and one in Portugal */
+    expect_number(1, "7378742833", "17378742833");   /* a real number in Texas */
+    expect_number(351, "266696687", "351266696687"); /* a real number in Portugal */
 }
 
-Test(phone, of_the_house_and_other_names_stay_as_they_are)
+Test(phone, extensions_and_names_are_not_phone_numbers)
 {
     static const char *const others[] = {"",
                                          "100",
@@ -98,7 +100,7 @@ Test(phone, of_the_house_and_other_names_stay_as_they_are)
         expect_number(49, others[i], NULL);
 }
 
-Test(phone, has_the_same_number_in_each_way_in_which_it_is_spelled)
+Test(phone, every_generated_spelling_parses_to_the_same_number)
 {
     static const struct {
         unsigned country;
@@ -117,7 +119,7 @@ Test(phone, has_the_same_number_in_each_way_in_which_it_is_spelled)
     }
 }
 
-Test(phone, codes_of_countries_are_known)
+Test(phone, only_assigned_country_codes_exist)
 {
     cr_expect(phone_country_exists(1) && phone_country_exists(49) &&
               phone_country_exists(998));

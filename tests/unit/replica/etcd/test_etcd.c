@@ -1,4 +1,5 @@
-/* tests/unit/replica/etcd/test_etcd.c: what becomes of requests to servers that are slow, break off, lie or are gone. */
+/* tests/unit/replica/etcd/test_etcd.c: Tests the etcd client against mock servers that
+ * are slow, drop connections, send bad responses or are down. */
 #include <criterion/criterion.h>
 #include <netdb.h>
 #include <stdlib.h>
@@ -11,22 +12,23 @@
 #include "replica/etcd/etcd.h"
 #include "tests/lib/http_server.h"
 
-#define HEADER "\"header\":{\"cluster_id\":\"3\",\"revision\":\"7\",\"raft_term\":\"2\"}"
-#define GOOD   "{" HEADER ",\"succeeded\":true}"
+#define HEADER       "\"header\":{\"cluster_id\":\"3\",\"revision\":\"7\",\"raft_term\":\"2\"}"
+#define SUCCESS_BODY "{" HEADER ",\"succeeded\":true}"
 
-enum { LIMIT_MS = 5000, SHORT_MS = 100, NAMES_MS = 1500 };
+enum { TIMEOUT_MS = 5000, SHORT_TIMEOUT_MS = 100, DNS_DELAY_MS = 1500 };
 
 static uv_loop_t loop;
 static struct http_server first, second;
 static struct etcd_config config;
 static struct etcd *etcd;
-static const struct kv_request nothing = {.kind = KV_TXN};
+static const struct kv_request empty_txn = {.kind = KV_TXN};
 
-static unsigned answers[KV_UNKNOWN + 1], logins, ignored;
+static unsigned outcomes[KV_UNKNOWN + 1], logins, ignored;
 static const char *version;
-static uint64_t later_ms;
+static uint64_t clock_offset_ms;
 
-/* The tests' clock can be put forward. It takes the place of common/base/clock.c. */
+/* These functions replace common/base/clock.c, so that tests can advance the monotonic
+ * clock through clock_offset_ms. */
 static uint64_t now_us(clockid_t clock)
 {
     struct timespec now;
@@ -37,7 +39,7 @@ static uint64_t now_us(clockid_t clock)
 
 uint64_t clock_mono_us(void)
 {
-    return now_us(CLOCK_MONOTONIC) + later_ms * 1000;
+    return now_us(CLOCK_MONOTONIC) + clock_offset_ms * 1000;
 }
 
 uint64_t clock_mono_ms(void)
@@ -50,11 +52,11 @@ uint64_t clock_wall_ms(void)
     return now_us(CLOCK_REALTIME) / 1000;
 }
 
-/* libcurl looks names up with this one. DNS is slow, and knows nothing. */
+/* Overrides the resolver that libcurl uses: every lookup fails after DNS_DELAY_MS. */
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **found)
 {
-    const struct timespec slow = {NAMES_MS / 1000, NAMES_MS % 1000 * 1000000L};
+    const struct timespec slow = {DNS_DELAY_MS / 1000, DNS_DELAY_MS % 1000 * 1000000L};
 
     (void)name;
     (void)service;
@@ -64,32 +66,32 @@ int getaddrinfo(const char *name, const char *service, const struct addrinfo *hi
     return EAI_NONAME;
 }
 
-static void count_answer(void *arg, const struct kv_response *answer)
+static void count_outcome(void *arg, const struct kv_response *response)
 {
     (void)arg;
-    answers[answer->outcome]++;
+    outcomes[response->outcome]++;
 }
 
-static void ask(uint64_t limit_ms)
+static void send_request(uint64_t timeout_ms)
 {
-    cr_assert_eq(etcd_send(etcd, &nothing, limit_ms, count_answer, NULL), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &empty_txn, timeout_ms, count_outcome, NULL), ERR_OK);
 }
 
-/* Ask, and wait for the answer. */
-static void expect(uint64_t limit_ms, enum kv_outcome outcome)
+/* Sends an empty transaction, waits for the response, and checks its outcome. */
+static void expect_outcome(uint64_t timeout_ms, enum kv_outcome outcome)
 {
-    memset(answers, 0, sizeof answers);
-    ask(limit_ms);
+    memset(outcomes, 0, sizeof outcomes);
+    send_request(timeout_ms);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[outcome], 1, "%s", etcd_health(etcd).message);
+    cr_assert_eq(outcomes[outcome], 1, "%s", etcd_health(etcd).message);
 }
 
-static void expect_trouble(enum etcd_error trouble)
+static void expect_error(enum etcd_error error)
 {
-    cr_assert_eq(etcd_health(etcd).error, trouble, "%s", etcd_health(etcd).message);
+    cr_assert_eq(etcd_health(etcd).error, error, "%s", etcd_health(etcd).message);
 }
 
-static void begin(void)
+static void set_up(void)
 {
     log_init("test", LOG_LEVEL_NONE);
     version = "{\"etcdserver\":\"3.4.23\"}";
@@ -102,19 +104,20 @@ static void open_etcd(void)
     cr_assert_eq(etcd_new(&config, &etcd), ERR_OK);
 }
 
-/* One or two servers that answer like this. */
-static void serve(http_answer *from_first, http_answer *from_second)
+/* Starts one or two mock servers with the given handlers, and creates a client for them.
+ * second_handler may be NULL. */
+static void start_servers(http_answer *first_handler, http_answer *second_handler)
 {
-    http_server_start(&first, &loop, from_first);
+    http_server_start(&first, &loop, first_handler);
     config.endpoints[config.endpoint_count++] = first.url;
-    if (from_second != NULL) {
-        http_server_start(&second, &loop, from_second);
+    if (second_handler != NULL) {
+        http_server_start(&second, &loop, second_handler);
         config.endpoints[config.endpoint_count++] = second.url;
     }
     open_etcd();
 }
 
-static void end(void)
+static void tear_down(void)
 {
     if (etcd != NULL) {
         etcd_free(etcd);
@@ -123,44 +126,46 @@ static void end(void)
     etcd = NULL;
 }
 
-TestSuite(etcd, .init = begin, .fini = end, .timeout = 60);
+TestSuite(etcd, .init = set_up, .fini = tear_down, .timeout = 60);
 
-/* ---- servers ---- */
+/* ---- mock servers ---- */
 
-static bool asks_for(const struct http_request *request, const char *path)
+static bool request_matches(const struct http_request *request, const char *path)
 {
     return strstr(request->head, path) != NULL;
 }
 
-/* The part that all but the worst servers have. */
-static bool tell_version(struct http_client *client, const struct http_request *request)
+/* Responds to GET /version, as most mock servers do. Returns false for any other
+ * request. */
+static bool handle_version(struct http_client *client, const struct http_request *request)
 {
-    bool asked = asks_for(request, "GET /version ");
+    bool matches = request_matches(request, "GET /version ");
 
-    if (asked)
+    if (matches)
         http_reply(client, 200, version);
-    return asked;
+    return matches;
 }
 
-static void do_well(struct http_client *client, const struct http_request *request)
+static void respond_ok(struct http_client *client, const struct http_request *request)
 {
-    if (!tell_version(client, request))
-        http_reply(client, 200, GOOD);
+    if (!handle_version(client, request))
+        http_reply(client, 200, SUCCESS_BODY);
 }
 
-static void drip(struct http_client *client, const struct http_request *request)
+static void respond_slowly(struct http_client *client, const struct http_request *request)
 {
-    if (!tell_version(client, request))
-        http_reply_slowly(client, 200, GOOD);
+    if (!handle_version(client, request))
+        http_reply_slowly(client, 200, SUCCESS_BODY);
 }
 
-static void say_nothing(struct http_client *client, const struct http_request *request)
+static void never_respond(struct http_client *client, const struct http_request *request)
 {
     (void)client;
-    ignored += asks_for(request, "POST /v3/kv/txn ");
+    ignored += request_matches(request, "POST /v3/kv/txn ");
 }
 
-static void flood(struct http_client *client, const struct http_request *request)
+static void respond_endlessly(struct http_client *client,
+                              const struct http_request *request)
 {
     (void)request;
     http_reply_endlessly(client);
@@ -168,24 +173,25 @@ static void flood(struct http_client *client, const struct http_request *request
 
 static void hang_up(struct http_client *client, const struct http_request *request)
 {
-    if (!tell_version(client, request))
+    if (!handle_version(client, request))
         http_hang_up(client);
 }
 
-static void know_no_path(struct http_client *client, const struct http_request *request)
+static void respond_not_found(struct http_client *client,
+                              const struct http_request *request)
 {
-    if (!tell_version(client, request))
+    if (!handle_version(client, request))
         http_reply(client, 404, "404 page not found\n");
 }
 
-/* Each login brings another token, and only the last one is good. */
-static void want_token(struct http_client *client, const struct http_request *request)
+/* Issues a new token at each login, and accepts only the latest one. */
+static void require_token(struct http_client *client, const struct http_request *request)
 {
     char text[64];
 
-    if (tell_version(client, request))
+    if (handle_version(client, request))
         return;
-    if (asks_for(request, "POST /v3/auth/authenticate ")) {
+    if (request_matches(request, "POST /v3/auth/authenticate ")) {
         cr_assert_str_eq(request->body, "{\"name\":\"tally\",\"password\":\"secret\"}");
         snprintf(text, sizeof text, "{\"token\":\"t%u.\"}", ++logins);
         http_reply(client, 200, text);
@@ -193,275 +199,277 @@ static void want_token(struct http_client *client, const struct http_request *re
     }
     snprintf(text, sizeof text, "Authorization: t%u.", logins);
     if (strstr(request->head, text) != NULL)
-        http_reply(client, 200, GOOD);
+        http_reply(client, 200, SUCCESS_BODY);
     else
         http_reply(client, 401,
                    "{\"message\":\"etcdserver: invalid auth token\",\"code\":16}");
 }
 
-static void permit_nothing(struct http_client *client, const struct http_request *request)
+static void deny_permission(struct http_client *client,
+                            const struct http_request *request)
 {
-    if (!tell_version(client, request))
+    if (!handle_version(client, request))
         http_reply(client, 403,
                    "{\"message\":\"etcdserver: permission denied\",\"code\":7}");
 }
 
-static void want_password(struct http_client *client, const struct http_request *request)
+static void reject_password(struct http_client *client,
+                            const struct http_request *request)
 {
-    if (!tell_version(client, request))
+    if (!handle_version(client, request))
         http_reply(client, 400,
                    "{\"message\":\"etcdserver: authentication failed\",\"code\":3}");
 }
 
-/* ---- answers ---- */
+/* ---- normal responses ---- */
 
-Test(etcd, an_answer_in_pieces_is_one_answer)
+Test(etcd, a_fragmented_response_is_reassembled)
 {
-    serve(drip, NULL);
-    expect(LIMIT_MS, KV_OK);
+    start_servers(respond_slowly, NULL);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_gt(etcd_health(etcd).latency_us, 5000);
 }
 
-Test(etcd, connections_are_used_again)
+Test(etcd, connections_are_reused)
 {
-    serve(do_well, NULL);
+    start_servers(respond_ok, NULL);
     for (int i = 0; i < 20; i++)
-        expect(LIMIT_MS, KV_OK);
-    cr_assert_eq(first.requests, 22); /* and the version, and figures */
+        expect_outcome(TIMEOUT_MS, KV_OK);
+    cr_assert_eq(first.requests, 22); /* 20 transactions, /version and /metrics */
     cr_assert_leq(first.connections, 2);
     cr_assert_str_eq(etcd_health(etcd).version, "3.4.23");
     cr_assert(etcd_health(etcd).reached);
 }
 
-/* As many VPNs drop them, and then no long answer ever comes. */
-Test(etcd, no_large_packets_come_or_go)
+/* Many VPNs silently drop large packets, so a long response would never arrive without
+ * MSS clamping. */
+Test(etcd, the_tcp_segment_size_is_clamped)
 {
-    serve(do_well, NULL);
-    expect(LIMIT_MS, KV_OK);
+    start_servers(respond_ok, NULL);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_expect_leq(first.segment, TCP_MSS_LIMIT);
 }
 
-Test(etcd, requests_can_be_under_way_at_once)
+Test(etcd, several_requests_can_be_in_flight)
 {
-    serve(drip, NULL);
+    start_servers(respond_slowly, NULL);
     for (int i = 0; i < 20; i++)
-        ask(LIMIT_MS);
-    cr_assert_eq(answers[KV_OK], 0, "answered before the loop ran");
+        send_request(TIMEOUT_MS);
+    cr_assert_eq(outcomes[KV_OK], 0, "answered before the loop ran");
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_OK], 20);
+    cr_assert_eq(outcomes[KV_OK], 20);
 }
 
-Test(etcd, a_request_that_is_too_large_is_answered_from_the_loop_and_not_sent)
+Test(etcd, an_oversized_request_fails_asynchronously_and_is_not_sent)
 {
     static struct kv_op ops[KV_OPS_MAX + 1];
     const struct kv_request request = {
         .txn = {.then = ops, .then_count = KV_OPS_MAX + 1}};
 
-    serve(do_well, NULL);
+    start_servers(respond_ok, NULL);
     for (int i = 0; i < 3; i++)
-        cr_assert_eq(etcd_send(etcd, &request, LIMIT_MS, count_answer, NULL), ERR_OK);
-    cr_assert_eq(answers[KV_TOO_LARGE], 0);
+        cr_assert_eq(etcd_send(etcd, &request, TIMEOUT_MS, count_outcome, NULL), ERR_OK);
+    cr_assert_eq(outcomes[KV_TOO_LARGE], 0);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_TOO_LARGE], 3);
+    cr_assert_eq(outcomes[KV_TOO_LARGE], 3);
     cr_assert_eq(first.requests, 0);
 }
 
-static void ask_again(void *arg, const struct kv_response *answer)
+static void send_next(void *arg, const struct kv_response *response)
 {
     unsigned *left = arg;
 
-    count_answer(NULL, answer);
+    count_outcome(NULL, response);
     if (--*left > 0)
-        cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, ask_again, arg), ERR_OK);
+        cr_assert_eq(etcd_send(etcd, &empty_txn, TIMEOUT_MS, send_next, arg), ERR_OK);
 }
 
-Test(etcd, an_answer_can_lead_to_the_next_request)
+Test(etcd, a_response_callback_can_send_the_next_request)
 {
     unsigned left = 10;
 
-    serve(do_well, NULL);
-    cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, ask_again, &left), ERR_OK);
+    start_servers(respond_ok, NULL);
+    cr_assert_eq(etcd_send(etcd, &empty_txn, TIMEOUT_MS, send_next, &left), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_OK], 10);
+    cr_assert_eq(outcomes[KV_OK], 10);
 }
 
-/* ---- bad servers ---- */
+/* ---- failing servers ---- */
 
-Test(etcd,
-     nobody_knows_what_became_of_a_request_that_is_late_and_the_next_endpoint_is_used)
+Test(etcd, a_timeout_has_an_unknown_outcome_and_causes_failover)
 {
-    serve(say_nothing, do_well);
-    expect(SHORT_MS, KV_UNKNOWN);
-    expect_trouble(ETCD_ERR_TIMEOUT);
+    start_servers(never_respond, respond_ok);
+    expect_outcome(SHORT_TIMEOUT_MS, KV_UNKNOWN);
+    expect_error(ETCD_ERR_TIMEOUT);
     cr_assert_not(etcd_health(etcd).reached);
-    expect(LIMIT_MS, KV_OK);
-    expect_trouble(ETCD_ERR_NONE);
-    expect(LIMIT_MS, KV_OK);
+    expect_outcome(TIMEOUT_MS, KV_OK);
+    expect_error(ETCD_ERR_NONE);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_eq(ignored, 1);
     cr_assert_str_eq(etcd_health(etcd).endpoint, second.url);
 }
 
-Test(etcd, several_late_requests_move_on_by_one_endpoint)
+Test(etcd, concurrent_timeouts_fail_over_only_once)
 {
-    serve(say_nothing, do_well);
+    start_servers(never_respond, respond_ok);
     for (int i = 0; i < 4; i++)
-        ask(SHORT_MS);
+        send_request(SHORT_TIMEOUT_MS);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_UNKNOWN], 4);
+    cr_assert_eq(outcomes[KV_UNKNOWN], 4);
     cr_assert_str_eq(etcd_health(etcd).endpoint, second.url);
 }
 
-Test(etcd, an_endless_answer_is_cut_off)
+Test(etcd, an_endless_response_is_cut_off)
 {
-    serve(flood, NULL);
-    expect(30000, KV_UNKNOWN);
+    start_servers(respond_endlessly, NULL);
+    expect_outcome(30000, KV_UNKNOWN);
     cr_assert_not_null(strstr(etcd_health(etcd).message, "too large"));
 }
 
-Test(etcd, a_request_is_sent_once_even_if_a_connection_that_was_kept_breaks)
+Test(etcd, a_request_is_not_resent_when_a_reused_connection_breaks)
 {
     unsigned before;
 
-    serve(do_well, NULL);
-    expect(LIMIT_MS, KV_OK);
+    start_servers(respond_ok, NULL);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     first.answer = hang_up;
     before = first.requests;
-    expect(LIMIT_MS, KV_UNKNOWN);
+    expect_outcome(TIMEOUT_MS, KV_UNKNOWN);
     cr_assert_eq(first.requests, before + 1);
-    expect_trouble(ETCD_ERR_BROKEN);
+    expect_error(ETCD_ERR_BROKEN);
 }
 
-Test(etcd, a_dead_endpoint_surely_has_not_got_the_request)
+Test(etcd, a_refused_connection_means_that_the_request_was_not_applied)
 {
-    http_server_start(&first, &loop, do_well);
-    http_server_start(&second, &loop, do_well);
+    http_server_start(&first, &loop, respond_ok);
+    http_server_start(&second, &loop, respond_ok);
     http_server_stop(&first);
     config.endpoints[0] = first.url;
     config.endpoints[1] = second.url;
     config.endpoint_count = 2;
     open_etcd();
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_REFUSED);
-    expect(LIMIT_MS, KV_OK);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_REFUSED);
+    expect_outcome(TIMEOUT_MS, KV_OK);
 }
 
-Test(etcd, a_gateway_that_is_off_is_told_from_an_old_etcd)
+Test(etcd, a_disabled_gateway_is_distinguished_from_an_old_etcd)
 {
-    serve(know_no_path, NULL);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_GATEWAY);
+    start_servers(respond_not_found, NULL);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_GATEWAY);
     version = "{\"etcdserver\":\"3.3.25\"}";
     http_server_stop(&first);
-    end();
+    tear_down();
     config.endpoint_count = 0;
-    serve(know_no_path, NULL);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_VERSION);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_VERSION);
+    start_servers(respond_not_found, NULL);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_VERSION);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_VERSION);
 }
 
-Test(etcd, a_version_that_loses_data_is_advised_against)
+Test(etcd, a_version_that_can_lose_data_gives_a_warning)
 {
     version = "{\"etcdserver\":\"3.5.2\"}";
-    serve(do_well, NULL);
-    expect(LIMIT_MS, KV_OK);
-    expect_trouble(ETCD_ERR_NONE);
+    start_servers(respond_ok, NULL);
+    expect_outcome(TIMEOUT_MS, KV_OK);
+    expect_error(ETCD_ERR_NONE);
     cr_assert_not_null(strstr(etcd_health(etcd).message, "3.5.6"));
 }
 
-Test(etcd, a_slow_look_up_of_a_name_does_not_stop_the_loop)
+Test(etcd, a_slow_dns_lookup_does_not_block_the_loop)
 {
-    uint64_t begun = clock_mono_ms();
+    uint64_t start_ms = clock_mono_ms();
 
     config.endpoints[0] = "http://slow.example:2379";
     config.endpoint_count = 1;
     open_etcd();
-    expect(SHORT_MS, KV_REFUSED);
-    cr_assert_lt(clock_mono_ms() - begun, NAMES_MS);
-    expect_trouble(ETCD_ERR_TIMEOUT);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_DNS);
+    expect_outcome(SHORT_TIMEOUT_MS, KV_REFUSED);
+    cr_assert_lt(clock_mono_ms() - start_ms, DNS_DELAY_MS);
+    expect_error(ETCD_ERR_TIMEOUT);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_DNS);
 }
 
-/* ---- users ---- */
+/* ---- authentication ---- */
 
-static void serve_users(http_answer *answer)
+static void start_auth_server(http_answer *handler)
 {
     config.user = "tally";
     config.password = "secret";
-    serve(answer, NULL);
+    start_servers(handler, NULL);
 }
 
-Test(etcd, a_token_is_fetched_once_and_again_when_it_is_refused)
+Test(etcd, a_token_is_fetched_once_and_again_when_it_is_rejected)
 {
-    serve_users(want_token);
-    expect(LIMIT_MS, KV_OK);
-    expect(LIMIT_MS, KV_OK);
+    start_auth_server(require_token);
+    expect_outcome(TIMEOUT_MS, KV_OK);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_eq(logins, 1);
     logins++;
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_NONE);
-    expect(LIMIT_MS, KV_OK);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_NONE);
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_eq(logins, 3);
 }
 
-Test(etcd, a_token_is_renewed_before_etcd_forgets_it)
+Test(etcd, a_token_is_renewed_before_it_expires)
 {
-    serve_users(want_token);
-    expect(LIMIT_MS, KV_OK);
-    later_ms += 100000;
-    expect(LIMIT_MS, KV_OK);
+    start_auth_server(require_token);
+    expect_outcome(TIMEOUT_MS, KV_OK);
+    clock_offset_ms += 100000;
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_eq(logins, 1);
-    later_ms += 200000;
-    expect(LIMIT_MS, KV_OK);
+    clock_offset_ms += 200000;
+    expect_outcome(TIMEOUT_MS, KV_OK);
     cr_assert_eq(logins, 2);
 }
 
-Test(etcd, a_wrong_password_is_told)
+Test(etcd, a_wrong_password_is_reported)
 {
-    serve_users(want_password);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_PASSWORD);
+    start_auth_server(reject_password);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_PASSWORD);
 }
 
-Test(etcd, a_login_counts_towards_the_time_limit)
+Test(etcd, a_login_counts_towards_the_timeout)
 {
-    serve_users(say_nothing);
-    expect(SHORT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_TIMEOUT);
+    start_auth_server(never_respond);
+    expect_outcome(SHORT_TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_TIMEOUT);
 }
 
-Test(etcd, a_user_who_may_not_list_the_members_is_no_trouble)
+Test(etcd, lacking_permission_to_list_members_is_not_a_health_error)
 {
     const struct kv_request members = {.kind = KV_MEMBERS};
 
-    serve(permit_nothing, NULL);
-    cr_assert_eq(etcd_send(etcd, &members, LIMIT_MS, count_answer, NULL), ERR_OK);
+    start_servers(deny_permission, NULL);
+    cr_assert_eq(etcd_send(etcd, &members, TIMEOUT_MS, count_outcome, NULL), ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
-    cr_assert_eq(answers[KV_REFUSED], 1);
-    expect_trouble(ETCD_ERR_NONE);
-    expect(LIMIT_MS, KV_REFUSED);
-    expect_trouble(ETCD_ERR_PERMISSION);
+    cr_assert_eq(outcomes[KV_REFUSED], 1);
+    expect_error(ETCD_ERR_NONE);
+    expect_outcome(TIMEOUT_MS, KV_REFUSED);
+    expect_error(ETCD_ERR_PERMISSION);
 }
 
-/* ---- the end ---- */
+/* ---- shutdown and configuration ---- */
 
-Test(etcd, freeing_it_breaks_off_all_requests_without_a_word)
+Test(etcd, freeing_the_client_cancels_all_requests_without_callbacks)
 {
-    serve(say_nothing, NULL);
+    start_servers(never_respond, NULL);
     for (int i = 0; i < 3; i++)
-        ask(LIMIT_MS);
+        send_request(TIMEOUT_MS);
     while (first.requests < 3 && uv_run(&loop, UV_RUN_ONCE) != 0)
         ;
     cr_assert_eq(first.requests, 3);
-    ask(LIMIT_MS);
-    end();
+    send_request(TIMEOUT_MS);
+    tear_down();
     for (int outcome = KV_OK; outcome <= KV_UNKNOWN; outcome++)
-        cr_assert_eq(answers[outcome], 0);
+        cr_assert_eq(outcomes[outcome], 0);
 }
 
-Test(etcd, what_is_no_endpoint_is_refused)
+Test(etcd, a_malformed_endpoint_is_rejected)
 {
     static const char *const bad[] = {
         "127.0.0.1:2379", "http://127.0.0.1", "http://a:2379/v3", "ftp://a:21",

@@ -1,4 +1,5 @@
-/* tests/unit/replica/etcd/test_etcd_json.c: requests and answers of etcd's JSON gateway, as etcd 3.4.23 takes and gives them. */
+/* tests/unit/replica/etcd/test_etcd_json.c: Tests encoding requests for etcd's JSON
+ * gateway and decoding its responses, in the format of etcd 3.4.23. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,14 +11,14 @@
     "\"header\":{\"cluster_id\":\"18446744073709551615\",\"member_id\":\"1\",\"revision\":\"7\",\"raft_term\":\"2\"}"
 
 static struct etcd_json_shape shape;
-static struct etcd_json_response answer;
+static struct etcd_json_response response;
 
-static void end(void)
+static void tear_down(void)
 {
-    etcd_json_response_free(&answer);
+    etcd_json_response_free(&response);
 }
 
-TestSuite(etcd_text, .fini = end);
+TestSuite(etcd_json, .fini = tear_down);
 
 static struct kv_bytes text(const char *chars)
 {
@@ -27,11 +28,11 @@ static struct kv_bytes text(const char *chars)
 static void expect_body(const struct kv_request *request, const char *path,
                         const char *body)
 {
-    char *made = etcd_json_encode_request(request, &shape);
+    char *encoded = etcd_json_encode_request(request, &shape);
 
-    cr_assert_str_eq(made, body);
+    cr_assert_str_eq(encoded, body);
     cr_assert_str_eq(etcd_json_path(&shape), path);
-    free(made);
+    free(encoded);
 }
 
 static void expect_op(struct kv_op op, const char *json)
@@ -43,12 +44,13 @@ static void expect_op(struct kv_op op, const char *json)
     expect_body(&request, "/v3/kv/txn", body);
 }
 
-/* An answer to a transaction with one op of this kind, or none. */
-static void read_txn(int kind, unsigned status, const char *body)
+/* Decodes `body` into `response`, as the response to a transaction with one op of the
+ * given kind, or with no op if `kind` is negative. */
+static void decode_txn(int kind, unsigned status, const char *body)
 {
     shape = (struct etcd_json_shape){.then_count = kind >= 0, .then = {(uint8_t)kind}};
-    etcd_json_response_free(&answer);
-    etcd_json_decode_response(&shape, status, body, strlen(body), &answer);
+    etcd_json_response_free(&response);
+    etcd_json_decode_response(&shape, status, body, strlen(body), &response);
 }
 
 static void expect_bytes(struct kv_bytes bytes, const char *chars)
@@ -59,7 +61,7 @@ static void expect_bytes(struct kv_bytes bytes, const char *chars)
 
 /* ---- requests ---- */
 
-Test(etcd_text, a_transaction_has_its_comparisons_and_both_lists)
+Test(etcd_json, a_transaction_encodes_its_comparisons_and_both_branches)
 {
     const struct kv_compare compares[] = {
         {.key = text("a"), .test = KV_VERSION_IS, .version = UINT64_MAX},
@@ -81,14 +83,14 @@ Test(etcd_text, a_transaction_has_its_comparisons_and_both_lists)
     cr_assert(shape.writes);
 }
 
-Test(etcd_text, a_lease_is_asked_for_by_its_seconds)
+Test(etcd_json, a_lease_grant_encodes_its_ttl_in_seconds)
 {
     const struct kv_request request = {.kind = KV_GRANT, .ttl_s = 60};
 
     expect_body(&request, "/v3/lease/grant", "{\"TTL\":\"60\"}");
 }
 
-Test(etcd_text, the_members_are_asked_for_in_the_order_of_all_requests)
+Test(etcd_json, the_member_list_request_is_linearizable)
 {
     const struct kv_request request = {.kind = KV_MEMBERS};
 
@@ -96,7 +98,7 @@ Test(etcd_text, the_members_are_asked_for_in_the_order_of_all_requests)
     cr_assert_not(shape.writes);
 }
 
-Test(etcd_text, keys_that_begin_with_a_prefix_end_where_its_last_byte_has_grown)
+Test(etcd_json, the_range_end_of_a_prefix_increments_its_last_byte)
 {
     expect_op((struct kv_op){.kind = KV_DELETE_PREFIX, .key = text("a/")},
               "{\"request_delete_range\":{\"key\":\"YS8=\",\"range_end\":\"YTA=\"}}");
@@ -104,7 +106,7 @@ Test(etcd_text, keys_that_begin_with_a_prefix_end_where_its_last_byte_has_grown)
               "{\"request_delete_range\":{\"key\":\"Yf//\",\"range_end\":\"Yg==\"}}");
 }
 
-Test(etcd_text, a_prefix_that_cannot_grow_has_no_end)
+Test(etcd_json, an_empty_or_all_0xff_prefix_has_an_unbounded_range)
 {
     expect_op((struct kv_op){.kind = KV_DELETE_PREFIX, .key = text("\xff")},
               "{\"request_delete_range\":{\"key\":\"/w==\",\"range_end\":\"AA==\"}}");
@@ -112,7 +114,7 @@ Test(etcd_text, a_prefix_that_cannot_grow_has_no_end)
               "{\"request_delete_range\":{\"key\":\"AA==\",\"range_end\":\"AA==\"}}");
 }
 
-Test(etcd_text, keys_after_one_begin_a_zero_byte_above_it_and_never_before_the_prefix)
+Test(etcd_json, a_range_after_a_key_starts_just_above_it_but_never_before_the_prefix)
 {
     expect_op(
         (struct kv_op){
@@ -123,7 +125,7 @@ Test(etcd_text, keys_after_one_begin_a_zero_byte_above_it_and_never_before_the_p
         "{\"request_range\":{\"key\":\"Yg==\",\"range_end\":\"Yw==\",\"revision\":\"0\",\"limit\":\"0\"}}");
 }
 
-Test(etcd_text, more_entries_or_bytes_than_kv_h_allows_do_not_fit)
+Test(etcd_json, a_request_over_the_op_or_byte_limit_does_not_fit)
 {
     static struct kv_op ops[KV_OPS_MAX + 1];
     static char bytes[KV_BYTES_MAX];
@@ -139,27 +141,27 @@ Test(etcd_text, more_entries_or_bytes_than_kv_h_allows_do_not_fit)
     cr_assert_not(etcd_json_fits(&request));
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-Test(etcd_text, keys_come_with_their_values_and_revisions)
+Test(etcd_json, keys_are_decoded_with_their_values_and_revisions)
 {
-    read_txn(
+    decode_txn(
         KV_GET_PREFIX, 200,
         "{" HEADER
         ",\"succeeded\":true,\"responses\":[{\"response_range\":{\"header\":{\"revision\":\"7\"},"
         "\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":\"2\",\"mod_revision\":\"5\",\"version\":\"3\","
         "\"value\":\"AP8=\",\"lease\":\"4\"},{\"key\":\"Yg==\"}],\"more\":true,\"count\":\"9\"}}]}");
-    cr_assert_eq(answer.kv.outcome, KV_OK);
-    cr_assert_eq(answer.error, ETCD_ERR_NONE);
-    cr_assert_eq(answer.kv.cluster_id, UINT64_MAX);
-    cr_assert_eq(answer.kv.revision, 7);
-    cr_assert_eq(answer.kv.term, 2);
-    cr_assert(answer.kv.succeeded);
-    cr_assert_eq(answer.kv.result_count, 1);
-    cr_assert_eq(answer.kv.results[0].count, 2);
-    cr_assert(answer.kv.results[0].more);
+    cr_assert_eq(response.kv.outcome, KV_OK);
+    cr_assert_eq(response.error, ETCD_ERR_NONE);
+    cr_assert_eq(response.kv.cluster_id, UINT64_MAX);
+    cr_assert_eq(response.kv.revision, 7);
+    cr_assert_eq(response.kv.term, 2);
+    cr_assert(response.kv.succeeded);
+    cr_assert_eq(response.kv.result_count, 1);
+    cr_assert_eq(response.kv.results[0].count, 2);
+    cr_assert(response.kv.results[0].more);
 
-    const struct kv_pair *pairs = answer.kv.results[0].pairs;
+    const struct kv_pair *pairs = response.kv.results[0].pairs;
     expect_bytes(pairs[0].key, "a");
     cr_assert_arr_eq(pairs[0].value.bytes, "\0\xff", 2);
     cr_assert_eq(pairs[0].create_revision, 2);
@@ -169,56 +171,56 @@ Test(etcd_text, keys_come_with_their_values_and_revisions)
     expect_bytes(pairs[1].value, "");
 }
 
-Test(etcd_text, members_that_are_not_known_do_no_harm)
+Test(etcd_json, unknown_json_members_are_ignored)
 {
-    read_txn(KV_PUT, 200,
-             "{\"new\":[1,{}]," HEADER
-             ",\"succeeded\":true,\"responses\":[{\"response_put\":{\"new\":null}}]}");
-    cr_assert_eq(answer.kv.outcome, KV_OK);
-    cr_assert_eq(answer.kv.results[0].count, 0);
+    decode_txn(KV_PUT, 200,
+               "{\"new\":[1,{}]," HEADER
+               ",\"succeeded\":true,\"responses\":[{\"response_put\":{\"new\":null}}]}");
+    cr_assert_eq(response.kv.outcome, KV_OK);
+    cr_assert_eq(response.kv.results[0].count, 0);
 }
 
-Test(etcd_text, an_answer_without_succeeded_is_that_of_the_other_list)
+Test(etcd_json, a_response_without_succeeded_means_the_failure_branch)
 {
-    read_txn(KV_PUT, 200, "{" HEADER "}");
-    cr_assert_eq(answer.kv.outcome, KV_OK);
-    cr_assert_not(answer.kv.succeeded);
-    cr_assert_eq(answer.kv.result_count, 0);
+    decode_txn(KV_PUT, 200, "{" HEADER "}");
+    cr_assert_eq(response.kv.outcome, KV_OK);
+    cr_assert_not(response.kv.succeeded);
+    cr_assert_eq(response.kv.result_count, 0);
 }
 
-Test(etcd_text, a_lease_has_an_id)
+Test(etcd_json, a_lease_grant_response_must_have_an_id)
 {
     const char *good = "{" HEADER ",\"ID\":\"77\",\"TTL\":\"60\"}";
 
     shape = (struct etcd_json_shape){.kind = KV_GRANT};
-    etcd_json_decode_response(&shape, 200, good, strlen(good), &answer);
-    cr_assert_eq(answer.kv.outcome, KV_OK);
-    cr_assert_eq(answer.kv.lease, 77);
+    etcd_json_decode_response(&shape, 200, good, strlen(good), &response);
+    cr_assert_eq(response.kv.outcome, KV_OK);
+    cr_assert_eq(response.kv.lease, 77);
     etcd_json_decode_response(&shape, 200, "{" HEADER "}", strlen("{" HEADER "}"),
-                              &answer);
-    cr_assert_eq(answer.kv.outcome, KV_UNKNOWN);
+                              &response);
+    cr_assert_eq(response.kv.outcome, KV_UNKNOWN);
 }
 
-static void read_members(const char *body)
+static void decode_members(const char *body)
 {
     shape = (struct etcd_json_shape){.kind = KV_MEMBERS};
-    etcd_json_response_free(&answer);
-    etcd_json_decode_response(&shape, 200, body, strlen(body), &answer);
+    etcd_json_response_free(&response);
+    etcd_json_decode_response(&shape, 200, body, strlen(body), &response);
 }
 
-Test(etcd_text, the_members_have_ids)
+Test(etcd_json, member_ids_are_decoded)
 {
-    read_members("{\"header\":{\"cluster_id\":\"5\",\"raft_term\":\"2\"},\"members\":["
-                 "{\"ID\":\"18446744073709551615\",\"name\":\"e1\",\"clientURLs\":[]},"
-                 "{\"ID\":\"9\",\"isLearner\":true}]}");
-    cr_assert_eq(answer.kv.outcome, KV_OK);
-    cr_assert_eq(answer.kv.cluster_id, 5);
-    cr_assert_eq(answer.kv.member_count, 2);
-    cr_assert_eq(answer.kv.members[0], UINT64_MAX);
-    cr_assert_eq(answer.kv.members[1], 9);
+    decode_members("{\"header\":{\"cluster_id\":\"5\",\"raft_term\":\"2\"},\"members\":["
+                   "{\"ID\":\"18446744073709551615\",\"name\":\"e1\",\"clientURLs\":[]},"
+                   "{\"ID\":\"9\",\"isLearner\":true}]}");
+    cr_assert_eq(response.kv.outcome, KV_OK);
+    cr_assert_eq(response.kv.cluster_id, 5);
+    cr_assert_eq(response.kv.member_count, 2);
+    cr_assert_eq(response.kv.members[0], UINT64_MAX);
+    cr_assert_eq(response.kv.members[1], 9);
 }
 
-Test(etcd_text, a_list_without_members_or_ids_is_malformed)
+Test(etcd_json, a_member_list_without_members_or_ids_is_malformed)
 {
     static const char *const bodies[] = {
         "{" HEADER "}",
@@ -229,12 +231,12 @@ Test(etcd_text, a_list_without_members_or_ids_is_malformed)
     };
 
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
-        read_members(bodies[i]);
-        cr_assert_eq(answer.kv.outcome, KV_UNKNOWN, "%s", bodies[i]);
+        decode_members(bodies[i]);
+        cr_assert_eq(response.kv.outcome, KV_UNKNOWN, "%s", bodies[i]);
     }
 }
 
-Test(etcd_text, nobody_knows_what_a_malformed_answer_means)
+Test(etcd_json, a_malformed_response_has_an_unknown_outcome)
 {
     static const char *const bodies[] = {
         "",
@@ -252,34 +254,34 @@ Test(etcd_text, nobody_knows_what_a_malformed_answer_means)
     };
 
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
-        read_txn(KV_PUT, 200, bodies[i]);
-        cr_assert_eq(answer.kv.outcome, KV_UNKNOWN, "%s", bodies[i]);
-        cr_assert_eq(answer.error, ETCD_ERR_BROKEN);
-        cr_assert_neq(answer.message[0], '\0');
+        decode_txn(KV_PUT, 200, bodies[i]);
+        cr_assert_eq(response.kv.outcome, KV_UNKNOWN, "%s", bodies[i]);
+        cr_assert_eq(response.error, ETCD_ERR_BROKEN);
+        cr_assert_neq(response.message[0], '\0');
     }
-    read_txn(
+    decode_txn(
         KV_GET, 200,
         "{" HEADER
         ",\"succeeded\":true,\"responses\":[{\"response_range\":{\"kvs\":[{\"key\":\"YQ\"}]}}]}");
-    cr_assert_eq(answer.kv.outcome, KV_UNKNOWN);
+    cr_assert_eq(response.kv.outcome, KV_UNKNOWN);
 }
 
 /* ---- errors ---- */
 
 static void expect_error(const char *message, int code, enum kv_outcome outcome,
-                         enum etcd_error trouble)
+                         enum etcd_error error)
 {
     char body[512];
 
     snprintf(body, sizeof body, "{\"error\":\"%s\",\"message\":\"%s\",\"code\":%d}",
              message, message, code);
-    read_txn(KV_PUT, 400, body);
-    cr_assert_eq(answer.kv.outcome, outcome, "%s", message);
-    cr_assert_eq(answer.error, trouble, "%s", message);
-    cr_assert_str_eq(answer.message, message);
+    decode_txn(KV_PUT, 400, body);
+    cr_assert_eq(response.kv.outcome, outcome, "%s", message);
+    cr_assert_eq(response.error, error, "%s", message);
+    cr_assert_str_eq(response.message, message);
 }
 
-Test(etcd_text, an_error_says_whether_the_request_can_have_been_applied)
+Test(etcd_json, an_error_determines_whether_the_request_may_have_been_applied)
 {
     expect_error("etcdserver: too many operations in txn request", 3, KV_TOO_LARGE,
                  ETCD_ERR_NONE);
@@ -303,79 +305,80 @@ Test(etcd_text, an_error_says_whether_the_request_can_have_been_applied)
     expect_error("etcdserver: corrupt cluster", 15, KV_UNKNOWN, ETCD_ERR_OTHER);
 }
 
-Test(etcd_text, an_error_of_etcd_3_6_has_other_members)
+Test(etcd_json, the_error_format_of_etcd_3_6_is_accepted)
 {
-    read_txn(
+    decode_txn(
         KV_PUT, 404,
         "{\"code\":5,\"message\":\"etcdserver: requested lease not found\",\"details\":[]}");
-    cr_assert_eq(answer.kv.outcome, KV_LEASE_EXPIRED);
+    cr_assert_eq(response.kv.outcome, KV_LEASE_EXPIRED);
 }
 
-Test(etcd_text, a_new_token_is_wanted_when_the_old_one_is_refused)
+Test(etcd_json, an_invalid_token_error_requests_a_new_login)
 {
     expect_error("etcdserver: invalid auth token", 16, KV_REFUSED, ETCD_ERR_OTHER);
-    cr_assert(answer.token_refused);
+    cr_assert(response.token_refused);
     expect_error("etcdserver: permission denied", 7, KV_REFUSED, ETCD_ERR_PERMISSION);
-    cr_assert_not(answer.token_refused);
+    cr_assert_not(response.token_refused);
 }
 
-Test(etcd_text, what_answers_before_the_gateway_is_told_by_its_words)
+Test(etcd_json, plain_text_http_errors_are_classified)
 {
-    read_txn(KV_PUT, 404, "Not Found\n");
-    cr_assert_eq(answer.error, ETCD_ERR_GATEWAY);
-    cr_assert_eq(answer.kv.outcome, KV_REFUSED);
-    cr_assert_str_eq(answer.message, "HTTP status 404: Not Found");
-    read_txn(KV_PUT, 400,
-             "CommonName of client sending a request against gateway will be ignored\n");
-    cr_assert_eq(answer.error, ETCD_ERR_COMMON_NAME);
-    read_txn(KV_PUT, 502, "Bad Gateway");
-    cr_assert_eq(answer.error, ETCD_ERR_BROKEN);
-    cr_assert_eq(answer.kv.outcome, KV_UNKNOWN);
+    decode_txn(KV_PUT, 404, "Not Found\n");
+    cr_assert_eq(response.error, ETCD_ERR_GATEWAY);
+    cr_assert_eq(response.kv.outcome, KV_REFUSED);
+    cr_assert_str_eq(response.message, "HTTP status 404: Not Found");
+    decode_txn(
+        KV_PUT, 400,
+        "CommonName of client sending a request against gateway will be ignored\n");
+    cr_assert_eq(response.error, ETCD_ERR_COMMON_NAME);
+    decode_txn(KV_PUT, 502, "Bad Gateway");
+    cr_assert_eq(response.error, ETCD_ERR_BROKEN);
+    cr_assert_eq(response.kv.outcome, KV_UNKNOWN);
 }
 
-Test(etcd_text, a_long_error_is_cut)
+Test(etcd_json, a_long_error_message_is_truncated)
 {
     static char body[4096];
 
     memset(body, 'x', sizeof body - 1);
-    read_txn(KV_PUT, 500, body);
-    cr_assert_eq(strlen(answer.message), ETCD_JSON_MESSAGE_MAX - 1);
+    decode_txn(KV_PUT, 500, body);
+    cr_assert_eq(strlen(response.message), ETCD_JSON_MESSAGE_MAX - 1);
 }
 
-/* ---- users and versions ---- */
+/* ---- authentication, versions and member status ---- */
 
-static char *token_of(unsigned status, const char *body)
+static char *decode_token(unsigned status, const char *body)
 {
-    return etcd_json_decode_token(status, body, strlen(body), &answer);
+    return etcd_json_decode_token(status, body, strlen(body), &response);
 }
 
-Test(etcd_text, a_login_brings_a_token_or_the_reason_why_not)
+Test(etcd_json, a_login_returns_a_token_or_an_error)
 {
     char *body = etcd_json_encode_login("tally", "\"secret\""),
-         *token = token_of(200, "{" HEADER ",\"token\":\"abc.14\"}");
+         *token = decode_token(200, "{" HEADER ",\"token\":\"abc.14\"}");
 
     cr_assert_str_eq(body, "{\"name\":\"tally\",\"password\":\"\\\"secret\\\"\"}");
     cr_assert_str_eq(token, "abc.14");
     free(body);
     free(token);
-    cr_assert_null(token_of(
+    cr_assert_null(decode_token(
         400,
         "{\"message\":\"etcdserver: authentication failed, invalid user ID or password\",\"code\":3}"));
-    cr_assert_eq(answer.error, ETCD_ERR_PASSWORD);
-    cr_assert_null(token_of(200, "{}"));
-    cr_assert_eq(answer.error, ETCD_ERR_BROKEN);
+    cr_assert_eq(response.error, ETCD_ERR_PASSWORD);
+    cr_assert_null(decode_token(200, "{}"));
+    cr_assert_eq(response.error, ETCD_ERR_BROKEN);
 }
 
-Test(etcd_text, an_etcd_that_asks_for_no_users_needs_no_token)
+Test(etcd_json, no_token_is_needed_if_authentication_is_disabled)
 {
-    char *token = token_of(
+    char *token = decode_token(
         412, "{\"message\":\"etcdserver: authentication is not enabled\",\"code\":9}");
 
     cr_assert_str_eq(token, "");
     free(token);
 }
 
-Test(etcd_text, only_versions_from_3_4_on_will_do_and_some_lose_data)
+Test(etcd_json, versions_before_3_4_are_rejected_and_unsafe_ones_give_a_warning)
 {
     static const char *const body =
         "{\"etcdserver\":\"3.4.23\",\"etcdcluster\":\"3.4.0\"}";
@@ -394,46 +397,46 @@ Test(etcd_text, only_versions_from_3_4_on_will_do_and_some_lose_data)
     cr_assert_str_empty(advice);
 }
 
-static bool read_status(const char *rest, struct etcd_json_status *said)
+static bool decode_status(const char *rest, struct etcd_json_status *result)
 {
     char body[512];
 
     snprintf(body, sizeof body, "{" HEADER ",\"raftIndex\":\"48\"%s}", rest);
-    return etcd_json_decode_status(200, body, strlen(body), said);
+    return etcd_json_decode_status(200, body, strlen(body), result);
 }
 
-Test(etcd_text, a_member_says_how_far_it_has_applied_the_log)
+Test(etcd_json, a_status_response_gives_the_applied_index)
 {
-    struct etcd_json_status said;
+    struct etcd_json_status result;
 
-    cr_assert(read_status(",\"leader\":\"1\",\"raftAppliedIndex\":\"47\"", &said));
-    cr_assert_eq(said.cluster, UINT64_MAX);
-    cr_assert_eq(said.revision, 7);
-    cr_assert_eq(said.index, 47);
-    cr_assert(said.serves);
-    cr_assert_not(read_status("", &said));
-    cr_assert_not(etcd_json_decode_status(200, "", 0, &said));
+    cr_assert(decode_status(",\"leader\":\"1\",\"raftAppliedIndex\":\"47\"", &result));
+    cr_assert_eq(result.cluster, UINT64_MAX);
+    cr_assert_eq(result.revision, 7);
+    cr_assert_eq(result.index, 47);
+    cr_assert(result.serves);
+    cr_assert_not(decode_status("", &result));
+    cr_assert_not(etcd_json_decode_status(200, "", 0, &result));
 }
 
-Test(etcd_text, a_member_without_a_leader_and_a_learner_serve_nobody)
+Test(etcd_json, a_learner_or_a_member_without_a_leader_is_not_serving)
 {
-    struct etcd_json_status said;
+    struct etcd_json_status result;
 
-    cr_assert(read_status(",\"raftAppliedIndex\":\"47\"", &said));
-    cr_assert_not(said.serves);
-    cr_assert(read_status(
-        ",\"raftAppliedIndex\":\"47\",\"leader\":\"1\",\"isLearner\":true", &said));
-    cr_assert_not(said.serves);
+    cr_assert(decode_status(",\"raftAppliedIndex\":\"47\"", &result));
+    cr_assert_not(result.serves);
+    cr_assert(decode_status(
+        ",\"raftAppliedIndex\":\"47\",\"leader\":\"1\",\"isLearner\":true", &result));
+    cr_assert_not(result.serves);
 }
 
-Test(etcd_text, a_sentence_about_trouble_names_the_endpoint_the_cause_and_the_cure)
+Test(etcd_json, every_error_message_names_the_endpoint_the_cause_and_the_remedy)
 {
-    char said[ETCD_ERROR_TEXT_MAX];
+    char message[ETCD_ERROR_TEXT_MAX];
 
-    for (int trouble = ETCD_ERR_NONE + 1; trouble <= ETCD_ERR_OTHER; trouble++) {
-        etcd_error_explain((enum etcd_error)trouble, "http://a:1", "words", said);
-        cr_assert_eq(strncmp(said, "http://a:1 ", 11), 0);
-        cr_assert_not_null(strstr(said, " (words): "));
-        cr_assert_null(strstr(said, "(null)"));
+    for (int error = ETCD_ERR_NONE + 1; error <= ETCD_ERR_OTHER; error++) {
+        etcd_error_explain((enum etcd_error)error, "http://a:1", "words", message);
+        cr_assert_eq(strncmp(message, "http://a:1 ", 11), 0);
+        cr_assert_not_null(strstr(message, " (words): "));
+        cr_assert_null(strstr(message, "(null)"));
     }
 }

@@ -1,5 +1,6 @@
-/* tests/unit/replica/etcd/test_revision_skew.c: a member of etcd with lower revisions than the others is found, and not asked while another one can
- * be. */
+/* tests/unit/replica/etcd/test_revision_skew.c: Tests that an etcd member with lower
+ * revisions than the others is detected, and avoided while another member is
+ * available. */
 #include <criterion/criterion.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -12,11 +13,11 @@
 #include "replica/etcd/revision_skew.h"
 #include "tests/lib/http_server.h"
 
-enum { LIMIT_MS = 5000, ELECTION_MS = 5000 };
+enum { TIMEOUT_MS = 5000, ELECTION_MS = 5000 };
 
-/* ---- two sights ---- */
+/* ---- comparison of samples ---- */
 
-static struct etcd_skew_sample at(uint64_t index, uint64_t revision)
+static struct etcd_skew_sample sample(uint64_t index, uint64_t revision)
 {
     return (struct etcd_skew_sample){
         .cluster = 1, .index = index, .low = revision, .high = revision};
@@ -27,68 +28,70 @@ static bool is_lower(struct etcd_skew_sample a, struct etcd_skew_sample b)
     return etcd_skew_sample_is_lower(&a, &b);
 }
 
-Test(sight, at_the_same_entry_the_lower_revision_is_lower)
+Test(skew_sample, a_lower_revision_at_the_same_index_is_skew)
 {
-    cr_assert(is_lower(at(42, 22), at(42, 32)));
-    cr_assert_not(is_lower(at(42, 32), at(42, 22)));
-    cr_assert_not(is_lower(at(42, 32), at(42, 32)));
+    cr_assert(is_lower(sample(42, 22), sample(42, 32)));
+    cr_assert_not(is_lower(sample(42, 32), sample(42, 22)));
+    cr_assert_not(is_lower(sample(42, 32), sample(42, 32)));
 }
 
-Test(sight, a_member_that_is_behind_is_not_lower)
+Test(skew_sample, replication_lag_is_not_skew)
 {
-    cr_assert_not(is_lower(at(40, 30), at(42, 32)));
-    cr_assert(is_lower(at(40, 29), at(42, 32)), "only two entries came since");
+    cr_assert_not(is_lower(sample(40, 30), sample(42, 32)));
+    cr_assert(is_lower(sample(40, 29), sample(42, 32)), "only two entries came since");
 }
 
-Test(sight, entries_without_a_change_do_not_make_a_member_lower)
+Test(skew_sample, entries_that_change_no_key_are_not_skew)
 {
-    cr_assert_not(is_lower(at(50, 32), at(42, 32)));
-    cr_assert(is_lower(at(50, 31), at(42, 32)), "no entry lowers a revision");
+    cr_assert_not(is_lower(sample(50, 32), sample(42, 32)));
+    cr_assert(is_lower(sample(50, 31), sample(42, 32)), "no entry lowers a revision");
 }
 
-Test(sight, a_revision_that_grew_during_the_look_shows_nothing_within_its_bounds)
+Test(skew_sample, a_sample_taken_during_writes_is_inconclusive_within_its_bounds)
 {
     struct etcd_skew_sample busy = {.cluster = 1, .index = 42, .low = 20, .high = 35},
-                            calm = at(42, 32);
+                            idle = sample(42, 32);
 
-    cr_assert_not(etcd_skew_sample_is_lower(&busy, &calm));
-    cr_assert_not(etcd_skew_sample_is_lower(&calm, &busy));
-    cr_assert_not(etcd_skew_sample_is_same(&calm, &busy));
-    cr_assert(etcd_skew_sample_is_same(&calm, &calm));
+    cr_assert_not(etcd_skew_sample_is_lower(&busy, &idle));
+    cr_assert_not(etcd_skew_sample_is_lower(&idle, &busy));
+    cr_assert_not(etcd_skew_sample_is_same(&idle, &busy));
+    cr_assert(etcd_skew_sample_is_same(&idle, &idle));
 }
 
-Test(sight, members_of_different_clusters_are_not_compared)
+Test(skew_sample, members_of_different_clusters_are_not_compared)
 {
-    struct etcd_skew_sample other = at(42, 22), one = at(42, 32);
+    struct etcd_skew_sample other = sample(42, 22), one = sample(42, 32);
 
     other.cluster = 2;
     cr_assert_not(etcd_skew_sample_is_lower(&other, &one));
 }
 
-/* ---- members ---- */
+/* ---- endpoint selection ---- */
 
-/* In place of three of etcd's. */
+/* Mocks of three etcd members. */
 static struct member {
     struct http_server server;
     uint64_t revision, index;
     unsigned transactions;
-    bool dead;            /* it only ends connections */
-    bool ends;            /* each connection, after the answer */
-    bool silent, refuses; /* when it is looked at */
+    bool dead;           /* hangs up without responding */
+    bool closes;         /* closes the connection after each response */
+    bool silent, denies; /* ignores or denies status probes */
 } members[3];
 
 static uv_loop_t loop;
 static struct etcd_config config;
 static struct etcd *etcd;
-static uint64_t later_ms;
+static uint64_t clock_offset_ms;
 
-/* The tests' clock can be put forward. It takes the place of common/base/clock.c. */
+/* These functions replace common/base/clock.c, so that tests can advance the monotonic
+ * clock through clock_offset_ms. */
 uint64_t clock_mono_us(void)
 {
     struct timespec now;
 
     clock_gettime(CLOCK_MONOTONIC, &now);
-    return ((uint64_t)now.tv_sec * 1000 + later_ms) * 1000 + (uint64_t)now.tv_nsec / 1000;
+    return ((uint64_t)now.tv_sec * 1000 + clock_offset_ms) * 1000 +
+           (uint64_t)now.tv_nsec / 1000;
 }
 
 uint64_t clock_mono_ms(void)
@@ -112,8 +115,8 @@ static void reply_status(struct http_client *client, const struct member *member
     http_reply(client, 200, text);
 }
 
-static void answer(struct member *member, struct http_client *client,
-                   const struct http_request *request)
+static void handle_request(struct member *member, struct http_client *client,
+                           const struct http_request *request)
 {
     static const char refusal[] =
         "{\"message\":\"etcdserver: permission denied\",\"code\":7}";
@@ -123,7 +126,7 @@ static void answer(struct member *member, struct http_client *client,
         return;
     }
     if (strstr(request->head, "/v3/maintenance/status") != NULL) {
-        if (member->refuses)
+        if (member->denies)
             http_reply(client, 403, refusal);
         else if (!member->silent)
             reply_status(client, member);
@@ -135,34 +138,38 @@ static void answer(struct member *member, struct http_client *client,
     } else {
         http_reply(client, 200, "{\"etcdserver\":\"3.4.23\"}");
     }
-    if (member->ends)
+    if (member->closes)
         http_hang_up(client);
 }
 
-static void answer_0(struct http_client *client, const struct http_request *request)
+static void handle_member_0(struct http_client *client,
+                            const struct http_request *request)
 {
-    answer(&members[0], client, request);
+    handle_request(&members[0], client, request);
 }
 
-static void answer_1(struct http_client *client, const struct http_request *request)
+static void handle_member_1(struct http_client *client,
+                            const struct http_request *request)
 {
-    answer(&members[1], client, request);
+    handle_request(&members[1], client, request);
 }
 
-static void answer_2(struct http_client *client, const struct http_request *request)
+static void handle_member_2(struct http_client *client,
+                            const struct http_request *request)
 {
-    answer(&members[2], client, request);
+    handle_request(&members[2], client, request);
 }
 
-static void begin(void)
+static void set_up(void)
 {
-    static http_answer *const answers[] = {answer_0, answer_1, answer_2};
+    static http_answer *const handlers[] = {handle_member_0, handle_member_1,
+                                            handle_member_2};
 
     log_init("test", LOG_LEVEL_NONE);
     uv_loop_init(&loop);
     config = (struct etcd_config){.loop = &loop, .endpoint_count = 3};
     for (size_t i = 0; i < 3; i++) {
-        http_server_start(&members[i].server, &loop, answers[i]);
+        http_server_start(&members[i].server, &loop, handlers[i]);
         config.endpoints[i] = members[i].server.url;
         members[i].revision = 32;
         members[i].index = 42;
@@ -170,121 +177,123 @@ static void begin(void)
     cr_assert_eq(etcd_new(&config, &etcd), ERR_OK);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     etcd_free(etcd);
     uv_run(&loop, UV_RUN_DEFAULT);
 }
 
-TestSuite(etcd_members, .init = begin, .fini = end, .timeout = 30);
+TestSuite(revision_skew, .init = set_up, .fini = tear_down, .timeout = 30);
 
-static void note(void *arg, const struct kv_response *answered)
+static void store_outcome(void *arg, const struct kv_response *response)
 {
-    *(enum kv_outcome *)arg = answered->outcome;
+    *(enum kv_outcome *)arg = response->outcome;
 }
 
-/* One request, and all that follows from it. */
-static enum kv_outcome ask(void)
+/* Sends an empty transaction, runs the loop until it and any probes that it triggers have
+ * finished, and returns its outcome. */
+static enum kv_outcome run_request(void)
 {
-    const struct kv_request nothing = {.kind = KV_TXN};
+    const struct kv_request empty_txn = {.kind = KV_TXN};
     enum kv_outcome outcome = KV_TOO_LARGE;
 
-    cr_assert_eq(etcd_send(etcd, &nothing, LIMIT_MS, note, &outcome), ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &empty_txn, TIMEOUT_MS, store_outcome, &outcome),
+                 ERR_OK);
     uv_run(&loop, UV_RUN_DEFAULT);
     return outcome;
 }
 
-static void expect_asked(size_t i)
+static void expect_endpoint(size_t i)
 {
     cr_assert_str_eq(etcd_health(etcd).endpoint, members[i].server.url);
 }
 
-Test(etcd_members, equal_ones_are_asked_in_the_order_of_the_configuration)
+Test(revision_skew, without_skew_the_first_configured_endpoint_is_used)
 {
-    cr_assert_eq(ask(), KV_OK);
-    expect_asked(0);
+    cr_assert_eq(run_request(), KV_OK);
+    expect_endpoint(0);
     cr_assert_str_empty(etcd_health(etcd).message);
 }
 
-Test(etcd_members, the_first_answer_of_one_with_lower_revisions_is_not_given)
+Test(revision_skew, the_first_response_of_a_skewed_member_is_discarded)
 {
     members[0].revision = 22;
-    cr_assert_eq(ask(), KV_UNKNOWN);
-    expect_asked(1);
-    cr_assert_eq(ask(), KV_OK);
+    cr_assert_eq(run_request(), KV_UNKNOWN);
+    expect_endpoint(1);
+    cr_assert_eq(run_request(), KV_OK);
     cr_assert_eq(members[0].transactions, 1);
 }
 
-Test(etcd_members, one_with_lower_revisions_is_named_until_it_was_replaced)
+Test(revision_skew, a_skewed_member_is_reported_until_it_is_replaced)
 {
     members[1].revision = 22;
-    cr_assert_eq(ask(), KV_OK);
+    cr_assert_eq(run_request(), KV_OK);
     cr_assert_not_null(strstr(etcd_health(etcd).message, members[1].server.url));
     cr_assert_eq(etcd_health(etcd).error, ETCD_ERR_NONE);
     members[1].revision = 32;
-    later_ms += LIMIT_MS;
-    cr_assert_eq(ask(), KV_OK);
+    clock_offset_ms += TIMEOUT_MS;
+    cr_assert_eq(run_request(), KV_OK);
     cr_assert_str_empty(etcd_health(etcd).message);
 }
 
-Test(etcd_members, one_that_was_started_again_is_looked_at_before_its_answer_is_given)
+Test(revision_skew, a_restarted_member_is_probed_before_its_response_is_delivered)
 {
-    members[0].ends = true;
-    cr_assert_eq(ask(), KV_OK);
+    members[0].closes = true;
+    cr_assert_eq(run_request(), KV_OK);
     members[0].revision = 22;
-    later_ms += 1000;
-    cr_assert_eq(ask(), KV_UNKNOWN);
-    expect_asked(1);
+    clock_offset_ms += 1000;
+    cr_assert_eq(run_request(), KV_UNKNOWN);
+    expect_endpoint(1);
 }
 
-Test(etcd_members, when_another_one_dies_the_one_with_lower_revisions_is_passed_over)
+Test(revision_skew, failover_skips_a_skewed_member)
 {
     members[1].revision = 22;
-    ask();
+    run_request();
     members[0].dead = true;
-    cr_assert_neq(ask(), KV_OK);
-    expect_asked(2);
-    cr_assert_eq(ask(), KV_OK);
+    cr_assert_neq(run_request(), KV_OK);
+    expect_endpoint(2);
+    cr_assert_eq(run_request(), KV_OK);
     cr_assert_eq(members[1].transactions, 0);
 }
 
-Test(etcd_members, one_with_lower_revisions_is_asked_if_no_other_has_answered_for_long)
+Test(revision_skew, a_skewed_member_is_used_once_all_others_have_been_down_for_long)
 {
     members[1].revision = 22;
-    ask();
+    run_request();
     members[0].dead = true;
     members[2].dead = true;
     for (int i = 0; i < 4; i++)
-        cr_assert_neq(ask(), KV_OK);
+        cr_assert_neq(run_request(), KV_OK);
     cr_assert_eq(members[1].transactions, 0, "a leader may be elected now");
-    later_ms += ELECTION_MS;
-    for (int i = 0; i < 2 && ask() != KV_OK; i++)
+    clock_offset_ms += ELECTION_MS;
+    for (int i = 0; i < 2 && run_request() != KV_OK; i++)
         continue;
-    expect_asked(1);
-    cr_assert_eq(ask(), KV_OK);
+    expect_endpoint(1);
+    cr_assert_eq(run_request(), KV_OK);
 }
 
-Test(etcd_members, those_that_may_not_be_looked_at_are_asked_all_the_same)
+Test(revision_skew, members_that_deny_probes_are_still_used)
 {
     for (size_t i = 0; i < 3; i++)
-        members[i].refuses = true;
+        members[i].denies = true;
     members[0].revision = 22;
-    cr_assert_eq(ask(), KV_OK);
-    expect_asked(0);
+    cr_assert_eq(run_request(), KV_OK);
+    expect_endpoint(0);
     cr_assert_str_empty(etcd_health(etcd).message);
 }
 
-Test(etcd_members, one_that_says_nothing_delays_one_answer_by_a_fraction_of_a_second)
+Test(revision_skew, an_unanswered_probe_delays_a_response_by_less_than_a_second)
 {
-    uint64_t begun_ms = clock_mono_ms();
+    uint64_t start_ms = clock_mono_ms();
     enum kv_outcome outcome = KV_TOO_LARGE;
 
     members[2].silent = true;
-    cr_assert_eq(
-        etcd_send(etcd, &(struct kv_request){.kind = KV_TXN}, LIMIT_MS, note, &outcome),
-        ERR_OK);
+    cr_assert_eq(etcd_send(etcd, &(struct kv_request){.kind = KV_TXN}, TIMEOUT_MS,
+                           store_outcome, &outcome),
+                 ERR_OK);
     while (outcome == KV_TOO_LARGE)
         uv_run(&loop, UV_RUN_ONCE);
     cr_assert_eq(outcome, KV_OK);
-    cr_assert_lt(clock_mono_ms() - begun_ms, 900);
+    cr_assert_lt(clock_mono_ms() - start_ms, 900);
 }

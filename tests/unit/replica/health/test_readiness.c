@@ -1,15 +1,17 @@
-/* Whether a node serves, and what of that is said: each state in which it does not. */
+/* tests/unit/replica/health/test_readiness.c: Tests deciding whether a node is serving,
+ * and the message for each reason why it is not. */
 #include <criterion/criterion.h>
 #include <jansson.h>
 #include <string.h>
 
 #include "replica/health/readiness.h"
 
-/* Each is an answer to `status`, as far as it matters. */
+/* Each case has the relevant part of a response to the control request `status`, and the
+ * expected reason and message fragments. */
 static const struct {
     enum readiness_reason reason;
-    const char *status, *what, *todo;
-} states[] = {
+    const char *status, *what, *remedy;
+} cases[] = {
     {READINESS_YES, "{}", "", ""},
     {READINESS_STOPPING, "{\"calls\": {\"stopping\": true}, \"full\": true}",
      "it takes no more calls", "systemctl start tally"},
@@ -57,36 +59,38 @@ static const struct {
      "", ""},
 };
 
-Test(served, each_state_in_which_nobody_is_served_is_told_with_its_cure)
+Test(readiness, each_unready_status_gives_its_reason_and_remedy)
 {
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
-        json_t *status = json_loads(states[i].status, 0, NULL);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        json_t *status = json_loads(cases[i].status, 0, NULL);
         struct readiness_facts facts;
-        struct readiness served;
+        struct readiness readiness;
 
-        cr_assert_not_null(status, "%s", states[i].status);
+        cr_assert_not_null(status, "%s", cases[i].status);
         readiness_read(status, &facts);
-        readiness_evaluate(&facts, &served);
-        cr_expect_eq(served.reason, states[i].reason, "%s", states[i].status);
-        cr_expect_not_null(strstr(served.what, states[i].what), "%s", served.what);
-        cr_expect_not_null(strstr(served.remedy, states[i].todo), "%s", served.remedy);
+        readiness_evaluate(&facts, &readiness);
+        cr_expect_eq(readiness.reason, cases[i].reason, "%s", cases[i].status);
+        cr_expect_not_null(strstr(readiness.what, cases[i].what), "%s", readiness.what);
+        cr_expect_not_null(strstr(readiness.remedy, cases[i].remedy), "%s",
+                           readiness.remedy);
         json_decref(status);
     }
 }
 
-/* What no state process can say of itself. */
-Test(served, a_state_process_that_is_away_or_hangs_is_told)
+/* A state process cannot report that it is down or hung, so these two facts do not come
+ * from its status. */
+Test(readiness, a_down_or_hung_state_process_takes_precedence)
 {
-    struct readiness served;
+    struct readiness readiness;
 
-    readiness_evaluate(&(struct readiness_facts){.down = true, .full = true}, &served);
-    cr_expect_eq(served.reason, READINESS_DOWN);
-    readiness_evaluate(&(struct readiness_facts){.hung = true, .full = true}, &served);
-    cr_expect_eq(served.reason, READINESS_HUNG);
+    readiness_evaluate(&(struct readiness_facts){.down = true, .full = true}, &readiness);
+    cr_expect_eq(readiness.reason, READINESS_DOWN);
+    readiness_evaluate(&(struct readiness_facts){.hung = true, .full = true}, &readiness);
+    cr_expect_eq(readiness.reason, READINESS_HUNG);
 }
 
-/* Monitors and people rely on all of it. */
-Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
+/* Monitoring relies on each reason's name, and operators on its complete texts. */
+Test(readiness, each_reason_has_a_name_and_untruncated_problem_and_remedy_texts)
 {
     const struct readiness_facts facts[READINESS_REASON_COUNT] = {
         [READINESS_STOPPING] = {.stopping = true},
@@ -103,15 +107,16 @@ Test(served, each_reason_has_a_name_a_text_and_a_cure_that_are_not_cut)
 
     for (enum readiness_reason reason = READINESS_YES + 1;
          reason < READINESS_REASON_COUNT; reason++) {
-        struct readiness served;
+        struct readiness readiness;
 
-        readiness_evaluate(&facts[reason], &served);
-        cr_expect_eq(served.reason, reason);
+        readiness_evaluate(&facts[reason], &readiness);
+        cr_expect_eq(readiness.reason, reason);
         cr_expect_gt(strlen(readiness_name(reason)), 3);
-        cr_expect_gt(strlen(served.what), 10);
-        cr_expect_gt(strlen(served.remedy), 10);
-        cr_expect_lt(strlen(served.what), sizeof served.what - 1, "%s", served.what);
-        cr_expect_lt(strlen(served.remedy), sizeof served.remedy - 1, "%s",
-                     served.remedy);
+        cr_expect_gt(strlen(readiness.what), 10);
+        cr_expect_gt(strlen(readiness.remedy), 10);
+        cr_expect_lt(strlen(readiness.what), sizeof readiness.what - 1, "%s",
+                     readiness.what);
+        cr_expect_lt(strlen(readiness.remedy), sizeof readiness.remedy - 1, "%s",
+                     readiness.remedy);
     }
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/health/test_verdict_nodes.c: when a port counts as closed, and what tallyctl status says about nodes and their etcd. */
+/* tests/unit/replica/health/test_verdict_nodes.c: Tests detecting ports that a firewall
+ * blocks, and what tallyctl status reports about a cluster's nodes and their etcd. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,66 +7,71 @@
 #include "replica/health/verdict_nodes.h"
 #include "replica/membership/etcd_bootstrap.h"
 
-/* ---- closed ports ---- */
+/* ---- blocked ports ---- */
 
 enum { NOW_MS = 100000 };
 
 static const struct roster_node from = {.key = {{1}}}, to = {.key = {{2}}};
-static struct membership council;
+static struct membership membership;
 
-/* Both have been heard for long, and the first one does not reach the second one's port for members. */
-static void knock(bool refused)
+/* Sets up fresh reports from two nodes that have long been up. The node `from` reports
+ * that it cannot reach the etcd peer port of `to`: the connection is refused or, if
+ * `refused` is false, gets no response. */
+static void report_unreachable(bool refused)
 {
-    council.report_count = 2;
-    council.reports[0] = (struct received_report){.key = from.key, .received_ms = NOW_MS};
-    council.reports[1] = (struct received_report){.key = to.key, .received_ms = NOW_MS};
-    node_report_add_unreachable(&council.reports[0].report, &to.key, PORT_ETCD_MEMBERS,
+    membership.report_count = 2;
+    membership.reports[0] =
+        (struct received_report){.key = from.key, .received_ms = NOW_MS};
+    membership.reports[1] =
+        (struct received_report){.key = to.key, .received_ms = NOW_MS};
+    node_report_add_unreachable(&membership.reports[0].report, &to.key, PORT_ETCD_MEMBERS,
                                 refused);
 }
 
-static bool is_closed(void)
+static bool is_blocked(void)
 {
-    return etcd_bootstrap_port_blocked(&council, &from, &to, PORT_ETCD_MEMBERS, NOW_MS);
+    return etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_MEMBERS,
+                                       NOW_MS);
 }
 
-Test(closed, a_silent_port_is_closed_in_that_direction_only)
+Test(blocked_ports, an_unresponsive_port_is_blocked_in_that_direction_only)
 {
-    knock(false);
-    cr_assert(is_closed());
+    report_unreachable(false);
+    cr_assert(is_blocked());
     cr_assert_not(
-        etcd_bootstrap_port_blocked(&council, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
+        etcd_bootstrap_port_blocked(&membership, &to, &from, PORT_ETCD_MEMBERS, NOW_MS));
     cr_assert_not(
-        etcd_bootstrap_port_blocked(&council, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
+        etcd_bootstrap_port_blocked(&membership, &from, &to, PORT_ETCD_CLIENTS, NOW_MS));
 }
 
-Test(closed, a_port_that_refuses_is_closed_only_if_etcd_works_behind_it)
+Test(blocked_ports, a_refusing_port_is_blocked_only_if_etcd_is_running_there)
 {
-    knock(true);
-    council.reports[1].report.state = ETCD_WAITS;
-    cr_assert_not(is_closed());
-    council.reports[1].report.state = ETCD_WORKS;
-    cr_assert(is_closed());
+    report_unreachable(true);
+    membership.reports[1].report.state = ETCD_WAITS;
+    cr_assert_not(is_blocked());
+    membership.reports[1].report.state = ETCD_WORKS;
+    cr_assert(is_blocked());
 }
 
-Test(closed, no_firewall_is_blamed_if_a_node_is_down_or_has_just_come_back)
+Test(blocked_ports, no_firewall_is_blamed_if_a_node_is_down_or_has_just_restarted)
 {
     for (size_t i = 0; i < 2; i++) {
-        knock(false);
-        council.reports[i].received_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS;
-        cr_assert_not(is_closed());
+        report_unreachable(false);
+        membership.reports[i].received_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS;
+        cr_assert_not(is_blocked());
     }
-    knock(false);
-    council.reports[1].up_since_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS + 1;
-    cr_assert_not(is_closed());
+    report_unreachable(false);
+    membership.reports[1].up_since_ms = NOW_MS - MEMBERSHIP_TIMEOUT_MS + 1;
+    cr_assert_not(is_blocked());
 }
 
-/* ---- the verdict ---- */
+/* ---- reported problems ---- */
 
 static json_t *status, *nodes;
-static char said[8192];
+static char output[8192];
 
-/* Three nodes that are well. This one is a. */
-static void begin(void)
+/* Builds the status of a healthy cluster of the nodes a, b and c, as reported by a. */
+static void set_up(void)
 {
     json_t *list = json_array();
 
@@ -80,14 +86,14 @@ static void begin(void)
     status = json_pack("{s:o, s:{s:b}}", "nodes", nodes, "etcd", "numbers", 1);
 }
 
-static void end(void)
+static void tear_down(void)
 {
     json_decref(status);
 }
 
-TestSuite(nodes, .init = begin, .fini = end);
+TestSuite(verdict_nodes, .init = set_up, .fini = tear_down);
 
-static void set(size_t node, const char *member, json_t *value)
+static void set_field(size_t node, const char *member, json_t *value)
 {
     json_object_set_new(json_array_get(json_object_get(nodes, "list"), node), member,
                         value);
@@ -95,105 +101,107 @@ static void set(size_t node, const char *member, json_t *value)
 
 static void take_down(size_t node)
 {
-    set(node, "connected", json_false());
-    set(node, "etcd", json_null());
+    set_field(node, "connected", json_false());
+    set_field(node, "etcd", json_null());
 }
 
-static void end_final_numbers(void)
+static void lose_final_numbers(void)
 {
     json_object_set_new(json_object_get(status, "etcd"), "numbers", json_false());
 }
 
-static void note(void *arg, enum verdict_word word, const char *what, const char *todo)
+static void record_problem(void *arg, enum verdict_word severity, const char *what,
+                           const char *remedy)
 {
-    const size_t len = strlen(said);
+    const size_t len = strlen(output);
 
     ++*(size_t *)arg;
-    snprintf(said + len, sizeof said - len, "%s: %s\n%s\n",
-             word == VERDICT_NOT_OK ? "NOT OK" : "ATTENTION", what, todo);
+    snprintf(output + len, sizeof output - len, "%s: %s\n%s\n",
+             severity == VERDICT_NOT_OK ? "NOT OK" : "ATTENTION", what, remedy);
 }
 
-/* So many problems are found, and this text is in them. */
-static void expect(size_t count, const char *text)
+/* Checks that exactly `count` problems are reported, and that the output contains
+ * `text`. */
+static void expect_problems(size_t count, const char *text)
 {
     size_t found = 0;
 
-    said[0] = '\0';
-    verdict_nodes_check(status, note, &found);
-    cr_assert(found == count && strstr(said, text) != NULL, "%s", said);
+    output[0] = '\0';
+    verdict_nodes_check(status, record_problem, &found);
+    cr_assert(found == count && strstr(output, text) != NULL, "%s", output);
 }
 
-Test(nodes, nothing_is_said_of_a_cluster_that_is_well_or_by_a_node_outside_of_one)
+Test(verdict_nodes, a_healthy_cluster_or_a_non_member_reports_nothing)
 {
-    expect(0, "");
-    end_final_numbers();
+    expect_problems(0, "");
+    lose_final_numbers();
     json_object_set_new(nodes, "removed", json_true());
-    expect(0, "");
+    expect_problems(0, "");
     json_object_del(status, "nodes");
-    expect(0, "");
+    expect_problems(0, "");
 }
 
-Test(nodes, removal_is_advised_only_if_numbers_are_not_final)
+Test(verdict_nodes, removal_is_advised_only_if_numbers_are_not_final)
 {
     take_down(1);
-    expect(0, "");
+    expect_problems(0, "");
     take_down(2);
-    end_final_numbers();
-    expect(1, "NOT OK: numbers are not FINAL: nothing is heard of b c\n");
-    expect(1, "\n  tallyctl cluster remove b c\n");
+    lose_final_numbers();
+    expect_problems(1, "NOT OK: numbers are not FINAL: nothing is heard of b c\n");
+    expect_problems(1, "\n  tallyctl cluster remove b c\n");
 }
 
-Test(nodes, closed_ports_are_told_for_each_node_with_the_lines_for_its_firewall)
+Test(verdict_nodes, blocked_ports_are_reported_per_node_with_firewall_commands)
 {
     json_object_set_new(nodes, "closed",
                         json_pack("[{s:s, s:s, s:i}, {s:s, s:s, s:i}]", "from", "a", "to",
                                   "c", "port", 5003, "from", "b", "to", "c", "port",
                                   5002));
-    expect(
+    expect_problems(
         1,
         "ATTENTION: c runs, but a firewall closes its port 5003 for a, port 5002 for b\n");
-    expect(1, "ufw allow 5000,5002,5003/tcp\n");
+    expect_problems(1, "ufw allow 5000,5002,5003/tcp\n");
 }
 
-Test(nodes, only_the_first_cause_is_blamed_for_numbers_that_are_not_final)
+Test(verdict_nodes, only_the_first_cause_is_blamed_for_numbers_that_are_not_final)
 {
-    set(1, "etcd", json_string("missing"));
-    set(2, "etcd", json_string("other"));
-    end_final_numbers();
-    expect(2, "NOT OK: numbers are not FINAL: etcd is not installed on b\n");
-    expect(2, VERDICT_INSTALL_ETCD);
-    expect(2, "ATTENTION: c does not use the etcd that Tally runs\n");
+    set_field(1, "etcd", json_string("missing"));
+    set_field(2, "etcd", json_string("other"));
+    lose_final_numbers();
+    expect_problems(2, "NOT OK: numbers are not FINAL: etcd is not installed on b\n");
+    expect_problems(2, VERDICT_INSTALL_ETCD);
+    expect_problems(2, "ATTENTION: c does not use the etcd that Tally runs\n");
 }
 
-Test(nodes, the_node_whose_etcd_does_not_start_says_why)
+Test(verdict_nodes, an_etcd_startup_failure_is_explained_on_its_own_node)
 {
     json_object_set_new(nodes, "says", json_string("port 5002 is taken"));
-    set(0, "etcd", json_string("blocked"));
-    set(1, "etcd", json_string("fails"));
-    expect(2, "etcd does not start on this node: port 5002 is taken\n");
-    expect(2, "etcd does not start on b\ntallyctl status there says why\n");
+    set_field(0, "etcd", json_string("blocked"));
+    set_field(1, "etcd", json_string("fails"));
+    expect_problems(2, "etcd does not start on this node: port 5002 is taken\n");
+    expect_problems(2, "etcd does not start on b\ntallyctl status there says why\n");
 }
 
-Test(nodes, people_are_told_to_wait_if_tally_needs_no_help)
+Test(verdict_nodes, the_operator_is_told_to_wait_if_no_action_is_needed)
 {
-    set(2, "etcd", json_string("learns"));
-    expect(1, "ATTENTION: the member of etcd on c is not ready (learns)\nwait");
-    set(2, "member", json_false());
-    expect(0, "");
-    end_final_numbers();
-    expect(1, "NOT OK: numbers are not FINAL: the nodes have yet to agree");
+    set_field(2, "etcd", json_string("learns"));
+    expect_problems(1, "ATTENTION: the member of etcd on c is not ready (learns)\nwait");
+    set_field(2, "member", json_false());
+    expect_problems(0, "");
+    lose_final_numbers();
+    expect_problems(1, "NOT OK: numbers are not FINAL: the nodes have yet to agree");
 }
 
-Test(nodes, a_silent_peer_that_nobody_invited_has_yet_to_change_over)
+Test(verdict_nodes, an_uninvited_peer_without_an_etcd_state_must_run_cluster_adopt)
 {
-    set(1, "etcd", json_null());
-    expect(1, "is not ready (unknown)");
-    set(1, "invited_by", json_null());
-    expect(1, "tallyctl cluster adopt");
+    set_field(1, "etcd", json_null());
+    expect_problems(1, "is not ready (unknown)");
+    set_field(1, "invited_by", json_null());
+    expect_problems(1, "tallyctl cluster adopt");
 }
 
-Test(nodes, a_peer_section_without_effect_is_named)
+Test(verdict_nodes, a_peer_section_without_effect_is_reported)
 {
     json_object_set_new(nodes, "unlisted", json_string("d"));
-    expect(1, "ATTENTION: [peer d] in tally.conf has no effect");
+    expect_problems(1, "ATTENTION: [peer d] in tally.conf has no effect");
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/output/test_csv.c: texts of callers in a CSV file. */
+/* tests/unit/replica/output/test_csv.c: Tests escaping caller-supplied text for CSV
+ * cells, and unescaping it. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,47 +8,47 @@
 #include "common/text/lenient.h"
 #include "replica/output/csv.h"
 
-static void is_written(const char *text, const char *wanted)
+static void expect_cell(const char *text, const char *expected)
 {
     char cell[CSV_CELL_SIZE];
 
     csv_escape(text, strlen(text), cell);
-    cr_expect_str_eq(cell, wanted, "%s, not %s", cell, wanted);
+    cr_expect_str_eq(cell, expected, "%s, not %s", cell, expected);
 }
 
-Test(ctl_csv, plain_texts_and_numbers_stay_as_they_are)
+Test(csv, plain_text_and_numbers_are_unchanged)
 {
     static const char *const texts[] = {
         "",     "web",         "M\u00fcller", "a=b", "C:\\x41", "it's", "-3",
         "+2.5", "+4930123456", "12",          " -7", "a\"b",    NULL};
 
     for (size_t i = 0; i + 1 < sizeof texts / sizeof texts[0]; i++)
-        is_written(texts[i], texts[i]);
+        expect_cell(texts[i], texts[i]);
 }
 
-Test(ctl_csv, what_a_spreadsheet_would_run_is_marked_as_a_text)
+Test(csv, spreadsheet_formulas_are_prefixed_with_an_apostrophe)
 {
-    is_written("=1+1", "'=1+1");
-    is_written("+1+1", "'+1+1");
-    is_written("-1+1", "'-1+1");
-    is_written("-", "'-");
-    is_written("@SUM(A1)", "'@SUM(A1)");
-    is_written("  =1+1", "'  =1+1");
-    is_written("\u00a0=1+1", "'\u00a0=1+1");
-    is_written("\uff1d1+1", "'\uff1d1+1");
-    is_written("\t=1+1", "'\\x09=1+1");
-    is_written("\r=1+1", "'\\x0d=1+1");
-    is_written("=A\\B", "'=A\\\\B");
+    expect_cell("=1+1", "'=1+1");
+    expect_cell("+1+1", "'+1+1");
+    expect_cell("-1+1", "'-1+1");
+    expect_cell("-", "'-");
+    expect_cell("@SUM(A1)", "'@SUM(A1)");
+    expect_cell("  =1+1", "'  =1+1");
+    expect_cell("\u00a0=1+1", "'\u00a0=1+1");
+    expect_cell("\uff1d1+1", "'\uff1d1+1");
+    expect_cell("\t=1+1", "'\\x09=1+1");
+    expect_cell("\r=1+1", "'\\x0d=1+1");
+    expect_cell("=A\\B", "'=A\\\\B");
 }
 
-Test(ctl_csv, a_text_that_is_not_utf_8_can_be_read_and_the_cell_is_utf_8)
+Test(csv, invalid_utf8_is_hex_escaped)
 {
-    is_written("M\374ller", "'M\\xfcller");
-    is_written("\u00fc\374", "'\u00fc\\xfc");
-    is_written("cut \303", "'cut \\xc3");
+    expect_cell("M\374ller", "'M\\xfcller");
+    expect_cell("\u00fc\374", "'\u00fc\\xfc");
+    expect_cell("cut \303", "'cut \\xc3");
 }
 
-Test(ctl_csv, every_text_can_be_told_from_its_cell)
+Test(csv, unescaping_restores_any_text)
 {
     char text[CSV_TEXT_MAX], cell[CSV_CELL_SIZE];
     static const char bytes[] = "='\\x3d+- \"\303\274\374\t\0a";
@@ -65,7 +66,7 @@ Test(ctl_csv, every_text_can_be_told_from_its_cell)
     }
 }
 
-Test(ctl_csv, a_number_of_which_a_spreadsheet_was_told_that_it_is_a_text_is_read_again)
+Test(csv, a_number_marked_as_text_by_an_apostrophe_is_unescaped)
 {
     char number[] = "'0301234567", date[] = "'2026-12";
 
@@ -75,7 +76,7 @@ Test(ctl_csv, a_number_of_which_a_spreadsheet_was_told_that_it_is_a_text_is_read
     cr_expect_arr_eq(date, "2026-12", 7);
 }
 
-Test(ctl_csv, an_apostrophe_that_somebody_has_typed_stays)
+Test(csv, an_apostrophe_that_is_part_of_the_text_is_kept)
 {
     static const char *const typed[] = {"'s Gravenhage", "'\\x4", "'\\",
                                         "'tis",          "'",     NULL};

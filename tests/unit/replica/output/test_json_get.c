@@ -1,9 +1,10 @@
-/* tests/unit/replica/output/test_json_get.c: what tallyctl takes for a member that a reply does not have. */
+/* tests/unit/replica/output/test_json_get.c: Tests the getters for JSON members, and
+ * their defaults for a missing member. */
 #include <criterion/criterion.h>
 
 #include "replica/output/json_get.h"
 
-Test(ctl_member, a_member_that_is_there_is_given_as_it_is)
+Test(json_get, an_existing_member_is_returned_unchanged)
 {
     json_t *json = json_pack("{s:I, s:b, s:s}", "end", (json_int_t)1 << 62, "full", 1,
                              "node", "paris");
@@ -15,7 +16,7 @@ Test(ctl_member, a_member_that_is_there_is_given_as_it_is)
     json_decref(json);
 }
 
-Test(ctl_member, a_member_of_another_type_counts_as_missing)
+Test(json_get, a_member_of_another_type_counts_as_missing)
 {
     json_t *json = json_pack("{s:s, s:i, s:n}", "end", "12", "full", 1, "node");
 
@@ -25,7 +26,7 @@ Test(ctl_member, a_member_of_another_type_counts_as_missing)
     json_decref(json);
 }
 
-Test(ctl_member, without_an_object_every_member_is_missing)
+Test(json_get, without_an_object_every_member_is_missing)
 {
     cr_assert_eq(json_get_number(NULL, "end"), 0);
     cr_assert_eq(json_get_unsigned(NULL, "end"), 0);

@@ -1,5 +1,7 @@
-/* limit, free and dialplan: what Asterisk is told so that a call keeps its places, also where Asterisk does not do what it usually does.
- * tests/asterisk/test_limit_calls.py has the usual with a real one. */
+/* tests/unit/server/call/test_call_limit.c: Tests the AGI commands that the limit, free
+ * and dialplan steps send so that a call keeps its slots, including unusual responses
+ * from Asterisk. tests/asterisk/test_limit_calls.py covers the common cases with a real
+ * Asterisk. */
 #include <criterion/criterion.h>
 #include <limits.h>
 #include <stdio.h>
@@ -8,7 +10,7 @@
 #include "server/call/call.h"
 #include "tests/unit/scripts.h"
 
-#define MARK "01000000000000000000000000000000/77"
+#define LEASE_ID "01000000000000000000000000000000/77"
 
 static struct script_table *table;
 static struct call *call;
@@ -20,21 +22,22 @@ static const struct call_limits limits = {.command_ms = 1000,
                                           .node_mark = "0a0b0c0d",
                                           .default_script = "hits"};
 
-static void end(void)
+static void tear_down(void)
 {
     call_free(call);
     script_table_free(table);
     call = NULL;
     table = NULL;
 }
-TestSuite(call_place, .fini = end);
+TestSuite(call_limit, .fini = tear_down);
 
 static void receive(const char *text)
 {
     call_received(call, text, strlen(text), 0, &todo);
 }
 
-/* The command begins so. */
+/* Checks that the next AGI command starts with `command`, and feeds the call
+ * `response`. */
 static void exchange(const char *command, const char *response)
 {
     cr_assert_eq(todo.what, CALL_SEND, "%d instead of sending %s", todo.what, command);
@@ -44,12 +47,13 @@ static void exchange(const char *command, const char *response)
     receive(response);
 }
 
-/* where: what Asterisk says of the call. */
-static void begin(const char *channel, const char *where)
+/* Starts a call to the limit script. `location` is Asterisk's response to the query about
+ * the call's position in the dialplan (see build_location_query() in limit_step.c). */
+static void start_call(const char *channel, const char *location)
 {
     char text[512];
 
-    end();
+    tear_down();
     table = compiled("");
     call = call_new(table, &limits);
     snprintf(
@@ -57,11 +61,11 @@ static void begin(const char *channel, const char *where)
         "agi_network: yes\nagi_network_script: limit\nagi_channel: %s\nagi_threadid: 77\nagi_arg_1: trunk=30\n\n",
         channel);
     receive(text);
-    snprintf(text, sizeof text, "200 result=1 (%s)\n", where);
+    snprintf(text, sizeof text, "200 result=1 (%s)\n", location);
     exchange("GET FULL VARIABLE \"${TALLY_PLACES_0a0b0c0d}|", text);
 }
 
-static void answer(enum status status)
+static void respond(enum status status)
 {
     cr_assert_eq(todo.what, CALL_REQUEST);
     cr_assert_eq(todo.request->max, 30);
@@ -72,22 +76,23 @@ static void answer(enum status status)
         exchange("SET VARIABLE TALLY_", "200 result=1\n");
 }
 
-/* Up to where Asterisk is asked where the call stands. */
-static void get_a_place(void)
+/* Runs a call until it has a slot and is about to query Asterisk for its dialplan
+ * priority. */
+static void acquire_slot(void)
 {
-    begin("PJSIP/a-1", "|||||||");
-    answer(STATUS_FINAL);
-    exchange("SET VARIABLE TALLY_PLACES_0a0b0c0d \"" MARK "\"\n", "200 result=1\n");
+    start_call("PJSIP/a-1", "|||||||");
+    respond(STATUS_FINAL);
+    exchange("SET VARIABLE TALLY_PLACES_0a0b0c0d \"" LEASE_ID "\"\n", "200 result=1\n");
 }
 
-static void come_to_gosub(void)
+static void run_until_gosub(void)
 {
-    get_a_place();
+    acquire_slot();
     exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (3||out|0123)\n");
     exchange("SET PRIORITY 2000000000\n", "200 result=0\n");
 }
 
-static void expect_it_goes_on_without_places(void)
+static void expect_continues_without_slots(void)
 {
     exchange("SET VARIABLE TALLY_STATUS ERROR\n", "200 result=1\n");
     exchange("SET VARIABLE TALLY_ERROR \"the call goes on without its places: ",
@@ -96,10 +101,9 @@ static void expect_it_goes_on_without_places(void)
     cr_expect_eq(todo.what, CALL_CLOSE);
 }
 
-Test(call_place,
-     the_connection_waits_without_a_limit_and_trying_is_not_the_end_of_the_call)
+Test(call_limit, gosub_has_no_timeout_and_100_trying_does_not_end_the_call)
 {
-    come_to_gosub();
+    run_until_gosub();
     cr_expect_eq(todo.ms, UINT_MAX);
     exchange("GOSUB out 0123 4\n", "100 result=0 Trying...\n");
     cr_expect_eq(todo.what, CALL_READ);
@@ -108,33 +112,32 @@ Test(call_place,
     cr_expect_eq(todo.what, CALL_CLOSE);
 }
 
-Test(call_place, without_a_place_the_dialplan_goes_on_by_itself)
+Test(call_limit, without_a_slot_the_connection_closes_and_the_dialplan_continues)
 {
-    static const enum status none[] = {STATUS_DENIED, STATUS_UNAVAILABLE, STATUS_UNKNOWN,
-                                       STATUS_ERROR};
+    static const enum status failures[] = {STATUS_DENIED, STATUS_UNAVAILABLE,
+                                           STATUS_UNKNOWN, STATUS_ERROR};
 
-    for (size_t i = 0; i < sizeof none / sizeof *none; i++) {
-        begin("PJSIP/a-1", "|||||||");
-        answer(none[i]);
+    for (size_t i = 0; i < sizeof failures / sizeof *failures; i++) {
+        start_call("PJSIP/a-1", "|||||||");
+        respond(failures[i]);
         cr_expect_eq(todo.what, CALL_CLOSE, "%zu", i);
     }
 }
 
-Test(call_place,
-     a_call_joins_its_own_connection_and_not_one_whose_variable_it_got_by_a_transfer)
+Test(call_limit, a_call_reuses_its_own_lease_id_but_not_one_copied_by_a_transfer)
 {
-    begin("PJSIP/a-1", MARK "|||||||");
+    start_call("PJSIP/a-1", LEASE_ID "|||||||");
     cr_expect_eq(todo.request->id.byte[0], 1);
-    answer(STATUS_FINAL);
+    respond(STATUS_FINAL);
     cr_expect_eq(todo.what, CALL_CLOSE);
-    begin("PJSIP/a-1", "01000000000000000000000000000000/78|||||||");
+    start_call("PJSIP/a-1", "01000000000000000000000000000000/78|||||||");
     cr_expect(id_is_zero(&todo.request->id));
 }
 
-Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)
+Test(call_limit, limit_is_refused_only_in_a_macro_or_a_dial_subroutine)
 {
     static const struct {
-        const char *channel, *where, *why;
+        const char *channel, *location, *why;
     } cases[] = {
         {"PJSIP/a-1", "|1||||||", "Macro()"},
         {"PJSIP/a-1", "|0||||||", NULL},
@@ -142,7 +145,8 @@ Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)
         {"PJSIP/a-1", "||2||5|1||", "Dial() runs"},
         {"Local/a@b-1;1", "||2||1|||", "Dial() runs"},
         {"Local/a@b-1;2", "||2||1|||", NULL},
-        {"PJSIP/a-1", "||2|A|1|||", NULL}, /* It has dialled, or was transferred. */
+        /* The channel has dialled or was transferred. */
+        {"PJSIP/a-1", "||2|A|1|||", NULL},
         {"PJSIP/a-1", "||2||3|||", NULL},
         {"PJSIP/a-1", "||2|||||", NULL},
         {"PJSIP/a-1", "||||1|||", NULL},
@@ -151,21 +155,21 @@ Test(call_place, it_is_refused_only_where_no_dialplan_can_go_on)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const char *why = cases[i].why;
 
-        begin(cases[i].channel, cases[i].where);
+        start_call(cases[i].channel, cases[i].location);
         cr_assert_eq(todo.what, why != NULL ? CALL_SEND : CALL_REQUEST, "%zu", i);
         cr_expect(why == NULL || memmem(todo.bytes, todo.len, why, strlen(why)) != NULL,
                   "%zu", i);
     }
 }
 
-Test(call_place, an_extension_that_a_subroutine_returns_to_cannot_choose_the_priority)
+Test(call_limit, a_comma_in_the_extension_cannot_inject_a_priority)
 {
-    get_a_place();
+    acquire_slot();
     exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (3||out|0123,7)\n");
-    expect_it_goes_on_without_places();
+    expect_continues_without_slots();
 }
 
-Test(call_place, a_step_does_not_take_the_arguments_that_were_read_for_another_verb)
+Test(call_limit, a_step_does_not_reuse_arguments_parsed_for_another_verb)
 {
     table = compiled("[script s]\nstep = count\nstep = limit\non-error = recall\n");
     call = call_new(table, &limits);
@@ -177,44 +181,44 @@ Test(call_place, a_step_does_not_take_the_arguments_that_were_read_for_another_v
     cr_expect_eq(todo.what, CALL_CLOSE);
 }
 
-Test(call_place, an_asterisk_without_gosub_gets_its_priority_back)
+Test(call_limit, the_priority_is_restored_if_asterisk_lacks_gosub)
 {
-    come_to_gosub();
+    run_until_gosub();
     exchange("GOSUB", "510 Invalid or unknown command\n");
     cr_expect_not_null(strstr(todo.why, "load app_stack.so"));
     exchange("SET PRIORITY 4\n", "200 result=0\n");
-    expect_it_goes_on_without_places();
+    expect_continues_without_slots();
 }
 
-Test(call_place, arguments_that_no_command_can_carry_leave_the_call_where_it_is)
+Test(call_limit, subroutine_arguments_too_long_for_a_command_leave_the_call_in_place)
 {
     char text[4096];
 
-    get_a_place();
+    acquire_slot();
     exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (3|2|out|s)\n");
     snprintf(text, sizeof text, "200 result=1 (%03000d,b)\n", 0);
     exchange("GET FULL VARIABLE \"${ARG1},${ARG2}\"\n", text);
     cr_expect_not_null(strstr(todo.why, "too long"));
-    expect_it_goes_on_without_places();
+    expect_continues_without_slots();
 }
 
-Test(call_place, a_return_without_a_subroutine_hangs_up_as_in_asterisk)
+Test(call_limit, a_return_without_a_subroutine_hangs_up_as_in_asterisk)
 {
-    come_to_gosub();
+    run_until_gosub();
     exchange("GOSUB", "200 result=0 Gosub complete\n");
     exchange("GET FULL VARIABLE \"${STACK_PEEK", "200 result=1 (|)\n");
     exchange("HANGUP\n", "200 result=1\n");
 }
 
-Test(call_place,
-     the_end_of_a_subroutine_that_an_application_runs_ends_the_places_and_not_the_call)
+Test(call_limit,
+     returning_from_an_applications_subroutine_frees_the_slots_but_keeps_the_call)
 {
-    come_to_gosub();
+    run_until_gosub();
     exchange("GOSUB", "200 result=0 Gosub complete\n");
     exchange("GET FULL VARIABLE \"${STACK_PEEK", "200 result=1 (1|a|b)\n");
     exchange("EXEC Return \"a|b\"\n", "200 result=-1\n");
     exchange("GET FULL VARIABLE \"${PRIORITY}", "200 result=1 (1||phones|201)\n");
     cr_expect_not_null(strstr(todo.why, "a subroutine that an application runs"));
     exchange("SET PRIORITY 2000000000\n", "200 result=0\n");
-    expect_it_goes_on_without_places();
+    expect_continues_without_slots();
 }

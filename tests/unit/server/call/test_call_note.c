@@ -1,4 +1,6 @@
-/* recall, remember and forget: what a dialplan or a script says, what the state process is asked, and which variables Asterisk gets. */
+/* tests/unit/server/call/test_call_note.c: Tests the recall, remember and forget steps:
+ * the requests that dialplan and script arguments produce, and the variables that are set
+ * in Asterisk. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,8 +24,9 @@ static void receive(const char *text)
     call_received(call, text, strlen(text), now, &todo);
 }
 
-/* Begin a call with this URL behind the host, and its arguments. */
-static void begin_call(const char *scripts, const char *path,
+/* Starts a call with the given URL path, NULL-terminated AGI() arguments and caller ID.
+ * `scripts` is the text of any [script] sections. */
+static void start_call(const char *scripts, const char *path,
                        const char *const *arguments, const char *callerid)
 {
     char text[2048];
@@ -43,17 +46,17 @@ static void begin_call(const char *scripts, const char *path,
     snprintf(text + len, sizeof text - (size_t)len, "\n");
     receive(text);
 }
-#define BEGIN(path, ...) \
-    begin_call("", path, (const char *const[]){__VA_ARGS__, NULL}, "+49 30 1234567")
+#define START(path, ...) \
+    start_call("", path, (const char *const[]){__VA_ARGS__, NULL}, "+49 30 1234567")
 
-static void end(void)
+static void tear_down(void)
 {
     call_free(call);
     script_table_free(table);
     call = NULL;
     table = NULL;
 }
-TestSuite(call_note, .fini = end);
+TestSuite(call_note, .fini = tear_down);
 
 static void assert_text(const struct msg_text *text, const char *expected)
 {
@@ -62,7 +65,7 @@ static void assert_text(const struct msg_text *text, const char *expected)
     cr_assert_arr_eq(text->bytes, expected, text->len);
 }
 
-static void assert_asks(enum verb verb, const char *name, const char *of)
+static void assert_request(enum verb verb, const char *name, const char *of)
 {
     cr_assert_eq(todo.what, CALL_REQUEST, "%.*s", (int)todo.len, todo.bytes);
     cr_assert_eq(todo.request->verb, verb);
@@ -71,7 +74,7 @@ static void assert_asks(enum verb verb, const char *name, const char *of)
     assert_text(&todo.request->of, of);
 }
 
-static void answer(enum status status, const char *stored)
+static void respond(enum status status, const char *stored)
 {
     const struct msg_response response = {
         .id = {{1}}, .status = status, .text = {stored, (uint8_t)strlen(stored)}};
@@ -87,7 +90,7 @@ static void assert_sends(const char *line)
     receive("200 result=1\n");
 }
 
-static void assert_tells(const char *status, const char *error)
+static void assert_status_variables(const char *status, const char *error)
 {
     char line[512];
 
@@ -98,91 +101,92 @@ static void assert_tells(const char *status, const char *error)
     assert_sends(line);
 }
 
-/* Nothing is asked, and the console and the dialplan are told why. */
-static void assert_refused(const char *why)
+/* Checks that no request is submitted, that `reason` is printed on the Asterisk console,
+ * and that TALLY_STATUS is set to ERROR. */
+static void assert_refused(const char *reason)
 {
     cr_assert_eq(todo.what, CALL_SEND);
     cr_assert(todo.len > 7 && memcmp(todo.bytes, "VERBOSE", 7) == 0);
-    cr_assert_not_null(memmem(todo.bytes, todo.len, why, strlen(why)),
-                       "%.*s instead of %s", (int)todo.len, todo.bytes, why);
+    cr_assert_not_null(memmem(todo.bytes, todo.len, reason, strlen(reason)),
+                       "%.*s instead of %s", (int)todo.len, todo.bytes, reason);
     receive("200 result=1\n");
     assert_sends("SET VARIABLE TALLY_STATUS \"ERROR\"\n");
 }
 
-Test(call_note, what_is_stored_is_in_the_variable_of_the_note_s_name)
+Test(call_note, recall_sets_the_variable_named_after_the_note)
 {
-    BEGIN("recall", "agent", "of=agi_callerid");
-    assert_asks(VERB_RECALL, "agent", "49301234567");
-    answer(STATUS_FINAL, "PJSIP/201 \"x\"");
+    START("recall", "agent", "of=agi_callerid");
+    assert_request(VERB_RECALL, "agent", "49301234567");
+    respond(STATUS_FINAL, "PJSIP/201 \"x\"");
     assert_sends("SET VARIABLE agent \"PJSIP/201 \\\"x\\\"\"\n");
-    assert_tells("FINAL", "");
+    assert_status_variables("FINAL", "");
     cr_expect_eq(todo.what, CALL_CLOSE);
 }
 
-Test(call_note, several_notes_are_asked_for_one_after_the_other)
+Test(call_note, several_notes_are_recalled_in_sequence)
 {
-    BEGIN("recall", "room", "floor", "of=8001", "default=none");
-    assert_asks(VERB_RECALL, "room", "8001");
-    answer(STATUS_FINAL, "12");
+    START("recall", "room", "floor", "of=8001", "default=none");
+    assert_request(VERB_RECALL, "room", "8001");
+    respond(STATUS_FINAL, "12");
     assert_sends("SET VARIABLE room \"12\"\n");
-    assert_asks(VERB_RECALL, "floor", "8001");
-    answer(STATUS_FINAL, "");
+    assert_request(VERB_RECALL, "floor", "8001");
+    respond(STATUS_FINAL, "");
     assert_sends("SET VARIABLE floor \"none\"\n");
-    assert_tells("FINAL", "");
+    assert_status_variables("FINAL", "");
 }
 
-Test(call_note, all_that_remember_takes_reaches_the_state_process)
+Test(call_note, all_options_of_remember_reach_the_state_process)
 {
-    BEGIN("remember", "voucher-%Y=used", "of=4711", "if=", "for=30d");
-    assert_asks(VERB_REMEMBER, "voucher-2026", "4711");
+    START("remember", "voucher-%Y=used", "of=4711", "if=", "for=30d");
+    assert_request(VERB_REMEMBER, "voucher-2026", "4711");
     assert_text(&todo.request->text, "used");
     cr_expect(todo.request->compares && todo.request->old.len == 0);
     cr_expect_eq(todo.request->for_ms, UINT64_C(30) * 24 * 3600 * 1000);
-    answer(STATUS_DENIED, "new");
+    respond(STATUS_DENIED, "new");
     assert_sends("SET VARIABLE voucher-2026 \"new\"\n");
-    assert_tells("DENIED", "something else is stored, so if= does not fit");
+    assert_status_variables("DENIED", "something else is stored, so if= does not fit");
 }
 
-Test(call_note, a_value_may_be_what_asterisk_sends)
+Test(call_note, a_value_may_name_an_agi_variable)
 {
-    BEGIN("remember", "last=agi_callerid");
-    assert_asks(VERB_REMEMBER, "last", "");
+    START("remember", "last=agi_callerid");
+    assert_request(VERB_REMEMBER, "last", "");
     assert_text(&todo.request->text, "+49 30 1234567");
 }
 
-Test(call_note, without_an_answer_a_write_may_have_happened_and_a_read_gives_the_default)
+Test(call_note, on_a_timeout_a_write_is_unknown_and_a_read_returns_the_default)
 {
-    BEGIN("remember", "agent=201");
+    START("remember", "agent=201");
     call_timeout(call, 0, now, &todo);
-    assert_tells("UNKNOWN", "it is not known whether this was written");
-    BEGIN("recall", "agent", "default=100");
+    assert_status_variables("UNKNOWN", "it is not known whether this was written");
+    START("recall", "agent", "default=100");
     call_timeout(call, 0, now, &todo);
     assert_sends("SET VARIABLE agent \"100\"\n");
     assert_sends("SET VARIABLE TALLY_STATUS \"UNAVAILABLE\"\n");
 }
 
-Test(call_note, a_caller_who_hides_the_number_has_no_notes)
+Test(call_note, an_anonymous_caller_has_no_notes)
 {
     static const char *const hidden[] = {"anonymous", "", "0000000000"};
 
     for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++) {
-        begin_call("", "recall",
+        start_call("", "recall",
                    (const char *const[]){"agent", "of=agi_callerid", "default=x", NULL},
                    hidden[i]);
         assert_sends("SET VARIABLE agent \"x\"\n");
-        assert_tells("FINAL", "");
-        begin_call("", "remember",
+        assert_status_variables("FINAL", "");
+        start_call("", "remember",
                    (const char *const[]){"agent=1", "of=agi_callerid", NULL}, hidden[i]);
         assert_sends("SET VARIABLE agent \"\"\n");
         assert_sends("SET VARIABLE TALLY_STATUS \"ERROR\"\n");
     }
 }
 
-Test(call_note, an_argument_that_makes_no_sense_is_refused_and_nothing_is_asked)
+Test(call_note, an_invalid_argument_is_rejected_without_a_request)
 {
     static const struct {
         const char *path, *argument[3], *why;
-    } wrong[] = {
+    } cases[] = {
         {"remember", {"agent=201", "fro=24h"}, "'fro=24h' is no argument here"},
         {"remember", {"agent=201", "room=5"}, "'room=5' is no argument here"},
         {"remember", {"agent"}, "'agent' is no argument here"},
@@ -198,68 +202,69 @@ Test(call_note, an_argument_that_makes_no_sense_is_refused_and_nothing_is_asked)
         {"forget", {"if"}, "this is an option"},
     };
 
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
-        begin_call("", wrong[i].path, wrong[i].argument, "1234");
-        assert_refused(wrong[i].why);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        start_call("", cases[i].path, cases[i].argument, "1234");
+        assert_refused(cases[i].why);
     }
 }
 
-/* ${CALLERID(name)} in AGI() becomes two arguments here. */
-Test(call_note, what_a_caller_is_called_writes_no_argument)
+/* Asterisk splits the caller's name "Smith, John" at the comma when ${CALLERID(name)} is
+ * passed to AGI(), so it arrives as two arguments. */
+Test(call_note, a_caller_name_cannot_inject_an_argument)
 {
-    BEGIN("remember", "name=Smith", " John");
+    START("remember", "name=Smith", " John");
     assert_refused("behind a comma in the caller's number or name");
 }
 
-Test(call_note, a_script_reads_a_note_and_uses_it_in_its_next_steps)
+Test(call_note, a_script_can_use_a_recalled_note_in_later_steps)
 {
     static const char script[] = "[script s]\n"
                                  "step = recall agent of=${callerid} default=none\n"
                                  "step = verbose \"agent ${note.agent}\"\n"
                                  "step = remember last-${arg1}=${callerid} for=24h\n";
 
-    begin_call(script, "s", (const char *const[]){"7", NULL}, "030123456");
-    assert_asks(VERB_RECALL, "agent", "030123456");
-    answer(STATUS_PROVISIONAL, "201");
+    start_call(script, "s", (const char *const[]){"7", NULL}, "030123456");
+    assert_request(VERB_RECALL, "agent", "030123456");
+    respond(STATUS_PROVISIONAL, "201");
     assert_sends("SET VARIABLE agent \"201\"\n");
     assert_sends("VERBOSE \"agent 201\" 1\n");
-    assert_asks(VERB_REMEMBER, "last-7", "");
+    assert_request(VERB_REMEMBER, "last-7", "");
     assert_text(&todo.request->text, "030123456");
-    answer(STATUS_PROVISIONAL, "030123456");
+    respond(STATUS_PROVISIONAL, "030123456");
     assert_sends("SET VARIABLE last-7 \"030123456\"\n");
     cr_expect_eq(todo.what, CALL_CLOSE);
     cr_expect_eq(todo.end, CALL_END_DONE);
 }
 
-Test(call_note, on_error_lines_run_if_it_was_not_written)
+Test(call_note, on_error_steps_run_if_the_note_was_not_written)
 {
-    begin_call("[script s]\nstep = remember voucher=used if=new\nstep = verbose good\n"
+    start_call("[script s]\nstep = remember voucher=used if=new\nstep = verbose good\n"
                "on-error = verbose bad\n",
                "s", (const char *const[]){NULL}, "1");
-    answer(STATUS_DENIED, "used");
+    respond(STATUS_DENIED, "used");
     assert_sends("SET VARIABLE voucher \"used\"\n");
     assert_sends("VERBOSE bad 1\n");
 }
 
-Test(call_note, the_last_count_s_number_stays)
+Test(call_note, recall_preserves_the_number_of_the_last_count)
 {
     const struct msg_response counted = {
         .id = {{1}}, .status = STATUS_FINAL, .number = 42, .total = 42};
 
-    begin_call(
+    start_call(
         "[script s]\nstep = count\nstep = recall agent\nstep = verbose \"${number}\"\n",
         "s", (const char *const[]){NULL}, "1");
     call_answered(call, &counted, now, &todo);
-    answer(STATUS_FINAL, "");
+    respond(STATUS_FINAL, "");
     assert_sends("SET VARIABLE agent \"\"\n");
     assert_sends("VERBOSE \"42\" 1\n");
 }
 
-Test(call_note, a_mistake_in_a_script_is_found_before_any_call)
+Test(call_note, script_errors_are_detected_at_compile_time)
 {
     static const struct {
         const char *step, *why;
-    } wrong[] = {
+    } cases[] = {
         {"remember agent", "expected NAME=VALUE, such as agent=201"},
         {"remember a=1 b=2", "too many words: expected remember [NOTE=VALUE]"},
         {"recall agent for=24h", "a note's name holds letters, digits"},
@@ -268,14 +273,14 @@ Test(call_note, a_mistake_in_a_script_is_found_before_any_call)
         {"verbose ${note.agent}", "no step before names this note"},
     };
 
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct script_table *none = NULL;
         struct conf_error error = {""};
         char text[256];
 
-        snprintf(text, sizeof text, "[script s]\nstep = %s\n", wrong[i].step);
+        snprintf(text, sizeof text, "[script s]\nstep = %s\n", cases[i].step);
         cr_assert_eq(compile_text(text, &none, &error), ERR_MALFORMED, "%s",
-                     wrong[i].step);
-        cr_expect_not_null(strstr(error.text, wrong[i].why), "%s", error.text);
+                     cases[i].step);
+        cr_expect_not_null(strstr(error.text, cases[i].why), "%s", error.text);
     }
 }

@@ -1,4 +1,5 @@
-/* tests/unit/server/master/test_old_workers.c: a master and old workers, which are processes that only report and wait for a signal. */
+/* tests/unit/server/master/test_old_workers.c: Tests how a master tracks old workers. The
+ * mock workers are processes that send one report and then wait for a signal. */
 #include "server/master/old_workers.h"
 
 #include <criterion/criterion.h>
@@ -14,31 +15,33 @@
 #include "server/worker/worker.h"
 #include "tests/lib/temp_dir.h"
 
-enum { MOST = 2, SOON_MS = 20000, CUT = 7 };
+enum { MAX_WORKERS = 2, TIMEOUT_MS = 20000, EXIT_CUT = 7 };
 
-static char folder[TEMP_DIR_MAX];
+static char work_dir[TEMP_DIR_MAX];
 static struct figures *figures;
-static struct old_workers *adopted;
-static struct control_old_workers shown;
+static struct old_workers *old_workers;
+static struct control_old_workers listed;
 
-static void begin(void)
+static void set_up(void)
 {
     log_init("test", LOG_LEVEL_NONE);
-    temp_dir_enter(folder);
+    temp_dir_enter(work_dir);
     cr_assert_eq(mkdir(IPC_FOLDER, 0700), 0);
     figures = figures_map(1);
-    cr_assert_eq(old_workers_open(figures, MOST, clock_mono_ms(), &adopted), ERR_OK);
+    cr_assert_eq(old_workers_open(figures, MAX_WORKERS, clock_mono_ms(), &old_workers),
+                 ERR_OK);
 }
 
-static void end(void)
+static void tear_down(void)
 {
-    old_workers_close(adopted);
-    temp_dir_remove(folder);
+    old_workers_close(old_workers);
+    temp_dir_remove(work_dir);
 }
 
-TestSuite(adopted, .init = begin, .fini = end);
+TestSuite(old_workers, .init = set_up, .fini = tear_down);
 
-/* It exits with CUT when it gets that signal. */
+/* Forks a mock old worker, which sends one report and exits with EXIT_CUT when it
+ * receives the signal WORKER_CUT. */
 static pid_t start_worker(uint64_t started_ms, uint32_t calls)
 {
     const struct handover_msg_report report = {started_ms, calls, started_ms + 1, "0.9"};
@@ -57,55 +60,54 @@ static pid_t start_worker(uint64_t started_ms, uint32_t calls)
     handover_msg_put_report(&w, &report);
     if (write(ipc_connect_packets(HANDOVER_MSG_PATH), w.start, w.len) < 0)
         _exit(1);
-    _exit(sigwaitinfo(&cut, NULL) == WORKER_CUT ? CUT : 1);
+    _exit(sigwaitinfo(&cut, NULL) == WORKER_CUT ? EXIT_CUT : 1);
 }
 
-static void turn(uint64_t end_ms)
+static void poll_once(uint64_t deadline_ms)
 {
-    struct pollfd news = {.fd = old_workers_fd(adopted), .events = POLLIN};
+    struct pollfd pfd = {.fd = old_workers_fd(old_workers), .events = POLLIN};
 
-    cr_assert_lt(clock_mono_ms(), end_ms, "it does not happen");
-    poll(&news, 1, 10);
-    old_workers_poll(adopted, HANDOVER_MSG_SERVING, clock_mono_ms());
-    figures_look_at_old(figures, &shown);
+    cr_assert_lt(clock_mono_ms(), deadline_ms, "it does not happen");
+    poll(&pfd, 1, 10);
+    old_workers_poll(old_workers, HANDOVER_MSG_SERVING, clock_mono_ms());
+    figures_look_at_old(figures, &listed);
 }
 
 static void wait_for_calls(uint64_t calls)
 {
-    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     struct figures_worker sum;
 
     do {
-        turn(end_ms);
+        poll_once(deadline_ms);
         figures_sum(figures, &sum);
     } while (sum.open != calls);
 }
 
 static void wait_for_cut(pid_t pid)
 {
-    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     int status;
 
     while (waitpid(pid, &status, WNOHANG) != pid)
-        turn(end_ms);
-    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == CUT);
+        poll_once(deadline_ms);
+    cr_expect(WIFEXITED(status) && WEXITSTATUS(status) == EXIT_CUT);
 }
 
-Test(adopted, an_old_worker_is_shown_until_it_ends)
+Test(old_workers, an_old_worker_is_listed_until_it_exits)
 {
     pid_t pid = start_worker(100, 5);
 
     wait_for_calls(5);
-    cr_assert_eq(shown.count, 1);
-    cr_expect(shown.all[0].pid == (uint32_t)pid && shown.all[0].oldest_ms == 101);
-    cr_expect_str_eq(shown.all[0].version, "0.9");
+    cr_assert_eq(listed.count, 1);
+    cr_expect(listed.all[0].pid == (uint32_t)pid && listed.all[0].oldest_ms == 101);
+    cr_expect_str_eq(listed.all[0].version, "0.9");
     cr_assert_eq(kill(pid, SIGKILL), 0);
     wait_for_calls(0);
-    cr_expect_eq(shown.count, 0);
+    cr_expect_eq(listed.count, 0);
 }
 
-Test(adopted,
-     if_the_places_are_full_the_worker_that_was_started_first_ends_whenever_it_comes)
+Test(old_workers, over_the_maximum_the_oldest_worker_is_stopped_even_if_it_connects_last)
 {
     pid_t second = start_worker(200, 2), first;
 
@@ -119,17 +121,17 @@ Test(adopted,
     wait_for_calls(430);
 }
 
-Test(adopted, a_stop_ends_those_that_are_there_and_those_that_come_later)
+Test(old_workers, stop_signals_connected_workers_and_those_that_connect_later)
 {
-    const uint64_t end_ms = clock_mono_ms() + SOON_MS;
+    const uint64_t deadline_ms = clock_mono_ms() + TIMEOUT_MS;
     pid_t early = start_worker(100, 1);
 
-    cr_expect(old_workers_any(adopted), "a new master expects some");
+    cr_expect(old_workers_any(old_workers), "a new master expects some");
     wait_for_calls(1);
-    old_workers_stop(adopted, WORKER_CUT);
+    old_workers_stop(old_workers, WORKER_CUT);
     wait_for_cut(early);
     wait_for_cut(start_worker(200, 1));
-    while (old_workers_any(adopted))
-        turn(end_ms);
-    cr_expect_eq(old_workers_due_ms(adopted), UINT64_MAX);
+    while (old_workers_any(old_workers))
+        poll_once(deadline_ms);
+    cr_expect_eq(old_workers_due_ms(old_workers), UINT64_MAX);
 }

@@ -1,4 +1,5 @@
-/* tests/unit/server/process/test_timezone.c: a worker hears of the time zone from the master, which is another process here. */
+/* tests/unit/server/process/test_timezone.c: Tests that a worker gets its time zone from
+ * the master, which these tests run as a child process. */
 #include <criterion/criterion.h>
 #include <poll.h>
 #include <signal.h>
@@ -11,8 +12,8 @@
 #include "common/base/clock.h"
 #include "server/process/timezone.h"
 
-/* A master in whose time zone it is this late. */
-static pid_t begin_master(struct timezone_shm *zone, const char *tz)
+/* Forks a mock master that responds to time zone requests with TZ set to `tz`. */
+static pid_t start_master(struct timezone_shm *zone, const char *tz)
 {
     pid_t pid = fork();
 
@@ -27,13 +28,13 @@ static pid_t begin_master(struct timezone_shm *zone, const char *tz)
     }
 }
 
-static void end_master(pid_t pid)
+static void stop_master(pid_t pid)
 {
     cr_assert_eq(kill(pid, SIGKILL), 0);
     cr_assert_eq(waitpid(pid, NULL, 0), pid);
 }
 
-/* What localtime_r() says at 2026-11-23 04:22:14 UTC. */
+/* Checks the local time that localtime_r() returns for 2026-11-23 04:22:14 UTC. */
 static void assert_time(int day, int hour, int minute)
 {
     const time_t now = 1795407734;
@@ -45,26 +46,27 @@ static void assert_time(int day, int hour, int minute)
     cr_expect_eq(local.tm_min, minute, "minute %d", local.tm_min);
 }
 
-/* Until the master has answered: it may take its time on a busy machine. */
-static void follow(struct timezone_shm *zone, long east_s)
+/* Refreshes the time zone until the UTC offset is utc_offset_s. Retries because the
+ * master may be slow to respond on a busy machine. */
+static void wait_for_offset(struct timezone_shm *zone, long utc_offset_s)
 {
     for (int i = 0; i < 1000; i++) {
         const time_t now = (time_t)(clock_wall_ms() / 1000);
         struct tm local;
 
         timezone_refresh(zone);
-        if (localtime_r(&now, &local) != NULL && local.tm_gmtoff == east_s)
+        if (localtime_r(&now, &local) != NULL && local.tm_gmtoff == utc_offset_s)
             return;
         usleep(1000);
     }
     cr_assert_fail("the time zone is not followed");
 }
 
-Test(zone, a_new_time_zone_is_used_at_once)
+Test(timezone_shm, a_time_zone_change_takes_effect_immediately)
 {
     static const struct {
         const char *tz;
-        long east_s;
+        long utc_offset_s;
         int day, hour, minute;
     } cases[] = {{"UTC0", 0, 23, 4, 22},
                  {"ABC-14", 14 * 3600L, 23, 18, 22},
@@ -77,23 +79,23 @@ Test(zone, a_new_time_zone_is_used_at_once)
     setenv("TZ", "UTC0", 1);
     tzset();
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        pid_t master = begin_master(zone, cases[i].tz);
-        follow(zone, cases[i].east_s);
+        pid_t master = start_master(zone, cases[i].tz);
+        wait_for_offset(zone, cases[i].utc_offset_s);
         assert_time(cases[i].day, cases[i].hour, cases[i].minute);
-        end_master(master);
+        stop_master(master);
     }
 }
 
-Test(zone, a_master_that_says_nothing_is_waited_for_once)
+Test(timezone_shm, an_unresponsive_master_is_waited_for_only_once)
 {
     struct timezone_shm *zone = timezone_new();
-    uint64_t begun = clock_mono_ms();
+    uint64_t start_ms = clock_mono_ms();
 
     cr_assert_not_null(zone);
     setenv("TZ", "ABC-2", 1);
     tzset();
     for (int i = 0; i < 1000; i++)
         timezone_refresh(zone);
-    cr_expect_lt(clock_mono_ms() - begun, 5000, "1,000 waits take 20 s");
+    cr_expect_lt(clock_mono_ms() - start_ms, 5000, "1,000 waits take 20 s");
     assert_time(23, 6, 22);
 }

@@ -1,4 +1,5 @@
-/* What a node reads when tally-agi has joined it with Asterisk's pipes. */
+/* tests/unit/server/relay/test_greeting.c: Tests the FastAGI greeting that tally-agi
+ * sends to a node when it relays a call from Asterisk's pipes. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -13,17 +14,17 @@ static const char from_asterisk[] = "agi_request: tally-agi\n"
                                     "agi_arg_2: tag=1\n"
                                     "\n";
 
-static void greet(const char *text, char *const *words, size_t count, char *out,
-                  size_t size)
+static void build_greeting(const char *text, char *const *argv, size_t count, char *out,
+                           size_t size)
 {
-    const struct greeting_args call = {words, count};
+    const struct greeting_args args = {argv, count};
     size_t len = greeting_end(text, strlen(text));
 
-    cr_assert_leq(greeting_size(len, &call), size);
-    out[greeting_write(text, len, &call, out)] = '\0';
+    cr_assert_leq(greeting_size(len, &args), size);
+    out[greeting_write(text, len, &args, out)] = '\0';
 }
 
-Test(greeting, it_ends_with_an_empty_line_and_not_before)
+Test(greeting, the_environment_ends_at_the_first_empty_line)
 {
     size_t len = strlen(from_asterisk);
 
@@ -31,11 +32,11 @@ Test(greeting, it_ends_with_an_empty_line_and_not_before)
     cr_assert_eq(greeting_end(from_asterisk, len - 1), 0);
 }
 
-Test(greeting, the_script_becomes_the_path_and_its_arguments_move_up)
+Test(greeting, the_script_becomes_the_url_path_and_the_arguments_are_renumbered)
 {
-    char *words[] = {"hits", "tag=1", ""}, out[1024];
+    char *argv[] = {"hits", "tag=1", ""}, out[1024];
 
-    greet(from_asterisk, words, 3, out, sizeof out);
+    build_greeting(from_asterisk, argv, 3, out, sizeof out);
     cr_assert_str_eq(out, "agi_network: yes\n"
                           "agi_network_script: hits\n"
                           "agi_request: agi://localhost/hits\n"
@@ -47,13 +48,13 @@ Test(greeting, the_script_becomes_the_path_and_its_arguments_move_up)
                           "\n");
 }
 
-Test(greeting, a_node_reads_it_as_that_of_a_call_that_came_with_agi)
+Test(greeting, a_node_parses_it_like_a_native_fastagi_greeting)
 {
-    char *words[] = {"/count", "tickets"}, out[1024];
+    char *argv[] = {"/count", "tickets"}, out[1024];
     size_t scanned = 0, used;
     struct agi_env env;
 
-    greet(from_asterisk, words, 2, out, sizeof out);
+    build_greeting(from_asterisk, argv, 2, out, sizeof out);
     cr_assert_eq(agi_env_parse(out, strlen(out), &scanned, &env, &used), ERR_OK);
     cr_assert_eq(used, strlen(out));
     cr_assert_not(env.forged);
@@ -65,18 +66,19 @@ Test(greeting, without_a_script_there_is_no_path)
 {
     char out[1024];
 
-    greet(from_asterisk, NULL, 0, out, sizeof out);
+    build_greeting(from_asterisk, NULL, 0, out, sizeof out);
     cr_assert_null(strstr(out, "agi_network_script"));
     cr_assert_null(strstr(out, "agi_arg_"));
 }
 
-Test(greeting, a_callers_name_forges_neither_script_nor_argument)
+Test(greeting, a_caller_name_cannot_forge_the_script_or_an_argument)
 {
-    char *words[] = {"count", "a\nagi_arg_2: by=9"}, out[1024];
+    char *argv[] = {"count", "a\nagi_arg_2: by=9"}, out[1024];
 
-    greet("agi_request: tally-agi\nagi_calleridname: x\nagi_network_script: vote\n"
-          "agi_arg_1: by=99\n\n",
-          words, 2, out, sizeof out);
+    build_greeting(
+        "agi_request: tally-agi\nagi_calleridname: x\nagi_network_script: vote\n"
+        "agi_arg_1: by=99\n\n",
+        argv, 2, out, sizeof out);
     cr_assert_null(strstr(out, "vote"));
     cr_assert_null(strstr(out, "by=99"));
     cr_assert_null(strstr(out, "\nagi_arg_2"));

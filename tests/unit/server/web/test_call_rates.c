@@ -1,4 +1,5 @@
-/* Calls of each minute, as the page in the browser shows them. */
+/* tests/unit/server/web/test_call_rates.c: Tests the history of calls per minute that the
+ * web overview page shows. */
 #include <criterion/criterion.h>
 
 #include "common/base/clock.h"
@@ -6,10 +7,11 @@
 
 #define MINUTE UINT64_C(60000)
 
-/* Nobody has looked yet. Each test has a process of its own. */
-static struct call_rates never;
+/* A history with no samples. It is fresh in every test, because each test runs in its own
+ * process. */
+static struct call_rates unsampled;
 
-Test(rates, the_calls_between_the_start_and_the_first_look_count)
+Test(call_rates, calls_between_startup_and_the_first_sample_are_counted)
 {
     struct call_rates *rates = call_rates_map();
 
@@ -19,9 +21,9 @@ Test(rates, the_calls_between_the_start_and_the_first_look_count)
     cr_expect_eq(call_rates_get(rates, 0), 5);
 }
 
-Test(rates, calls_count_for_the_minute_in_which_they_were_noted)
+Test(call_rates, calls_belong_to_the_minute_in_which_they_are_sampled)
 {
-    struct call_rates *rates = &never;
+    struct call_rates *rates = &unsampled;
 
     cr_expect_eq(call_rates_get(rates, 0), CALL_RATES_UNKNOWN);
     call_rates_sample(rates, 0, 5);
@@ -36,9 +38,9 @@ Test(rates, calls_count_for_the_minute_in_which_they_were_noted)
     cr_expect_eq(call_rates_get(rates, 2), CALL_RATES_UNKNOWN);
 }
 
-Test(rates, minutes_in_which_nobody_looked_are_unknown)
+Test(call_rates, minutes_without_a_sample_are_unknown)
 {
-    struct call_rates *rates = &never;
+    struct call_rates *rates = &unsampled;
 
     call_rates_sample(rates, 0, 0);
     call_rates_sample(rates, 1, 9);
@@ -49,9 +51,9 @@ Test(rates, minutes_in_which_nobody_looked_are_unknown)
     cr_expect_eq(call_rates_get(rates, 3), 9);
 }
 
-Test(rates, a_day_later_nothing_old_is_left)
+Test(call_rates, samples_older_than_a_day_are_discarded)
 {
-    struct call_rates *rates = &never;
+    struct call_rates *rates = &unsampled;
     uint64_t now = 0;
 
     for (unsigned i = 0; i < 2 * CALL_RATES_MINUTES; i++, now += MINUTE)

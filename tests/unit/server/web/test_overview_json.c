@@ -1,4 +1,5 @@
-/* What the page in the browser is told, and who may ask. */
+/* tests/unit/server/web/test_overview_json.c: Tests the JSON behind the web overview
+ * page, the check of the Host header, and the Content-Security-Policy. */
 #include <criterion/criterion.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -6,16 +7,18 @@
 
 #include "server/web/overview_json.h"
 
-static json_t *told(const char *board, bool running, const struct call_rates *rates)
+static json_t *render(const char *status_json, bool running,
+                      const struct call_rates *rates)
 {
-    const struct readiness served = {.reason = running ? READINESS_YES : READINESS_DOWN};
-    struct overview_json_input facts = {.status_json = board,
+    const struct readiness readiness = {.reason =
+                                            running ? READINESS_YES : READINESS_DOWN};
+    struct overview_json_input input = {.status_json = status_json,
                                         .running = running,
-                                        .readiness = &served,
+                                        .readiness = &readiness,
                                         .open_calls = 3,
                                         .rates = rates,
                                         .now_ms = 1700000000000};
-    char *text = overview_json_render(&facts);
+    char *text = overview_json_render(&input);
     json_t *json;
 
     cr_assert_not_null(text);
@@ -25,53 +28,53 @@ static json_t *told(const char *board, bool running, const struct call_rates *ra
     return json;
 }
 
-static const char *text_in(const json_t *json, const char *name)
+static const char *string_member(const json_t *json, const char *name)
 {
     return json_string_value(json_object_get(json, name));
 }
 
-static const char board[] =
+static const char status_json[] =
     "{\"status\": {\"node\": \"a\", \"numbers\": \"FINAL\", \"key\": \"no-business\"},"
     "\"peers\": {\"peers\": []}, \"disk\": null, \"more\": false,"
     "\"counters\": [{\"name\": \"song-1\", \"total\": 7, \"retired\": true}]}";
 
-Test(web_text, it_has_the_totals_and_the_verdict_and_nothing_private)
+Test(overview_json, the_json_has_the_totals_and_the_verdict_but_nothing_private)
 {
-    json_t *json = told(board, true, call_rates_map());
+    json_t *json = render(status_json, true, call_rates_map());
     json_t *counter = json_array_get(json_object_get(json, "counters"), 0);
 
-    cr_expect_str_eq(text_in(json, "node"), "a");
-    cr_expect_str_eq(text_in(json, "verdict"), "ok");
-    cr_expect_str_eq(text_in(counter, "name"), "song-1");
+    cr_expect_str_eq(string_member(json, "node"), "a");
+    cr_expect_str_eq(string_member(json, "verdict"), "ok");
+    cr_expect_str_eq(string_member(counter, "name"), "song-1");
     cr_expect_eq(json_integer_value(json_object_get(counter, "total")), 7);
     cr_expect_eq(json_object_size(counter), 2);
     cr_expect_null(json_object_get(json, "key"));
     json_decref(json);
 }
 
-Test(web_text,
-     while_the_state_process_is_away_the_last_totals_stay_and_the_verdict_is_not_ok)
+Test(overview_json,
+     while_the_state_process_is_down_the_totals_remain_and_the_verdict_is_not_ok)
 {
-    json_t *json = told(board, false, call_rates_map());
+    json_t *json = render(status_json, false, call_rates_map());
 
-    cr_expect_str_eq(text_in(json, "verdict"), "not ok");
+    cr_expect_str_eq(string_member(json, "verdict"), "not ok");
     cr_expect_eq(json_array_size(json_object_get(json, "counters")), 1);
     cr_expect_eq(json_array_size(json_object_get(json, "problems")), 1);
     json_decref(json);
-    json = told("", false, call_rates_map());
-    cr_expect_str_eq(text_in(json, "verdict"), "not ok");
+    json = render("", false, call_rates_map());
+    cr_expect_str_eq(string_member(json, "verdict"), "not ok");
     cr_expect_eq(json_array_size(json_object_get(json, "counters")), 0);
     json_decref(json);
 }
 
-Test(web_text, calls_come_by_the_minute_and_as_the_average_of_ten)
+Test(overview_json, call_rates_are_given_per_minute_and_as_ten_minute_averages)
 {
     struct call_rates *rates = call_rates_map();
     json_t *json, *hour, *day;
 
     for (uint64_t i = 0; i < 15; i++)
         call_rates_sample(rates, i * 60000, (i + 1) * (i + 1));
-    json = told(board, true, rates);
+    json = render(status_json, true, rates);
     hour = json_object_get(json_object_get(json, "calls"), "hour");
     day = json_object_get(json_object_get(json, "calls"), "day");
     cr_expect_eq(json_array_size(hour), 60);
@@ -83,7 +86,7 @@ Test(web_text, calls_come_by_the_minute_and_as_the_average_of_ten)
     json_decref(json);
 }
 
-Test(web_text, on_loopback_only_addresses_and_localhost_are_answered)
+Test(overview_json, on_loopback_the_host_must_be_an_ip_address_or_localhost)
 {
     static const char *const good[] = {"127.0.0.1:8080", "127.0.0.1",  "localhost",
                                        "LOCALHOST:80",   "[::1]:8080", "[::1]"};
@@ -105,7 +108,7 @@ Test(web_text, on_loopback_only_addresses_and_localhost_are_answered)
     cr_expect(web_host_allowed("studio.example:8080", false, ""));
 }
 
-Test(web_text, names_that_are_set_are_answered_and_no_part_of_them)
+Test(overview_json, configured_host_names_must_match_in_full)
 {
     static const char names[] = "votes.example.org tally";
     static const char *const good[] = {"votes.example.org", "VOTES.example.org:443",
@@ -119,7 +122,7 @@ Test(web_text, names_that_are_set_are_answered_and_no_part_of_them)
         cr_expect_not(web_host_allowed(bad[i], true, names), "%s", bad[i]);
 }
 
-Test(web_text, a_refusal_names_the_setting_and_repeats_nothing_but_a_name)
+Test(overview_json, a_refusal_names_the_setting_and_echoes_only_a_valid_host_name)
 {
     char text[WEB_REFUSAL_MAX], longest[300] = "";
     const char *const bad[] = {"<b>x</b>", "a\tb", "", longest, "[::1", NULL};
@@ -137,7 +140,7 @@ Test(web_text, a_refusal_names_the_setting_and_repeats_nothing_but_a_name)
     cr_expect_eq(text[strlen(text) - 1], '\n', "the longest name fits");
 }
 
-Test(web_text, only_sites_that_are_set_may_show_it_in_a_frame)
+Test(overview_json, only_configured_sites_may_embed_the_page_in_a_frame)
 {
     char text[WEB_POLICY_MAX];
 

@@ -1,4 +1,5 @@
-/* What the page of a section [page NAME] is told. */
+/* tests/unit/server/web/test_page_json.c: Tests the JSON behind the web page of a [page
+ * NAME] section. */
 #include <criterion/criterion.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -8,7 +9,7 @@
 #include "common/conf/conf.h"
 #include "server/web/page_json.h"
 
-static struct conf *parsed(const char *lines)
+static struct conf *parse(const char *lines)
 {
     struct conf_error error;
     struct conf *conf = NULL;
@@ -28,12 +29,13 @@ struct counted {
     int64_t total;
 };
 
-/* What the second page is told. Pattern 0 is of the first one. */
-static json_t *told(const char *lines, size_t count, const struct counted *counted)
+/* Renders the JSON of the page that `lines` defines, given these totals. That page is the
+ * second in the configuration, so its patterns start at index 1. */
+static json_t *render(const char *lines, size_t count, const struct counted *counted)
 {
     static struct shm_pages_totals totals;
-    struct conf *conf = parsed(lines);
-    const struct page_json_input facts = {
+    struct conf *conf = parse(lines);
+    const struct page_json_input input = {
         .totals = &totals, .fresh = true, .poll_ms = 1000};
     json_t *json;
     char *text;
@@ -45,7 +47,7 @@ static json_t *told(const char *lines, size_t count, const struct counted *count
         snprintf(totals.total[i].name, sizeof totals.total[i].name, "%s",
                  counted[i].name);
     }
-    text = page_json_render(&conf->pages, &conf->pages.page[1], &facts);
+    text = page_json_render(&conf->pages, &conf->pages.page[1], &input);
     cr_assert_not_null(text);
     json = json_loads(text, 0, NULL);
     cr_assert_not_null(json, "%s", text);
@@ -54,7 +56,8 @@ static json_t *told(const char *lines, size_t count, const struct counted *count
     return json;
 }
 
-/* "Song 1, 7; " */
+/* Checks the page's counters against `expected`, which lists them in the form "Song 1, 7;
+ * ". Frees `json`. */
 static void expect_counters(json_t *json, const char *expected)
 {
     char text[1024] = "";
@@ -72,13 +75,13 @@ static void expect_counters(json_t *json, const char *expected)
     json_decref(json);
 }
 
-Test(page_text, it_has_every_setting_in_its_type)
+Test(page_json, every_setting_is_rendered_with_its_json_type)
 {
     static const struct counted counted[] = {{1, "euros", 11250}};
     json_t *json =
-        told("[page p]\ntitle = A \"roof\" <b>\ncounter = euros\ngoal = 15000\n"
-             "hide = state, percent\nsound = yes\nunit = EUR\n",
-             1, counted);
+        render("[page p]\ntitle = A \"roof\" <b>\ncounter = euros\ngoal = 15000\n"
+               "hide = state, percent\nsound = yes\nunit = EUR\n",
+               1, counted);
     json_t *expected = json_pack(
         "{s:s, s:b, s:i, s:s, s:s, s:s, s:i, s:s, s:s, s:[s,s], s:s, s:i, s:s, s:s, s:s, s:b, "
         "s:[{s:s, s:i}]}",
@@ -93,31 +96,31 @@ Test(page_text, it_has_every_setting_in_its_type)
     json_decref(expected);
 }
 
-Test(page_text, only_the_page_s_own_counters_are_told_by_their_names_for_people)
+Test(page_json, only_the_pages_own_counters_are_listed_and_by_their_labels)
 {
     static const struct counted counted[] = {{0, "x", 99},      {1, "song-1", 7},
                                              {2, "song-1", 7},  {2, "song-2", 5},
                                              {2, "song-10", 1}, {3, "vote", 0}};
 
     expect_counters(
-        told("[page p]\ncounter = song-1 Zw\xc3\xb6lf Laternen\ncounter = song-* Song\n"
-             "counter = vote\n[page q]\ncounter = x\n",
-             6, counted),
+        render("[page p]\ncounter = song-1 Zw\xc3\xb6lf Laternen\ncounter = song-* Song\n"
+               "counter = vote\n[page q]\ncounter = x\n",
+               6, counted),
         "Zw\xc3\xb6lf Laternen, 7; Song 2, 5; Song 10, 1; vote, 0; ");
 }
 
-Test(page_text, a_number_alone_needs_no_name_below_the_title)
+Test(page_json, a_single_number_has_no_label_by_default)
 {
     static const struct counted counted[] = {{1, "served-20261224", 41}};
 
-    expect_counters(told("[page p]\ncounter = served-%Y%m%d\n", 1, counted), ", 41; ");
-    expect_counters(told("[page p]\ncounter = served-%Y%m%d Desk\n", 1, counted),
+    expect_counters(render("[page p]\ncounter = served-%Y%m%d\n", 1, counted), ", 41; ");
+    expect_counters(render("[page p]\ncounter = served-%Y%m%d Desk\n", 1, counted),
                     "Desk, 41; ");
-    expect_counters(told("[page p]\ncounter = served-%Y*\nkind = number\n", 1, counted),
+    expect_counters(render("[page p]\ncounter = served-%Y*\nkind = number\n", 1, counted),
                     "served-20261224, 41; ");
 }
 
-Test(page_text, hidden_votes_are_not_in_it_and_a_tie_stays_one)
+Test(page_json, hidden_votes_are_replaced_by_shares_that_preserve_ties)
 {
     static const struct counted counted[] = {
         {1, "a", 123457}, {2, "b", 123457}, {3, "c", 123457}, {4, "d", -5}};
@@ -126,11 +129,11 @@ Test(page_text, hidden_votes_are_not_in_it_and_a_tie_stays_one)
         "[page p]\ncounter = a\ncounter = b\ncounter = c\ncounter = d\n"
         "hide = votes\n";
 
-    expect_counters(told(page, 4, counted), "a, 3333; b, 3333; c, 3333; d, 0; ");
-    expect_counters(told(page, 2, none), "a, 0; b, 0; ");
+    expect_counters(render(page, 4, counted), "a, 3333; b, 3333; c, 3333; d, 0; ");
+    expect_counters(render(page, 2, none), "a, 0; b, 0; ");
 }
 
-Test(page_text, more_viewers_ask_less_often)
+Test(page_json, the_poll_interval_grows_with_the_number_of_viewers)
 {
     cr_expect_eq(page_json_poll_ms(1, 0, 1000), 1000);
     cr_expect_eq(page_json_poll_ms(1000, 1000, 1000), 1000);

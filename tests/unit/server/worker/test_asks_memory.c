@@ -1,4 +1,6 @@
-/* Questions while there is no memory for the table of them. asks.c itself is included, so that its table can be refused any. */
+/* tests/unit/server/worker/test_asks_memory.c: Tests a worker's table of in-flight
+ * requests when memory runs out. Includes asks.c directly, so that the table's
+ * allocations can be made to fail. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -6,7 +8,7 @@ static int no_memory;
 #define uthash_malloc(size) (no_memory ? NULL : malloc(size))
 #include "server/worker/asks.c" /* NOLINT(bugprone-suspicious-include) */
 
-Test(asks_memory, a_question_that_there_is_no_memory_for_is_refused_and_leaves_nothing)
+Test(asks_memory, a_request_fails_cleanly_when_out_of_memory)
 {
     static uint8_t buffer[MSG_MAX];
     const struct msg_request request = {
