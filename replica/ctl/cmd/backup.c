@@ -127,10 +127,10 @@ static enum err verify_copy(struct backup *b)
 
 static enum err make_manifest(struct backup *b)
 {
-    char end[HISTORY_PLACE_SIZE];
+    char end[HISTORY_POSITION_SIZE];
     const struct verify_report *r = &b->report;
 
-    history_place_format(&r->end.mark, end);
+    history_position_format(&r->end.mark, end);
     b->manifest = json_pack(
         "{s:I, s:O, s:O*, s:O, s:O, s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:b}", "made_ms",
         (json_int_t)clock_wall_ms(), "node", json_object_get(b->status, "node"), "key",

@@ -210,7 +210,7 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
     const struct verify_report *r = &f->report;
     uint64_t first, limit;
     char misfit[VERIFY_REPORT_SIZE];
-    enum ctl_exit code = history_limit(f->ctl, &first, &limit);
+    enum ctl_exit code = history_lsn_range(f->ctl, &first, &limit);
     enum err err;
 
     if (code != CTL_OK || limit == 0)

@@ -44,10 +44,10 @@ static void print_line(const struct history_count *count)
 static void print_json(const struct printing *p, const struct history_count *count)
 {
     json_t *json = history_json(count);
-    char place[HISTORY_PLACE_SIZE];
+    char place[HISTORY_POSITION_SIZE];
 
     if (json != NULL && p->places && count->last) {
-        history_place_format(&count->after, place);
+        history_position_format(&count->after, place);
         json_object_set_new(json, "position", json_string(place));
     }
     ctl_print_json_new(json);
@@ -101,7 +101,7 @@ static bool note_place(void *arg, const struct history_count *count)
     struct last *last = arg;
 
     last->ring[last->seen++ % last->size] =
-        (struct place){count->before, !last->history->begun, count->index};
+        (struct place){count->before, !last->history->has_position, count->index};
     return !interrupt_seen();
 }
 
@@ -119,21 +119,21 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
         ctl_complain("out of memory");
         return CTL_FAILED;
     }
-    h->recent = 1;
+    h->max_segments = 1;
     do {
         last.seen = 0;
         h->at = (struct wal_mark){0};
-        h->begun = h->learned = false;
-        h->reads_twice = true;
+        h->has_position = h->validated = false;
+        h->keep_files_open = true;
         code = history_read(h, note_place, &last);
-        h->recent *= RECENT_MORE;
-    } while (code == CTL_OK && last.seen < n && h->cut && !interrupt_seen());
-    h->recent = 0;
+        h->max_segments *= RECENT_MORE;
+    } while (code == CTL_OK && last.seen < n && h->has_older && !interrupt_seen());
+    h->max_segments = 0;
     if (code == CTL_OK && last.seen > 0) {
         place = &last.ring[last.seen > n ? last.seen % n : 0];
         *skip = place->index;
         h->at = place->before;
-        h->begun = !place->first;
+        h->has_position = !place->first;
     }
     free(last.ring);
     return code;
@@ -155,8 +155,8 @@ static enum ctl_exit follow(struct history *h, struct printing *p)
         code = history_read(h, print_count, p);
     }
     fflush(stdout);
-    if (h->begun)
-        history_place_tell(&h->at);
+    if (h->has_position)
+        history_print_resume_hint(&h->at);
     return code;
 }
 
@@ -182,7 +182,7 @@ static enum ctl_exit log_run(struct ctl *ctl)
 {
     const char *from = ctl->cmdline->option[CTL_OPT_FROM];
     bool following = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL;
-    struct history history = {.ctl = ctl, .past = true};
+    struct history history = {.ctl = ctl, .use_archive = true};
     uint64_t limit;
     enum ctl_exit code;
 
@@ -191,17 +191,17 @@ static enum ctl_exit log_run(struct ctl *ctl)
     if (following && history.filter.has_until)
         return ctl_usage_error(
             "--follow does not end, and --until sets an end: give one of them");
-    if (from != NULL && !history_place_read(from, &history.at))
+    if (from != NULL && !history_position_parse(from, &history.at))
         return ctl_usage_error("--from %.64s: expected a place that --follow has printed",
                                from);
-    history.begun = from != NULL;
+    history.has_position = from != NULL;
     if (following)
         interrupt_catch_no_restart();
     code = history_open(&history);
     if (code == CTL_OK)
         code = list(&history, limit, following);
     history_close(&history);
-    return history_end(&history, code);
+    return history_exit_code(&history, code);
 }
 
 const struct ctl_command ctl_log_command = {

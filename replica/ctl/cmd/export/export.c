@@ -116,7 +116,7 @@ static enum ctl_exit export_run(struct ctl *ctl)
                                      (format != NULL && strcmp(format, "json") == 0),
                              .excel = format != NULL && strcmp(format, "excel") == 0,
                              .terminal = isatty(STDOUT_FILENO) == 1};
-    struct history history = {.ctl = ctl, .past = true};
+    struct history history = {.ctl = ctl, .use_archive = true};
     enum ctl_exit code;
 
     if (!history_filter_parse(ctl, &history.filter))
@@ -141,7 +141,7 @@ static enum ctl_exit export_run(struct ctl *ctl)
         code = print_sums(&e);
     sums_clear(&e.sums);
     history_close(&history);
-    return history_end(&history, code);
+    return history_exit_code(&history, code);
 }
 
 const struct ctl_command ctl_export_command = {

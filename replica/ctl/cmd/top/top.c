@@ -91,7 +91,7 @@ static void take_changes(struct top *t, const json_t *status)
 {
     struct changes *c = &t->changes;
 
-    if (!t->placed || changes_where(c, status) != HISTORY_HERE) {
+    if (!t->placed || changes_where(c, status) != HISTORY_VALID) {
         changes_skip(c, status);
         t->placed = true;
         t->listed = false;

@@ -204,7 +204,7 @@ static enum ctl_exit verify_once(struct ctl *ctl, bool quiet, struct verify_resu
         return CTL_FAILED;
     /* Get the limit only after opening the files. A limit read earlier could precede the
      * oldest file that still exists. */
-    code = history_limit(ctl, &first, &limit);
+    code = history_lsn_range(ctl, &first, &limit);
     if (code == CTL_OK && limit > 0)
         v->err = verify_log(disk, &crypto_real, known ? &own : NULL, limit, &v->log);
     locate_archive_damage(v, progress_past(disk));

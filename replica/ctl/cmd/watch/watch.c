@@ -138,10 +138,10 @@ static void print_change(const struct watch *w, const struct change *change,
 static void tell_changes(struct watch *w)
 {
     const struct history *h = &w->changes.history;
-    char before[HISTORY_PLACE_SIZE], after[HISTORY_PLACE_SIZE];
+    char before[HISTORY_POSITION_SIZE], after[HISTORY_POSITION_SIZE];
 
-    history_place_format(&w->told, before);
-    history_place_format(&h->at, after);
+    history_position_format(&w->told, before);
+    history_position_format(&h->at, after);
     for (struct change *c = w->changes.table; c != NULL && !ended(w); c = c->hh.next) {
         bool last = c->hh.next == NULL;
 
@@ -155,7 +155,7 @@ static void tell_changes(struct watch *w)
     changes_clear(&w->changes);
 }
 
-static void tell_gone(struct watch *w, enum history_place place)
+static void tell_gone(struct watch *w, enum history_position place)
 {
     const char *what =
         place == HISTORY_RELEASED
@@ -175,17 +175,17 @@ static void tell_gone(struct watch *w, enum history_place place)
 static enum ctl_exit find_place(struct watch *w, const json_t *status)
 {
     struct history *h = &w->changes.history;
-    enum history_place place;
+    enum history_position place;
 
     if (w->live.changed)
-        h->learned = false;
+        h->validated = false;
     place = changes_where(&w->changes, status);
-    if (place == HISTORY_UNREAD)
+    if (place == HISTORY_UNREADABLE)
         return CTL_FAILED;
-    if (place == HISTORY_HERE)
+    if (place == HISTORY_VALID)
         return CTL_OK;
     tell_gone(w, place);
-    h->begun = false;
+    h->has_position = false;
     w->told_any = false;
     return CTL_OK;
 }
@@ -259,7 +259,7 @@ static enum ctl_exit begin(struct watch *w, const char *from)
         changes_skip(&w->changes, status);
     live_note_process(&w->live, status);
     w->told = h->at;
-    w->told_any = h->begun;
+    w->told_any = h->has_position;
     json_decref(status);
     return CTL_OK;
 }
@@ -276,7 +276,7 @@ static enum ctl_exit run(struct watch *w, bool events, const char *from)
             rest(w, w->live.lost ? w->live.pause_ms : events ? EVENTS_MS : TURN_MS);
     }
     if (!events && w->told_any)
-        history_place_tell(&w->told);
+        history_print_resume_hint(&w->told);
     return code == CTL_OK && w->gone ? CTL_FAILED : code;
 }
 
@@ -320,10 +320,10 @@ static enum ctl_exit watch_run(struct ctl *ctl)
         return ctl_usage_error(
             "--events shows what happens to the node. The log does not hold that, so "
             "neither --from nor a PATTERN goes with it");
-    if (from != NULL && !history_place_read(from, &w.changes.history.at))
+    if (from != NULL && !history_position_parse(from, &w.changes.history.at))
         return ctl_usage_error(
             "--from %.64s: expected a place that watch or log has printed", from);
-    w.changes.history.begun = from != NULL;
+    w.changes.history.has_position = from != NULL;
     interrupt_catch();
     code = run(&w, events, from);
     changes_close(&w.changes);

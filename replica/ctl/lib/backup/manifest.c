@@ -104,7 +104,7 @@ enum err manifest_end(const json_t *manifest, struct wal_mark *end)
 {
     const char *text = json_get_text(manifest, "end", NULL);
 
-    if (text != NULL && history_place_read(text, end))
+    if (text != NULL && history_position_parse(text, end))
         return ERR_OK;
     ctl_complain("the backup's file FORMAT does not say where its log ends");
     return ERR_CORRUPT;

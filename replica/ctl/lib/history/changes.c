@@ -30,19 +30,19 @@ void changes_skip(struct changes *changes, const json_t *status)
     struct history *h = &changes->history;
     uint64_t first, limit;
 
-    history_limit_of(status, &first, &limit);
+    history_lsn_range_of(status, &first, &limit);
     h->at = (struct wal_mark){.lsn = limit,
                               .check = check != NULL ? strtoull(check, NULL, 16) : 0};
-    h->begun = limit != 0; /* Where nothing stands all that comes is new. */
-    h->learned = true;
+    h->has_position = limit != 0; /* Where nothing stands all that comes is new. */
+    h->validated = true;
 }
 
-enum history_place changes_where(struct changes *changes, const json_t *status)
+enum history_position changes_where(struct changes *changes, const json_t *status)
 {
     uint64_t first, limit;
 
-    history_limit_of(status, &first, &limit);
-    return history_where(&changes->history, first, limit);
+    history_lsn_range_of(status, &first, &limit);
+    return history_check_position(&changes->history, first, limit);
 }
 
 /* ---- reading ---- */
@@ -111,7 +111,7 @@ enum ctl_exit changes_read(struct changes *changes, const json_t *status)
     uint64_t first, limit;
     enum ctl_exit code;
 
-    history_limit_of(status, &first, &limit);
+    history_lsn_range_of(status, &first, &limit);
     changes->more = false;
     code = history_read_to(&changes->history, first, limit, take, &t);
     if (t.memory)

@@ -32,8 +32,8 @@ void changes_close(struct changes *changes);
 
 /* Stand at the log's end, as the node's status tells it: what is there already is not meant. */
 void changes_skip(struct changes *changes, const json_t *status);
-/* Whether reading can go on where it stands; see history_where(). */
-enum history_place changes_where(struct changes *changes, const json_t *status);
+/* Whether reading can go on where it stands; see history_check_position(). */
+enum history_position changes_where(struct changes *changes, const json_t *status);
 /* Read up to that end, or until the table is full. Errors are told. */
 enum ctl_exit changes_read(struct changes *changes, const json_t *status);
 /* Ask for the totals of all in the table. False: no answer. */

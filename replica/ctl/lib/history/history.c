@@ -125,9 +125,9 @@ void history_close(struct history *h)
     streams_clear(&h->streams);
 }
 
-enum ctl_exit history_end(const struct history *h, enum ctl_exit code)
+enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code)
 {
-    return code == CTL_OK && h->lacks ? CTL_INCOMPLETE : code;
+    return code == CTL_OK && h->incomplete ? CTL_INCOMPLETE : code;
 }
 
 /* ---- reading ---- */
@@ -196,7 +196,7 @@ static bool deliver_counts(struct history_scan *r, struct history_count *count,
 static void set_position(struct history *h, const struct wal_mark *mark)
 {
     h->at = *mark;
-    h->begun = true;
+    h->has_position = true;
 }
 
 static void deliver_block(struct history_scan *r, struct history_count *count,
@@ -322,7 +322,7 @@ static enum err read_frame(void *arg, const struct wal_frame *frame)
     return r->stopped || after.lsn >= r->limit ? ERR_AGAIN : ERR_OK;
 }
 
-void history_limit_of(const json_t *status, uint64_t *first, uint64_t *limit)
+void history_lsn_range_of(const json_t *status, uint64_t *first, uint64_t *limit)
 {
     const json_t *log = json_object_get(status, "log");
 
@@ -332,7 +332,7 @@ void history_limit_of(const json_t *status, uint64_t *first, uint64_t *limit)
         *limit = 0;
 }
 
-enum ctl_exit history_limit(struct ctl *ctl, uint64_t *first, uint64_t *limit)
+enum ctl_exit history_lsn_range(struct ctl *ctl, uint64_t *first, uint64_t *limit)
 {
     json_t *status;
     enum ctl_exit code;
@@ -344,7 +344,7 @@ enum ctl_exit history_limit(struct ctl *ctl, uint64_t *first, uint64_t *limit)
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
     if (code != CTL_OK)
         return code;
-    history_limit_of(status, first, limit);
+    history_lsn_range_of(status, first, limit);
     json_decref(status);
     return CTL_OK;
 }
@@ -431,7 +431,7 @@ static size_t last_safe_start(const struct history *h,
 
 /* Checks that h->at, which may come from the user, is a position in this log, and
  * collects the streams that start before it. */
-static enum history_place validate_position(struct history *h)
+static enum history_position validate_position(struct history *h)
 {
     struct validation v = {.history = h};
     struct history_seek_index index = {0};
@@ -443,12 +443,12 @@ static enum history_place validate_position(struct history *h)
         from = index.segments[i].mark;
     history_seek_clear(&index);
     if (i > 0 && from.lsn == h->at.lsn)
-        return from.check == h->at.check ? HISTORY_HERE : HISTORY_ELSEWHERE;
+        return from.check == h->at.check ? HISTORY_VALID : HISTORY_OTHER_LOG;
     if (code != CTL_OK || scan(h, i > 0 ? &from : NULL, validate_frame, &v) != CTL_OK)
-        return HISTORY_UNREAD;
+        return HISTORY_UNREADABLE;
     if (v.found)
-        return HISTORY_HERE;
-    return v.released ? HISTORY_RELEASED : HISTORY_ELSEWHERE;
+        return HISTORY_VALID;
+    return v.released ? HISTORY_RELEASED : HISTORY_OTHER_LOG;
 }
 
 static enum err stop_scan(void *arg, const struct wal_frame *frame)
@@ -468,32 +468,33 @@ static uint64_t first_open_lsn(const struct history *h)
     return end.first;
 }
 
-/* Implements history_where() on files that are already open. */
-static enum history_place locate_position(struct history *h, uint64_t first,
-                                          uint64_t limit)
+/* Implements history_check_position() on files that are already open. */
+static enum history_position locate_position(struct history *h, uint64_t first,
+                                             uint64_t limit)
 {
-    enum history_place result = HISTORY_HERE;
+    enum history_position result = HISTORY_VALID;
 
-    if (!h->begun)
-        return HISTORY_HERE;
-    if (h->past && h->at.lsn < first_open_lsn(h))
+    if (!h->has_position)
+        return HISTORY_VALID;
+    if (h->use_archive && h->at.lsn < first_open_lsn(h))
         history_archive_add(h->ctl, h->disk, false);
-    if ((!h->past && h->at.lsn < first) || h->at.lsn < first_open_lsn(h))
+    if ((!h->use_archive && h->at.lsn < first) || h->at.lsn < first_open_lsn(h))
         return HISTORY_RELEASED;
     if (limit != UINT64_MAX && h->at.lsn > limit)
-        return HISTORY_ELSEWHERE;
-    if (!h->learned)
+        return HISTORY_OTHER_LOG;
+    if (!h->validated)
         result = validate_position(h);
-    h->learned = h->learned || result == HISTORY_HERE;
+    h->validated = h->validated || result == HISTORY_VALID;
     return result;
 }
 
-enum history_place history_where(struct history *h, uint64_t first, uint64_t limit)
+enum history_position history_check_position(struct history *h, uint64_t first,
+                                             uint64_t limit)
 {
-    enum history_place result;
+    enum history_position result;
 
     if (open_files(h) != CTL_OK)
-        return HISTORY_UNREAD;
+        return HISTORY_UNREADABLE;
     result = locate_position(h, first, limit);
     close_files(h);
     return result;
@@ -512,13 +513,14 @@ static void report_released(const struct history *h)
                  when);
 }
 
-static enum ctl_exit report_position(const struct history *h, enum history_place result)
+static enum ctl_exit report_position(const struct history *h,
+                                     enum history_position result)
 {
     if (result == HISTORY_RELEASED)
         report_released(h);
-    if (result == HISTORY_ELSEWHERE)
+    if (result == HISTORY_OTHER_LOG)
         ctl_complain("this position belongs to another log, not to that of this node");
-    return result == HISTORY_HERE ? CTL_OK : CTL_FAILED;
+    return result == HISTORY_VALID ? CTL_OK : CTL_FAILED;
 }
 
 /* ---- start position ---- */
@@ -536,7 +538,7 @@ static void report_missing(struct history *h, const struct history_seek_segment 
     ctl_format_clock(ms + 1, when);
     ctl_complain("this is complete from %s on: the log no longer has all older counts",
                  when);
-    h->lacks = h->lacks || h->filter.has_since;
+    h->incomplete = h->incomplete || h->filter.has_since;
 }
 
 /* Builds the segment index, adding retained and archived segments if the live log does
@@ -545,16 +547,18 @@ static enum ctl_exit index_for_query(struct history *h, struct history_seek_inde
 {
     enum ctl_exit code = read_index(h, index);
 
-    if (code != CTL_OK || !h->past || (h->recent > 0 && h->recent < index->count) ||
+    if (code != CTL_OK || !h->use_archive ||
+        (h->max_segments > 0 && h->max_segments < index->count) ||
         history_seek_covers(index, h->filter.has_since ? h->filter.since_ms : 0))
         return code;
-    if (history_archive_add(h->ctl, h->disk, h->told) != HISTORY_ARCHIVE_COMPLETE)
-        h->lacks = true;
+    if (history_archive_add(h->ctl, h->disk, h->missing_reported) !=
+        HISTORY_ARCHIVE_COMPLETE)
+        h->incomplete = true;
     code = read_index(h, index);
-    if (code == CTL_OK && index->count > 0 && !h->told &&
-        (h->filter.has_since || h->recent == 0))
+    if (code == CTL_OK && index->count > 0 && !h->missing_reported &&
+        (h->filter.has_since || h->max_segments == 0))
         report_missing(h, &index->segments[0]);
-    h->told = true;
+    h->missing_reported = true;
     return code;
 }
 
@@ -566,22 +570,24 @@ static enum ctl_exit seek_start(struct history *h, uint64_t limit)
     enum ctl_exit code = index_for_query(h, &index);
     size_t first, last, end, i;
 
-    h->cut = false;
+    h->has_older = false;
     if (code == CTL_OK && index.count > 0) {
         first = h->filter.has_since ? history_seek_since(&index, h->filter.since_ms) : 0;
         last = last_safe_start(h, &index, limit - 1);
-        i = h->recent > 0 && h->recent < index.count ? index.count - h->recent : 0;
+        i = h->max_segments > 0 && h->max_segments < index.count
+                ? index.count - h->max_segments
+                : 0;
         if (i < first)
             i = first;
         if (i > last)
             i = last;
-        h->cut = i > first;
+        h->has_older = i > first;
         end = h->filter.has_until ? history_seek_until(&index, h->filter.until_ms)
                                   : index.count;
         h->until_lsn = end < index.count && end > i ? index.segments[end].mark.lsn : 0;
         if (i > 0) {
             h->at = index.segments[i].mark;
-            h->begun = h->learned = true;
+            h->has_position = h->validated = true;
         }
     }
     history_seek_clear(&index);
@@ -595,8 +601,9 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
 {
     struct history *h = r->history;
     char file[DISK_NAME_MAX + 1];
-    const char *dir =
-        h->past && !r->stopped ? with_archive_find(h->disk, end->file, file) : NULL;
+    const char *dir = h->use_archive && !r->stopped
+                          ? with_archive_find(h->disk, end->file, file)
+                          : NULL;
     struct history_seek_index index = {0};
     size_t next = 0;
 
@@ -606,7 +613,7 @@ static bool skip_damaged_segment(struct history_scan *r, const struct wal_end *e
         ctl_complain("%s/%s cannot be read from byte %" PRIu64
                      " on: the counts behind it in this file are missing",
                      dir, file, end->offset);
-        h->lacks = true;
+        h->incomplete = true;
         r->read = *from = index.segments[next].mark;
     }
     next = next < index.count ? next : 0;
@@ -633,22 +640,22 @@ static enum ctl_exit read_files(struct history_scan *r, uint64_t first)
 {
     struct history *h = r->history;
     struct wal_mark from;
-    enum ctl_exit code = h->begun ? CTL_OK : seek_start(h, r->limit);
+    enum ctl_exit code = h->has_position ? CTL_OK : seek_start(h, r->limit);
 
     if (code == CTL_OK)
         code = report_position(h, locate_position(h, first, r->limit));
     if (h->until_lsn > 0 && h->until_lsn < r->limit)
         r->limit = h->until_lsn;
     r->read = from = h->at;
-    if (code != CTL_OK || (h->begun && h->at.lsn == r->limit))
+    if (code != CTL_OK || (h->has_position && h->at.lsn == r->limit))
         return code;
     /* The scan below sees the first block of every stream that is still unknown, so the
      * position need not be validated again. */
-    h->learned = true;
-    code = scan_all(r, h->begun ? &from : NULL);
+    h->validated = true;
+    code = scan_all(r, h->has_position ? &from : NULL);
     deliver_buffered(r, true);
-    h->awaits = !r->stopped && r->lookup.first != NULL &&
-                r->lookup.first->after.lsn <= r->deliver_limit;
+    h->finals_pending = !r->stopped && r->lookup.first != NULL &&
+                        r->lookup.first->after.lsn <= r->deliver_limit;
     /* Advance past any skipped blocks and non-block records after the last delivered
      * block. */
     if (!r->stopped && r->lookup.first == NULL && r->read.lsn > h->at.lsn)
@@ -662,15 +669,15 @@ static enum ctl_exit read_log(struct history_scan *r, uint64_t first)
     struct history *h = r->history;
     enum ctl_exit code;
 
-    h->awaits = false;
+    h->finals_pending = false;
     if (r->limit == 0)
         return CTL_OK;
     code = open_files(h);
     if (code == CTL_OK)
         code = read_files(r, first);
-    if (!h->reads_twice)
+    if (!h->keep_files_open)
         close_files(h);
-    h->reads_twice = false;
+    h->keep_files_open = false;
     return code;
 }
 
@@ -688,7 +695,7 @@ enum ctl_exit history_read_to(struct history *h, uint64_t first, uint64_t limit,
 enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
 {
     uint64_t first, limit, deliver_limit;
-    enum ctl_exit code = history_limit(h->ctl, &first, &limit);
+    enum ctl_exit code = history_lsn_range(h->ctl, &first, &limit);
 
     deliver_limit = limit;
     while (code == CTL_OK) {
@@ -700,22 +707,23 @@ enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg)
                                  .wait_for_finals = h->ctl->node.running};
 
         code = read_log(&r, first);
-        if (code != CTL_OK || !h->awaits || interrupt_seen())
+        if (code != CTL_OK || !h->finals_pending || interrupt_seen())
             return code;
         poll(NULL, 0, FINAL_POLL_MS);
-        code = history_limit(h->ctl, &first, &limit);
+        code = history_lsn_range(h->ctl, &first, &limit);
     }
     return code;
 }
 
 /* ---- text form of log positions ---- */
 
-void history_place_format(const struct wal_mark *mark, char out[HISTORY_PLACE_SIZE])
+void history_position_format(const struct wal_mark *mark, char out[HISTORY_POSITION_SIZE])
 {
-    snprintf(out, HISTORY_PLACE_SIZE, "%" PRIx64 "-%016" PRIx64, mark->lsn, mark->check);
+    snprintf(out, HISTORY_POSITION_SIZE, "%" PRIx64 "-%016" PRIx64, mark->lsn,
+             mark->check);
 }
 
-bool history_place_read(const char *text, struct wal_mark *mark)
+bool history_position_parse(const char *text, struct wal_mark *mark)
 {
     static const char digits[] = "0123456789abcdef";
     size_t lsn = strspn(text, digits);
@@ -728,10 +736,10 @@ bool history_place_read(const char *text, struct wal_mark *mark)
     return true;
 }
 
-void history_place_tell(const struct wal_mark *mark)
+void history_print_resume_hint(const struct wal_mark *mark)
 {
-    char text[HISTORY_PLACE_SIZE];
+    char text[HISTORY_POSITION_SIZE];
 
-    history_place_format(mark, text);
+    history_position_format(mark, text);
     ctl_complain("to go on from here: --from %s", text);
 }

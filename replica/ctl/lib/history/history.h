@@ -1,4 +1,5 @@
-/* replica/ctl/lib/history/history.h: the counts that a log's files hold, one after another, also of a node that runs. */
+/* replica/ctl/lib/history/history.h: Iterates over the counts in a node's log files, in
+ * log order. The node may be running. */
 #ifndef REPLICA_CTL_LIB_HISTORY_HISTORY_H
 #define REPLICA_CTL_LIB_HISTORY_HISTORY_H
 #include <stdbool.h>
@@ -12,69 +13,92 @@
 #include "replica/disk/disk.h"
 #include "replica/log/wal.h"
 
-/* False ends the reading. */
+/* Called for each count that matches the filter. Returns false to stop reading. */
 typedef bool history_fn(void *arg, const struct history_count *count);
 
 struct history {
     struct ctl *ctl;
     struct history_filter filter;
-    /* Look for the counts' FINAL numbers. A count is then given on once its number is known, or at the end. While the node
-     * runs, history_read() waits some seconds for the numbers that the last counts still lack. */
+    /* If true, look up each count's FINAL number, and delay the count until the number is
+     * known or the log ends. If the node is running, history_read() waits a few seconds
+     * for the numbers of the newest counts. */
     bool finals;
-    /* Read old segments from the archive, too, and tell if the log no longer has something that was asked for. */
-    bool past;
-    /* A reading that begins anew reads only the last so many segments; 0: all. `cut` is then true if there are more. */
-    size_t recent;
-    bool cut;
-    bool lacks; /* history.c's: something that was asked for is missing, which was told */
-    bool told;  /* history.c's: what is missing was told, if anything is */
-    bool awaits; /* history.c's: the last reading left such counts to the next one */
-    struct streams streams; /* names of nodes, and what their numbers are */
-    uint64_t streams_lsn;   /* all streams that began before this place are in there */
-    struct wal_mark at;     /* read up to here; where reading goes on */
-    bool begun;             /* `at` says where; else with the oldest kept */
-    uint64_t
-        until_lsn; /* history.c's: nothing that is meant stands behind it; 0: not known */
-    bool learned;  /* all that stands before `at` was looked at for streams' beginnings */
-    /* The next reading is of the same files as this one, whatever the node removes in between. Such a reading sets it back. */
-    bool reads_twice;
-    struct disk
-        *disk; /* history.c's: the log's files of one moment; NULL: none are open */
+    /* If true, also read retained and archived segments, and warn if part of the
+     * requested range is no longer available. */
+    bool use_archive;
+    /* A read without a start position covers only this many of the newest segments, or
+     * all if 0. It sets `has_older` if this limit excluded any. */
+    size_t max_segments;
+    bool has_older;
+    /* Private: requested counts are missing, and a warning was printed. */
+    bool incomplete;
+    /* Private: the check for missing counts has run, so do not warn again. */
+    bool missing_reported;
+    /* Private: the last read held back counts that still lack FINAL numbers. */
+    bool finals_pending;
+    /* Metadata of the known streams: node names and kinds of numbers. */
+    struct streams streams;
+    /* `streams` includes every stream that starts before this LSN. */
+    uint64_t streams_lsn;
+    struct wal_mark at; /* The position at which the next read resumes. */
+    /* If false, `at` is unset, and the next read chooses its start from the filter and
+     * `max_segments`. */
+    bool has_position;
+    /* Private: no count after this LSN matches the filter; 0 if unknown. */
+    uint64_t until_lsn;
+    /* `at` is known to be a position in this log, and `streams` includes every stream
+     * that starts before it. */
+    bool validated;
+    /* Set this before a read to keep its files open, so that the following read sees the
+     * same files even if the node removes some. Each read clears the flag. */
+    bool keep_files_open;
+    /* Private: snapshot of the log's files, or NULL if none is open. */
+    struct disk *disk;
 };
 
-/* Zero-initialised but for ctl, filter and finals. What is told in the checkpoints of where streams began is read now.
- * Errors are told. */
+/* Loads stream metadata from the newest readable checkpoint. The caller zero-initialises
+ * *h and sets `ctl`, `filter` and any options. Prints any error. */
 enum ctl_exit history_open(struct history *h);
 void history_close(struct history *h);
-/* What a command returns that has read all that was asked for: CTL_INCOMPLETE if something is missing. */
-enum ctl_exit history_end(const struct history *h, enum ctl_exit code);
-/* Up to the durable end of now. Where fn ends the reading with the last count of a block, it goes on behind that
- * block; else the block comes once more. */
+/* Returns the exit code for a command that has finished reading: CTL_INCOMPLETE if `code`
+ * is CTL_OK but requested counts were missing, otherwise `code`. */
+enum ctl_exit history_exit_code(const struct history *h, enum ctl_exit code);
+/* Calls fn for each matching count up to the current durable end of the log. If fn stops
+ * at a block's last matching count, the next read resumes after that block; if it stops
+ * earlier, the next read repeats the whole block. */
 enum ctl_exit history_read(struct history *h, history_fn *fn, void *arg);
-/* The same, of a node whose log is known to reach from LSN first to limit. */
+/* Like history_read(), for a log that is known to span the LSNs from `first` to `limit`.
+ * Does not wait for FINAL numbers. */
 enum ctl_exit history_read_to(struct history *h, uint64_t first, uint64_t limit,
                               history_fn *fn, void *arg);
 
-/* Whether reading can go on at h->at, in a log that reaches from LSN first to limit. Looked at once, as `learned`
- * says: set that to false where the log may have become another one. */
-enum history_place {
-    HISTORY_HERE,
-    HISTORY_RELEASED,  /* what stood behind it is no more: the log begins later */
-    HISTORY_ELSEWHERE, /* it is a place of another log */
-    HISTORY_UNREAD,    /* the log cannot be read: told */
+/* The result of history_check_position(). */
+enum history_position {
+    HISTORY_VALID,
+    HISTORY_RELEASED,   /* The log starts after the position: that part was released. */
+    HISTORY_OTHER_LOG,  /* The position belongs to another log. */
+    HISTORY_UNREADABLE, /* The log cannot be read; an error was printed. */
 };
-enum history_place history_where(struct history *h, uint64_t first, uint64_t limit);
+/* Checks whether reading can resume at h->at in a log that spans the LSNs from `first` to
+ * `limit`. The log is scanned only if h->validated is false, so clear that flag whenever
+ * the log may have been replaced. */
+enum history_position history_check_position(struct history *h, uint64_t first,
+                                             uint64_t limit);
 
-/* "LSN-CHECK", both in hexadecimal: a place in this node's log, for --from. */
-enum { HISTORY_PLACE_SIZE = 36 };
-void history_place_format(const struct wal_mark *mark, char out[HISTORY_PLACE_SIZE]);
-bool history_place_read(const char *text, struct wal_mark *mark);
-/* Write to standard error how to go on from there. */
-void history_place_tell(const struct wal_mark *mark);
+/* Buffer size for a log position as text: "LSN-CHECKSUM", both in hexadecimal, as --from
+ * accepts it. */
+enum { HISTORY_POSITION_SIZE = 36 };
+void history_position_format(const struct wal_mark *mark,
+                             char out[HISTORY_POSITION_SIZE]);
+bool history_position_parse(const char *text, struct wal_mark *mark);
+/* Prints to standard error the --from option that resumes at `mark`. */
+void history_print_resume_hint(const struct wal_mark *mark);
 
-/* Up to which LSN the files may be read: a running node writes behind it. 0: nothing stands there. */
-enum ctl_exit history_limit(struct ctl *ctl, uint64_t *first, uint64_t *limit);
-/* The same of a running node whose status is at hand. */
-void history_limit_of(const json_t *status, uint64_t *first, uint64_t *limit);
+/* Gets the range of LSNs that is safe to read: a running node may be writing beyond
+ * *limit. *limit is 0 if its log is empty. If the node is not running, the range is 0 to
+ * UINT64_MAX. */
+enum ctl_exit history_lsn_range(struct ctl *ctl, uint64_t *first, uint64_t *limit);
+/* Like history_lsn_range(), but takes the range from a running node's status response. */
+void history_lsn_range_of(const json_t *status, uint64_t *first, uint64_t *limit);
 
 #endif

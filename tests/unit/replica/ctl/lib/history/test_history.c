@@ -100,7 +100,7 @@ Test(history, a_second_pass_still_reads_a_segment_removed_after_the_first)
 {
     struct seen all = {0}, again = {0};
 
-    history.reads_twice = true;
+    history.keep_files_open = true;
     cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
     remove_first_segment();
     history.at = all.third_block;
@@ -115,6 +115,6 @@ Test(history, a_position_in_a_just_removed_segment_is_not_reported_as_corruption
     cr_assert_eq(history_read(&history, record_count, &all), CTL_OK);
     history.at = all.third_block;
     remove_first_segment();
-    cr_expect_eq(history_where(&history, 0, UINT64_MAX), HISTORY_RELEASED);
+    cr_expect_eq(history_check_position(&history, 0, UINT64_MAX), HISTORY_RELEASED);
     cr_expect_eq(history_read(&history, record_count, &all), CTL_FAILED);
 }

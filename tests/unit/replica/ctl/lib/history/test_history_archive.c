@@ -149,8 +149,9 @@ static bool add_one(void *arg, const struct history_count *count)
 
 static uint64_t read_until(uint64_t until_ms)
 {
-    struct history history = {
-        .ctl = &ctl, .past = true, .filter = {.has_until = true, .until_ms = until_ms}};
+    struct history history = {.ctl = &ctl,
+                              .use_archive = true,
+                              .filter = {.has_until = true, .until_ms = until_ms}};
     uint64_t seen = 0;
 
     cr_assert_eq(history_open(&history), CTL_OK);
@@ -165,13 +166,13 @@ static uint64_t read_since(uint64_t since_ms, enum ctl_exit expected)
 {
     struct history history = {
         .ctl = &ctl,
-        .past = true,
+        .use_archive = true,
         .filter = {.has_since = since_ms > 0, .since_ms = since_ms}};
     uint64_t seen = 0;
     enum ctl_exit code;
 
     cr_assert_eq(history_open(&history), CTL_OK);
-    code = history_end(&history, history_read(&history, add_one, &seen));
+    code = history_exit_code(&history, history_read(&history, add_one, &seen));
     cr_expect_eq(code, expected, "%d, not %d", code, expected);
     history_close(&history);
     return seen;
