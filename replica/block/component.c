@@ -10,19 +10,19 @@ const struct component *component_by_number(uint8_t number)
     return number < COMPONENT_END ? components[number] : NULL;
 }
 
-uint8_t component_reads(void)
+uint8_t component_read_level(void)
 {
     uint8_t level = 0;
 
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->reads > level)
-            level = components[i]->reads;
+        if (components[i]->read_level > level)
+            level = components[i]->read_level;
     return level;
 }
 
-static const struct verb_row *find_verb(const struct component *component, uint8_t verb)
+static const struct verb_spec *find_verb(const struct component *component, uint8_t verb)
 {
-    const struct verb_row *const *row = component->verbs;
+    const struct verb_spec *const *row = component->verbs;
 
     while (*row != NULL && (*row)->number != verb)
         row++;
@@ -41,24 +41,24 @@ const struct component *component_for_request(const struct core *core,
                                               const struct msg_request *request)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
-        if (components[i]->takes != NULL && components[i]->takes(core, request))
+        if (components[i]->intercepts != NULL && components[i]->intercepts(core, request))
             return components[i];
     return component_by_verb(request->verb);
 }
 
-const struct verb_row *component_verb(uint8_t verb)
+const struct verb_spec *component_verb(uint8_t verb)
 {
-    const struct verb_row *row = NULL;
+    const struct verb_spec *row = NULL;
 
     for (size_t i = 1; i < COMPONENT_END && row == NULL; i++)
         row = find_verb(components[i], verb);
     return row;
 }
 
-const struct verb_row *component_verb_named(const char *name)
+const struct verb_spec *component_verb_by_name(const char *name)
 {
     for (size_t i = 1; i < COMPONENT_END; i++)
-        for (const struct verb_row *const *row = components[i]->verbs; *row != NULL;
+        for (const struct verb_spec *const *row = components[i]->verbs; *row != NULL;
              row++)
             if (strcmp((*row)->name, name) == 0)
                 return *row;

@@ -40,7 +40,7 @@ static void reload_password(struct final_numbers *f)
     char password[CONF_PASSWORD_MAX + 1];
     struct conf_error error;
 
-    if (etcd_health(f->etcd).trouble != TROUBLE_PASSWORD ||
+    if (etcd_health(f->etcd).error != ETCD_ERR_PASSWORD ||
         conf_etcd_password(f->config.conf_path, &f->settings, password, &error) != ERR_OK)
         return;
     if (strcmp(password, f->password) != 0) {
@@ -65,7 +65,7 @@ static enum err open_etcd(struct final_numbers *f)
                                  .ca = null_if_empty(s->ca),
                                  .cert = null_if_empty(s->cert),
                                  .key = null_if_empty(s->key),
-                                 .is_ours = s->is_ours};
+                                 .managed = s->is_ours};
     struct conf_error error;
 
     for (size_t i = 0; i < s->endpoint_count; i++)
@@ -83,7 +83,7 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
 
     core_set_number_wait(core, settings->wait_ms, settings->late == CONF_LATE_FAIL);
     if (f->etcd != NULL) {
-        const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+        const struct kv_response unknown = {.outcome = KV_UNKNOWN};
 
         etcd_free(f->etcd);
         f->etcd = NULL;
@@ -92,34 +92,34 @@ void final_numbers_set(struct final_numbers *f, const struct conf_etcd *settings
     /* A new era is a different etcd cluster, so discard what the core has learned from
      * the old one. */
     if (settings->era != f->settings.era)
-        core_set_store(core, NULL);
+        core_set_etcd_prefix(core, NULL);
     f->settings = *settings;
     if (settings->endpoint_count > 0 && open_etcd(f) != ERR_OK)
         f->etcd = NULL;
-    core_set_store(core, f->etcd != NULL ? f->settings.prefix : NULL);
+    core_set_etcd_prefix(core, f->etcd != NULL ? f->settings.prefix : NULL);
 }
 
 static void record_outcome(struct final_numbers *f, enum kv_outcome outcome)
 {
-    if (outcome == KV_ANSWERED || outcome == KV_COMPACTED)
-        times_add(f->config.answers, clock_mono_us() - f->sent_us);
+    if (outcome == KV_OK || outcome == KV_COMPACTED)
+        times_add(f->config.latencies, clock_mono_us() - f->sent_us);
     else
         f->failed++;
 }
 
-static void on_response(void *arg, const struct kv_answer *response)
+static void on_response(void *arg, const struct kv_response *response)
 {
     struct final_numbers *f = arg;
 
     record_outcome(f, response->outcome);
     reload_password(f);
-    f->config.taken(f->config.arg,
-                    node_etcd_response(f->config.node, response, node_time_now()));
+    f->config.processed(f->config.arg,
+                        node_etcd_response(f->config.node, response, node_time_now()));
 }
 
 static void log_status_change(struct final_numbers *f)
 {
-    bool is_final = core_etcd_status_response(node_core(f->config.node)) == STATUS_FINAL;
+    bool is_final = core_number_status(node_core(f->config.node)) == STATUS_FINAL;
 
     if (is_final == f->logged_final)
         return;
@@ -130,18 +130,18 @@ static void log_status_change(struct final_numbers *f)
         log_warn("numbers are PROVISIONAL from now on: tallyctl status says why");
 }
 
-void final_numbers_turn(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
+void final_numbers_tick(struct final_numbers *f, struct node_time now, uint64_t *next_ms)
 {
-    const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+    const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(f->config.node);
     struct kv_request request;
 
     *next_ms = UINT64_MAX;
     if (f->etcd == NULL)
         return;
-    if (node_submit(f->config.node, now, &request)) {
+    if (node_etcd_request(f->config.node, now, &request)) {
         f->sent_us = clock_mono_us();
-        if (etcd_ask(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
+        if (etcd_send(f->etcd, &request, REQUEST_TIMEOUT_MS, on_response, f) != ERR_OK)
             core_etcd_response(core, &unknown);
     }
     *next_ms = core_etcd_request_due(core);
@@ -156,9 +156,9 @@ bool final_numbers_health(const struct final_numbers *f, struct etcd_health *hea
     return true;
 }
 
-const struct times *final_numbers_answers(const struct final_numbers *f)
+const struct times *final_numbers_latencies(const struct final_numbers *f)
 {
-    return f->config.answers;
+    return f->config.latencies;
 }
 
 uint64_t final_numbers_failed(const struct final_numbers *f)

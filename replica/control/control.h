@@ -149,7 +149,7 @@ struct control_close {
     void *arg;
 };
 
-/* Asks the node what writes: a count, or a note. The answer to the request is control_count_reply()'s or control_component_reply()'s,
+/* Asks the node what writes: a count, or a note. The answer to the request is control_count_format_response()'s or control_component_format_response()'s,
  * once the node has one. The texts of *ask are good until this returns. */
 struct control_ask {
     void (*run)(void *arg, const struct msg_request *request, unsigned wait_ms);
@@ -165,16 +165,16 @@ struct control_about {
     const char *node_name;
     struct public_key key;
     bool key_known;
-    uint64_t started_ms;                /* wall clock */
-    uint64_t now_ms;                    /* as in peer_figures */
-    const struct network *network;      /* NULL: none */
-    const struct final_numbers *finals; /* NULL: none */
-    struct cluster *cluster;            /* NULL: none */
-    const char *peer_listen;            /* "": none */
-    bool programs_failed;               /* the socket of [programs] could not be opened */
-    const char *lost_zone;              /* TZ, if it names no time zone; or NULL */
-    struct control_calls_source calls;  /* read NULL: not known */
-    struct control_ask ask;             /* run NULL: it cannot */
+    uint64_t started_ms;                       /* wall clock */
+    uint64_t now_ms;                           /* as in peer_figures */
+    const struct network *network;             /* NULL: none */
+    const struct final_numbers *final_numbers; /* NULL: none */
+    struct cluster *cluster;                   /* NULL: none */
+    const char *peer_listen;                   /* "": none */
+    bool programs_failed;              /* the socket of [programs] could not be opened */
+    const char *lost_zone;             /* TZ, if it names no time zone; or NULL */
+    struct control_calls_source calls; /* read NULL: not known */
+    struct control_ask ask;            /* run NULL: it cannot */
     struct control_close close;
     struct control_retire retire; /* run NULL: it cannot */
     const struct times *commits;  /* NULL: not known */

@@ -1,6 +1,6 @@
 /* replica/control/request.h: Describes one type of control request to the state process
  * (replica/control/control.h). Each type's descriptor is at the end of the file that
- * implements it, and replica/control/control.c lists them all. components.h generates the
+ * implements it, and replica/control/control.c lists them all. component_requests.h generates the
  * descriptors for components. */
 #ifndef REPLICA_CONTROL_REQUEST_H
 #define REPLICA_CONTROL_REQUEST_H
@@ -11,7 +11,7 @@
 
 /* Handles a request. Returns the response, or NULL if out of memory or if the response is
  * sent later, once a write has completed. */
-typedef json_t *control_answer_fn(const struct control_view *view, const json_t *json);
+typedef json_t *control_handler_fn(const struct control_view *view, const json_t *json);
 
 enum { CONTROL_MEMBERS_MAX = 5 };
 
@@ -19,9 +19,9 @@ struct control_request {
     const char *name; /* the value of the request's "do" member */
     /* Handlers for the control socket and for the API clients' socket ([programs]).
      * `group_handler` is NULL if API clients may not make this request. */
-    control_answer_fn *answer, *for_group;
+    control_handler_fn *handler, *group_handler;
     /* the verb whose options the request accepts, or NULL */
-    const struct verb_row *verb;
+    const struct verb_spec *verb;
     /* JSON members accepted in addition to "do" and the verb's options. */
     const char *members[CONTROL_MEMBERS_MAX + 1];
 };

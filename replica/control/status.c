@@ -37,7 +37,7 @@ static json_t *json_end(const struct stream_end *end)
 }
 
 /* Returns the cluster id, or JSON null until the node holds a stream that names one. */
-static json_t *json_cluster(const struct core_figures *f)
+static json_t *json_cluster(const struct core_stats *f)
 {
     return id_is_zero(&f->cluster) ? json_null() : json_id(&f->cluster);
 }
@@ -108,10 +108,10 @@ static json_t *json_digest(struct core *core)
 
 static json_t *status_copies(const struct control_view *view)
 {
-    const struct core_figures *f = &view->figures.core;
+    const struct core_stats *f = &view->figures.core;
 
     return json_pack("{s:i, s:i, s:b, s:o, s:o}", "wanted", (int)f->copies, "nodes",
-                     (int)f->nodes, "to_be_had", core_copies_to_be_had(view->core),
+                     (int)f->nodes, "to_be_had", core_copies_available(view->core),
                      "waiting", control_json_u64(f->waiting), "late",
                      control_json_u64(f->late));
 }
@@ -120,30 +120,31 @@ static json_t *json_doubt(enum giver giver)
 {
     const struct giver_row *row = giver_row(giver);
 
-    return row->doubts ? json_string(row->name) : json_null();
+    return row->needs_new_epoch ? json_string(row->name) : json_null();
 }
 
 /* Returns etcd's health and statistics, or JSON null if the node uses no etcd. */
 static json_t *status_etcd(const struct control_view *view)
 {
-    const struct core_figures *f = &view->figures.core;
+    const struct core_stats *f = &view->figures.core;
     struct etcd_health health;
     bool has_error, gives_numbers;
 
-    if (view->about.finals == NULL || !final_numbers_health(view->about.finals, &health))
+    if (view->about.final_numbers == NULL ||
+        !final_numbers_health(view->about.final_numbers, &health))
         return json_null();
-    has_error = health.trouble != TROUBLE_NONE;
+    has_error = health.error != ETCD_ERR_NONE;
     /* Check etcd_fails as well: a member that has lost quorum still responds to some
      * requests, and so can look healthy. */
     gives_numbers = f->giver == GIVER_ETCD && !has_error && !f->etcd_fails;
     return json_pack(
         "{s:b, s:b, s:s, s:s, s:o, s:o, s:o, s:s, s:b, s:o, s:o, s:o}", "troubled",
         has_error, "reached", health.reached, "endpoint", health.endpoint, "version",
-        health.version, "answer_us", control_json_u64(health.answer_us), "answers",
-        control_json_times(final_numbers_answers(view->about.finals)), "failed",
-        control_json_u64(final_numbers_failed(view->about.finals)), "says", health.text,
-        "numbers", gives_numbers, "epoch", control_json_u64(f->epoch), "doubt",
-        json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
+        health.version, "answer_us", control_json_u64(health.latency_us), "answers",
+        control_json_times(final_numbers_latencies(view->about.final_numbers)), "failed",
+        control_json_u64(final_numbers_failed(view->about.final_numbers)), "says",
+        health.message, "numbers", gives_numbers, "epoch", control_json_u64(f->epoch),
+        "doubt", json_doubt(f->giver), "waiting", control_json_u64(f->unnumbered));
 }
 
 /* Returns the state of the log archive, or JSON null if old log files are deleted
@@ -154,7 +155,7 @@ static json_t *status_archive(void)
     json_t *path;
     int error;
 
-    if (!archived_disk_look(&directory, &error))
+    if (!archiver_disk_status(&directory, &error))
         return json_null();
     path = json_string(directory);
     return json_pack("{s:o, s:o}", "folder", path != NULL ? path : json_null(), "trouble",
@@ -173,15 +174,14 @@ static int status_cluster(json_t *status, const struct control_view *view)
         return 0;
     more = json_pack(
         "{s:o, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:s?, s:b, s:o}", "digest",
-        json_digest(view->core), "numbers",
-        status_name(core_etcd_status_response(view->core)), "giver",
-        giver_row(core_giver(view->core))->name, "joining", !core_is_open(view->core),
-        "peer_listen",
+        json_digest(view->core), "numbers", status_name(core_number_status(view->core)),
+        "giver", giver_row(core_giver(view->core))->name, "joining",
+        !core_is_open(view->core), "peer_listen",
         listen == NULL || *listen == '\0' ? json_null() : json_string(listen), "peers",
         status_peers(view->about.network), "copies", status_copies(view), "etcd",
         status_etcd(view), "archive", status_archive(), "lost_zone",
         view->about.lost_zone, "programs_failed", view->about.programs_failed, "nodes",
-        control_nodes(view->about.cluster, view->about.now_ms));
+        control_status_nodes(view->about.cluster, view->about.now_ms));
     failed = json_object_update(status, more);
     json_decref(more);
     return failed;
@@ -198,15 +198,16 @@ static int status_settings(json_t *status)
 {
     struct control_settings settings;
 
-    if (!control_settings_look(&settings))
+    if (!control_settings_read(&settings))
         return 0;
-    return json_object_set_new(
-        status, "settings",
-        json_pack("{s:o, s:i, s:o, s:b}", "counters", control_json_u64(settings.counters),
-                  "country", (int)settings.country, "waiting",
-                  settings.waiting[0] != '\0' ? json_string(settings.waiting)
-                                              : json_null(),
-                  "refused", settings.refused));
+    return json_object_set_new(status, "settings",
+                               json_pack("{s:o, s:i, s:o, s:b}", "counters",
+                                         control_json_u64(settings.max_counters),
+                                         "country", (int)settings.country, "waiting",
+                                         settings.needs_restart[0] != '\0'
+                                             ? json_string(settings.needs_restart)
+                                             : json_null(),
+                                         "refused", settings.reload_failed));
 }
 
 static json_t *json_log(const struct node_figures *f)
@@ -284,7 +285,7 @@ static json_t *do_status(const struct control_view *view, const json_t *json)
     if (status == NULL || statistics == NULL || status_node(status, &view->about) != 0 ||
         json_object_update(status, statistics) != 0 ||
         status_cluster(status, view) != 0 ||
-        control_calls_set(status, &view->about.calls, view->about.now_ms) != 0 ||
+        control_status_add_calls(status, &view->about.calls, view->about.now_ms) != 0 ||
         json_object_set_new(status, "limits", json_limits(view->core)) != 0 ||
         status_settings(status) != 0 ||
         status_commits(status, view->about.commits) != 0) {
@@ -302,9 +303,9 @@ static json_t *do_short_status(const struct control_view *view, const json_t *js
     (void)json;
     return json_pack("{s:s, s:s, s:s, s:b, s:b}", "version", TALLY_VERSION, "node",
                      view->about.node_name, "numbers",
-                     status_name(core_etcd_status_response(view->core)), "joining",
+                     status_name(core_number_status(view->core)), "joining",
                      !core_is_open(view->core), "full", view->figures.full);
 }
 
 const struct control_request control_status_request = {
-    .name = "status", .answer = do_status, .for_group = do_short_status};
+    .name = "status", .handler = do_status, .group_handler = do_short_status};

@@ -39,7 +39,7 @@ static bool is_agreed(const struct core *core, struct own_position position,
 
 bool core_has_left(const struct core *core, const struct public_key *key)
 {
-    const size_t members = core_members(core);
+    const size_t members = core_member_count(core);
 
     for (size_t i = 0; i < members; i++)
         if (memcmp(&core->trusted[i], key, sizeof *key) == 0)
@@ -53,7 +53,7 @@ void core_set_presence(struct core *core, uint32_t silent, bool caught_up)
     core->met_all = caught_up;
 }
 
-bool core_has_met_all(const struct core *core)
+bool core_has_caught_up(const struct core *core)
 {
     return core->met_all && core->trusted_count > 0;
 }
@@ -63,19 +63,19 @@ bool core_is_silent(const struct core *core, const struct id *stream)
     const struct stream *held =
         core->silent != 0 ? streams_find(&core->streams, stream) : NULL;
 
-    for (size_t i = 0; held != NULL && i < core_members(core); i++)
+    for (size_t i = 0; held != NULL && i < core_member_count(core); i++)
         if (memcmp(&core->trusted[i], &held->key, sizeof held->key) == 0)
             return (core->silent >> i & 1) != 0;
     return false;
 }
 
-bool core_all_alike(const struct core *core)
+bool core_all_in_sync(const struct core *core)
 {
     return core->trusted_count == 0 || core->alike;
 }
 
-bool core_agreed(struct core *core, struct own_position reachable,
-                 struct own_position all, bool in_sync)
+bool core_set_agreed(struct core *core, struct own_position reachable,
+                     struct own_position all, bool in_sync)
 {
     const struct wait *first = waits_first(&core->settling);
 

@@ -18,9 +18,9 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
                               .shared = op->kind == OP_ADD_SHARED ||
                                         (op->kind == OP_VOTE && op->epoch > 0)};
 
-    assert(op_counts(op));
-    core_forget_claim(core, requests_leaving(core->requests));
-    core_remember_claim(core, requests_add(core->requests, &request), op->epoch);
+    assert(op_is_count(op));
+    core_untrack_request(core, requests_leaving(core->requests));
+    core_track_request(core, requests_add(core->requests, &request), op->epoch);
 }
 
 /* Returns the block's position in this node's own history. A stream that this disk lost
@@ -52,7 +52,7 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 {
     struct op own = *op;
 
-    assert(!from->here); /* count_new() has already remembered those. */
+    assert(!from->sealed_here); /* count_new() has already remembered those. */
     if (!from->claimed)
         own.epoch = 0; /* This count will not get a number from etcd. */
     core_remember(core, &own, item, own_position_of(from));
@@ -65,19 +65,19 @@ static void remember_own(struct core *core, const struct op *op, struct item *it
 bool core_apply_to_counter(struct core *core, const struct op *op,
                            const struct origin *from)
 {
-    struct item *item = counters_apply(core_counters(core), op, from->here);
+    struct item *item = counters_apply(core_counters(core), op, from->sealed_here);
 
     if (item == NULL || (op_format(op) > 0 && !core_apply_vote(core, op, from)))
         return false;
-    core_hear_note(core, op);
+    core_observe_assignment(core, op);
     if (!core->adopting)
         shared_requests_apply(core->known, op, item, vote_origin(&from->at.stream));
     if ((from->claimed || reverts_remembered_count(core, from->stream, op)) &&
-        !core_claim_op(core, op, item, own_position_of(from)))
+        !core_apply_to_claims(core, op, item, own_position_of(from)))
         return false;
-    if (!op_counts(op))
+    if (!op_is_count(op))
         return true;
-    if (core_own_key(core, from->node) && !from->here && !core->adopting &&
+    if (core_own_key(core, from->node) && !from->sealed_here && !core->adopting &&
         (from->stream->own > 0 || !MUTANT(forget_lost)))
         remember_own(core, op, item, from);
     core->ops++;

@@ -16,7 +16,7 @@ size_t core_encoded_max(const struct core *core)
     for (size_t i = 1; i < COMPONENT_END; i++)
         bytes += 32 + components[i]->store->encoded_max(core->state[i]);
     return bytes + 65 + requests_count(core->requests) * (ID_BYTES + 1 + 5 * 10 + 1) +
-           final_unnumbered(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
+           final_unnumbered_count(core->final) * FINAL_SAVED_CLAIM_MAX + 10 +
            requests_count(core->known) * SHARED_REQUESTS_BYTES_MAX;
 }
 
@@ -195,7 +195,7 @@ static uint8_t tail_of(const struct core_snapshot *s)
 {
     const struct core *core = s->core;
     /* Members that have said nothing since the start are away, and most likely of this version. */
-    const bool saves = core->saves_known || core_members_are_silent(core),
+    const bool saves = core->saves_known || core_member_formats_unknown(core),
                known = saves && !core_goes_back(core) && requests_count(core->known) > 0;
 
     return (uint8_t)((core->joins ? TAIL_JOINS : 0) |
@@ -315,7 +315,7 @@ bool core_snapshot_own(struct core_snapshot *s, struct writer *w, size_t items)
 static struct item **items_in_order(struct core *core, size_t count)
 {
     struct item **list = malloc((count + 1) * sizeof(struct item *)), **to = list;
-    struct item *item = counters_first_from(core_counters(core), "", 0, false);
+    struct item *item = counters_seek(core_counters(core), "", 0, false);
 
     for (; list != NULL && item != NULL; item = counters_next(item))
         *to++ = item;
@@ -389,7 +389,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
         request.item = list[item];
         requests_add(core->requests, &request);
     }
-    core_enter_epochs(core);
+    core_enter_newest_epoch(core);
     core->joins = false;
     if (err == ERR_OK && r->left > 0)
         err = decode_tail(core, r, list, items, count);
@@ -400,7 +400,7 @@ enum err core_decode_own(struct core *core, struct reader *r)
     return err == ERR_OK && r->bad ? ERR_MALFORMED : err;
 }
 
-enum err core_own_of(struct core *core, const struct public_key *node)
+enum err core_set_checkpoint_owner(struct core *core, const struct public_key *node)
 {
     static const struct public_key unknown;
 

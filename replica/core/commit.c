@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/parts.h"
 
@@ -14,7 +15,7 @@ size_t core_gathered_bytes(const struct core *core)
     return core->gathered_count > 0 ? BLOCK_FIXED_MAX + core->gathered_bytes : 0;
 }
 
-bool core_unwritten(const struct core *core)
+bool core_has_unwritten(const struct core *core)
 {
     return core->unwritten_len > 0;
 }
@@ -53,7 +54,7 @@ static void set_origin(const struct core *core, struct block_origin *origin)
 }
 
 /* True if all blocks of this node's own are durable, and applied. Those of others need not be. */
-bool core_own_are_written(const struct core *core)
+bool core_own_blocks_written(const struct core *core)
 {
     const struct stream *own = streams_find(&core->streams, &core->config.stream);
 
@@ -69,7 +70,7 @@ void core_gather_unasked(struct core *core, size_t room)
         if (component->gather != NULL && (room > 0 || component->due != NULL))
             component->gather(
                 core,
-                component->reads == 0 || core_may_write(core, component) ? room : 0);
+                component->read_level == 0 || core_may_write(core, component) ? room : 0);
     }
 }
 
@@ -79,7 +80,7 @@ uint64_t core_gather_due(const struct core *core)
 
     for (size_t i = 1; i < COMPONENT_END; i++)
         if (components[i]->due != NULL)
-            due = least(due, components[i]->due(core));
+            due = min_u64(due, components[i]->due(core));
     return due;
 }
 
@@ -143,7 +144,7 @@ static const struct request *numbered_request(const struct core *core,
 
 bool core_takes_final_only(const struct core *core, const struct wait *wait)
 {
-    return wait->late_fails && giver_row(core_giver(core))->etcd;
+    return wait->late_fails && giver_row(core_giver(core))->uses_etcd;
 }
 
 /* True if its id was used for another count before. */
@@ -247,10 +248,10 @@ static bool awaits_number(const struct core *core, const struct wait *wait)
 {
     const struct request *request;
 
-    if (!giver_row(core_giver(core))->waits || wait->number_ms == 0)
+    if (!giver_row(core_giver(core))->callers_wait || wait->number_ms == 0)
         return false;
     if (wait->elsewhere)
-        return core_awaits_vote(core, &wait->id);
+        return core_vote_awaits_number(core, &wait->id);
     request = numbered_request(core, wait);
     return request != NULL && request->state == NUMBER_OPEN;
 }
@@ -332,7 +333,7 @@ void core_set_nodes(struct core *core, unsigned nodes)
     core->nodes = nodes;
 }
 
-void core_copied(struct core *core, const struct id *stream, uint64_t number)
+void core_set_copied(struct core *core, const struct id *stream, uint64_t number)
 {
     struct stream *own = streams_find(&core->streams, stream);
 
@@ -343,7 +344,7 @@ void core_copied(struct core *core, const struct id *stream, uint64_t number)
     own->copied = number;
 }
 
-void core_time(struct core *core, uint64_t now_ms)
+void core_set_time(struct core *core, uint64_t now_ms)
 {
     core->now_ms = now_ms;
 }
@@ -356,7 +357,7 @@ static bool copies_caught_up(const struct core *core)
     return core->copies <= 1 || own == NULL || own->copied >= own->end.position.number;
 }
 
-bool core_copies_to_be_had(const struct core *core)
+bool core_copies_available(const struct core *core)
 {
     return core->copies <= 1 || (core->nodes >= core->copies && !core->lags);
 }
@@ -422,7 +423,7 @@ static bool waits_for_number(void *arg, const struct wait *wait)
         return true;
     }
     if (awaits && MUTANT(wait_for_all))
-        core_hear(core, HEARD_NOTHING);
+        core_giver_event(core, GIVER_ON_TIMEOUT);
     give(core, wait, !awaits || !wait->late_fails, a->reply, a->arg);
     return false;
 }
@@ -464,10 +465,10 @@ uint64_t core_due(const struct core *core)
     uint64_t due = core->numbered_due_ms;
 
     if (fresh != NULL)
-        due = least(due, fresh->due_ms);
+        due = min_u64(due, fresh->due_ms);
     if (again != NULL)
-        due = least(due, again->due_ms);
-    return settling != NULL ? least(due, settling->due_ms) : due;
+        due = min_u64(due, again->due_ms);
+    return settling != NULL ? min_u64(due, settling->due_ms) : due;
 }
 
 struct position core_position(const struct core *core)

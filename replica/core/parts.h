@@ -7,7 +7,7 @@
  *   internal.c       what FINAL numbers, votes and entries may see
  *   entries/         limits and notes
  *   final/, votes/   these, as far as they only look or remember
- *   formats.c        which components may be written
+ *   format_negotiation.c        which components may be written
  *   core.c           a core from its beginning to its end, and what is asked of it
  *   apply_counter.c  what an op does to its counter, and to what this node remembers
  *   apply.c          blocks into the state: the one way there is
@@ -103,7 +103,7 @@ struct core {
     struct decoding decoding;
     struct moving moving;
     bool stream_lost;
-    struct id stopped;              /* see core_adopt_stopped() */
+    struct id stopped;              /* see core_adopt_failed_stream() */
     struct core_snapshot *snapshot; /* under way; NULL: none */
 
     struct final *final;
@@ -119,11 +119,11 @@ struct core {
     bool again_changed;
     bool lags;             /* copies came too late, and have not caught up since */
     struct waits settling; /* answers that wait until all members agree */
-    struct own_position agreed_here, agreed; /* see core_agreed() */
+    struct own_position agreed_here, agreed; /* see core_set_agreed() */
     bool alike, told;                        /* told: members are known */
     uint32_t silent;                         /* see core_set_presence() */
     bool met_all;
-    uint8_t least_read;       /* see core_set_least_read() */
+    uint8_t least_read;       /* see core_set_min_read_level() */
     struct waits numbered;    /* answers that wait for a FINAL number */
     uint64_t numbered_due_ms; /* when the first of them no longer waits */
 };
@@ -135,7 +135,7 @@ void core_join(struct core *core, const struct id *cluster);
 /* Room for so many bytes more among the unwritten blocks. False without memory. */
 bool core_unwritten_reserve(struct core *core, size_t bytes);
 
-/* ---- formats.c ---- */
+/* ---- format_negotiation.c ---- */
 
 /* True if this node writes nothing that the version with format 4 cannot read. */
 bool core_goes_back(const struct core *core);
@@ -161,9 +161,10 @@ void core_remember(struct core *core, const struct op *op, struct item *item,
  *         ERR_MEMORY */
 enum err core_block_stream(struct core *core, const struct block *block, bool from_peer,
                            struct stream **stream);
-/* Where a block stands that says of itself that it is block->number: CORE_TAKEN for the next one, CORE_HELD, CORE_GAP,
+/* Where a block stands that says of itself that it is block->number: CORE_ACCEPTED for the next one, CORE_HELD, CORE_GAP,
  * CORE_FORKED. */
-enum core_taken core_block_place(const struct stream_end *end, const struct block *block);
+enum core_receive_result core_block_place(const struct stream_end *end,
+                                          const struct block *block);
 /* Take no more of this stream. */
 void core_freeze(struct core *core, struct stream *stream);
 /* So that whoever asks for the digest keeps nobody waiting. */

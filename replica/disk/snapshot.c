@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "common/base/array.h"
 #include "common/base/log.h"
 
 /* Attempts to get a consistent listing. A node creates or removes a file at most every
@@ -127,15 +128,9 @@ static void add_file(void *arg, const char *name)
 {
     struct dir_snapshot *s = arg;
 
-    if (s->count == s->capacity) {
-        size_t capacity = s->capacity == 0 ? 64 : 2 * s->capacity;
-        struct snapshot_file *files = reallocarray(s->files, capacity, sizeof *files);
-
-        s->no_memory = s->no_memory || files == NULL;
-        if (files == NULL)
-            return;
-        s->files = files;
-        s->capacity = capacity;
+    if (!ARRAY_RESERVE(s->files, s->count, s->capacity)) {
+        s->no_memory = true;
+        return;
     }
     s->files[s->count] = (struct snapshot_file){.file = NULL};
     snprintf(s->files[s->count++].name, sizeof s->files->name, "%s", name);
@@ -238,7 +233,7 @@ static enum err try_snapshot(struct dir_snapshot *s)
     return err;
 }
 
-enum err disk_view_open(const char *path, struct disk **disk)
+enum err disk_snapshot_open(const char *path, struct disk **disk)
 {
     struct dir_snapshot *s = calloc(1, sizeof *s);
     enum err err;
@@ -261,11 +256,11 @@ enum err disk_view_open(const char *path, struct disk **disk)
     if (err == ERR_AGAIN)
         log_error("the files of %s change faster than they can be opened: try again",
                   path);
-    disk_view_close(&s->disk);
+    disk_snapshot_close(&s->disk);
     return err == ERR_AGAIN ? ERR_IO : err;
 }
 
-void disk_view_close(struct disk *disk)
+void disk_snapshot_close(struct disk *disk)
 {
     struct dir_snapshot *s = snapshot_of(disk);
 

@@ -65,7 +65,7 @@ static void on_cluster_problem(void *arg, enum verdict_word severity, const char
 static void check_readiness(struct verdict *v, const struct readiness *readiness)
 {
     if (readiness->reason != READINESS_YES)
-        add_problem(v, VERDICT_NOT_OK, "%s\n%s", readiness->what, readiness->todo);
+        add_problem(v, VERDICT_NOT_OK, "%s\n%s", readiness->what, readiness->remedy);
 }
 
 static void check_disk(struct verdict *v, const json_t *status,
@@ -247,7 +247,7 @@ static const struct giver_row *giver_of(const json_t *status)
         return row;
     if (json_get_number(json_object_get(status, "peers"), "count") == 0)
         return giver_row(GIVER_SELF);
-    return giver_row(json_get_true(etcd, "numbers") ? GIVER_ETCD : GIVER_BEGINS);
+    return giver_row(json_get_true(etcd, "numbers") ? GIVER_ETCD : GIVER_OPENING);
 }
 
 /* Checks an etcd that Tally does not run itself. While etcd fails, callers get
@@ -258,12 +258,12 @@ static void check_etcd(struct verdict *v, const json_t *status)
     const struct giver_row *giver = giver_of(status);
     const char *message = json_get_text(etcd, "says", "");
 
-    if (!json_is_object(etcd) || !giver->etcd ||
+    if (!json_is_object(etcd) || !giver->uses_etcd ||
         json_get_true(json_object_get(status, "nodes"), "runs_etcd"))
         return;
-    if (giver->doubts)
-        add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->why,
-                    giver->cure);
+    if (giver->needs_new_epoch)
+        add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->reason,
+                    giver->remedy);
     else if (!json_get_true(etcd, "reached"))
         add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: etcd does not answer\n%s",
                     message[0] != '\0' ? message
@@ -272,9 +272,9 @@ static void check_etcd(struct verdict *v, const json_t *status)
         add_problem(v, VERDICT_NOT_OK,
                     "numbers are not FINAL: etcd refuses what this node asks\n%s",
                     message);
-    else if (giver->told != STATUS_FINAL)
-        add_problem(v, VERDICT_ATTENTION, "numbers are not FINAL yet: %s\n%s", giver->why,
-                    giver->cure);
+    else if (giver->status != STATUS_FINAL)
+        add_problem(v, VERDICT_ATTENTION, "numbers are not FINAL yet: %s\n%s",
+                    giver->reason, giver->remedy);
     else if (message[0] != '\0')
         add_problem(v, VERDICT_ATTENTION, "etcd works, but\n%s", message);
 }
@@ -543,7 +543,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     struct readiness readiness;
 
     readiness_read(status, &facts);
-    readiness_judge(&facts, &readiness);
+    readiness_evaluate(&facts, &readiness);
     check_readiness(&v, &readiness);
     check_disk(&v, status, around);
     check_settings(&v, status);
@@ -556,7 +556,7 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     check_undeletable_file(&v, status);
     check_cloned(&v, status);
     check_etcd(&v, status);
-    verdict_nodes(status, on_cluster_problem, &v);
+    verdict_nodes_check(status, on_cluster_problem, &v);
     check_listening(&v, status);
     check_forks(&v, status);
     check_stuck(&v, status);
@@ -568,11 +568,12 @@ enum verdict_word verdict_of(const json_t *status, const json_t *peers,
     return v.severity;
 }
 
-enum verdict_word verdict_of_unserved(const struct readiness *served, json_t **problems)
+enum verdict_word verdict_of_unserved(const struct readiness *readiness,
+                                      json_t **problems)
 {
     struct verdict v = {VERDICT_OK, json_array(), json_array(), false};
 
-    check_readiness(&v, served);
+    check_readiness(&v, readiness);
     json_decref(v.attention);
     *problems = v.not_ok;
     return v.severity;

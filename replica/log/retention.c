@@ -1,10 +1,12 @@
 #include "replica/log/retention.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
 #include "replica/block/mutant.h"
 #include "replica/log/wal.h"
 
@@ -51,7 +53,7 @@ static void format_name(const struct retained *segment, char name[DISK_NAME_MAX 
     retention_name_format(segment->number, segment->seconds, name);
 }
 
-bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds)
+bool retention_name_parse(const char *name, uint64_t *number, uint64_t *seconds)
 {
     char expected[DISK_NAME_MAX + 1];
     struct retained segment;
@@ -68,15 +70,8 @@ bool retention_name_read(const char *name, uint64_t *number, uint64_t *seconds)
 
 static bool add_segment(struct retention *r, const struct retained *segment)
 {
-    if (r->count == r->capacity) {
-        size_t capacity = r->capacity == 0 ? 64 : 2 * r->capacity;
-        struct retained *list = reallocarray(r->list, capacity, sizeof *list);
-
-        if (list == NULL)
-            return false;
-        r->list = list;
-        r->capacity = capacity;
-    }
+    if (!ARRAY_RESERVE(r->list, r->count, r->capacity))
+        return false;
     r->list[r->count++] = *segment;
     r->bytes += segment->size;
     return true;
@@ -86,13 +81,16 @@ static bool add_segment(struct retention *r, const struct retained *segment)
  * the list anyway and ignored until the next start. */
 static enum err remove_oldest(struct retention *r)
 {
-    struct retained oldest = r->list[0];
+    struct retained oldest;
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
+    assert(r->count > 0);
+    oldest = r->list[0];
     format_name(&oldest, name);
     r->count--;
     r->bytes -= oldest.size;
+    assert(r->count > 0 || r->bytes == 0); /* `bytes` is the sum of the listed sizes. */
     memmove(r->list, r->list + 1, r->count * sizeof *r->list);
     err = r->inner->ops->remove(r->inner, name, false);
     return err == ERR_NOT_FOUND || err == ERR_EXISTS ? ERR_OK : err;
@@ -148,7 +146,8 @@ static enum err retention_remove(struct disk *disk, const char *name, bool archi
     char to[DISK_NAME_MAX + 1];
     enum err err;
 
-    if (!archive || r->limits.bytes == 0 || !wal_segment_number(name, &segment.number))
+    if (!archive || r->limits.max_bytes == 0 ||
+        !wal_segment_number(name, &segment.number))
         return r->inner->ops->remove(r->inner, name, archive);
     segment.size = size_of(r->inner, name);
     format_name(&segment, to);
@@ -161,6 +160,7 @@ static enum err retention_make(struct disk *disk, const struct disk_make *make)
     struct retention *r = retention_of(disk);
     enum err err = reclaim_space(r, make->size + make->spare);
 
+    assert(!r->closing); /* Nothing would wait for this file. */
     r->make = *make;
     r->make.complete = NULL; /* complete() must run only once, so a retry omits it. */
     return err == ERR_OK ? r->inner->ops->make(r->inner, make) : err;
@@ -177,6 +177,7 @@ static enum err retention_made(struct disk *disk)
 
     if (err != ERR_FULL || r->count == 0 || r->closing || MUTANT(keep_old))
         return err;
+    assert(r->make.size > 0 && r->make.complete == NULL); /* Saved by retention_make(). */
     err = ERR_OK;
     while (err == ERR_OK && r->count > 0 && before - r->bytes < wanted)
         err = remove_oldest(r);
@@ -205,7 +206,7 @@ static void list_one(void *arg, const char *name)
     struct listing *l = arg;
     struct retained segment = {.size = 0};
 
-    if (retention_name_read(name, &segment.number, &segment.seconds) &&
+    if (retention_name_parse(name, &segment.number, &segment.seconds) &&
         !add_segment(l->retention, &segment))
         l->no_memory = true;
 }
@@ -227,6 +228,7 @@ static enum err read_list(struct retention *r)
         err = ERR_MEMORY;
     if (err != ERR_OK || r->count == 0)
         return err;
+    assert(r->bytes == 0); /* Sizes are added only below, after listing. */
     qsort(r->list, r->count, sizeof *r->list, compare_numbers);
     for (size_t i = 0; i < r->count; i++) {
         format_name(&r->list[i], name);
@@ -256,7 +258,7 @@ enum err retention_open(struct disk *disk, const struct retention_limits *limits
     r->inner = disk;
     r->limits = *limits;
     r->now_ms = wall_ms;
-    err = limits->bytes > 0 || limits->free > 0 ? read_list(r) : ERR_OK;
+    err = limits->max_bytes > 0 || limits->min_free_bytes > 0 ? read_list(r) : ERR_OK;
     if (err != ERR_OK)
         retention_close(r);
     else
@@ -286,28 +288,29 @@ static bool has_elapsed(uint64_t then_ms, uint64_t wait_ms, uint64_t now_ms)
  * result starts the next EXPIRY_INTERVAL_MS. */
 static bool expiry_due(struct retention *r)
 {
+    assert(r->count > 0);
     if (r->now_ms / 1000 < r->list[0].seconds ||
-        r->now_ms - r->list[0].seconds * 1000 < r->limits.ms ||
+        r->now_ms - r->list[0].seconds * 1000 < r->limits.max_age_ms ||
         !has_elapsed(r->expired_ms, EXPIRY_INTERVAL_MS, r->now_ms))
         return false;
     r->expired_ms = r->now_ms;
     return true;
 }
 
-enum err retention_turn(struct retention *r, uint64_t wall_ms)
+enum err retention_enforce(struct retention *r, uint64_t wall_ms)
 {
     r->now_ms = wall_ms;
     if (r->count == 0 || !has_elapsed(r->checked_ms, CHECK_INTERVAL_MS, wall_ms))
         return ERR_OK;
     r->checked_ms = wall_ms;
-    if (r->bytes <= r->limits.bytes && !expiry_due(r) &&
-        (r->inner->ops->room(r->inner) >= r->limits.free || MUTANT(keep_old)))
+    if (r->bytes <= r->limits.max_bytes && !expiry_due(r) &&
+        (r->inner->ops->room(r->inner) >= r->limits.min_free_bytes || MUTANT(keep_old)))
         return ERR_OK;
     r->checked_ms = 0; /* More may need removing, so check again on the next call. */
     return remove_oldest(r);
 }
 
-void retention_end(struct retention *r)
+void retention_stop_retries(struct retention *r)
 {
     r->closing = true;
 }

@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/net/route.h"
 #include "replica/net/sockets.h"
 
@@ -89,11 +90,6 @@ static struct pipe *pipe_find(struct network *n, int id)
     return NULL;
 }
 
-static uint64_t sooner(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* When its time will be over. */
 static uint64_t pipe_limit(const struct pipe *pipe)
 {
@@ -146,7 +142,7 @@ static void on_pipe_come(nng_pipe pipe, nng_pipe_ev event, void *arg)
     if (place != NULL) {
         yields = place->id;
         *place = (struct pipe){.id = nng_pipe_id(pipe), .addr = addr, .heard_ms = now_ms};
-        n->sweep_ms = sooner(n->sweep_ms, pipe_limit(place));
+        n->sweep_ms = min_u64(n->sweep_ms, pipe_limit(place));
     }
     uv_mutex_unlock(&n->lock);
     if (yields != 0)
@@ -204,10 +200,10 @@ static size_t find_late(struct network *n, uint64_t now_ms, int late[NETWORK_PIP
         if (pipe->id == 0)
             continue;
         if (now_ms < pipe_limit(pipe)) {
-            n->sweep_ms = sooner(n->sweep_ms, pipe_limit(pipe));
+            n->sweep_ms = min_u64(n->sweep_ms, pipe_limit(pipe));
             continue;
         }
-        n->sweep_ms = sooner(n->sweep_ms, now_ms + AGAIN_MS);
+        n->sweep_ms = min_u64(n->sweep_ms, now_ms + AGAIN_MS);
         n->figures.cut_off += !pipe->proven;
         late[count++] = pipe->id;
     }
@@ -291,7 +287,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     n->receiving = pipe;
     err = peers_receive(n->peers, nng_msg_body(msg), nng_msg_len(msg), now_ms, &sender);
     if (peers_heard(n->peers, &peer))
-        route_heard(n->way[peer], pipe, now_ms);
+        route_on_inbound(n->way[peer], pipe, now_ms);
     if (sender == PEERS_STRANGER && take_guest(n, msg))
         return err;
     if (sender == PEERS_STRANGER)
@@ -300,7 +296,7 @@ static enum err take_message(struct network *n, nng_msg *msg, uint64_t now_ms)
     /* It hears nothing before it is answered. */
     if (sender == PEERS_PEER && pipe_is_new(n, pipe))
         for (size_t i = 0; i < n->count; i++)
-            route_begin(n->way[i]);
+            route_retry_now(n->way[i]);
     if (pipe_note(n, pipe, sender != PEERS_PEER, now_ms)) {
         n->figures.cut_off++;
         sockets_end(pipe);
@@ -337,7 +333,7 @@ static enum err take_answer(struct network *n, struct route *way, uint8_t *bytes
     log_warn(
         "peer %s: the program at %s does not have this peer's key: is that another node's address?",
         way->peer.name, way->peer.address);
-    dialer_refuse(way->wire, now_ms);
+    dialer_reject(way->dialer, now_ms);
     return err;
 }
 
@@ -349,7 +345,7 @@ static bool take_from_ways(struct network *n, uint64_t now_ms, enum err *err)
     size_t len;
 
     for (size_t i = 0; i < n->count && *err == ERR_OK; i++) {
-        if (!dialer_take(n->way[i]->wire, &bytes, &len))
+        if (!dialer_receive(n->way[i]->dialer, &bytes, &len))
             continue;
         any = true;
         *err = take_answer(n, n->way[i], bytes, len, now_ms);
@@ -406,8 +402,8 @@ static uint64_t turn_ways(struct network *n, uint64_t now_ms)
     uint64_t next_ms = UINT64_MAX, due_ms;
 
     for (size_t i = 0; i < n->count; i++) {
-        route_turn(n->way[i], now_ms, &due_ms);
-        next_ms = sooner(next_ms, due_ms);
+        route_tick(n->way[i], now_ms, &due_ms);
+        next_ms = min_u64(next_ms, due_ms);
         if (route_is_new(n->way[i]))
             peers_reached(n->peers, i);
     }
@@ -552,11 +548,11 @@ static uint64_t listen_again(struct network *n, uint64_t now_ms)
 
 void network_turn(struct network *n, uint64_t now_ms, uint64_t *next_ms)
 {
-    uint64_t due_ms = sooner(sweep(n, now_ms), listen_again(n, now_ms));
+    uint64_t due_ms = min_u64(sweep(n, now_ms), listen_again(n, now_ms));
 
-    due_ms = sooner(due_ms, turn_ways(n, now_ms));
+    due_ms = min_u64(due_ms, turn_ways(n, now_ms));
     peers_turn(n->peers, now_ms, next_ms);
-    *next_ms = sooner(*next_ms, due_ms);
+    *next_ms = min_u64(*next_ms, due_ms);
 }
 
 static void on_reached(uv_async_t *async)
@@ -689,7 +685,7 @@ bool network_awaits_peers(const struct network *n)
         struct peer_figures figures;
 
         peers_figures(n->peers, i, &figures);
-        if (!figures.known && !route_is_away(n->way[i]))
+        if (!figures.known && !route_is_unreachable(n->way[i]))
             return true;
     }
     return false;
@@ -706,7 +702,7 @@ void network_peer(const struct network *n, size_t index, struct network_peer *pe
     memcpy(peer->key.byte, n->way[index]->peer.key, sizeof peer->key.byte);
     peer->address = n->way[index]->peer.address;
     peer->reached = route_is_open(n->way[index]);
-    peer->direct = peer->reached && !route_is_back(n->way[index]);
+    peer->direct = peer->reached && !route_is_reverse(n->way[index]);
     /* Whom this node still hears, and cannot answer, learns of no count made here. */
     peer->figures.connected = peer->figures.connected && peer->reached;
 }

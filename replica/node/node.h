@@ -81,23 +81,24 @@ void node_get(const struct node *node, const struct msg_request *request,
               struct msg_response *response);
 
 /* As core_etcd_request(): true if there is something to ask etcd. To be called after each commit, and at core_etcd_request_due(). */
-bool node_submit(struct node *node, struct node_time now, struct kv_request *request);
+bool node_etcd_request(struct node *node, struct node_time now,
+                       struct kv_request *request);
 /* As core_etcd_response(); what follows from the answer is durable when this returns. Commits what was gathered before.
  * Errors: as node_commit(). */
-enum err node_etcd_response(struct node *node, const struct kv_answer *answer,
+enum err node_etcd_response(struct node *node, const struct kv_response *answer,
                             struct node_time now);
 
 /* A block from a peer: taken into the log where it continues what is held. It counts as held once
  * node_commit() is through. *taken says what became of it; CORE_GAP also where the log has no room now.
  * Errors: as node_commit(). */
 enum err node_receive(struct node *node, const uint8_t *bytes, size_t len, bool covered,
-                      enum core_taken *taken);
+                      enum core_receive_result *taken);
 /* What a peer hands over as proof of a fork: one block or two (forks.h). A single one that contradicts what the log holds
  * of its stream, further back than where it ends, proves it together with that: the log is searched for it (search.h), and what
  * was found is taken when the peer says it again. *taken: CORE_FORKED where the stream is frozen since; else as
- * core_take_proof(). Errors: as node_commit(). */
+ * core_receive_proof(). Errors: as node_commit(). */
 enum err node_take_proof(struct node *node, const uint8_t *bytes, size_t len,
-                         uint64_t now_ms, enum core_taken *taken);
+                         uint64_t now_ms, enum core_receive_result *taken);
 /* A checkpoint that another node made: its state's encoding, from malloc(), and the hash of that. With ERR_OK it is the
  * node's, which goes over to it once it stands in a file of this node's own: out of node_maintain(), a slice at a
  * time, which looks at it and may still refuse it. From when the new state holds all that the old one does, no block is
@@ -161,7 +162,7 @@ struct position node_position(const struct node *node);
 struct core *node_core(struct node *node);
 
 struct node_figures {
-    struct core_figures core;
+    struct core_stats core;
     struct wal_mark end; /* durable end of the log */
     uint64_t first;      /* LSN of the oldest byte kept */
     uint64_t checkpoint; /* number of the last; 0: none */

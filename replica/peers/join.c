@@ -1,6 +1,7 @@
 #include "replica/peers/join.h"
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/core/peers.h"
 #include "replica/peers/peer.h"
@@ -62,7 +63,7 @@ static void join_if_caught_up(struct peers *p, uint64_t now_ms)
     if (member != NULL) {
         join(p, member->config.name);
     } else if (all) {
-        core_found(node_core(p->config.node));
+        core_bootstrap_cluster(node_core(p->config.node));
         join(p, "all peers, which join, too");
     } else if (now_ms >= p->join_ms) {
         join_in_vain(p);
@@ -75,5 +76,5 @@ uint64_t join_turn(struct peers *p, uint64_t now_ms)
 
     if (!core_is_open(core))
         join_if_caught_up(p, now_ms);
-    return core_is_open(core) ? UINT64_MAX : sooner(now_ms + PEERS_STEP_MS, p->join_ms);
+    return core_is_open(core) ? UINT64_MAX : min_u64(now_ms + PEERS_STEP_MS, p->join_ms);
 }

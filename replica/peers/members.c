@@ -46,17 +46,17 @@ static enum core_member state_of(const struct peers *p, struct peer *peer,
                                  uint64_t now_ms)
 {
     if (is_caught_up_with(p, peer))
-        return MEMBER_TOLD;
+        return MEMBER_CAUGHT_UP;
     /* Just after startup, do not count a peer as unreachable: it takes a moment to
      * connect. */
     return peer->here || now_ms - p->begun_ms < PEERS_SILENT_MS ? MEMBER_AHEAD
-                                                                : MEMBER_AWAY;
+                                                                : MEMBER_UNREACHABLE;
 }
 
-void members_tell(const struct peers *p, uint64_t now_ms)
+void members_update(const struct peers *p, uint64_t now_ms)
 {
     struct core *core = node_core(p->config.node);
-    uint64_t reads = core_reads(core);
+    uint64_t reads = core_read_level(core);
     uint8_t least = UINT8_MAX;
     bool older = false;
 
@@ -72,12 +72,12 @@ void members_tell(const struct peers *p, uint64_t now_ms)
                 (peer->reads < READS_SPELLINGS && (peer->reads > 0 || peer->heard_have));
     }
     core_set_members(core, p->count, (uint8_t)reads);
-    core_set_older(core, older);
-    core_set_least_read(core, least);
+    core_set_any_older(core, older);
+    core_set_min_read_level(core, least);
     for (size_t i = 0; i < p->count; i++) {
         struct peer *peer = p->peer[i];
 
-        core_set_member(core, i, state_of(p, peer, now_ms));
+        core_set_member_state(core, i, state_of(p, peer, now_ms));
         /* Announce a new epoch at once: the peer is waiting for it, and callers are
          * waiting for the epoch to open. */
         if (peer->said_epoch != core_epoch(core) && !core_must_seal(core))

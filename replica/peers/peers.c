@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/block/mutant.h"
 #include "replica/block/streams.h"
 #include "replica/core/peers.h"
@@ -130,7 +131,7 @@ static void name_cluster(struct peers *p, const struct public_key *peers, size_t
     qsort(keys, count, sizeof *keys, key_order);
     crypto_generichash(cluster.byte, sizeof cluster.byte, keys[0].byte,
                        count * sizeof *keys, NULL, 0);
-    core_name(node_core(p->config.node), &cluster);
+    core_propose_cluster_id(node_core(p->config.node), &cluster);
 }
 
 /* From here on numbers are PROVISIONAL, and the log says so: with the first block of another stream. */
@@ -196,7 +197,7 @@ enum err peers_set(struct peers *p, const struct peer_config *list, size_t count
     if (err != ERR_OK)
         --*bad;
     catchup_forget_refusals(p);
-    copies_tell(p);
+    copies_update(p);
     return err;
 }
 
@@ -281,7 +282,7 @@ static void connected(struct peers *p, struct peer *peer, bool was_up, uint64_t 
     peer->without = false;
     peer->heard_have = false;
     peer->wants_have_now = true;
-    copies_tell(p);
+    copies_update(p);
     log_info("peer %s: connected", peer->config.name);
 }
 
@@ -412,7 +413,7 @@ static bool is_at_rest(const struct peers *p, const struct peer *peer)
 /* What waits for its sync is said behind it. */
 static uint64_t have_due(const struct peers *p, const struct peer *peer)
 {
-    if (core_unwritten(node_core(p->config.node)))
+    if (core_has_unwritten(node_core(p->config.node)))
         return UINT64_MAX;
     if (peer->wants_have_now)
         return 0;
@@ -441,7 +442,7 @@ static uint64_t watch_silence(struct peers *p, struct peer *peer, uint64_t now_m
         log_warn("peer %s: nothing%s heard for %d s", peer->config.name,
                  greets ? " but greetings" : "", PEERS_SILENT_MS / 1000);
         peer->here = false;
-        copies_tell(p);
+        copies_update(p);
     }
     return now_ms + PEERS_SILENT_MS;
 }
@@ -489,18 +490,18 @@ static uint64_t peer_turn(struct peers *p, size_t i, uint64_t now_ms)
 
     watch_rivals(peer, now_ms);
     due_ms = watch_silence(p, peer, now_ms);
-    due_ms = sooner(due_ms, greet(p, i, now_ms));
+    due_ms = min_u64(due_ms, greet(p, i, now_ms));
     if (!link_up(peer->link))
         return due_ms;
-    due_ms = sooner(due_ms, tell_holdings(p, i, now_ms));
-    due_ms = sooner(due_ms, tell_rivals(p, i, now_ms));
+    due_ms = min_u64(due_ms, tell_holdings(p, i, now_ms));
+    due_ms = min_u64(due_ms, tell_rivals(p, i, now_ms));
     if (!peer->heard_have)
         return due_ms;
     if (peer->untold && !MUTANT(tell_none))
-        due_ms = sooner(due_ms, tell_forks(p, i, now_ms));
-    due_ms = sooner(due_ms, feeds_turn(p, i, now_ms));
-    due_ms = sooner(due_ms, catchup_send(p, i, now_ms));
-    return sooner(due_ms, catchup_fetch(p, i, now_ms));
+        due_ms = min_u64(due_ms, tell_forks(p, i, now_ms));
+    due_ms = min_u64(due_ms, feeds_turn(p, i, now_ms));
+    due_ms = min_u64(due_ms, catchup_send(p, i, now_ms));
+    return min_u64(due_ms, catchup_fetch(p, i, now_ms));
 }
 
 void peers_tell_nodes(struct peers *p, const struct public_key *to, const uint8_t *bytes,
@@ -525,17 +526,17 @@ void peers_turn(struct peers *p, uint64_t now_ms, uint64_t *next_ms)
 {
     if (p->begun_ms == 0)
         p->begun_ms = now_ms;
-    members_tell(p, now_ms);
+    members_update(p, now_ms);
     if (p->count > 0 && p->join_ms == 0)
         p->join_ms = now_ms + p->config.join_wait_ms;
     *next_ms = p->count > 0 ? feeds_clock(p, now_ms) : UINT64_MAX;
-    *next_ms = sooner(*next_ms, agreement_turn(p, now_ms));
-    *next_ms = sooner(*next_ms, watch_copied(p, now_ms));
-    *next_ms = sooner(*next_ms, copies_log(p, now_ms));
-    *next_ms = sooner(*next_ms, join_turn(p, now_ms));
+    *next_ms = min_u64(*next_ms, agreement_update(p, now_ms));
+    *next_ms = min_u64(*next_ms, watch_copied(p, now_ms));
+    *next_ms = min_u64(*next_ms, copies_log_availability(p, now_ms));
+    *next_ms = min_u64(*next_ms, join_turn(p, now_ms));
     for (size_t i = 0; i < p->count; i++)
-        *next_ms = sooner(*next_ms, peer_turn(p, i, now_ms));
-    backlog_turn(p, now_ms);
+        *next_ms = min_u64(*next_ms, peer_turn(p, i, now_ms));
+    backlog_update(p, now_ms);
 }
 
 /* ---- looking ---- */

@@ -188,7 +188,7 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     /* Out of memory: keep what was last published. */
     if (!json_is_true(json_object_get(status, "running"))) {
         json_decref(status);
-        readiness_judge(&shm_status->facts, &readiness);
+        readiness_evaluate(&shm_status->facts, &readiness);
         return readiness.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
@@ -199,7 +199,7 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     write_snapshot(shm_status, &facts,
                    text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
     free(text);
-    readiness_judge(&facts, &readiness);
+    readiness_evaluate(&facts, &readiness);
     return readiness.reason == READINESS_YES;
 }
 
@@ -240,21 +240,21 @@ bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_M
     return read_snapshot(shm_status, &facts, text);
 }
 
-void shm_status_live(struct shm_status *shm_status, uint64_t now_ms)
+void shm_status_heartbeat(struct shm_status *shm_status, uint64_t now_ms)
 {
     atomic_store_explicit(&shm_status->heartbeat_ms, now_ms, memory_order_relaxed);
 }
 
-void shm_status_served(const struct shm_status *shm_status, uint64_t now_ms,
-                       struct readiness *readiness)
+void shm_status_readiness(const struct shm_status *shm_status, uint64_t now_ms,
+                          struct readiness *readiness)
 {
     uint64_t heartbeat_ms =
         atomic_load_explicit(&shm_status->heartbeat_ms, memory_order_relaxed);
     struct readiness_facts facts;
 
     if (!read_snapshot(shm_status, &facts, NULL))
-        facts = (struct readiness_facts){.away = true};
+        facts = (struct readiness_facts){.down = true};
     else
-        facts.hangs = now_ms >= heartbeat_ms + SHM_STATUS_HANGS_MS;
-    readiness_judge(&facts, readiness);
+        facts.hung = now_ms >= heartbeat_ms + SHM_STATUS_HUNG_MS;
+    readiness_evaluate(&facts, readiness);
 }

@@ -29,25 +29,25 @@ enum {
 struct state {
     const struct conf *conf;
     struct disk *disk;
-    struct archived_disk *archive; /* NULL: old files of the log are deleted */
+    struct archiver_disk *archive; /* NULL: old files of the log are deleted */
     struct node *node;
     struct cluster cluster;
     struct cluster_settings in_force;
-    const struct warden_status_shm *warden_board;
+    const struct warden_status_shm *warden_status;
     char name[NODE_NAME_MAX + 1];
     unsigned copies_wait_ms;
     uint8_t told_bits;          /* that the master has heard */
     struct network *network;    /* NULL: it has listened for no peer so far */
     struct control_about about; /* for programs */
     struct control_calls_source calls;
-    struct gauges *gauges;    /* which /metrics shows */
-    struct conf_web metrics;  /* whether somebody does, and the counters that they show */
-    uint64_t shown_ms;        /* when they were last brought up to date; 0: never */
-    uint64_t totals_ms;       /* the same of those counters */
-    struct shm_status *board; /* for processes that show how the node is */
-    struct conf_web web;      /* what the page in the browser shows */
-    uint64_t board_ms;        /* as shown_ms */
-    struct shm_pages *page_board;
+    struct gauges *gauges;   /* which /metrics shows */
+    struct conf_web metrics; /* whether somebody does, and the counters that they show */
+    uint64_t shown_ms;       /* when they were last brought up to date; 0: never */
+    uint64_t totals_ms;      /* the same of those counters */
+    struct shm_status *shm_status; /* for processes that show how the node is */
+    struct conf_web web;           /* what the page in the browser shows */
+    uint64_t status_ms;            /* as shown_ms */
+    struct shm_pages *shm_pages;
     struct conf_page_patterns pages; /* whose counters are on it */
     uint64_t pages_ms;               /* as shown_ms */
     bool serves;                     /* callers and programs, at that time */
@@ -61,8 +61,8 @@ struct state {
     uv_signal_t term;
     struct workers *workers;
     struct programs *control; /* tallyctl's socket */
-    struct programs_group *group;
-    struct final_numbers *finals;
+    struct group_socket *group;
+    struct final_numbers *final_numbers;
     bool stopping;
     uint64_t end_ms; /* see is_over(); 0: workers are still heard */
     bool restored;   /* STATE_RESTORED is there */
@@ -73,11 +73,6 @@ struct state {
     uint64_t etcd_due_ms;    /* and until then for etcd: see awaits_etcd() */
     int exit_code;
 };
-
-static inline uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
 
 /* ---- loop.c ---- */
 

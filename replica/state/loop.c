@@ -10,6 +10,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "common/ipc/ipc.h"
 #include "replica/core/final.h"
 #include "replica/core/peers.h"
@@ -31,7 +32,7 @@ static void turn(void *arg);
  * there. And for MEMBERS_MS: a voter could be counted by another spelling of his number than at an older node. */
 static bool awaits_peers(const struct state *s, uint64_t now_ms)
 {
-    return (now_ms < s->peers_due_ms && !core_copies_to_be_had(node_core(s->node))) ||
+    return (now_ms < s->peers_due_ms && !core_copies_available(node_core(s->node))) ||
            (now_ms < s->members_due_ms && !core_knows_members(node_core(s->node)) &&
             s->network != NULL && network_awaits_peers(s->network));
 }
@@ -42,8 +43,9 @@ static bool awaits_etcd(const struct state *s, uint64_t now_ms)
 {
     enum giver giver = core_giver(node_core(s->node));
 
-    return now_ms < s->etcd_due_ms && (giver == GIVER_LOOKS || giver == GIVER_BEGINS) &&
-           final_numbers_failed(s->finals) == 0;
+    return now_ms < s->etcd_due_ms &&
+           (giver == GIVER_VERIFYING || giver == GIVER_OPENING) &&
+           final_numbers_failed(s->final_numbers) == 0;
 }
 
 /* Callers wait for their answers as long as answer-time, peers send again, and a segment is made in much
@@ -80,13 +82,13 @@ static void watch_slices(struct state *s)
 /* When there is something to do for programs, or for counts that were kept, though nothing happens. */
 static uint64_t asked_due(struct state *s, uint64_t now_ms)
 {
-    struct programs *group = programs_group(s->group);
+    struct programs *group = group_socket_programs(s->group);
     uint64_t due_ms = programs_expire(s->control, now_ms);
-    bool kept = programs_keep(s->control) || workers_keep(s->workers);
+    bool kept = programs_has_queued(s->control) || workers_has_queued(s->workers);
 
     if (group != NULL) {
-        due_ms = earlier(due_ms, programs_expire(group, now_ms));
-        kept = kept || programs_keep(group);
+        due_ms = min_u64(due_ms, programs_expire(group, now_ms));
+        kept = kept || programs_has_queued(group);
     }
     return kept && !s->waiting ? now_ms : due_ms;
 }
@@ -96,7 +98,7 @@ static uint64_t see_archive(struct state *s, uint64_t now_ms)
 {
     uint64_t next_ms = UINT64_MAX;
 
-    if (s->archive != NULL && archived_disk_turn(s->archive, now_ms, &next_ms))
+    if (s->archive != NULL && archiver_disk_poll(s->archive, now_ms, &next_ms))
         node_want_checkpoint(s->node);
     return next_ms;
 }
@@ -107,7 +109,7 @@ static bool owes_answers(struct state *s)
     struct node_figures figures;
 
     node_figures(s->node, &figures);
-    return workers_keep(s->workers) ||
+    return workers_has_queued(s->workers) ||
            (figures.core.giver == GIVER_ETCD && figures.core.unnumbered > 0);
 }
 
@@ -128,16 +130,16 @@ static bool is_over(struct state *s, uint64_t now_ms)
 void state_settle(struct state *s)
 {
     struct node_time now = node_time_now();
-    uint64_t next_ms, network_ms = UINT64_MAX, finals_ms, show_ms, wait_ms;
+    uint64_t next_ms, network_ms = UINT64_MAX, numbers_ms, show_ms, wait_ms;
     enum err err;
 
-    workers_send(s->workers);
+    workers_flush(s->workers);
     if (s->network != NULL)
         network_turn(s->network, now.mono_ms, &network_ms);
-    network_ms = earlier(network_ms, cluster_turn(&s->cluster, now.mono_ms));
+    network_ms = min_u64(network_ms, cluster_tick(&s->cluster, now.mono_ms));
     forget_restore(s);
     err = node_maintain(s->node, now, &next_ms);
-    workers_send(s->workers); /* Some may have waited long enough. */
+    workers_flush(s->workers); /* Some may have waited long enough. */
     if (err != ERR_OK) {
         state_fail(s, err);
         return;
@@ -146,20 +148,20 @@ void state_settle(struct state *s)
         uv_stop(&s->loop);
         return;
     }
-    final_numbers_turn(s->finals, now, &finals_ms);
+    final_numbers_tick(s->final_numbers, now, &numbers_ms);
     watch_slices(s);
     show_ms = state_publish(s, now.mono_ms);
     wait_before_counts(s, now.mono_ms);
     if (awaits_peers(s, now.mono_ms))
-        next_ms = earlier(next_ms, now.mono_ms < s->members_due_ms ? s->members_due_ms
+        next_ms = min_u64(next_ms, now.mono_ms < s->members_due_ms ? s->members_due_ms
                                                                    : s->peers_due_ms);
     if (awaits_etcd(s, now.mono_ms))
-        next_ms = earlier(next_ms, s->etcd_due_ms);
+        next_ms = min_u64(next_ms, s->etcd_due_ms);
     if (s->end_ms > now.mono_ms)
-        next_ms = earlier(next_ms, s->end_ms);
-    next_ms = earlier(next_ms, earlier(network_ms, earlier(finals_ms, show_ms)));
-    next_ms = earlier(next_ms, see_archive(s, now.mono_ms));
-    next_ms = earlier(next_ms, asked_due(s, now.mono_ms));
+        next_ms = min_u64(next_ms, s->end_ms);
+    next_ms = min_u64(next_ms, min_u64(network_ms, min_u64(numbers_ms, show_ms)));
+    next_ms = min_u64(next_ms, see_archive(s, now.mono_ms));
+    next_ms = min_u64(next_ms, asked_due(s, now.mono_ms));
     if (next_ms == UINT64_MAX) {
         uv_timer_stop(&s->due);
         return;
@@ -209,9 +211,9 @@ static bool is_ready(const struct state *s)
 
 static enum err ask_kept(struct state *s, struct programs *programs)
 {
-    if (programs == NULL || !programs_keep(programs) || !is_ready(s))
+    if (programs == NULL || !programs_has_queued(programs) || !is_ready(s))
         return ERR_OK;
-    return programs_ask(programs, node_time_now());
+    return programs_submit_queued(programs, node_time_now());
 }
 
 static void begin_to_stop(struct state *s)
@@ -226,17 +228,17 @@ static void begin_to_stop(struct state *s)
 /* What was put off is made durable before peers are told what is held. */
 static void commit_and_settle(struct state *s)
 {
-    enum err err = is_ready(s) ? workers_ask(s->workers) : ERR_OK;
+    enum err err = is_ready(s) ? workers_submit_queued(s->workers) : ERR_OK;
 
     if (err == ERR_OK)
         err = ask_kept(s, s->control);
     if (err == ERR_OK)
-        err = ask_kept(s, programs_group(s->group));
+        err = ask_kept(s, group_socket_programs(s->group));
     if (err == ERR_OK)
         err = commit(s);
     if (err == ERR_OK && cluster_has_changed(&s->cluster))
         err = state_follow_cluster(s, false);
-    if (s->cluster.enters)
+    if (s->cluster.join_staged)
         begin_to_stop(s);
     if (err != ERR_OK)
         state_fail(s, err);
@@ -248,11 +250,11 @@ static void commit_and_settle(struct state *s)
 static void turn(void *arg)
 {
     struct state *s = arg;
-    struct programs *group = programs_group(s->group);
-    enum err err = s->end_ms == 0 ? workers_take(s->workers, is_ready(s)) : ERR_OK;
+    struct programs *group = group_socket_programs(s->group);
+    enum err err = s->end_ms == 0 ? workers_receive(s->workers, is_ready(s)) : ERR_OK;
 
     if (err == ERR_OK && group != NULL)
-        err = programs_take(group, is_ready(s), node_time_now());
+        err = programs_receive(group, is_ready(s), node_time_now());
     if (err == ERR_OK && s->network != NULL && !node_short(s->node))
         err = network_take(s->network);
     if (err != ERR_OK)
@@ -311,7 +313,7 @@ static void on_control_readable(uv_poll_t *poll, int status, int events)
 {
     struct state *s = poll->data;
 
-    enum err err = programs_take(s->control, is_ready(s), node_time_now());
+    enum err err = programs_receive(s->control, is_ready(s), node_time_now());
 
     (void)status;
     (void)events;
@@ -348,44 +350,45 @@ static enum err watch(struct state *s, int door_fd, uv_poll_t *poll,
     return ERR_IO;
 }
 
-static enum err open_finals(struct state *s)
+static enum err open_final_numbers(struct state *s)
 {
     const struct final_numbers_config config = {.loop = &s->loop,
                                                 .conf_path = s->conf->path,
                                                 .node = s->node,
-                                                .answers = &gauges_times(s->gauges)->etcd,
-                                                .taken = on_numbers,
+                                                .latencies =
+                                                    &gauges_times(s->gauges)->etcd,
+                                                .processed = on_numbers,
                                                 .arg = s};
 
-    s->finals = final_numbers_new(&config);
-    if (s->finals == NULL)
+    s->final_numbers = final_numbers_new(&config);
+    if (s->final_numbers == NULL)
         return ERR_MEMORY;
-    s->about.finals = s->finals;
-    final_numbers_set(s->finals, &s->in_force.etcd);
+    s->about.final_numbers = s->final_numbers;
+    final_numbers_set(s->final_numbers, &s->in_force.etcd);
     return ERR_OK;
 }
 
 enum err state_open_doors(struct state *s)
 {
-    const struct programs_config control = {.path = IPC_CONTROL_PATH,
-                                            .mode = 0600,
-                                            .guest = "a program at " IPC_CONTROL_PATH,
-                                            .guests = CONTROLS_MAX,
-                                            .yields =
-                                                true, /* Root's tools get through. */
-                                            .node = s->node,
-                                            .about = &s->about};
-    const struct programs_group_config group = {.loop = &s->loop,
-                                                .node = s->node,
-                                                .about = &s->about,
-                                                .readable = turn,
-                                                .arg = s};
+    const struct programs_config control = {
+        .path = IPC_CONTROL_PATH,
+        .mode = 0600,
+        .client_label = "a program at " IPC_CONTROL_PATH,
+        .max_clients = CONTROLS_MAX,
+        .evict_idle = true, /* Root's tools get through. */
+        .node = s->node,
+        .about = &s->about};
+    const struct group_socket_config group = {.loop = &s->loop,
+                                              .node = s->node,
+                                              .about = &s->about,
+                                              .readable = turn,
+                                              .arg = s};
     enum err err = workers_open(s->node, &s->workers);
 
     if (err == ERR_OK)
         err = programs_open(&control, &s->control);
     if (err == ERR_OK)
-        err = programs_group_new(&group, &s->group);
+        err = group_socket_new(&group, &s->group);
     if (err == ERR_OK)
         err = watch(s, workers_fd(s->workers), &s->workers_readable, on_workers_readable);
     if (err == ERR_OK)
@@ -393,9 +396,9 @@ enum err state_open_doors(struct state *s)
             watch(s, programs_fd(s->control), &s->control_readable, on_control_readable);
     if (err != ERR_OK)
         return err;
-    programs_group_set(s->group, &s->conf->programs);
-    s->about.programs_failed = programs_group_failed(s->group);
-    return open_finals(s);
+    group_socket_configure(s->group, &s->conf->programs);
+    s->about.programs_failed = group_socket_failed(s->group);
+    return open_final_numbers(s);
 }
 
 enum err state_open_loop(struct state *s)

@@ -6,7 +6,7 @@
 #include <utlist.h>
 
 #include "common/base/log.h"
-#include "replica/control/components.h"
+#include "replica/control/component_requests.h"
 #include "replica/control/count.h"
 #include "replica/core/final.h"
 #include "replica/state/completion.h"
@@ -56,7 +56,7 @@ struct programs {
 static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
                               const struct msg_response *response)
 {
-    char *text = control_component_reply(verb, response);
+    char *text = control_component_format_response(verb, response);
 
     if (text != NULL)
         door_send(p->listener, client, text, strlen(text));
@@ -68,12 +68,13 @@ static void respond_component(struct programs *p, uint64_t client, uint8_t verb,
 static void respond(struct programs *p, uint64_t client, uint8_t verb,
                     const struct msg_response *response)
 {
-    char text[CONTROL_COUNT_REPLY_SIZE];
+    char text[CONTROL_COUNT_RESPONSE_SIZE];
 
     if (p->listener == NULL || client == 0)
         return;
     if (verb == VERB_COUNT)
-        door_send(p->listener, client, text, control_count_reply(response, text));
+        door_send(p->listener, client, text,
+                  control_count_format_response(response, text));
     else
         respond_component(p, client, verb, response);
 }
@@ -176,7 +177,7 @@ static void accept_request(void *arg, const struct msg_request *request, unsigne
         p->err = submit(w, p->now);
 }
 
-enum err programs_ask(struct programs *p, struct node_time now)
+enum err programs_submit_queued(struct programs *p, struct node_time now)
 {
     enum err err = ERR_OK;
 
@@ -185,7 +186,7 @@ enum err programs_ask(struct programs *p, struct node_time now)
     return err;
 }
 
-bool programs_keep(const struct programs *p)
+bool programs_has_queued(const struct programs *p)
 {
     return p->queued != NULL;
 }
@@ -242,7 +243,7 @@ static bool on_message(void *arg, uint64_t client, const uint8_t *bytes, size_t 
     return p->accepted && p->err == ERR_OK;
 }
 
-enum err programs_take(struct programs *p, bool ready, struct node_time now)
+enum err programs_receive(struct programs *p, bool ready, struct node_time now)
 {
     const bool for_group = p->about.for_group;
     const enum conf_notes notes = p->about.notes;
@@ -264,10 +265,10 @@ enum err programs_open(const struct programs_config *config, struct programs **p
 {
     const struct door_config listener_config = {.path = config->path,
                                                 .mode = config->mode,
-                                                .guest = config->guest,
+                                                .guest = config->client_label,
                                                 .own = SP_REP,
-                                                .guests = config->guests,
-                                                .yields = config->yields,
+                                                .guests = config->max_clients,
+                                                .yields = config->evict_idle,
                                                 .receive_max = CONTROL_REQUEST_MAX,
                                                 .send_max = (size_t)2 * CONTROL_REPLY_MAX,
                                                 .no_place = CONTROL_NO_PLACE,

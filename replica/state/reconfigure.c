@@ -17,7 +17,7 @@ enum { LEFT_FREE = 512 * 1024 * 1024 };
 
 static uint8_t bits_for_master(const struct state *s)
 {
-    return (uint8_t)((cluster_has_list(&s->cluster) ? STATE_HAS_LIST : 0) |
+    return (uint8_t)((cluster_has_roster(&s->cluster) ? STATE_HAS_LIST : 0) |
                      (cluster_runs_etcd(&s->cluster) ? STATE_RUNS_ETCD : 0));
 }
 
@@ -42,8 +42,8 @@ static enum err open_network(struct state *s)
                                           .join_wait_ms = s->conf->join_ms,
                                           .readable = s->on_readable,
                                           .arg = s,
-                                          .nodes = cluster_take_nodes,
-                                          .guest = cluster_take_guest,
+                                          .nodes = cluster_receive_nodes,
+                                          .guest = cluster_receive_non_member,
                                           .cluster = &s->cluster};
     enum err err = network_open(&config, clock_mono_ms(), &s->network);
 
@@ -91,25 +91,25 @@ enum err state_follow_cluster(struct state *s, bool reloaded)
     if (err == ERR_OK) /* Some who wait may have enough now. */
         err = node_commit(s->node, node_time_now());
     if (err == ERR_OK && (reloaded || !is_same_etcd(&before, &s->in_force.etcd)))
-        final_numbers_set(s->finals, &s->in_force.etcd);
+        final_numbers_set(s->final_numbers, &s->in_force.etcd);
     if (!reloaded || bits_for_master(s) != s->told_bits)
         state_tell_alive(s); /* The master reads the list, too. */
-    s->board_ms = 0;
+    s->status_ms = 0;
     return err;
 }
 
 struct retention_limits state_limits_of(const struct state *s, unsigned days,
                                         size_t bytes)
 {
-    return (struct retention_limits){.bytes = s->archive != NULL ? 0 : bytes,
-                                     .ms = days * UINT64_C(24 * 3600 * 1000),
-                                     .free = LEFT_FREE};
+    return (struct retention_limits){.max_bytes = s->archive != NULL ? 0 : bytes,
+                                     .max_age_ms = days * UINT64_C(24 * 3600 * 1000),
+                                     .min_free_bytes = LEFT_FREE};
 }
 
 void state_take_written(struct state *s, unsigned copies, const struct conf_etcd *etcd,
                         const struct conf_peer *peers, size_t count)
 {
-    struct cluster_settings *written = &s->cluster.written;
+    struct cluster_settings *written = &s->cluster.configured;
 
     memcpy(written->listen, s->conf->peer_listen, sizeof written->listen);
     written->copies = copies;
@@ -129,11 +129,11 @@ enum err state_reload(struct state *s, const struct state_settings *new)
     keep = state_limits_of(s, new->keep_days, new->keep_bytes);
     node_set_keep(s->node, &keep);
     node_set_format(s->node, (uint8_t) new->format);
-    programs_group_set(s->group, &new->programs);
-    s->about.programs_failed = programs_group_failed(s->group);
+    group_socket_configure(s->group, &new->programs);
+    s->about.programs_failed = group_socket_failed(s->group);
     s->metrics = new->metrics;
     s->web = new->web;
     s->pages = new->pages;
-    s->shown_ms = s->totals_ms = s->board_ms = s->pages_ms = 0;
+    s->shown_ms = s->totals_ms = s->status_ms = s->pages_ms = 0;
     return state_follow_cluster(s, true);
 }

@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/cluster/join.h"
 #include "replica/dir/dir.h"
 #include "replica/dir/disk_full.h"
@@ -24,8 +25,8 @@
 
 enum {
     /* Files that may be open: those connections, other nodes' ones, and the log's, generously. */
-    DESCRIPTORS = STATE_WORKERS_MAX + WORKERS_ADDS_MAX + CONTROLS_MAX +
-                  PROGRAMS_GROUP_MAX + NETWORK_PIPES_MAX + 256,
+    DESCRIPTORS = STATE_WORKERS_MAX + WORKERS_CTL_CLIENTS_MAX + CONTROLS_MAX +
+                  GROUP_SOCKET_CLIENTS_MAX + NETWORK_PIPES_MAX + 256,
 };
 
 /* For tallyctl: durable before it is told. */
@@ -114,7 +115,7 @@ static void configure(struct state *s, struct node_config *config)
     const struct conf *conf = s->conf;
 
     *config = (struct node_config){
-        .disk = s->archive != NULL ? archived_disk(s->archive) : s->disk,
+        .disk = s->archive != NULL ? archiver_disk_get(s->archive) : s->disk,
         .segment_bytes = conf->segment_bytes,
         .checkpoint_bytes = conf->checkpoint_bytes,
         .checkpoint_ms = conf->checkpoint_ms,
@@ -133,7 +134,7 @@ static enum err open_cluster(struct state *s, struct node_config *config)
 {
     const struct conf *conf = s->conf;
     enum err err =
-        cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_board);
+        cluster_open(&s->cluster, &config->core.key, conf->own_name, s->warden_status);
 
     s->copies_wait_ms = conf->copies_wait_ms;
     state_take_written(s, conf->copies, &conf->etcd, conf->peers, conf->peer_count);
@@ -149,7 +150,7 @@ static enum err open_disk(struct state *s)
 
     if (err != ERR_OK || s->conf->archive_dir[0] == '\0')
         return err;
-    return archived_disk_open(s->disk, "log", s->conf->archive_dir, disk_notify, &s->made,
+    return archiver_disk_open(s->disk, "log", s->conf->archive_dir, disk_notify, &s->made,
                               &s->archive);
 }
 
@@ -161,7 +162,7 @@ static enum err open_node(struct state *s)
     struct node_config config;
     enum err err;
 
-    entry_mend();
+    cluster_join_repair_log_dir();
     err = open_disk(s);
     if (err != ERR_OK)
         return err;
@@ -176,8 +177,8 @@ static enum err open_node(struct state *s)
         s->cluster.core = node_core(s->node);
     s->peers_due_ms = clock_mono_ms() + s->conf->copies_wait_ms;
     s->members_due_ms = clock_mono_ms() + MEMBERS_MS;
-    s->etcd_due_ms = clock_mono_ms() + earlier(s->conf->etcd.wait_ms, ETCD_MS);
-    if (err == ERR_OK && !entry_is_noted())
+    s->etcd_due_ms = clock_mono_ms() + min_u64(s->conf->etcd.wait_ms, ETCD_MS);
+    if (err == ERR_OK && !cluster_join_is_staged())
         err = state_set_peers(s);
     s->about = (struct control_about){.node_name = s->name,
                                       .key = config.core.key.public,
@@ -186,7 +187,7 @@ static enum err open_node(struct state *s)
                                       .network = s->network,
                                       .cluster = &s->cluster,
                                       .peer_listen = s->in_force.listen,
-                                      .lost_zone = zone_name_known(tz) ? NULL : tz,
+                                      .lost_zone = tz_name_is_valid(tz) ? NULL : tz,
                                       .close = {close_vote, s},
                                       .retire = {retire, s},
                                       .calls = s->calls,
@@ -222,7 +223,7 @@ static void close_node(struct state *s)
 {
     node_close(s->node);
     if (s->archive != NULL)
-        archived_disk_close(s->archive);
+        archiver_disk_close(s->archive);
     disk_posix_close(s->disk);
 }
 
@@ -241,9 +242,9 @@ static int enter_cluster(struct state *s)
             return STATE_EXIT_FAILED;
     }
     close_node(s);
-    err = entry_finish(figures.core.streams > 0);
+    err = cluster_join_finish(figures.core.streams > 0);
     if (err == ERR_FULL)
-        room_wait();
+        disk_full_wait();
     return err == ERR_OK ? STATE_EXIT_AGAIN : exit_code(err);
 }
 
@@ -256,8 +257,8 @@ static void ignore_signals(void)
 }
 
 int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
-               struct shm_status *board, struct shm_pages *page_board,
-               const struct warden_status_shm *warden_board,
+               struct shm_status *shm_status, struct shm_pages *shm_pages,
+               const struct warden_status_shm *warden_status,
                const struct control_calls_source *calls)
 {
     static struct state state; /* all zero; one per process */
@@ -269,9 +270,9 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     s->conf = conf;
     s->settings_fd = settings_fd;
     s->gauges = gauges;
-    s->board = board;
-    s->page_board = page_board;
-    s->warden_board = warden_board;
+    s->shm_status = shm_status;
+    s->shm_pages = shm_pages;
+    s->warden_status = warden_status;
     s->metrics = conf->metrics;
     s->web = conf->web;
     conf_pages_patterns(&conf->pages, &s->pages);
@@ -283,12 +284,12 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
     err = state_open_loop(s);
     if (err == ERR_OK)
         err = open_node(s);
-    if (err == ERR_OK && entry_is_noted())
+    if (err == ERR_OK && cluster_join_is_staged())
         return enter_cluster(s);
     if (err == ERR_OK)
         err = state_open_doors(s);
     if (err == ERR_FULL)
-        room_wait();
+        disk_full_wait();
     if (err != ERR_OK)
         return exit_code(err);
     state_tell_alive(s);
@@ -301,5 +302,5 @@ int state_main(const struct conf *conf, int settings_fd, struct gauges *gauges,
         return s->exit_code;
     close_node(s);
     log_info("stopped, with all on disk");
-    return s->cluster.enters ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
+    return s->cluster.join_staged ? STATE_EXIT_AGAIN : STATE_EXIT_OK;
 }

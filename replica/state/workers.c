@@ -22,7 +22,7 @@ enum {
     BATCH_MAX = 256,
     /* Maximum bytes of responses that a worker may leave unread. That is enough for
      * 90,000 calls, because all calls that wait for etcd can complete at once. */
-    UNREAD_BYTES_MAX = SP_OLD_MAX,
+    UNREAD_BYTES_MAX = SP_LEGACY_MAX,
 };
 
 /* A write request that is queued until the node can accept it. */
@@ -51,7 +51,7 @@ static bool log_crowded(struct workers *w, uint8_t component, const char *what)
 {
     char text[LOG_MORE_SIZE];
     size_t count;
-    const char *name = core_crowded(node_core(w->node), component, &count);
+    const char *name = core_find_full_name(node_core(w->node), component, &count);
     uint64_t suppressed;
 
     if (name == NULL)
@@ -79,7 +79,7 @@ static void log_denied(void *arg)
         log_crowded(w, COMPONENT_LIMITS, "count of a quota"))
         return;
     node_figures(w->node, &metrics);
-    if (!control_settings_look(&settings) || metrics.core.items < settings.counters ||
+    if (!control_settings_read(&settings) || metrics.core.items < settings.max_counters ||
         !log_limit_pass(&w->denied_limit, clock_mono_ms(), &suppressed))
         return;
     log_warn(
@@ -147,7 +147,7 @@ static bool submit(void *arg, const struct msg_request *request, uint64_t comple
     return w->err == ERR_OK;
 }
 
-enum err workers_ask(struct workers *w)
+enum err workers_submit_queued(struct workers *w)
 {
     w->now = node_time_now();
     while (w->queue != NULL && w->err == ERR_OK && !node_short(w->node)) {
@@ -161,7 +161,7 @@ enum err workers_ask(struct workers *w)
     return w->err;
 }
 
-bool workers_keep(const struct workers *w)
+bool workers_has_queued(const struct workers *w)
 {
     return w->queue != NULL;
 }
@@ -224,15 +224,15 @@ static bool on_message(void *arg, uint64_t worker, const uint8_t *bytes, size_t 
     return w->err == ERR_OK;
 }
 
-enum err workers_take(struct workers *w, bool ready)
+enum err workers_receive(struct workers *w, bool ready)
 {
     w->ready = ready;
     door_take(w->listener, BATCH_MAX, on_message, w);
-    workers_send(w);
+    workers_flush(w);
     return w->err;
 }
 
-void workers_send(struct workers *w)
+void workers_flush(struct workers *w)
 {
     pending_flush(w->pending);
 }
@@ -267,8 +267,8 @@ enum err workers_open(struct node *node, struct workers **workers)
                                               .own = SP_PAIR0,
                                               .receive_max = MSG_MAX,
                                               .send_max = UNREAD_BYTES_MAX,
-                                              .guests =
-                                                  STATE_WORKERS_MAX + WORKERS_ADDS_MAX};
+                                              .guests = STATE_WORKERS_MAX +
+                                                        WORKERS_CTL_CLIENTS_MAX};
     struct workers *w = calloc(1, sizeof *w);
     const struct pending_config callbacks = {submit, current_position, send_responses,
                                              log_denied, w};

@@ -50,13 +50,13 @@ bool reload_take_list(struct conf *conf)
     const bool was_listed = conf->listed;
     struct public_key self;
 
-    conf->listed = files_read_roster(ROSTER_FILE, &roster, &self) == ERR_OK;
+    conf->listed = cluster_files_read_roster(ROSTER_FILE, &roster, &self) == ERR_OK;
     if (conf->listed)
         node = roster_find(&roster, &self);
     memcpy(name, conf->node_name, sizeof name);
     memcpy(conf->node_name, conf->own_name, sizeof name);
     if (node != NULL)
-        roster_name(&roster, node, conf->node_name);
+        roster_display_name(&roster, node, conf->node_name);
     return conf->listed != was_listed || strcmp(name, conf->node_name) != 0;
 }
 
@@ -143,7 +143,7 @@ enum err reload_read(const char *path, struct conf **conf, struct script_table *
         return err;
     if ((*conf)->warning.text[0] != '\0')
         log_warn("%s", (*conf)->warning.text);
-    err = programs_folder_check(*conf, error);
+    err = socket_dir_check(*conf, error);
     if (err == ERR_OK)
         err = check_password(*conf, error);
     if (err == ERR_OK)
@@ -231,21 +231,21 @@ void reload_tell_state(struct master *m)
 /* For tallyctl status. */
 static void tell_status(const struct master *m, const char *waiting)
 {
-    struct control_settings settings = {.counters = m->conf->counters,
+    struct control_settings settings = {.max_counters = m->conf->counters,
                                         .country = m->conf->country};
 
-    snprintf(settings.waiting, sizeof settings.waiting, "%s", waiting);
-    control_settings_tell(&settings);
+    snprintf(settings.needs_restart, sizeof settings.needs_restart, "%s", waiting);
+    control_settings_publish(&settings);
 }
 
 static void tell_refusal(void)
 {
     struct control_settings settings;
 
-    if (!control_settings_look(&settings))
+    if (!control_settings_read(&settings))
         return;
-    settings.refused = true;
-    control_settings_tell(&settings);
+    settings.reload_failed = true;
+    control_settings_publish(&settings);
 }
 
 /* Reads the file and opens all that it asks for. On an error, which is logged, nothing is left. */
@@ -261,7 +261,7 @@ static enum err open_new(const struct master *m, struct conf **conf,
     }
     err = reload_check_files(*conf, &error);
     if (err == ERR_OK)
-        err = programs_group_try(&m->conf->programs, &(*conf)->programs, &error);
+        err = group_socket_prepare(&m->conf->programs, &(*conf)->programs, &error);
     if (err != ERR_OK)
         log_error("%s", error.text);
     else

@@ -46,7 +46,7 @@ static void child_begin(const struct master *m, const struct slot *slot,
     signal(SIGHUP, SIG_IGN);
     signal(SIGPIPE, SIG_IGN);
     close(m->signals_fd);
-    old_workers_close(m->adopted);
+    old_workers_close(m->old_workers);
     close(m->ready_fd[0]);
     if (m->settings_fd >= 0)
         close(m->settings_fd);
@@ -66,10 +66,10 @@ static void read_calls(const void *arg, struct control_calls *calls)
         .open = sum.open,
         .stopping = master->stopping > 0,
         .workers = master->workers,
-        .taking = sum.taking,
+        .accepting = sum.taking,
         .busy = sum.busy,
-        .lacking = sum.lacking,
-        .taken = sum.taken,
+        .exhausted = sum.lacking,
+        .accepted = sum.taken,
         .refused = sum.refused,
         .failed = sum.ended[CALL_END_TIME] + sum.ended[CALL_END_ERROR] +
                   sum.ended[CALL_END_NOT_AGI] + sum.ended[CALL_END_TOO_LONG] + sum.cut,
@@ -77,7 +77,7 @@ static void read_calls(const void *arg, struct control_calls *calls)
         .workers_started = figures_read(&master->workers_started),
         .states_started = figures_read(&master->states_started),
         .counts = sum.counts,
-        .answers = sum.answers,
+        .latency = sum.answers,
         .refused_ms = sum.refused_ms};
     memcpy(&calls->refused_from, sum.refused_from, sizeof calls->refused_from);
     figures_look_at_old(figures, &calls->old);
@@ -92,8 +92,8 @@ static int state_child(const struct master *m, int settings_fd)
     close(m->ready_fd[1]);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
-    return state_main(m->conf, settings_fd, m->gauges, m->board, m->page_board,
-                      m->warden_board, &calls);
+    return state_main(m->conf, settings_fd, m->gauges, m->shm_status, m->shm_pages,
+                      m->warden_status, &calls);
 }
 
 static int metrics_child(const struct master *m)
@@ -101,7 +101,7 @@ static int metrics_child(const struct master *m)
     const struct metrics_start start = {.conf = m->conf,
                                         .figures = m->figures,
                                         .gauges = m->gauges,
-                                        .board = m->board,
+                                        .shm_status = m->shm_status,
                                         .listen_fd =
                                             listeners_fd(&m->listeners, LISTEN_METRICS)};
 
@@ -114,8 +114,8 @@ static int web_child(const struct master *m)
 {
     const struct web_start start = {.conf = m->conf,
                                     .figures = m->figures,
-                                    .board = m->board,
-                                    .page_board = m->page_board,
+                                    .shm_status = m->shm_status,
+                                    .shm_pages = m->shm_pages,
                                     .rates = m->rates,
                                     .listen_fd = listeners_fd(&m->listeners, LISTEN_WEB)};
 
@@ -228,7 +228,7 @@ void spawn_warden(struct master *m)
         child_begin(m, &m->warden, LISTEN_NOBODY);
         close(m->lock_fd);
         close(m->ready_fd[1]);
-        exit(warden_main(m->conf, m->warden_board));
+        exit(warden_main(m->conf, m->warden_status));
     }
     if (pid > 0)
         started(m, &m->warden, &m->warden.now, pid, 0);

@@ -13,6 +13,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "common/base/minmax.h"
 #include "replica/state/state.h"
 #include "server/master/service.h"
 #include "server/master/spawn.h"
@@ -170,11 +171,6 @@ void tree_start_due(struct master *m, uint64_t now)
             spawn_worker(m, &m->worker[i], &m->worker[i].now);
 }
 
-static uint64_t min_u64(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* When tree_replace_one() forks a successor. */
 static uint64_t replace_due(const struct master *m)
 {
@@ -265,12 +261,12 @@ enum handover_msg_state tree_state(const struct master *m, uint64_t now)
     const struct process *state = &m->state.now;
 
     if (state->pid == 0)
-        return HANDOVER_MSG_AWAY;
+        return HANDOVER_MSG_DOWN;
     if (state->ready)
-        return HANDOVER_MSG_SERVES;
+        return HANDOVER_MSG_SERVING;
     return m->state.backoff.ends > 0 || now > state->started_ms + RECOVERY_MAX_MS
-               ? HANDOVER_MSG_AWAY
-               : HANDOVER_MSG_RECOVERS;
+               ? HANDOVER_MSG_DOWN
+               : HANDOVER_MSG_RECOVERING;
 }
 
 /* True if the state process is recovering, and got on with it since the last beat. One that hangs takes no CPU time. */
@@ -278,7 +274,7 @@ static bool recovers(struct master *m, uint64_t now)
 {
     uint64_t before = m->recovery_us;
 
-    if (tree_state(m, now) != HANDOVER_MSG_RECOVERS)
+    if (tree_state(m, now) != HANDOVER_MSG_RECOVERING)
         return false;
     m->recovery_us = cpu_us(m->state.now.pid);
     return m->recovery_us > before;
@@ -426,7 +422,7 @@ static void state_ended(struct master *m, int status, uint64_t now)
 
     m->state.now.pid = 0;
     gauges_clear(m->gauges);
-    shm_status_clear(m->board);
+    shm_status_clear(m->shm_status);
     how_text(status, how, sizeof how);
     if (m->phase == PHASE_KILLED)
         return;
@@ -468,7 +464,7 @@ static void warden_ended(struct master *m, int status, uint64_t now)
     const struct process process = m->warden.now;
 
     m->warden.now.pid = 0;
-    warden_status_publish(m->warden_board, &(struct warden_status){.says = ""});
+    warden_status_publish(m->warden_status, &(struct warden_status){.reason = ""});
     if (!m->warden_ends && warden_wanted(m))
         start_later(&m->warden, &process, status, now);
     m->warden_ends = false;

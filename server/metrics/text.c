@@ -358,14 +358,14 @@ char *metrics_text(const char *node_name, const struct figures *figures,
     return NULL;
 }
 
-char *metrics_health(const struct readiness *readiness)
+char *metrics_text_health(const struct readiness *readiness)
 {
     char *text = NULL;
 
     if (readiness->reason == READINESS_YES)
         return strdup("ok\n");
     if (asprintf(&text, "%s: %s\n%s\n", readiness_name(readiness->reason),
-                 readiness->what, readiness->todo) < 0)
+                 readiness->what, readiness->remedy) < 0)
         return NULL;
     return text;
 }

@@ -1,5 +1,7 @@
-/* tests/fuzz/fuzz_membership.c: any bytes as each file, message and word of replica/membership/. What is taken can be written, and reads the
- * same then. Up to three lists with form feeds between them are merged: order and repetition do not matter. */
+/* tests/fuzz/fuzz_membership.c: Fuzzes the parsers of every file, message and token in
+ * replica/membership/. Accepted input must survive a write/read round trip. Also merges
+ * up to three rosters, separated by form feeds, and checks that the merge is
+ * order-independent and idempotent. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -8,14 +10,14 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static void expect(bool holds)
+static void expect(bool condition)
 {
-    if (!holds)
+    if (!condition)
         abort();
 }
 
-/* It is good until the next call. */
-static struct writer room(size_t size)
+/* Returns a writer for `size` bytes of a static buffer, which the next call reuses. */
+static struct writer scratch_writer(size_t size)
 {
     static uint8_t bytes[INVITATIONS_TEXT_MAX];
 
@@ -31,72 +33,72 @@ static bool same_node(const struct roster_node *a, const struct roster_node *b)
            strcmp(a->address, b->address) == 0;
 }
 
-static void expect_same_list(const struct roster *a, const struct roster *b)
+static void expect_same_roster(const struct roster *a, const struct roster *b)
 {
     expect(a->era == b->era && a->count == b->count);
     for (size_t i = 0; i < a->count; i++)
         expect(same_node(&a->node[i], &b->node[i]));
 }
 
-/* ---- lists of nodes ---- */
+/* ---- rosters ---- */
 
-static void use_node(const struct roster *roster, const struct roster_node *node)
+static void check_node(const struct roster *roster, const struct roster_node *node)
 {
     char name[ROSTER_NAME_SIZE], url[ROSTER_URL_SIZE];
 
     expect(roster_find(roster, &node->key) == node);
-    expect(!node->removed || !roster_is_member(roster, &node->key));
-    roster_name(roster, node, name);
+    expect(!node->removed || !roster_is_etcd_member(roster, &node->key));
+    roster_display_name(roster, node, name);
     roster_url(node->address, PORT_ETCD_MEMBERS, url);
     expect(name[0] != '\0' && roster_port(url, PORT_PEERS) <= UINT16_MAX);
 }
 
-static void try_roster(const uint8_t *data, size_t size)
+static void fuzz_roster(const uint8_t *data, size_t size)
 {
-    struct writer w = room(ROSTER_TEXT_MAX);
+    struct writer w = scratch_writer(ROSTER_TEXT_MAX);
     struct public_key self, self_again;
     struct roster roster, again;
 
     if (roster_read(data, size, &roster, &self) != ERR_OK)
         return;
     for (size_t i = 0; i < roster.count; i++)
-        use_node(&roster, &roster.node[i]);
+        check_node(&roster, &roster.node[i]);
     roster_write(&roster, &self, &w);
     expect(!w.full && roster_read(w.start, w.len, &again, &self_again) == ERR_OK);
     expect(roster_same_key(&self, &self_again));
-    expect_same_list(&roster, &again);
+    expect_same_roster(&roster, &again);
     expect(!roster_merge(&again, &roster));
 }
 
-static void try_merges(const uint8_t *data, size_t size)
+static void fuzz_merge(const uint8_t *data, size_t size)
 {
-    static struct roster list[3], forward, backward;
+    static struct roster rosters[3], forward, backward;
     size_t count = 0, nodes = 0;
 
     while (count < 3 && size > 0) {
         const uint8_t *feed = memchr(data, '\f', size);
         const size_t len = feed != NULL ? (size_t)(feed - data) : size;
 
-        if (roster_read(data, len, &list[count], NULL) != ERR_OK)
+        if (roster_read(data, len, &rosters[count], NULL) != ERR_OK)
             return;
-        nodes += list[count++].count;
+        nodes += rosters[count++].count;
         data += len + (feed != NULL);
         size -= len + (feed != NULL);
     }
-    /* Nodes fall out of a list that is full. */
+    /* Skip merges that could exceed ROSTER_MAX, because a full roster drops nodes. */
     if (count < 2 || nodes > ROSTER_MAX)
         return;
-    forward = list[0];
-    backward = list[count - 1];
+    forward = rosters[0];
+    backward = rosters[count - 1];
     for (size_t i = 1; i < count; i++) {
-        roster_merge(&forward, &list[i]);
-        roster_merge(&backward, &list[count - 1 - i]);
+        roster_merge(&forward, &rosters[i]);
+        roster_merge(&backward, &rosters[count - 1 - i]);
     }
-    expect_same_list(&forward, &backward);
+    expect_same_roster(&forward, &backward);
     for (size_t i = 0; i < count; i++) {
-        expect(!roster_merge(&forward, &list[i]) && forward.era >= list[i].era);
-        for (const struct roster_node *n = list[i].node; n < list[i].node + list[i].count;
-             n++)
+        expect(!roster_merge(&forward, &rosters[i]) && forward.era >= rosters[i].era);
+        for (const struct roster_node *n = rosters[i].node;
+             n < rosters[i].node + rosters[i].count; n++)
             expect(roster_find(&forward, &n->key) != NULL &&
                    !(n->removed && roster_is_live(&forward, &n->key)));
     }
@@ -104,10 +106,10 @@ static void try_merges(const uint8_t *data, size_t size)
 
 /* ---- invitations ---- */
 
-static void try_invitations(const uint8_t *data, size_t size)
+static void fuzz_invitations(const uint8_t *data, size_t size)
 {
     static struct invitations list, again;
-    struct writer w = room(INVITATIONS_TEXT_MAX);
+    struct writer w = scratch_writer(INVITATIONS_TEXT_MAX);
 
     if (invitations_read(data, size, &list) != ERR_OK)
         return;
@@ -117,88 +119,89 @@ static void try_invitations(const uint8_t *data, size_t size)
     for (size_t i = 0; i < list.count; i++) {
         const struct invitation *a = &list.all[i], *b = &again.all[i];
 
-        expect(roster_same_key(&a->key, &b->key) && a->made_s == b->made_s &&
+        expect(roster_same_key(&a->key, &b->key) && a->created_s == b->created_s &&
                a->used_s == b->used_s && strcmp(a->address, b->address) == 0 &&
-               same_node(&a->user, &b->user));
+               same_node(&a->invitee, &b->invitee));
     }
 }
 
-static void try_word(const uint8_t *data, size_t size)
+static void fuzz_token(const uint8_t *data, size_t size)
 {
-    char *typed = strndup((const char *)data, size), text[INVITATION_WORD_SIZE];
-    struct invitation_word word, again;
+    char *input = strndup((const char *)data, size), text[INVITATION_TOKEN_SIZE];
+    struct invitation_token token, again;
 
-    if (typed != NULL && invitation_read_word(typed, &word) == ERR_OK) {
-        invitation_write_word(&word, text);
-        expect(invitation_read_word(text, &again) == ERR_OK);
-        expect(roster_same_key(&word.inviter, &again.inviter) &&
-               memcmp(word.secret, again.secret, sizeof word.secret) == 0);
-        /* The port may have been typed with zeros before it. */
-        expect(roster_port(word.address, PORT_PEERS) ==
+    if (input != NULL && invitation_read_token(input, &token) == ERR_OK) {
+        invitation_write_token(&token, text);
+        expect(invitation_read_token(text, &again) == ERR_OK);
+        expect(roster_same_key(&token.inviter, &again.inviter) &&
+               memcmp(token.secret, again.secret, sizeof token.secret) == 0);
+        /* Compare the ports numerically, because the input may have leading zeros. */
+        expect(roster_port(token.address, PORT_PEERS) ==
                roster_port(again.address, PORT_PEERS));
-        expect(strncmp(word.address, again.address,
-                       (size_t)(strrchr(word.address, ':') + 1 - word.address)) == 0);
+        expect(strncmp(token.address, again.address,
+                       (size_t)(strrchr(token.address, ':') + 1 - token.address)) == 0);
     }
-    free(typed);
+    free(input);
 }
 
 /* ---- messages ---- */
 
-static void try_application(const uint8_t *data, size_t size)
+static void fuzz_join_request(const uint8_t *data, size_t size)
 {
     static const struct key_pair key;
-    struct writer w = room(APPLICATION_MAX);
-    struct application application;
+    struct writer w = scratch_writer(JOIN_REQUEST_MAX);
+    struct join_request request;
 
-    if (application_read(data, size, &weak_crypto, &key.public, &application) != ERR_OK)
+    if (join_msg_read_request(data, size, &weak_crypto, &key.public, &request) != ERR_OK)
         return;
-    application_write(&application, &weak_crypto, &key, &key.public, &w);
+    join_msg_write_request(&request, &weak_crypto, &key, &key.public, &w);
     expect(!w.full && w.len == size &&
            memcmp(w.start, data, size - SIGNATURE_BYTES) == 0);
 }
 
-static void try_admission(const uint8_t *data, size_t size)
+static void fuzz_join_response(const uint8_t *data, size_t size)
 {
-    struct writer w = room(ADMISSION_MAX);
-    struct admission a, again;
+    struct writer w = scratch_writer(JOIN_RESPONSE_MAX);
+    struct join_response a, again;
 
-    if (admission_read(data, size, &a) != ERR_OK)
+    if (join_msg_read_response(data, size, &a) != ERR_OK)
         return;
-    admission_write(&a, &w);
-    expect(!w.full && admission_read(w.start, w.len, &again) == ERR_OK);
+    join_msg_write_response(&a, &w);
+    expect(!w.full && join_msg_read_response(w.start, w.len, &again) == ERR_OK);
     expect(a.verdict == again.verdict && a.time_s == again.time_s &&
            strcmp(a.name, again.name) == 0 && strcmp(a.address, again.address) == 0);
     if (a.verdict == ADMISSION_GRANTED)
-        expect_same_list(&a.roster, &again.roster);
+        expect_same_roster(&a.roster, &again.roster);
 }
 
-static void try_report(const uint8_t *data, size_t size)
+static void fuzz_report(const uint8_t *data, size_t size)
 {
-    struct writer w = room(NODES_MESSAGE_MAX);
+    struct writer w = scratch_writer(NODES_MESSAGE_MAX);
     struct roster roster, roster_again;
-    struct report a, b;
+    struct node_report a, b;
 
-    if (report_read(data, size, &a, &roster) != ERR_OK)
+    if (node_report_read(data, size, &a, &roster) != ERR_OK)
         return;
-    expect(report_state_name(a.state)[0] != '\0');
-    report_note(&a, &roster.node[0].key, PORT_ETCD_CLIENTS, true);
-    report_write(&a, &roster, &w);
-    expect(!w.full && report_read(w.start, w.len, &b, &roster_again) == ERR_OK);
+    expect(node_report_state_name(a.state)[0] != '\0');
+    node_report_add_unreachable(&a, &roster.node[0].key, PORT_ETCD_CLIENTS, true);
+    node_report_write(&a, &roster, &w);
+    expect(!w.full && node_report_read(w.start, w.len, &b, &roster_again) == ERR_OK);
     expect(a.state == b.state && a.final == b.final && a.era == b.era &&
-           a.version == b.version && a.needs == b.needs && a.voters == b.voters &&
-           a.knock_count == b.knock_count &&
-           memcmp(a.knocks, b.knocks, a.knock_count * sizeof *a.knocks) == 0);
-    expect_same_list(&roster, &roster_again);
+           a.version == b.version && a.min_version == b.min_version &&
+           a.voters == b.voters && a.unreachable_count == b.unreachable_count &&
+           memcmp(a.unreachable, b.unreachable,
+                  a.unreachable_count * sizeof *a.unreachable) == 0);
+    expect_same_roster(&roster, &roster_again);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    try_roster(data, size);
-    try_merges(data, size);
-    try_invitations(data, size);
-    try_word(data, size);
-    try_application(data, size);
-    try_admission(data, size);
-    try_report(data, size);
+    fuzz_roster(data, size);
+    fuzz_merge(data, size);
+    fuzz_invitations(data, size);
+    fuzz_token(data, size);
+    fuzz_join_request(data, size);
+    fuzz_join_response(data, size);
+    fuzz_report(data, size);
     return 0;
 }

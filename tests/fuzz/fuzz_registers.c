@@ -1,6 +1,7 @@
-/* tests/fuzz/fuzz_registers.c: any bytes as what etcd holds of a counter. A value that is taken has one encoding. The bytes
- * are also read as keys and values: u8 revision, u8 length and key, u8 length and value. If the registers of these have a
- * sum, it does not depend on their order. */
+/* tests/fuzz/fuzz_registers.c: Fuzzes the decoders of the values that Tally stores in
+ * etcd for a counter. An accepted value must survive a round trip through its encoder.
+ * The input is also read as a list of key/value pairs (u8 revision, u8 length and key, u8
+ * length and value), whose registers_sum() must not depend on their order. */
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +10,7 @@
 #include "replica/core/final/registers.h"
 
 enum { PAIRS_MAX = 8 };
-static_assert((int)KV_MEMBERS_VALUE_MAX >= (int)REGISTER_VALUE_MAX, "each value fits");
+static_assert((int)ETCD_MEMBERS_VALUE_MAX >= (int)REGISTER_VALUE_MAX, "each value fits");
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -19,44 +20,47 @@ static void expect_same(const struct writer *w, const struct kv_bytes *value)
         abort();
 }
 
-/* Several versions can hold the same, and the oldest one is written: so the meaning stays, not each byte. */
+/* Checks the round trip of an id record. Compares fields rather than bytes, because
+ * several format versions can hold the same record and the encoder picks the oldest. */
 static void check_id(const struct kv_bytes *value)
 {
     uint8_t bytes[REGISTER_ID_VALUE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
-    struct reg_id id, again;
+    struct id_record id, again;
 
-    if (registers_get_id(value, &id) != ERR_OK)
+    if (registers_decode_id(value, &id) != ERR_OK)
         return;
-    registers_put_id(&id, &w);
-    if (w.full || registers_get_id(&(struct kv_bytes){bytes, w.len}, &again) != ERR_OK ||
-        memcmp(&id.place.stream, &again.place.stream, sizeof id.place.stream) != 0 ||
-        id.place.number != again.place.number || id.behind != again.behind ||
-        id.amount != again.amount || id.name_len != again.name_len ||
-        memcmp(id.name, again.name, id.name_len) != 0)
+    registers_encode_id(&id, &w);
+    if (w.full ||
+        registers_decode_id(&(struct kv_bytes){bytes, w.len}, &again) != ERR_OK ||
+        memcmp(&id.position.stream, &again.position.stream, sizeof id.position.stream) !=
+            0 ||
+        id.position.number != again.position.number ||
+        id.amount_after != again.amount_after || id.amount != again.amount ||
+        id.name_len != again.name_len || memcmp(id.name, again.name, id.name_len) != 0)
         abort();
 }
 
 static void check_value(const struct kv_bytes *value)
 {
-    uint8_t again[KV_MEMBERS_VALUE_MAX];
-    struct kv_members members;
+    uint8_t again[ETCD_MEMBERS_VALUE_MAX];
+    struct etcd_member_list members;
     struct writer w = writer_of(again, sizeof again);
-    struct reg_start start;
-    struct reg reg;
+    struct start_value start;
+    struct register_value reg;
 
-    if (registers_get(value, &reg) == ERR_OK) {
-        registers_put(&reg, &w);
+    if (registers_decode(value, &reg) == ERR_OK) {
+        registers_encode(&reg, &w);
         expect_same(&w, value);
     }
     w = writer_of(again, sizeof again);
-    if (registers_get_start(value, &start) == ERR_OK) {
-        registers_put_start(&start, &w);
+    if (registers_decode_start(value, &start) == ERR_OK) {
+        registers_encode_start(&start, &w);
         expect_same(&w, value);
     }
     w = writer_of(again, sizeof again);
-    if (kv_members_get(value, &members) == ERR_OK) {
-        kv_members_put(&members, &w);
+    if (etcd_members_decode(value, &members) == ERR_OK) {
+        etcd_members_encode(&members, &w);
         expect_same(&w, value);
     }
     check_id(value);
@@ -69,7 +73,7 @@ static size_t read_pairs(struct reader *r, struct kv_pair pairs[PAIRS_MAX])
     while (r->left > 0 && count < PAIRS_MAX) {
         struct kv_pair *pair = &pairs[count];
 
-        pair->changed = read_u8(r);
+        pair->mod_revision = read_u8(r);
         pair->key.len = read_u8(r);
         pair->key.bytes = read_bytes(r, pair->key.len);
         pair->value.len = read_u8(r);
@@ -82,8 +86,9 @@ static size_t read_pairs(struct reader *r, struct kv_pair pairs[PAIRS_MAX])
     return count;
 }
 
-/* The first one stays: it may be the counter's start. */
-static void turn_round(struct kv_pair *pairs, size_t count)
+/* Reverses all pairs but the first, which may be the counter's start key and must then
+ * stay first. */
+static void reverse_tail(struct kv_pair *pairs, size_t count)
 {
     for (size_t i = 1, j = count - 1; i < j; i++, j--) {
         struct kv_pair pair = pairs[i];
@@ -105,11 +110,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     check_value(&all);
     if (found.count > 0)
-        turn_round(pairs, found.count);
+        reverse_tail(pairs, found.count);
     if (registers_sum(&found, &node, &again) != err)
         abort();
-    if (err == ERR_OK && (again.started != sum.started || again.total != sum.total ||
-                          again.newest != sum.newest || again.known != sum.known))
+    if (err == ERR_OK &&
+        (again.has_start != sum.has_start || again.total != sum.total ||
+         again.max_revision != sum.max_revision || again.has_own != sum.has_own))
         abort();
     return 0;
 }

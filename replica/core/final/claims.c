@@ -11,17 +11,20 @@
 static void close_request(struct claims *c, struct claim *claim,
                           const struct request *request)
 {
-    claim->remembered = (int64_t)((uint64_t)claim->remembered - (uint64_t)request->value);
-    claim->requests--;
-    c->requests--;
+    assert(claim->open_requests > 0 && c->open_requests >= claim->open_requests);
+    claim->requests_amount =
+        (int64_t)((uint64_t)claim->requests_amount - (uint64_t)request->value);
+    claim->open_requests--;
+    c->open_requests--;
 }
 
 static void free_claim(struct claims *c, struct claim **list, struct claim *claim)
 {
+    assert(claim->item->claim == claim && list == (claim->open ? &c->open : &c->idle));
     for (struct request *r = claim->first; r != NULL; r = r->next)
         if (r->state == NUMBER_OPEN)
             r->state = NUMBER_OF_STREAM;
-    c->requests -= claim->requests;
+    c->open_requests -= claim->open_requests;
     DL_DELETE(*list, claim);
     claim->item->claim = NULL;
     free(claim);
@@ -33,6 +36,7 @@ void claims_clear(struct claims *c)
         free_claim(c, &c->open, c->open);
     while (c->idle != NULL)
         free_claim(c, &c->idle, c->idle);
+    assert(c->open_requests == 0);
     c->open_count = c->idle_count = 0;
 }
 
@@ -48,7 +52,7 @@ static void drop_oldest_idle(struct claims *c)
     c->idle_count--;
 }
 
-struct claim *claims_of(struct claims *c, struct item *item)
+struct claim *claims_get(struct claims *c, struct item *item)
 {
     struct claim *claim = item->claim;
 
@@ -65,12 +69,13 @@ struct claim *claims_of(struct claims *c, struct item *item)
     return claim;
 }
 
-bool claims_remember(struct claims *c, struct request *request)
+bool claims_add_request(struct claims *c, struct request *request)
 {
-    struct claim *claim = claims_of(c, request->item);
+    struct claim *claim = claims_get(c, request->item);
 
     if (claim == NULL)
         return false;
+    assert((claim->first == NULL) == (claim->last == NULL));
     request->state = NUMBER_OPEN;
     request->next = NULL;
     if (claim->first == NULL)
@@ -78,13 +83,14 @@ bool claims_remember(struct claims *c, struct request *request)
     else
         claim->last->next = request;
     claim->last = request;
-    claim->remembered = (int64_t)((uint64_t)claim->remembered + (uint64_t)request->value);
-    claim->requests++;
-    c->requests++;
+    claim->requests_amount =
+        (int64_t)((uint64_t)claim->requests_amount + (uint64_t)request->value);
+    claim->open_requests++;
+    c->open_requests++;
     return true;
 }
 
-bool claims_too_late(const struct item *item, struct own_position position)
+bool claims_is_late(const struct item *item, struct own_position position)
 {
     const struct claim *claim = item->claim;
 
@@ -104,13 +110,13 @@ static void unlink_first_request(struct claims *c, struct claim *claim)
 
 /* The request table evicts in insertion order, so the request is either first in its
  * claim's list or not in the list at all. */
-void claims_forget(struct claims *c, struct request *request)
+void claims_evict_request(struct claims *c, struct request *request)
 {
     struct claim *claim = request->item->claim;
 
     if (claim != NULL && claim->first == request) {
         if (request->state == NUMBER_OPEN)
-            claim->forgotten = request->place;
+            claim->last_evicted = request->place;
         unlink_first_request(c, claim);
     }
     assert(request->state != NUMBER_OPEN || claim != NULL);
@@ -118,6 +124,7 @@ void claims_forget(struct claims *c, struct request *request)
 
 static void set_open(struct claims *c, struct claim *claim, bool open)
 {
+    assert((claim->open ? c->open_count : c->idle_count) > 0);
     if (claim->open == open)
         return;
     if (open) {
@@ -140,6 +147,7 @@ static struct span *add_span(struct claim *claim, uint64_t from)
 {
     struct span *spans = claim->spans, *last;
 
+    assert(claim->span_count <= CLAIM_SPANS);
     if (claim->span_count == CLAIM_SPANS) {
         spans[1].from = spans[0].from;
         spans[1].amount =
@@ -166,11 +174,11 @@ static struct span *span_at(struct claim *claim, struct own_position position)
     return add_span(claim, position.stream);
 }
 
-bool claims_add(struct claims *c, struct item *item, int64_t amount,
-                struct own_position position)
+bool claims_add_count(struct claims *c, struct item *item, int64_t amount,
+                      struct own_position position)
 {
     struct span *span;
-    struct claim *claim = claims_of(c, item);
+    struct claim *claim = claims_get(c, item);
 
     if (claim == NULL)
         return false;
@@ -190,7 +198,7 @@ bool claims_add(struct claims *c, struct item *item, int64_t amount,
 bool claims_restore(struct claims *c, struct item *item, int64_t amount,
                     struct own_position settled, struct own_position counted)
 {
-    struct claim *claim = claims_of(c, item);
+    struct claim *claim = claims_get(c, item);
 
     if (claim == NULL)
         return false;
@@ -203,7 +211,7 @@ bool claims_restore(struct claims *c, struct item *item, int64_t amount,
     return true;
 }
 
-size_t claims_count(const struct claims *c)
+size_t claims_open_count(const struct claims *c)
 {
     return c->open_count;
 }
@@ -223,12 +231,12 @@ static int64_t amount_until(const struct claim *claim, struct own_position until
  * `amount`, plus at most some evicted requests that preceded them. After a disk was
  * restored or cloned, a claim may have covered fewer counts, or counts that a peer has
  * returned since. */
-static bool assignment_matches(const struct note *assignment, const struct claim *claim,
-                               int64_t amount)
+static bool assignment_matches(const struct assignment *assignment,
+                               const struct claim *claim, int64_t amount)
 {
     return amount == assignment->amount ||
            (amount < assignment->amount &&
-            own_position_before(claim->settled, claim->forgotten));
+            own_position_before(claim->settled, claim->last_evicted));
 }
 
 /* Removes the requests up to `until` from the claim and numbers them. The last one gets
@@ -236,8 +244,8 @@ static bool assignment_matches(const struct note *assignment, const struct claim
  * counted after it. If the assignment has no numbers or does not match, they keep their
  * provisional numbers. */
 static void settle_requests(struct claims *c, struct claim *claim,
-                            const struct note *assignment, struct own_position until,
-                            bool final)
+                            const struct assignment *assignment,
+                            struct own_position until, bool final)
 {
     const int64_t amount = amount_until(claim, until);
     int64_t number = (int64_t)((uint64_t)assignment->last - (uint64_t)amount);
@@ -262,7 +270,7 @@ static void settle_requests(struct claims *c, struct claim *claim,
  * which were never added to the claim and follow the added ones in their stream. So spans
  * that end by `until` are dropped whole, and the remainder is taken from the listed
  * requests if these are complete. Subtraction is the last resort. */
-static void settle_amount(struct claim *claim, const struct note *assignment,
+static void settle_amount(struct claim *claim, const struct assignment *assignment,
                           struct own_position until)
 {
     uint64_t rest = (uint64_t)assignment->amount;
@@ -279,15 +287,16 @@ static void settle_amount(struct claim *claim, const struct note *assignment,
     memmove(first, first + whole, claim->span_count * sizeof *first);
     if (claim->span_count == 0)
         return;
-    if (!own_position_before(until, claim->forgotten))
+    if (!own_position_before(until, claim->last_evicted))
         change_amount(claim, first,
-                      (uint64_t)claim->remembered - (uint64_t)claim->amount);
+                      (uint64_t)claim->requests_amount - (uint64_t)claim->amount);
     else if (first->from <= until.stream)
         change_amount(claim, first, -rest);
 }
 
-void claims_settle(struct claims *c, struct item *item, const struct note *assignment,
-                   struct own_position until, bool final)
+void claims_settle(struct claims *c, struct item *item,
+                   const struct assignment *assignment, struct own_position until,
+                   bool final)
 {
     struct claim *claim = item->claim;
     bool open;
@@ -310,7 +319,7 @@ void claims_settle(struct claims *c, struct item *item, const struct note *assig
 }
 
 void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
-                      const struct first *first)
+                      const struct first_number *first)
 {
     struct claim *claim = request->item->claim;
 
@@ -322,7 +331,7 @@ void claims_take_back(struct claims *c, struct request *request, bool elsewhere,
     request->elsewhere = elsewhere;
     close_request(c, claim, request);
     change_amount(claim, span_at(claim, request->place), -(uint64_t)request->value);
-    if (claim->amount != 0 || claim->requests > 0 || !claim->open)
+    if (claim->amount != 0 || claim->open_requests > 0 || !claim->open)
         return;
     claim->settled = claim->counted; /* Nothing is left to claim. */
     claim->span_count = 0;

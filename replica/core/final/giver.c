@@ -11,9 +11,9 @@
         state, state, state, state, state, state, state, state \
     }
 /* Transitions of a state in which etcd cannot be trusted: only a new epoch ends it. */
-#define UNTIL_NEW_EPOCH(state)                                        \
-    {                                                                 \
-        GIVER_BEGINS, state, state, state, state, state, state, state \
+#define UNTIL_NEW_EPOCH(state)                                         \
+    {                                                                  \
+        GIVER_OPENING, state, state, state, state, state, state, state \
     }
 
 static const char new_epoch_remedy[] =
@@ -21,110 +21,112 @@ static const char new_epoch_remedy[] =
 
 static const struct giver_row rows[] = {
     [GIVER_SELF] = {.name = "self",
-                    .told = STATUS_FINAL,
-                    .why = "",
-                    .cure = "",
+                    .status = STATUS_FINAL,
+                    .reason = "",
+                    .remedy = "",
                     .next = IGNORES_EVENTS(GIVER_SELF)},
     [GIVER_EACH] = {.name = "each",
-                    .told = STATUS_PROVISIONAL,
-                    .why = "",
-                    .cure = "",
+                    .status = STATUS_PROVISIONAL,
+                    .reason = "",
+                    .remedy = "",
                     .next = IGNORES_EVENTS(GIVER_EACH)},
     [GIVER_UPGRADE] =
         {.name = "upgrade",
-         .told = STATUS_PROVISIONAL,
-         .etcd = true,
-         .why = "not all nodes have said that their version of Tally takes "
-                "numbers from etcd",
-         .cure = "upgrade the others, and start those that do not run; tallyctl "
-                 "peers names them. One that is gone for good gets address = "
-                 "none in tally.conf",
+         .status = STATUS_PROVISIONAL,
+         .uses_etcd = true,
+         .reason = "not all nodes have said that their version of Tally takes "
+                   "numbers from etcd",
+         .remedy = "upgrade the others, and start those that do not run; tallyctl "
+                   "peers names them. One that is gone for good gets address = "
+                   "none in tally.conf",
          .next = IGNORES_EVENTS(GIVER_UPGRADE)},
-    [GIVER_BEGINS] =
+    [GIVER_OPENING] =
         {.name = "begins",
-         .told = STATUS_PROVISIONAL,
-         .etcd = true,
-         .why = "not all nodes have agreed to begin",
-         .cure = "all nodes of the cluster have to run once; tallyctl peers tells "
-                 "which one does not. One that is gone for good gets address = "
-                 "none in tally.conf",
-         .next = {[HEARD_EPOCH] = GIVER_BEGINS,
-                  [HEARD_NUMBER] = GIVER_LOOKS,
-                  [HEARD_OPEN] = GIVER_ETCD,
-                  [HEARD_LATER] = GIVER_BEGINS,
-                  [HEARD_LOST] = GIVER_LOST,
-                  [HEARD_NOTHING] = GIVER_BEGINS,
-                  [HEARD_OLDER] = GIVER_OLDER,
-                  [HEARD_STRANGE] = GIVER_STRANGE}},
-    [GIVER_LOOKS] = {.name = "looks",
-                     .told = STATUS_PROVISIONAL,
-                     .etcd = true,
-                     .why =
-                         "etcd has yet to say that it still has this cluster's numbers",
-                     .cure = "wait: this node asks it",
-                     .next = {[HEARD_EPOCH] = GIVER_BEGINS,
-                              [HEARD_NUMBER] = GIVER_LOOKS,
-                              [HEARD_OPEN] = GIVER_ETCD,
-                              [HEARD_LATER] = GIVER_LOOKS,
-                              [HEARD_LOST] = GIVER_LOST,
-                              [HEARD_NOTHING] = GIVER_LOOKS,
-                              [HEARD_OLDER] = GIVER_OLDER,
-                              [HEARD_STRANGE] = GIVER_STRANGE}},
+         .status = STATUS_PROVISIONAL,
+         .uses_etcd = true,
+         .reason = "not all nodes have agreed to begin",
+         .remedy = "all nodes of the cluster have to run once; tallyctl peers tells "
+                   "which one does not. One that is gone for good gets address = "
+                   "none in tally.conf",
+         .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
+                  [GIVER_ON_ASSIGNMENT] = GIVER_VERIFYING,
+                  [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
+                  [GIVER_ON_LATER_EPOCH] = GIVER_OPENING,
+                  [GIVER_ON_EPOCH_LOST] = GIVER_LOST,
+                  [GIVER_ON_TIMEOUT] = GIVER_OPENING,
+                  [GIVER_ON_ROLLBACK] = GIVER_ROLLED_BACK,
+                  [GIVER_ON_BAD_DATA] = GIVER_BAD_DATA}},
+    [GIVER_VERIFYING] =
+        {.name = "looks",
+         .status = STATUS_PROVISIONAL,
+         .uses_etcd = true,
+         .reason = "etcd has yet to say that it still has this cluster's numbers",
+         .remedy = "wait: this node asks it",
+         .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
+                  [GIVER_ON_ASSIGNMENT] = GIVER_VERIFYING,
+                  [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
+                  [GIVER_ON_LATER_EPOCH] = GIVER_VERIFYING,
+                  [GIVER_ON_EPOCH_LOST] = GIVER_LOST,
+                  [GIVER_ON_TIMEOUT] = GIVER_VERIFYING,
+                  [GIVER_ON_ROLLBACK] = GIVER_ROLLED_BACK,
+                  [GIVER_ON_BAD_DATA] = GIVER_BAD_DATA}},
     [GIVER_ETCD] = {.name = "etcd",
-                    .told = STATUS_FINAL,
-                    .waits = true,
-                    .etcd = true,
-                    .why = "",
-                    .cure = "",
-                    .next = {[HEARD_EPOCH] = GIVER_BEGINS,
-                             [HEARD_NUMBER] = GIVER_ETCD,
-                             [HEARD_OPEN] = GIVER_ETCD,
-                             [HEARD_LATER] = GIVER_LOOKS,
-                             [HEARD_LOST] = GIVER_LOST,
-                             [HEARD_NOTHING] = GIVER_AWAY,
-                             [HEARD_OLDER] = GIVER_OLDER,
-                             [HEARD_STRANGE] = GIVER_STRANGE}},
-    [GIVER_AWAY] = {.name = "away",
-                    .told = STATUS_PROVISIONAL,
-                    .etcd = true,
-                    .why = "etcd does not answer",
-                    .cure =
-                        "start it, or mend the way to it: tallyctl doctor looks at both",
-                    .next = {[HEARD_EPOCH] = GIVER_BEGINS,
-                             [HEARD_NUMBER] = GIVER_AWAY,
-                             [HEARD_OPEN] = GIVER_ETCD,
-                             [HEARD_LATER] = GIVER_LOOKS,
-                             [HEARD_LOST] = GIVER_LOST,
-                             [HEARD_NOTHING] = GIVER_AWAY,
-                             [HEARD_OLDER] = GIVER_OLDER,
-                             [HEARD_STRANGE] = GIVER_STRANGE}},
+                    .status = STATUS_FINAL,
+                    .callers_wait = true,
+                    .uses_etcd = true,
+                    .reason = "",
+                    .remedy = "",
+                    .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
+                             [GIVER_ON_ASSIGNMENT] = GIVER_ETCD,
+                             [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
+                             [GIVER_ON_LATER_EPOCH] = GIVER_VERIFYING,
+                             [GIVER_ON_EPOCH_LOST] = GIVER_LOST,
+                             [GIVER_ON_TIMEOUT] = GIVER_UNREACHABLE,
+                             [GIVER_ON_ROLLBACK] = GIVER_ROLLED_BACK,
+                             [GIVER_ON_BAD_DATA] = GIVER_BAD_DATA}},
+    [GIVER_UNREACHABLE] =
+        {.name = "away",
+         .status = STATUS_PROVISIONAL,
+         .uses_etcd = true,
+         .reason = "etcd does not answer",
+         .remedy = "start it, or mend the way to it: tallyctl doctor looks at both",
+         .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
+                  [GIVER_ON_ASSIGNMENT] = GIVER_UNREACHABLE,
+                  [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
+                  [GIVER_ON_LATER_EPOCH] = GIVER_VERIFYING,
+                  [GIVER_ON_EPOCH_LOST] = GIVER_LOST,
+                  [GIVER_ON_TIMEOUT] = GIVER_UNREACHABLE,
+                  [GIVER_ON_ROLLBACK] = GIVER_ROLLED_BACK,
+                  [GIVER_ON_BAD_DATA] = GIVER_BAD_DATA}},
     [GIVER_LOST] = {.name = "lost",
-                    .told = STATUS_PROVISIONAL,
-                    .etcd = true,
-                    .doubts = true,
-                    .why = "etcd has lost what it knew of this cluster",
-                    .cure = new_epoch_remedy,
+                    .status = STATUS_PROVISIONAL,
+                    .uses_etcd = true,
+                    .needs_new_epoch = true,
+                    .reason = "etcd has lost what it knew of this cluster",
+                    .remedy = new_epoch_remedy,
                     .next = UNTIL_NEW_EPOCH(GIVER_LOST)},
-    [GIVER_OLDER] =
+    [GIVER_ROLLED_BACK] =
         {.name = "older",
-         .told = STATUS_PROVISIONAL,
-         .etcd = true,
-         .doubts = true,
-         .why = "etcd was restored from an old copy, or started anew from one old member",
-         .cure = new_epoch_remedy,
-         .next = UNTIL_NEW_EPOCH(GIVER_OLDER)},
-    [GIVER_STRANGE] = {.name = "strange",
-                       .told = STATUS_PROVISIONAL,
-                       .etcd = true,
-                       .doubts = true,
-                       .why = "etcd holds what no node of this cluster writes",
-                       .cure = new_epoch_remedy,
-                       .next = UNTIL_NEW_EPOCH(GIVER_STRANGE)},
+         .status = STATUS_PROVISIONAL,
+         .uses_etcd = true,
+         .needs_new_epoch = true,
+         .reason =
+             "etcd was restored from an old copy, or started anew from one old member",
+         .remedy = new_epoch_remedy,
+         .next = UNTIL_NEW_EPOCH(GIVER_ROLLED_BACK)},
+    [GIVER_BAD_DATA] = {.name = "strange",
+                        .status = STATUS_PROVISIONAL,
+                        .uses_etcd = true,
+                        .needs_new_epoch = true,
+                        .reason = "etcd holds what no node of this cluster writes",
+                        .remedy = new_epoch_remedy,
+                        .next = UNTIL_NEW_EPOCH(GIVER_BAD_DATA)},
 };
 static_assert(sizeof rows / sizeof *rows == GIVER_COUNT, "each state has a row");
 
 const struct giver_row *giver_row(enum giver giver)
 {
+    assert(giver < GIVER_COUNT);
     return &rows[giver];
 }
 

@@ -2,6 +2,7 @@
  * every member that lacks one, and defines the voting component. */
 #include "replica/core/votes/internal.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* Maximum number of secret copies in one block. */
@@ -27,6 +28,7 @@ static bool add_copy_op(struct core *core, const struct public_key *to,
                           .text_len = sizeof box,
                           .id = secret->id};
 
+    assert(*copies <= COPIES_MAX);
     if (*copies == COPIES_MAX || !core_fits(core, 1, space))
         return false;
     if (!secret_seal(core_crypto(core), secret, core_keys(core), to, box))
@@ -54,11 +56,11 @@ static bool should_create_secret(const struct core *core)
 {
     const struct public_key *own = &core_keys(core)->public;
     bool should = core_voting(core)->own_count == 0 && core_trusted_count(core) > 0 &&
-                  core_members(core) > 0 && core_members_read(core) >= FORMAT_VOTES &&
-                  !has_copy(core, own);
+                  core_member_count(core) > 0 &&
+                  core_members_format(core) >= FORMAT_VOTES && !has_copy(core, own);
 
-    for (size_t i = 0; i < core_members(core) && i < core_trusted_count(core) && should;
-         i++)
+    for (size_t i = 0;
+         i < core_member_count(core) && i < core_trusted_count(core) && should; i++)
         should = memcmp(own->byte, core_trusted(core)[i].byte, sizeof own->byte) < 0 &&
                  !has_copy(core, &core_trusted(core)[i]);
     return should;
@@ -77,7 +79,8 @@ static void share_secrets(struct core *core, size_t space)
         if (needs_copy(core, &core_keys(core)->public, secret) &&
             !add_copy_op(core, &core_keys(core)->public, secret, space, &copies))
             return;
-        for (size_t m = 0; m < core_members(core) && m < core_trusted_count(core); m++)
+        for (size_t m = 0; m < core_member_count(core) && m < core_trusted_count(core);
+             m++)
             if (needs_copy(core, &core_trusted(core)[m], secret) &&
                 !add_copy_op(core, &core_trusted(core)[m], secret, space, &copies))
                 return;

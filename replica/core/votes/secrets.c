@@ -1,11 +1,15 @@
 #include "replica/core/votes/secrets.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/array.h"
+
 enum { COPY_BYTES = 2 * PUBLIC_KEY_BYTES + ID_BYTES + SECRET_BOX_BYTES };
 
-struct secret secret_of(const struct crypto *crypto, const uint8_t byte[SECRET_BYTES])
+struct secret secret_from_bytes(const struct crypto *crypto,
+                                const uint8_t byte[SECRET_BYTES])
 {
     static const char domain[] = "tally secret";
     uint8_t bytes[sizeof domain + SECRET_BYTES];
@@ -54,7 +58,7 @@ bool secret_open(const struct crypto *crypto, const struct secret_copy *copy,
     memcpy(box, copy->box, sizeof box);
     if (!crypto->box_open(box, SECRET_BYTES, nonce, key))
         return false;
-    *secret = secret_of(crypto, box + BOX_OVERHEAD);
+    *secret = secret_from_bytes(crypto, box + BOX_OVERHEAD);
     return id_equal(&secret->id, &copy->id);
 }
 
@@ -94,21 +98,16 @@ const struct secret_copy *secrets_find(const struct secrets *s,
 
 bool secrets_add(struct secrets *s, const struct secret_copy *copy)
 {
-    size_t i = lower_bound(s, &copy->to, &copy->id), size = s->size > 0 ? 2 * s->size : 8;
-    struct secret_copy *list;
+    size_t i = lower_bound(s, &copy->to, &copy->id);
 
+    assert(s->count <= s->size);
     if (i < s->count && compare_copy(&s->list[i], &copy->to, &copy->id) == 0) {
         if (memcmp(copy->from.byte, s->list[i].from.byte, sizeof copy->from.byte) < 0)
             s->list[i] = *copy;
         return true;
     }
-    if (s->count == s->size) {
-        list = realloc(s->list, size * sizeof *list);
-        if (list == NULL)
-            return false;
-        s->list = list;
-        s->size = size;
-    }
+    if (!ARRAY_RESERVE(s->list, s->count, s->size))
+        return false;
     memmove(&s->list[i + 1], &s->list[i], (s->count - i) * sizeof *s->list);
     s->list[i] = *copy;
     s->count++;

@@ -14,22 +14,22 @@ enum err voting_check(const struct op *op);
 struct voting {
     struct voters *voters;
     struct secrets secrets;
-    struct polls polls;
+    struct closed_votes closed;
     /* Buffer for `secrets` and `closed`, encoded as they were when the current snapshot
      * began. */
     uint8_t *encoded;
     size_t encoded_len; /* 0 once the buffer has been written to the snapshot */
     /* The secrets that this node has decrypted or created, and the number of copies that
-     * existed when it last checked for new ones. See voter_hash.c. */
+     * existed when it last checked for new ones. See voter_ids.c. */
     struct secret own[SECRETS_MAX];
     size_t own_count, copies_seen;
 };
 /* Resizes the snapshot buffer. Call it after every change to `secrets` or `closed`.
  * Returns false if out of memory. */
-bool voting_make_room(struct voting *v);
+bool voting_resize_buffer(struct voting *v);
 
 /* Applies an OP_SECRET written by the node `from`. Returns false if out of memory. */
-bool voting_take_secret(struct voting *v, const struct op *op,
-                        const struct public_key *from);
+bool voting_apply_secret(struct voting *v, const struct op *op,
+                         const struct public_key *from);
 
 #endif

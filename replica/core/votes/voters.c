@@ -8,6 +8,7 @@
 #define HASH_NONFATAL_OOM 1
 #include <uthash.h>
 
+#include "common/base/array.h"
 #include "common/text/name.h"
 #include "replica/tables/digest.h"
 
@@ -116,11 +117,13 @@ static size_t slots_of_page(const struct voters *v, size_t slot)
 {
     const struct page *page = v->table[slot];
 
+    assert(page == NULL || page->bits <= v->bits);
     return page != NULL ? (size_t)1 << (v->bits - page->bits) : 1;
 }
 
 static void end_snapshot(struct voters *v)
 {
+    assert(v->snapshot.next <= v->snapshot.count);
     for (size_t i = v->snapshot.next; i < v->snapshot.count; i++)
         page_release(v->snapshot.pages[i]);
     if (v->spare == NULL)
@@ -233,6 +236,7 @@ static struct page *page_new(unsigned bits, const struct packed_vote *votes,
 /* Points the aligned run of `slots` table slots that contains `slot` at `page`. */
 static void set_slots(struct voters *v, size_t slot, size_t slots, struct page *page)
 {
+    assert(slots > 0 && (slots & (slots - 1)) == 0 && slots <= (size_t)1 << v->bits);
     slot -= slot % slots;
     for (size_t i = 0; i < slots; i++)
         v->table[slot + i] = page;
@@ -244,6 +248,7 @@ static bool double_table(struct voters *v)
     struct page **table = malloc(2 * slots * sizeof(struct page *));
     struct page **spare = malloc(2 * slots * sizeof(struct page *));
 
+    assert(v->bits < PAGE_BITS_MAX);
     if (table == NULL || spare == NULL) {
         free(table);
         free(spare);
@@ -265,6 +270,7 @@ static bool split_page(struct voters *v, const struct id *voter)
     uint32_t from = 0;
     size_t slot, slots;
 
+    assert(page->bits <= v->bits && page->bits < PAGE_BITS_MAX);
     if (page->bits == v->bits && !double_table(v))
         return false;
     while (from < page->count && !has_bit(&page->vote[from].voter, page->bits))
@@ -297,6 +303,7 @@ static struct page *writable_page(struct voters *v, const struct id *voter)
     struct page *page, *new;
     size_t slot, slots;
 
+    assert(v->cleared == 0); /* No changes after voters_clear(). */
     while (is_full(v->table[slot_of_voter(v, voter)]))
         if (!split_page(v, voter))
             return NULL;
@@ -320,21 +327,13 @@ static struct page *writable_page(struct voters *v, const struct id *voter)
  * if the array is full or memory runs out. */
 static size_t epoch_index(struct voters *v, uint64_t epoch)
 {
-    size_t size = v->epoch_size > 0 ? 2 * v->epoch_size : GROW_MIN;
-    uint64_t *epochs;
-
     for (size_t i = v->epoch_count; i-- > 0;)
         if (v->epochs[i] == epoch)
             return i;
     if (v->epoch_count == EPOCHS_MAX)
         return EPOCHS_MAX;
-    if (v->epoch_count == v->epoch_size) {
-        epochs = realloc(v->epochs, size * sizeof *epochs);
-        if (epochs == NULL)
-            return EPOCHS_MAX;
-        v->epochs = epochs;
-        v->epoch_size = size;
-    }
+    if (!ARRAY_RESERVE(v->epochs, v->epoch_count, v->epoch_size))
+        return EPOCHS_MAX;
     v->epochs[v->epoch_count] = epoch;
     return v->epoch_count++;
 }
@@ -348,6 +347,7 @@ static int64_t entry_value(const struct packed_vote *entry)
 
 static struct vote unpack_vote(const struct voters *v, const struct packed_vote *entry)
 {
+    assert(entry->epoch < v->epoch_count);
     return (struct vote){.voter = entry->voter,
                          .origin = entry->origin,
                          .key = entry->choice != NULL ? entry->choice->name : NULL,
@@ -357,16 +357,16 @@ static struct vote unpack_vote(const struct voters *v, const struct packed_vote 
                          .value = entry_value(entry),
                          .epoch = v->epochs[entry->epoch],
                          .final = entry->final,
-                         .out = entry->superseded};
+                         .superseded = entry->superseded};
 }
 
 static void encode_vote(const struct vote *vote, struct writer *w)
 {
     write_bytes(w, vote->voter.byte, sizeof vote->voter.byte);
     write_u64(w, vote->origin);
-    write_u8(w,
-             (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
-                       (vote->final ? BIT_FINAL : 0) | (vote->out ? BIT_SUPERSEDED : 0)));
+    write_u8(w, (uint8_t)((vote->key != NULL ? BIT_COUNTED : 0) |
+                          (vote->final ? BIT_FINAL : 0) |
+                          (vote->superseded ? BIT_SUPERSEDED : 0)));
     if (vote->final || vote->key != NULL)
         write_svarint(w, vote->number);
     if (vote->key == NULL)
@@ -475,6 +475,7 @@ static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *v
 
     if (page == NULL || epoch == EPOCHS_MAX)
         return NULL;
+    assert(page->refs == 1 && page->count < page->size);
     entry = &page->vote[lower_bound(page, voter, origin)];
     if (entry < page->vote + page->count && compare_vote(entry, voter, origin) == 0)
         return entry;
@@ -491,8 +492,8 @@ static struct packed_vote *get_or_add_entry(struct voters *v, const struct id *v
 static struct vote_change diff_votes(const struct vote *before, const struct vote *after)
 {
     if (before->key != NULL && after->key != NULL && before->origin == after->origin)
-        return (struct vote_change){.less.key = NULL};
-    return (struct vote_change){.less = *before, .more = *after};
+        return (struct vote_change){.revoked.key = NULL};
+    return (struct vote_change){.revoked = *before, .restored = *after};
 }
 
 /* Returns the interned name of the vote's counter, or NULL if out of memory. */
@@ -523,6 +524,7 @@ static bool set_count(struct voters *v, struct packed_vote *entry,
     const struct choice *choice = intern_choice(v, vote);
     size_t epoch = epoch_index(v, vote->epoch);
 
+    assert(entry->choice == NULL); /* An entry gets its count only once. */
     if (choice == NULL || epoch == EPOCHS_MAX)
         return false;
     entry->choice = choice;
@@ -543,7 +545,7 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
     struct vote after;
     bool counted;
 
-    *change = (struct vote_change){.less = *vote};
+    *change = (struct vote_change){.revoked = *vote};
     /* Out of memory, or this stream has already counted the voter. */
     if (entry == NULL || entry->choice != NULL)
         return entry != NULL;
@@ -552,12 +554,12 @@ bool voters_add(struct voters *v, const struct vote *vote, struct vote_change *c
     digest_vote(v, entry, false);
     after = valid_vote(v, &vote->voter);
     if (after.key != NULL && after.origin == vote->origin)
-        change->less = before;
+        change->revoked = before;
     return counted;
 }
 
-bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
-                const struct first *first, struct vote_change *change)
+bool voters_supersede(struct voters *v, const struct id *voter, uint64_t origin,
+                      const struct first_number *first, struct vote_change *change)
 {
     const struct vote before = valid_vote(v, voter);
     struct packed_vote *entry = get_or_add_entry(v, voter, origin);
@@ -576,8 +578,8 @@ bool voters_out(struct voters *v, const struct id *voter, uint64_t origin,
     return true;
 }
 
-bool voters_number(struct voters *v, const struct id *voter, uint64_t origin,
-                   int64_t number, struct vote_change *change)
+bool voters_set_number(struct voters *v, const struct id *voter, uint64_t origin,
+                       int64_t number, struct vote_change *change)
 {
     const struct vote before = valid_vote(v, voter);
     struct packed_vote *entry = get_or_add_entry(v, voter, origin);
@@ -681,7 +683,7 @@ void voters_snapshot_begin(struct voters *v)
 {
     const size_t slots = (size_t)1 << v->bits;
 
-    assert(v->snapshot.pages == NULL);
+    assert(v->snapshot.pages == NULL && v->spare != NULL);
     v->snapshot.pages = v->spare;
     v->spare = NULL;
     for (size_t i = 0; i < slots; i += slots_of_page(v, i)) {
@@ -702,6 +704,7 @@ static size_t encode_page(struct voters *v, struct writer *w, size_t votes)
     struct page *page = v->snapshot.pages[v->snapshot.next];
     size_t encoded = 0;
 
+    assert(v->snapshot.vote <= page->count);
     for (; v->snapshot.vote < page->count && encoded < votes; encoded++) {
         const struct vote vote = unpack_vote(v, &page->vote[v->snapshot.vote++]);
 
@@ -745,6 +748,7 @@ bool voters_snapshot_step(struct voters *v, struct writer *w, size_t votes)
 
 enum err voters_decode_begin(struct voters *v, struct reader *r)
 {
+    assert(v->count == 0);
     v->decoding.left = read_varint(r);
     return r->bad || v->decoding.left > r->left / VOTE_MIN ? ERR_MALFORMED : ERR_OK;
 }
@@ -770,7 +774,7 @@ static enum err decode_vote(struct vote *vote, struct reader *r)
     vote->origin = read_u64(r);
     bits = read_u8(r);
     vote->final = (bits & BIT_FINAL) != 0;
-    vote->out = (bits & BIT_SUPERSEDED) != 0;
+    vote->superseded = (bits & BIT_SUPERSEDED) != 0;
     if (r->bad || bits == 0 || bits >= BITS_END)
         return ERR_MALFORMED;
     if ((bits & (BIT_COUNTED | BIT_FINAL)) != 0)
@@ -788,7 +792,7 @@ static enum err insert_decoded(struct voters *v, const struct vote *vote)
         return ERR_MEMORY;
     entry->number = vote->number;
     entry->final = vote->final;
-    entry->superseded = vote->out;
+    entry->superseded = vote->superseded;
     digest_vote(v, entry, false);
     return ERR_OK;
 }

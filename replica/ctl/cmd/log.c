@@ -33,9 +33,9 @@ static void print_line(const struct history_count *count)
 
     ctl_format_clock(count->block->stamp_ms, when);
     snprintf(amount, sizeof amount, "%+" PRId64, op->value);
-    printf("%s %-8s %-16.*s %6s %9" PRId64 " %-5s ", when, history_node(count, node),
-           op->key_len, op->key, history_op(op) != NULL ? history_op(op) : amount,
-           number.value,
+    printf("%s %-8s %-16.*s %6s %9" PRId64 " %-5s ", when, history_node_name(count, node),
+           op->key_len, op->key,
+           history_op_name(op) != NULL ? history_op_name(op) : amount, number.value,
            strcmp(number.status, "PROVISIONAL") == 0 ? "PROV." : number.status);
     ctl_print_text(op->text, op->text_len);
     putchar('\n');
@@ -44,10 +44,10 @@ static void print_line(const struct history_count *count)
 static void print_json(const struct printing *p, const struct history_count *count)
 {
     json_t *json = history_json(count);
-    char place[HISTORY_PLACE_SIZE];
+    char place[HISTORY_POSITION_SIZE];
 
     if (json != NULL && p->places && count->last) {
-        history_place_format(&count->after, place);
+        history_position_format(&count->after, place);
         json_object_set_new(json, "position", json_string(place));
     }
     ctl_print_json_new(json);
@@ -101,7 +101,7 @@ static bool note_place(void *arg, const struct history_count *count)
     struct last *last = arg;
 
     last->ring[last->seen++ % last->size] =
-        (struct place){count->before, !last->history->begun, count->index};
+        (struct place){count->before, !last->history->has_position, count->index};
     return !interrupt_seen();
 }
 
@@ -113,27 +113,27 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
     enum ctl_exit code;
 
     if (n > LAST_MAX)
-        return ctl_usage("--limit: expected at most %d", LAST_MAX);
+        return ctl_usage_error("--limit: expected at most %d", LAST_MAX);
     last.ring = calloc(n, sizeof *last.ring);
     if (last.ring == NULL) {
         ctl_complain("out of memory");
-        return CTL_NOT_FINE;
+        return CTL_FAILED;
     }
-    h->recent = 1;
+    h->max_segments = 1;
     do {
         last.seen = 0;
         h->at = (struct wal_mark){0};
-        h->begun = h->learned = false;
-        h->reads_twice = true;
+        h->has_position = h->validated = false;
+        h->keep_files_open = true;
         code = history_read(h, note_place, &last);
-        h->recent *= RECENT_MORE;
-    } while (code == CTL_FINE && last.seen < n && h->cut && !interrupt_seen());
-    h->recent = 0;
-    if (code == CTL_FINE && last.seen > 0) {
+        h->max_segments *= RECENT_MORE;
+    } while (code == CTL_OK && last.seen < n && h->has_older && !interrupt_seen());
+    h->max_segments = 0;
+    if (code == CTL_OK && last.seen > 0) {
         place = &last.ring[last.seen > n ? last.seen % n : 0];
         *skip = place->index;
         h->at = place->before;
-        h->begun = !place->first;
+        h->has_position = !place->first;
     }
     free(last.ring);
     return code;
@@ -143,71 +143,71 @@ static enum ctl_exit seek_last(struct history *h, uint64_t n, uint64_t *skip)
 
 static enum ctl_exit follow(struct history *h, struct printing *p)
 {
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (!h->ctl->node.running) {
         ctl_complain("the node is not running, so --follow has nothing to wait for");
         code = CTL_UNREACHABLE;
     }
-    while (code == CTL_FINE && !interrupt_seen() && fflush(stdout) == 0 &&
+    while (code == CTL_OK && !interrupt_seen() && fflush(stdout) == 0 &&
            !ctl_out_broken()) {
         poll(NULL, 0, FOLLOW_MS);
         code = history_read(h, print_count, p);
     }
     fflush(stdout);
-    if (h->begun)
-        history_place_tell(&h->at);
+    if (h->has_position)
+        history_print_resume_hint(&h->at);
     return code;
 }
 
 static enum ctl_exit list(struct history *h, uint64_t limit, bool following)
 {
     struct printing p = {.ctl = h->ctl, .places = following, .left = UINT64_MAX};
-    enum ctl_exit code = CTL_FINE;
+    enum ctl_exit code = CTL_OK;
 
     if (limit != UINT64_MAX)
         code = seek_last(h, limit, &p.skip);
     /* What has come since the last N were looked for is not among them. */
     if (!following)
         p.left = limit;
-    if (code != CTL_FINE)
+    if (code != CTL_OK)
         return code;
     print_head(h->ctl);
     h->finals = true;
     code = history_read(h, print_count, &p);
-    return code == CTL_FINE && following ? follow(h, &p) : code;
+    return code == CTL_OK && following ? follow(h, &p) : code;
 }
 
 static enum ctl_exit log_run(struct ctl *ctl)
 {
-    const char *from = ctl->words->option[CTL_OPT_FROM];
-    bool following = ctl->words->option[CTL_OPT_FOLLOW] != NULL;
-    struct history history = {.ctl = ctl, .past = true};
+    const char *from = ctl->cmdline->option[CTL_OPT_FROM];
+    bool following = ctl->cmdline->option[CTL_OPT_FOLLOW] != NULL;
+    struct history history = {.ctl = ctl, .use_archive = true};
     uint64_t limit;
     enum ctl_exit code;
 
-    if (!ctl_limit(ctl, &limit) || !history_filter_read(ctl, &history.filter))
+    if (!ctl_parse_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
-    if (following && history.filter.to)
-        return ctl_usage(
+    if (following && history.filter.has_until)
+        return ctl_usage_error(
             "--follow does not end, and --until sets an end: give one of them");
-    if (from != NULL && !history_place_read(from, &history.at))
-        return ctl_usage("--from %.64s: expected a place that --follow has printed",
-                         from);
-    history.begun = from != NULL;
+    if (from != NULL && !history_position_parse(from, &history.at))
+        return ctl_usage_error("--from %.64s: expected a place that --follow has printed",
+                               from);
+    history.has_position = from != NULL;
     if (following)
-        interrupt_catch_in_calls();
+        interrupt_catch_no_restart();
     code = history_open(&history);
-    if (code == CTL_FINE)
+    if (code == CTL_OK)
         code = list(&history, limit, following);
     history_close(&history);
-    return history_end(&history, code);
+    return history_exit_code(&history, code);
 }
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .line = "every count: when, where, and which number was said",
-    .text =
+    .summary = "every count: when, where, and which number was said",
+    .description =
         "The numbers are FINAL or PROV., which is PROVISIONAL: other nodes may have said\n"
         "the same. TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
         "ten minutes ago; man tallyctl has more ways. --limit gives the last N. --follow\n"

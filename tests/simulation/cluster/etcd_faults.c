@@ -40,7 +40,7 @@ struct sim_etcd {
 /* ---- the way to it ---- */
 
 static uint64_t on_answer(void *arg, uint64_t asker, uint64_t number,
-                          const struct kv_answer *answer)
+                          const struct kv_response *answer)
 {
     struct sim_etcd *e = arg;
     struct member *m = member_of_run(e->cluster, asker);
@@ -142,14 +142,14 @@ struct store *sim_etcd_store(const struct sim_etcd *e)
 
 void sim_etcd_configure(struct member *m)
 {
-    const struct kv_answer unknown = {.outcome = KV_UNKNOWN};
+    const struct kv_response unknown = {.outcome = KV_UNKNOWN};
     struct core *core = node_core(m->process);
 
     if (m->cluster->etcd == NULL)
         return;
     m->asked++;
     core_etcd_response(core, &unknown);
-    core_set_store(core, m->without_etcd ? NULL : "/tally");
+    core_set_etcd_prefix(core, m->without_etcd ? NULL : "/tally");
     core_set_number_wait(core, (uint32_t)m->cluster->plan.number_wait_ms,
                          m->cluster->plan.late_fails);
 }
@@ -158,14 +158,14 @@ uint64_t sim_etcd_ask(struct member *m)
 {
     struct sim_etcd *e = m->cluster->etcd;
     struct node_time now = member_time(m);
-    struct core_figures figures;
+    struct core_stats figures;
     struct kv_request request;
     uint64_t due;
 
     if (e == NULL)
         return UINT64_MAX;
-    if (node_submit(m->process, now, &request)) {
-        core_figures(node_core(m->process), &figures);
+    if (node_etcd_request(m->process, now, &request)) {
+        core_stats(node_core(m->process), &figures);
         trace(TRACE_ASKS, request.txn.compare_count, figures.epoch);
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
         store_net_ask(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
@@ -195,11 +195,11 @@ static void back_up(struct sim_etcd *e)
 static void declare(struct sim_etcd *e)
 {
     static const char all[] = "/tally/";
-    const struct kv_op get = {.kind = KV_GET_ALL, .key = {all, strlen(all)}};
+    const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     struct kv_request request = {.kind = KV_TXN, .txn = {.then = &get, .then_count = 1}};
-    const struct kv_answer *answer = store_ask(e->store, &request);
+    const struct kv_response *answer = store_ask(e->store, &request);
     char key[REGISTER_KEY_MAX];
-    struct kv_op remove = {.kind = KV_DELETE_ALL};
+    struct kv_op remove = {.kind = KV_DELETE_PREFIX};
 
     for (size_t i = 0; i < answer->results[0].count; i++) {
         const struct kv_bytes *found = &answer->results[0].pairs[i].key;
@@ -280,13 +280,13 @@ static void operate(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
     struct member *m = c->member[rng_below(&e->rng, c->plan.nodes)];
-    struct core_figures figures;
+    struct core_stats figures;
     bool doubts;
 
     if (!member_runs(m) || m->paused_until_ms > c->now_ms)
         return;
-    core_figures(node_core(m->process), &figures);
-    doubts = giver_row(figures.giver)->doubts;
+    core_stats(node_core(m->process), &figures);
+    doubts = giver_row(figures.giver)->needs_new_epoch;
     if (doubts && !e->lost && !e->members.differed)
         broken("%s doubts an etcd that has lost nothing (%s)", m->name,
                giver_row(figures.giver)->name);
@@ -389,12 +389,12 @@ static void of_members(struct sim_etcd *e, uint64_t kind)
 /* What `tallyctl status` has to say of each node before a member is replaced. Else it may be that no node notes the members. */
 static bool all_well(const struct cluster *c)
 {
-    struct core_figures figures = {.giver = GIVER_ETCD};
+    struct core_stats figures = {.giver = GIVER_ETCD};
 
     for (unsigned i = 0; i < c->plan.nodes && figures.giver == GIVER_ETCD; i++) {
         if (!member_runs(c->member[i]))
             return false;
-        core_figures(node_core(c->member[i]->process), &figures);
+        core_stats(node_core(c->member[i]->process), &figures);
     }
     return figures.giver == GIVER_ETCD;
 }

@@ -197,15 +197,16 @@ static void configure(struct member *m, struct node_config *config)
 {
     const struct cluster_plan *plan = &m->cluster->plan;
 
-    *config = (struct node_config){.disk = simdisk_interface(m->disk),
-                                   .segment_bytes = WAL_SEGMENT_MIN,
-                                   .checkpoint_bytes = plan->checkpoint_bytes,
-                                   .checkpoint_ms = plan->checkpoint_ms,
-                                   .keep = {.bytes = plan->keep_bytes, .ms = UINT64_MAX},
-                                   .slice = plan->slice,
-                                   .reply = on_reply,
-                                   .reply_arg = m,
-                                   .random = draw};
+    *config = (struct node_config){
+        .disk = simdisk_interface(m->disk),
+        .segment_bytes = WAL_SEGMENT_MIN,
+        .checkpoint_bytes = plan->checkpoint_bytes,
+        .checkpoint_ms = plan->checkpoint_ms,
+        .keep = {.max_bytes = plan->keep_bytes, .max_age_ms = UINT64_MAX},
+        .slice = plan->slice,
+        .reply = on_reply,
+        .reply_arg = m,
+        .random = draw};
     config->core.crypto = m->cluster->crypto;
     config->core.key = m->cluster->keys[m->node];
     snprintf(config->core.node_name, sizeof config->core.node_name, "node-%u", m->node);
@@ -262,9 +263,9 @@ static void open_peers(struct member *m)
 static bool goes_on(const struct member *m)
 {
     const struct position last = node_position(m->process);
-    struct core_figures figures;
+    struct core_stats figures;
 
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     return id_equal(&last.stream, &figures.stream);
 }
 
@@ -276,7 +277,7 @@ static void know(const struct member *m)
 
     if (own->end.position.number == m->knew.number &&
         id_equal(&own->end.position.stream, &m->knew.stream))
-        core_heard(core, &own->end);
+        core_receive_have_item(core, &own->end);
 }
 
 static enum err open_resumed(struct member *m, const struct node_config *config)
@@ -298,7 +299,7 @@ static enum err open_resumed(struct member *m, const struct node_config *config)
 
 static enum err open_node(struct member *m, const struct node_config *config)
 {
-    struct core_figures figures;
+    struct core_stats figures;
     enum err err = m->resume ? open_resumed(m, config)
                              : node_open(config, member_time(m), &m->process);
 
@@ -306,7 +307,7 @@ static enum err open_node(struct member *m, const struct node_config *config)
         m->process = NULL;
         return err;
     }
-    core_figures(node_core(m->process), &figures);
+    core_stats(node_core(m->process), &figures);
     m->stream = figures.stream;
     if (m->resume)
         archive_may_fork(m->cluster->archive, &m->stream);
@@ -647,7 +648,7 @@ void member_made(struct member *m)
     m->goes_over = false;
 }
 
-void member_told(struct member *m, const struct kv_answer *answer)
+void member_told(struct member *m, const struct kv_response *answer)
 {
     simdisk_took_none(m->disk);
     /* What was put off comes before the notes. */

@@ -51,7 +51,7 @@ static int connect_to(const struct addrinfo *ai, const char *from)
 
     if (fd < 0)
         return -1;
-    packets_limit(fd);
+    tcp_mss_clamp(fd);
     if (setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &send_timeout, sizeof send_timeout) ==
             0 &&
         setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &recv_timeout, sizeof recv_timeout) ==
@@ -78,18 +78,18 @@ static void socket_host(int fd, bool local, char host[ROSTER_ADDRESS_SIZE])
 
 static void print_connect_error(const char *address, const char *host, int error)
 {
-    char advice[FIREWALL_TEXT_SIZE];
+    char advice[FIREWALL_HINTS_SIZE];
 
     ctl_complain(
         "%s does not answer on port %u (%s): does tallyd run there, and is a firewall "
         "in between?",
         host, roster_port(address, PORT_PEERS), strerror(error));
-    firewall_advice(host, address, advice);
+    firewall_hints_format(host, address, advice);
     fprintf(stderr, "If a firewall is, then %s\n", advice);
 }
 
-int cluster_connect(const char *address, const char *from,
-                    char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
+int ctl_cluster_connect(const char *address, const char *from,
+                        char remote[ROSTER_ADDRESS_SIZE], char local[ROSTER_ADDRESS_SIZE])
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
                                    .ai_flags = AI_NUMERICSERV};
@@ -113,7 +113,7 @@ int cluster_connect(const char *address, const char *from,
         return -1;
     socket_host(fd, false, host);
     socket_host(fd, true, local);
-    if (roster_address(host, roster_port(address, PORT_PEERS), remote))
+    if (roster_format_address(host, roster_port(address, PORT_PEERS), remote))
         return fd;
     ctl_complain("%s is no address that all nodes can use: give that node's with "
                  "tallyctl cluster invite --address",
@@ -128,7 +128,7 @@ struct session {
     int fd;
     struct link *link;
     uint64_t deadline_ms;
-    uint8_t bytes[CONNECTION_HEAD + LINK_OVERHEAD + ADMISSION_MAX];
+    uint8_t bytes[CONNECTION_HEADER_SIZE + LINK_OVERHEAD + JOIN_RESPONSE_MAX];
 };
 
 /* Receives exactly `len` bytes.
@@ -161,19 +161,20 @@ static enum err receive(struct session *s, size_t *len)
 }
 
 /* Sends an encrypted message of `len` bytes. The caller has put it at c->bytes +
- * CONNECTION_HEAD, leaving space for the length prefix. */
+ * CONNECTION_HEADER_SIZE, leaving space for the length prefix. */
 static bool send_sealed(struct session *s, size_t len)
 {
     const uint64_t prefix = htobe64(len);
 
     memcpy(s->bytes, &prefix, sizeof prefix);
-    return send(s->fd, s->bytes, CONNECTION_HEAD + len, MSG_NOSIGNAL) ==
-           (ssize_t)(CONNECTION_HEAD + len);
+    return send(s->fd, s->bytes, CONNECTION_HEADER_SIZE + len, MSG_NOSIGNAL) ==
+           (ssize_t)(CONNECTION_HEADER_SIZE + len);
 }
 
 static bool exchange_greetings(struct session *s)
 {
-    uint8_t greeting[CONNECTION_GREETING] = {0, 'S', 'P', 0, 0, CONNECTION_PUSH, 0, 0};
+    uint8_t greeting[CONNECTION_GREETING_SIZE] = {0, 'S', 'P', 0, 0, CONNECTION_PUSH,
+                                                  0, 0};
 
     return send(s->fd, greeting, sizeof greeting, MSG_NOSIGNAL) == sizeof greeting &&
            receive_bytes(s, greeting, sizeof greeting, false) == ERR_OK &&
@@ -184,9 +185,9 @@ static bool exchange_greetings(struct session *s)
  * arrives.
  * Errors: ERR_IO if no response arrives, and those of join_msg_read_response() */
 static enum err exchange_join(struct session *s, const uint8_t *request, size_t len,
-                              struct admission *response)
+                              struct join_response *response)
 {
-    uint8_t *out = s->bytes + CONNECTION_HEAD;
+    uint8_t *out = s->bytes + CONNECTION_HEADER_SIZE;
     enum err err = ERR_AGAIN;
 
     while (err != ERR_IO) {
@@ -206,13 +207,14 @@ static enum err exchange_join(struct session *s, const uint8_t *request, size_t 
             link_open(s->link, s->bytes, got, &fresh, clock_mono_ms(), &message) ==
                 LINK_TAKEN &&
             message.type == LINK_ANSWER)
-            return admission_read(message.payload, message.len, response);
+            return join_msg_read_response(message.payload, message.len, response);
     }
     return err;
 }
 
-bool cluster_apply(int fd, const struct invitation_word *token, const uint8_t *request,
-                   size_t len, struct admission *response)
+bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
+                              const uint8_t *request, size_t len,
+                              struct join_response *response)
 {
     struct session s = {.fd = fd,
                         .deadline_ms = clock_mono_ms() + TIMEOUT_S * UINT64_C(1000)};

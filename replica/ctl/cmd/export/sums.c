@@ -12,9 +12,9 @@ const char *const sums_names[] = {"hour", "day", "counter", "node"};
 
 /* ---- parsing --by ---- */
 
-static bool groups_by(const struct sums *sums, enum sums_by by)
+static bool groups_by(const struct sums *sums, enum sums_dimension by)
 {
-    for (size_t i = 0; i < sums->ways; i++)
+    for (size_t i = 0; i < sums->dimensions; i++)
         if (sums->by[i] == by)
             return true;
     return false;
@@ -22,18 +22,18 @@ static bool groups_by(const struct sums *sums, enum sums_by by)
 
 static bool add_dimension(struct sums *sums, const char *word, size_t len)
 {
-    enum sums_by by = SUMS_HOUR;
+    enum sums_dimension by = SUMS_HOUR;
 
-    while (by < SUMS_WAYS &&
+    while (by < SUMS_DIMENSIONS &&
            (strlen(sums_names[by]) != len || memcmp(sums_names[by], word, len) != 0))
         by++;
-    if (by == SUMS_WAYS || groups_by(sums, by))
+    if (by == SUMS_DIMENSIONS || groups_by(sums, by))
         return false;
-    sums->by[sums->ways++] = by;
+    sums->by[sums->dimensions++] = by;
     return true;
 }
 
-bool sums_read(const char *text, struct sums *sums)
+bool sums_parse_by(const char *text, struct sums *sums)
 {
     for (;;) {
         size_t len = strcspn(text, ",");
@@ -83,7 +83,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     struct sum_key key;
     struct sum *sum;
 
-    if (!op_counts(op) && op->kind != OP_REPEATED)
+    if (!op_is_count(op) && op->kind != OP_REPEATED)
         return true;
     memset(&key, 0, sizeof key); /* The hash table compares padding bytes too. */
     if (groups_by(sums, SUMS_HOUR) || groups_by(sums, SUMS_DAY))
@@ -93,7 +93,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     if (groups_by(sums, SUMS_NODE)) {
         char name[NODE_NAME_MAX + 1] = "";
 
-        snprintf(key.node, sizeof key.node, "%s", history_node(count, name));
+        snprintf(key.node, sizeof key.node, "%s", history_node_name(count, name));
     }
     sum = find_or_add_sum(sums, &key);
     if (sum == NULL)
@@ -101,7 +101,7 @@ bool sums_add(struct sums *sums, const struct history_count *count)
     if (history_is_correction(op)) {
         sum->corrections += op_amount(op);
     } else {
-        sum->counts += op_counts(op) ? 1 : -1;
+        sum->counts += op_is_count(op) ? 1 : -1;
         sum->amount += op_amount(op);
     }
     return true;
@@ -116,7 +116,7 @@ static int compare(const struct sum *a, const struct sum *b)
 {
     int order = 0;
 
-    for (size_t i = 0; i < sort_context->ways && order == 0; i++)
+    for (size_t i = 0; i < sort_context->dimensions && order == 0; i++)
         switch (sort_context->by[i]) {
         case SUMS_COUNTER:
             order = strcmp(a->key.counter, b->key.counter);

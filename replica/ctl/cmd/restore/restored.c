@@ -91,10 +91,10 @@ static enum err maintain(struct writing *s, bool (*again)(const struct node *nod
 static enum err list_names(struct writing *s, const char *pattern)
 {
     struct core *core = node_core(s->node);
-    const struct item *item = core_counter_from(core, "", 0, false);
-    struct core_figures figures;
+    const struct item *item = core_seek_counter(core, "", 0, false);
+    struct core_stats figures;
 
-    core_figures(core, &figures);
+    core_stats(core, &figures);
     s->names = calloc(figures.items + 1, sizeof *s->names);
     if (s->names == NULL)
         return ERR_MEMORY;
@@ -154,12 +154,12 @@ static enum err run(struct writing *s, const struct restored *r)
 {
     enum err err = open_node(s, r);
 
-    if (err == ERR_OK && r->former != NULL)
-        err = inherit_voters(s, r->former);
-    if (err == ERR_OK && r->numbers > 0)
+    if (err == ERR_OK && r->former_key != NULL)
+        err = inherit_voters(s, r->former_key);
+    if (err == ERR_OK && r->skip > 0)
         err = list_names(s, r->pattern);
     if (err == ERR_OK)
-        err = correct_all(s, r->numbers);
+        err = correct_all(s, r->skip);
     return err == ERR_OK ? maintain(s, node_busy) : err;
 }
 

@@ -96,10 +96,11 @@ static int64_t saturating_sub(int64_t a, int64_t b)
  * equals `to`. */
 static struct move move_of(const struct op *op)
 {
-    struct note assignment;
+    struct assignment assignment;
 
     if ((op->kind != OP_NUMBERED && op->kind != OP_UNNUMBERED) ||
-        note_read(&op->id, op->value, op->text, op->text_len, &assignment) != ERR_OK)
+        assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+            ERR_OK)
         return (struct move){0};
     if (op->kind == OP_NUMBERED)
         return (struct move){saturating_sub(assignment.last, assignment.amount),
@@ -138,12 +139,12 @@ static bool add_move(struct scan *scan, const struct block *block, const struct 
     const struct counter *counter;
 
     (void)block;
-    if (op_counts(op) && op->value < 0)
+    if (op_is_count(op) && op->value < 0)
         scan->report->taken_back += (uint64_t)-op->value;
     if (move.from == move.to)
         return true;
     if (move.from < move.to)
-        scan->report->numbers += (uint64_t)move.to - (uint64_t)move.from;
+        scan->report->checked += (uint64_t)move.to - (uint64_t)move.from;
     counter = find_or_add_counter(scan, op);
     return counter != NULL && ranges_add(&scan->issued, counter->id, move.from, move.to);
 }
@@ -155,7 +156,7 @@ static bool find_duplicate(struct scan *scan)
     struct duplicates *report = scan->report;
     uint64_t id;
 
-    report->found = ranges_find_double(&scan->issued, &id, &report->number);
+    report->found = ranges_find_duplicate(&scan->issued, &id, &report->number);
     for (const struct counter *c = scan->counters; c != NULL && report->found;
          c = c->hh.next)
         if (c->id == id)
@@ -186,10 +187,10 @@ static bool track_issuers(struct scan *scan, const struct block *block,
         memcmp(report->counter, op->key, op->key_len) != 0)
         return true;
     if (move.from < report->number && report->number <= move.to) {
-        report->by[0] = report->by[1];
-        report->by[1] = (struct position){block->stream, block->number};
+        report->blocks[0] = report->blocks[1];
+        report->blocks[1] = (struct position){block->stream, block->number};
     } else if (move.to < report->number && report->number <= move.from) {
-        report->by[1] = report->by[0];
+        report->blocks[1] = report->blocks[0];
     }
     return true;
 }

@@ -21,8 +21,8 @@ static void replace_node_key(struct roster *roster, const struct public_key *old
     roster_put(roster, &after);
 }
 
-enum err backup_copy_nodes(const char *dir, const struct public_key *key,
-                           const struct place *to)
+enum err backup_copy_roster(const char *dir, const struct public_key *key,
+                            const struct place *to)
 {
     char path[PATH_MAX + sizeof ROSTER_FILE], text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
@@ -31,7 +31,7 @@ enum err backup_copy_nodes(const char *dir, const struct public_key *key,
     enum err err;
 
     snprintf(path, sizeof path, "%s/" ROSTER_FILE, dir);
-    err = files_read_roster(path, &roster, &self);
+    err = cluster_files_read_roster(path, &roster, &self);
     if (err == ERR_NOT_FOUND)
         return ERR_OK;
     if (err != ERR_OK) {

@@ -1,8 +1,8 @@
-/* replica/control/components.h: The control requests (control.h) derived from components:
+/* replica/control/component_requests.h: The control requests (control.h) derived from components:
  * one for each verb, and one that lists a component's keys. Counters have their own
  * requests. */
-#ifndef REPLICA_CONTROL_COMPONENTS_H
-#define REPLICA_CONTROL_COMPONENTS_H
+#ifndef REPLICA_CONTROL_COMPONENT_REQUESTS_H
+#define REPLICA_CONTROL_COMPONENT_REQUESTS_H
 #include "common/request/msg.h"
 
 struct control_request;
@@ -12,6 +12,7 @@ struct control_request;
 bool control_component_request(const char *name, struct control_request *request);
 /* Formats the JSON response to a verb that writes. The caller frees it. Returns NULL if
  * out of memory. */
-char *control_component_reply(uint8_t verb, const struct msg_response *response);
+char *control_component_format_response(uint8_t verb,
+                                        const struct msg_response *response);
 
 #endif

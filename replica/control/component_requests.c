@@ -1,4 +1,4 @@
-#include "replica/control/components.h"
+#include "replica/control/component_requests.h"
 
 #include <sodium.h>
 #include <string.h>
@@ -29,11 +29,11 @@ static json_t *json_text(const struct msg_text *text)
     return json_stringn(utf8, len);
 }
 
-static json_t *json_error_message(const struct verb_row *verb, enum status status)
+static json_t *json_error_message(const struct verb_spec *verb, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        return json_sprintf("nothing was written: %s", verb->denied);
+        return json_sprintf("nothing was written: %s", verb->denied_message);
     case STATUS_UNKNOWN:
         return json_string(
             "it cannot be told yet whether it was written: look, or ask again");
@@ -46,18 +46,18 @@ static json_t *json_error_message(const struct verb_row *verb, enum status statu
     }
 }
 
-static void set_result(json_t *json_response, const struct verb_row *verb,
+static void set_result(json_t *json_response, const struct verb_spec *verb,
                        const struct msg_response *response)
 {
-    if (verb->counts)
+    if (verb->returns_number)
         json_object_set_new(json_response, "number", json_integer(response->number));
     else
         json_object_set_new(json_response, "value", json_text(&response->text));
 }
 
-char *control_component_reply(uint8_t verb, const struct msg_response *response)
+char *control_component_format_response(uint8_t verb, const struct msg_response *response)
 {
-    const struct verb_row *row = component_verb(verb);
+    const struct verb_spec *row = component_verb(verb);
     const bool succeeded = status_has_number(response->status);
     json_t *json = json_pack("{s:s}", "status", status_name(response->status));
     char *text;
@@ -100,8 +100,8 @@ static json_t *invalid_response(const char *message)
 
 static json_t *do_read(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(request_name(json));
-    struct control_given options;
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
+    struct control_options options;
     struct msg_response response;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
@@ -109,8 +109,8 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
     if (!is_allowed(view, CONF_NOTES_READ))
         return forbidden_response(CONF_NOTES_READ);
-    if (!control_given_read(json, verb, &options, error) ||
-        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+    if (!control_options_read(json, verb, &options, error) ||
+        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     core_set_wall(view->core, clock_wall_ms());
     core_read(view->core, &request, &response);
@@ -121,18 +121,18 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
 static json_t *do_write(const struct control_view *view, const json_t *json)
 {
-    const struct verb_row *verb = component_verb_named(request_name(json));
+    const struct verb_spec *verb = component_verb_by_name(request_name(json));
     const struct control_ask *node = &view->about.ask;
-    struct control_given options;
+    struct control_options options;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
     unsigned wait_ms;
 
     if (!is_allowed(view, CONF_NOTES_WRITE))
         return forbidden_response(CONF_NOTES_WRITE);
-    if (!control_given_read(json, verb, &options, error) ||
-        !control_given_wait(json, &wait_ms, error) ||
-        !verb_read(verb, IN_REQUEST, &options.given, &request, error))
+    if (!control_options_read(json, verb, &options, error) ||
+        !control_options_read_wait(json, &wait_ms, error) ||
+        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
         return invalid_response(error);
     if (node->run == NULL)
         return control_error("the node is not running: its files are left as they are");
@@ -176,7 +176,7 @@ static bool read_after(const json_t *json, struct key *key)
 }
 
 /* Returns the length of the name at the start of the item's key. */
-static size_t name_len(const struct listed *item)
+static size_t name_len(const struct listed_key *item)
 {
     const char *end = memchr(item->key, '\0', item->key_len);
 
@@ -195,7 +195,7 @@ static void set_text(json_t *json, const char *member, const struct msg_text *te
         json_object_set_new(json, member, json_text(text));
 }
 
-static json_t *json_listed(const struct listed *item)
+static json_t *json_listed(const struct listed_key *item)
 {
     const size_t len = name_len(item), rest = item->key_len - len;
     const char *of = item->key + len + (rest > 0);
@@ -234,7 +234,7 @@ static bool read_name(const json_t *json, const char **name, struct key *key)
     return true;
 }
 
-static bool matches_name(const struct listed *item, const char *name)
+static bool matches_name(const struct listed_key *item, const char *name)
 {
     const size_t len = name_len(item);
 
@@ -247,7 +247,7 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
     enum { SCAN_MAX = 16 * CONTROL_PAGE_MAX };
     const struct component *component = find_listing(request_name(json));
     json_t *list, *json_response;
-    struct listed item;
+    struct listed_key item;
     size_t scanned = 0;
     bool more = false;
     struct key cursor;
@@ -287,24 +287,24 @@ static json_t *do_list(const struct control_view *view, const json_t *json)
 
 bool control_component_request(const char *name, struct control_request *request)
 {
-    const struct verb_row *verb = component_verb_named(name);
+    const struct verb_spec *verb = component_verb_by_name(name);
     const struct component *component =
         verb != NULL ? component_by_verb(verb->number) : find_listing(name);
 
-    if (component == NULL || (verb != NULL && verb->for_calls))
+    if (component == NULL || (verb != NULL && verb->calls_only))
         return false;
     if (verb == NULL)
         *request =
-            (struct control_request){.answer = do_list, .members = {"after", "name"}};
+            (struct control_request){.handler = do_list, .members = {"after", "name"}};
     else if (!verb->writes)
-        *request = (struct control_request){.answer = do_read};
+        *request = (struct control_request){.handler = do_read};
     else
         *request = (struct control_request){
-            .answer = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
+            .handler = do_write, .members = {"wait", verb->has_value ? "value" : NULL}};
     request->name = name;
     request->verb = verb;
     /* API clients may use only notes, the one component that [programs] has a setting
      * for. */
-    request->for_group = component == &notes_component ? request->answer : NULL;
+    request->group_handler = component == &notes_component ? request->handler : NULL;
     return true;
 }

@@ -1,0 +1,151 @@
+#include "server/call/count_step.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/request/note.h"
+#include "server/call/error.h"
+#include "server/call/interpolate.h"
+#include "server/call/voter.h"
+
+/* A name that contains an empty variable is rejected: "vote-${digit}" was not meant to
+ * count "vote-". */
+bool count_step_expand_name(struct call *call, const char *what,
+                            const struct script_text *text, int64_t unix_s,
+                            char name[NAME_MAX_BYTES], uint8_t *len)
+{
+    struct agi_text quoted = {name, 0};
+    bool has_empty = false;
+    bool fits = interpolate_text(call, text, unix_s, name, NAME_MAX_BYTES, &quoted.len,
+                                 &has_empty) &&
+                interpolate_time(call, unix_s, name, NAME_MAX_BYTES, &quoted.len);
+
+    if (fits && !has_empty && name_valid(name, quoted.len)) {
+        *len = (uint8_t)quoted.len;
+        return true;
+    }
+    if (has_empty && quoted.len == 0)
+        call_error_set(call, "no %s is named", what);
+    else if (!fits)
+        call_error_set(call, "the %s's name '%.*s...' has more than %d bytes", what,
+                       CALL_ERROR_QUOTE(&quoted), NAME_MAX_BYTES);
+    else if (has_empty)
+        call_error_set(call, "the %s's name is '%.*s': a variable in it is empty", what,
+                       CALL_ERROR_QUOTE(&quoted));
+    else
+        call_error_set(call, "'%.*s' is no %s's name: expected letters, digits and ._-",
+                       CALL_ERROR_QUOTE(&quoted), what);
+    return false;
+}
+
+/* Expands an option and parses it into *request. An option that expands to nothing is
+ * treated as absent. */
+static bool expand_option(struct call *call, const struct script_step *step,
+                          enum verb_option option, int64_t unix_s,
+                          struct msg_request *request)
+{
+    char value[32]; /* No valid value is longer. */
+    size_t len;
+    const char *expected;
+    bool has_empty = false,
+         fits = interpolate_text(call, &step->option[option], unix_s, value, sizeof value,
+                                 &len, &has_empty);
+
+    if (len == 0)
+        return true;
+    expected = fits ? verb_parse_option(option, value, len, request)
+                    : verb_options[option].expected;
+    if (expected == NULL)
+        return true;
+    call_error_set_option(call, option, value, len, expected);
+    return false;
+}
+
+/* Expands tag=. This cannot fail: an unusual caller name must not prevent the count. */
+static void expand_tag(const struct call *call, const struct script_text *text,
+                       int64_t unix_s, struct msg_request *request)
+{
+    /* The extra byte lets tag_write() detect that it has to truncate. */
+    char tag[TAG_MAX_BYTES + 1];
+    bool has_empty = false;
+    size_t len;
+
+    interpolate_text(call, text, unix_s, tag, sizeof tag, &len, &has_empty);
+    request->tag_len = tag_write(tag, len, request->tag);
+}
+
+/* Expands of=, the key that selects whose quota is used. Anonymous callers are rejected,
+ * because they would all share one quota. */
+static bool expand_of(struct call *call, const struct script_text *of, int64_t unix_s,
+                      struct msg_request *request)
+{
+    char value[OF_MAX_BYTES + 1]; /* The extra byte detects a key that is too long. */
+    struct voter_text given = {.at = value,
+                               .country = call->limits->country,
+                               .from = interpolate_is_from_caller(call, of)
+                                           ? VOTER_FROM_CALLER
+                                           : VOTER_FROM_USER};
+    const char *expected = "there is no memory left for it";
+    bool has_empty = false;
+
+    if (!interpolate_is_given(call, of))
+        return true;
+    interpolate_text(call, of, unix_s, value, sizeof value, &given.len, &has_empty);
+    if (call->of_key == NULL)
+        call->of_key = malloc(OF_MAX_BYTES);
+    if (call->of_key != NULL)
+        expected = note_parse_key(&given, call->of_key, &request->of.len);
+    request->of.bytes = call->of_key;
+    if (expected == NULL && request->of.len == 0)
+        expected = "a caller without a number has no quota";
+    if (expected != NULL)
+        call_error_set_option(call, VERB_OPTION_OF, value, given.len, expected);
+    return expected == NULL;
+}
+
+static bool check_quota_options(struct call *call, const struct script_step *step,
+                                const struct msg_request *request)
+{
+    for (enum verb_option o = 0;
+         o < VERB_OPTIONS && (request->of.len > 0 || request->for_ms > 0); o++) {
+        if (verb_quota_accepts(o) || !interpolate_is_given(call, &step->option[o]))
+            continue;
+        call_error_set(call, "%s=: %s", verb_options[o].name, verb_error_quota_option);
+        return false;
+    }
+    return true;
+}
+
+bool count_step_build_count(struct call *call, const struct script_step *step,
+                            int64_t unix_s, struct msg_request *request)
+{
+    /* upper bound for wait=: three quarters of answer-time */
+    const unsigned max_wait_ms = call->limits->answer_ms / 4 * 3;
+
+    *request = (struct msg_request){.verb = VERB_COUNT, .amount = 1, .max = -1};
+    if (!count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
+                                &request->name_len) ||
+        !expand_option(call, step, VERB_OPTION_BY, unix_s, request) ||
+        !call_voter_apply_id(call, &step->option[VERB_OPTION_ID], unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_MAX, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_WAIT, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_LATE, unix_s, request) ||
+        !expand_option(call, step, VERB_OPTION_FOR, unix_s, request) ||
+        !expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request) ||
+        !check_quota_options(call, step, request) ||
+        !call_voter_apply_once(call, step, unix_s, request))
+        return false;
+    if (request->wait_ms > max_wait_ms)
+        request->wait_ms = max_wait_ms;
+    expand_tag(call, &step->option[VERB_OPTION_TAG], unix_s, request);
+    return true;
+}
+
+bool count_step_build_get(struct call *call, const struct script_step *step,
+                          int64_t unix_s, struct msg_request *request)
+{
+    *request = (struct msg_request){.verb = VERB_GET};
+    return count_step_expand_name(call, "counter", &step->text, unix_s, request->name,
+                                  &request->name_len) &&
+           expand_of(call, &step->option[VERB_OPTION_OF], unix_s, request);
+}
