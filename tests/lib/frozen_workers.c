@@ -10,32 +10,34 @@ static void put_text_6(struct writer *w, struct msg_text text)
     write_bytes(w, text.bytes, text.len);
 }
 
-static void put_ask_6(struct writer *w, const struct msg_request *a)
+static void put_request_6(struct writer *w, const struct msg_request *request)
 {
-    const bool flags[] = {a->shared,     a->waits,   a->late_provisional,
-                          a->late_fails, a->resent,  a->votes,
-                          a->held,       a->compares};
+    const bool flags[] = {
+        request->shared,     request->waits,   request->late_provisional,
+        request->late_fails, request->resent,  request->votes,
+        request->held,       request->compares};
     unsigned bits = 0;
 
     for (unsigned i = 0; i < sizeof flags / sizeof *flags; i++)
         bits |= (unsigned)flags[i] << i;
-    write_u8(w, a->verb);
-    write_bytes(w, &a->id, 16);
-    write_u64(w, a->correlation_id);
+    write_u8(w, request->verb);
+    write_bytes(w, &request->id, 16);
+    write_u64(w, request->correlation_id);
     write_u16(w, (uint16_t)bits);
-    write_u32(w, (uint32_t)a->amount);
-    write_u64(w, (uint64_t)a->max);
-    write_u64(w, a->for_ms);
-    put_text_6(w, (struct msg_text){a->name, a->name_len});
-    put_text_6(w, a->of);
-    put_text_6(w, a->tag_len > 0 ? (struct msg_text){a->tag, a->tag_len} : a->text);
-    put_text_6(w, a->old);
-    write_bytes(w, &a->heard.stream, 16);
-    write_u64(w, a->heard.number);
-    write_u32(w, a->wait_ms);
-    write_bytes(w, &a->voter, 16);
-    write_u8(w, a->spellings);
-    write_bytes(w, a->spelling, (size_t)16 * a->spellings);
+    write_u32(w, (uint32_t)request->amount);
+    write_u64(w, (uint64_t)request->max);
+    write_u64(w, request->for_ms);
+    put_text_6(w, (struct msg_text){request->name, request->name_len});
+    put_text_6(w, request->of);
+    put_text_6(w, request->tag_len > 0 ? (struct msg_text){request->tag, request->tag_len}
+                                       : request->text);
+    put_text_6(w, request->old);
+    write_bytes(w, &request->heard.stream, 16);
+    write_u64(w, request->heard.number);
+    write_u32(w, request->wait_ms);
+    write_bytes(w, &request->voter, 16);
+    write_u8(w, request->spellings);
+    write_bytes(w, request->spelling, (size_t)16 * request->spellings);
 }
 
 static struct position read_position_6(struct reader *r)
@@ -47,27 +49,27 @@ static struct position read_position_6(struct reader *r)
     return position;
 }
 
-static bool read_answer_6(struct reader *r, struct msg_response *a)
+static bool read_response_6(struct reader *r, struct msg_response *response)
 {
     static const enum status statuses[] = {STATUS_FINAL,       STATUS_PROVISIONAL,
                                            STATUS_UNAVAILABLE, STATUS_UNKNOWN,
                                            STATUS_DENIED,      STATUS_ERROR};
     uint8_t status, flags;
 
-    read_copy(r, &a->id, 16);
-    a->correlation_id = read_u64(r);
+    read_copy(r, &response->id, 16);
+    response->correlation_id = read_u64(r);
     status = read_u8(r);
     flags = read_u8(r);
-    a->number = (int64_t)read_u64(r);
-    a->total = (int64_t)read_u64(r);
-    a->text.len = read_u8(r);
-    a->text.bytes = (const char *)read_bytes(r, a->text.len);
+    response->number = (int64_t)read_u64(r);
+    response->total = (int64_t)read_u64(r);
+    response->text.len = read_u8(r);
+    response->text.bytes = (const char *)read_bytes(r, response->text.len);
     if (r->bad || status < 1 || status > 6 || flags > 7)
         return false;
-    a->status = statuses[status - 1];
-    a->repeat = (flags & 1) != 0;
-    a->closed = (flags & 2) != 0;
-    a->joined = (flags & 4) != 0;
+    response->status = statuses[status - 1];
+    response->repeat = (flags & 1) != 0;
+    response->closed = (flags & 2) != 0;
+    response->joined = (flags & 4) != 0;
     return true;
 }
 
@@ -86,7 +88,7 @@ static void send_6(struct reader *r, struct writer *out)
     for (unsigned i = 0; i < items && type != MSG_HELLO; i++) {
         if (msg_read_request(r, &request) != ERR_OK)
             abort();
-        put_ask_6(out, &request);
+        put_request_6(out, &request);
     }
 }
 
@@ -96,7 +98,7 @@ static bool receive_item_6(enum msg_type type, struct reader *r, struct writer *
     struct position position;
 
     if (type == MSG_RESPONSE) {
-        if (!read_answer_6(r, &response))
+        if (!read_response_6(r, &response))
             return false;
         msg_put_response(out, &response);
         return true;
@@ -113,13 +115,13 @@ static bool receive_item_6(enum msg_type type, struct reader *r, struct writer *
 
 static bool receive_6(struct reader *r, struct writer *out)
 {
-    const unsigned number = read_u16(r), items = read_u16(r);
-    const enum msg_type type = number == 2   ? MSG_WELCOME
-                               : number == 3 ? MSG_POSITION
-                                             : MSG_RESPONSE;
+    const unsigned wire_type = read_u16(r), items = read_u16(r);
+    const enum msg_type type = wire_type == 2   ? MSG_WELCOME
+                               : wire_type == 3 ? MSG_POSITION
+                                                : MSG_RESPONSE;
     struct writer message = writer_of(out->start + out->len, out->size - out->len);
 
-    if (r->bad || (number != 2 && number != 3 && number != 5) || items > 1024)
+    if (r->bad || (wire_type != 2 && wire_type != 3 && wire_type != 5) || items > 1024)
         return false;
     msg_begin(&message, type);
     for (unsigned i = 0; i < items; i++)
@@ -132,7 +134,7 @@ static bool receive_6(struct reader *r, struct writer *out)
 
 /* ---- all versions ---- */
 
-/* Each takes one message. */
+/* Translators, indexed by protocol version. Each call translates one message. */
 static const struct {
     void (*send)(struct reader *r, struct writer *out);
     bool (*receive)(struct reader *r, struct writer *out);

@@ -1,6 +1,10 @@
-/* tests/lib/frozen_workers.h: workers of each version of common/request/msg.h that the state process has to speak. Their code for the wire is
- * frozen here: a new version gets new functions, and those that are there never change. Tests put these translations between
- * today's worker and the state process, which then meets the bytes of that version and its strictness. */
+/* tests/lib/frozen_workers.h: Emulates a worker of every protocol version
+ * (common/request/msg.h) that the state process must support.
+ *
+ * Tests insert these translators between the current worker code and the state process.
+ * The state process then receives exactly the bytes that a worker of that version sends,
+ * and its responses are parsed just as strictly. The wire code is frozen: add functions
+ * for a new version, and never change the format that existing ones produce or accept. */
 #ifndef TESTS_LIB_FROZEN_WORKERS_H
 #define TESTS_LIB_FROZEN_WORKERS_H
 #include <stdbool.h>
@@ -13,11 +17,13 @@ static_assert((int)SPOKEN_OLDEST == (int)MSG_OLDEST &&
                   (int)SPOKEN_NEWEST == (int)MSG_VERSION,
               "each version that is spoken has its frozen copy");
 
-/* bytes[0..len) is one message of today's worker. Write it to `out` as a worker of that version sends it. */
+/* Translates one message from a current worker, bytes[0..len), into the encoding of
+ * protocol `version`, and writes it to `out`. */
 void spoken_send(unsigned version, const void *bytes, size_t len, struct writer *out);
 
-/* bytes[0..len) is what the state process sent to a worker of that version. Write it to `out` as today's worker reads it.
- * Returns false if the worker of that version refuses it. */
+/* Translates the messages in bytes[0..len), which the state process sent to a worker of
+ * protocol `version`, into the current encoding, and writes them to `out`. Returns false
+ * if a worker of that version would reject them. */
 bool spoken_receive(unsigned version, const void *bytes, size_t len, struct writer *out);
 
 #endif

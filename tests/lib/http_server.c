@@ -6,25 +6,25 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { DRIP = 7, FLOOD = 1024 * 1024 };
+enum { DRIP_BYTES = 7, FLOOD_BYTES = 1024 * 1024 };
 
 struct http_client {
     uv_tcp_t tcp;
     uv_timer_t timer;
     struct http_server *server;
-    unsigned open; /* handles */
+    unsigned open_handles; /* libuv handles that are not yet closed */
     char in[HTTP_REQUEST_MAX];
     size_t in_len;
-    char *out; /* what drips */
-    size_t out_at;
+    char *out; /* the response that http_server_respond_slowly() is sending */
+    size_t out_offset;
 };
 
-struct writing {
+struct write_request {
     uv_write_t write;
     char bytes[];
 };
 
-static void must(int error)
+static void check_uv(int error)
 {
     if (error == 0)
         return;
@@ -40,16 +40,16 @@ static void on_written(uv_write_t *write, int status)
 
 static void send_bytes(struct http_client *client, const char *bytes, size_t len)
 {
-    struct writing *writing = malloc(sizeof *writing + len);
-    uv_buf_t buf = uv_buf_init(writing->bytes, (unsigned)len);
+    struct write_request *request = malloc(sizeof *request + len);
+    uv_buf_t buf = uv_buf_init(request->bytes, (unsigned)len);
 
-    memcpy(writing->bytes, bytes, len);
-    writing->write.data = writing;
-    if (uv_write(&writing->write, (uv_stream_t *)&client->tcp, &buf, 1, on_written) != 0)
-        free(writing);
+    memcpy(request->bytes, bytes, len);
+    request->write.data = request;
+    if (uv_write(&request->write, (uv_stream_t *)&client->tcp, &buf, 1, on_written) != 0)
+        free(request);
 }
 
-static char *reply_text(unsigned status, const char *body)
+static char *format_response(unsigned status, const char *body)
 {
     char *text;
 
@@ -61,7 +61,7 @@ static char *reply_text(unsigned status, const char *body)
 
 void http_reply(struct http_client *client, unsigned status, const char *body)
 {
-    char *text = reply_text(status, body);
+    char *text = format_response(status, body);
 
     send_bytes(client, text, strlen(text));
     free(text);
@@ -70,10 +70,11 @@ void http_reply(struct http_client *client, unsigned status, const char *body)
 static void drip(uv_timer_t *timer)
 {
     struct http_client *client = timer->data;
-    size_t left = strlen(client->out + client->out_at), len = left < DRIP ? left : DRIP;
+    size_t left = strlen(client->out + client->out_offset),
+           len = left < DRIP_BYTES ? left : DRIP_BYTES;
 
-    send_bytes(client, client->out + client->out_at, len);
-    client->out_at += len;
+    send_bytes(client, client->out + client->out_offset, len);
+    client->out_offset += len;
     if (len == left)
         uv_timer_stop(timer);
 }
@@ -81,14 +82,14 @@ static void drip(uv_timer_t *timer)
 void http_reply_slowly(struct http_client *client, unsigned status, const char *body)
 {
     free(client->out);
-    client->out = reply_text(status, body);
-    client->out_at = 0;
+    client->out = format_response(status, body);
+    client->out_offset = 0;
     uv_timer_start(&client->timer, drip, 0, 1);
 }
 
 static void flood(uv_write_t *write, int status)
 {
-    static char bytes[FLOOD];
+    static char bytes[FLOOD_BYTES];
     uv_buf_t buf = uv_buf_init(bytes, sizeof bytes);
 
     if (status != 0 || uv_write(write, write->handle, &buf, 1, flood) != 0)
@@ -101,14 +102,14 @@ void http_reply_endlessly(struct http_client *client)
     uv_write_t *write = malloc(sizeof *write);
     uv_buf_t buf = uv_buf_init(head, sizeof head - 1);
 
-    must(uv_write(write, (uv_stream_t *)&client->tcp, &buf, 1, flood));
+    check_uv(uv_write(write, (uv_stream_t *)&client->tcp, &buf, 1, flood));
 }
 
 static void on_closed(uv_handle_t *handle)
 {
     struct http_client *client = handle->data;
 
-    if (--client->open == 0) {
+    if (--client->open_handles == 0) {
         free(client->out);
         free(client);
     }
@@ -122,32 +123,33 @@ void http_hang_up(struct http_client *client)
     uv_close((uv_handle_t *)&client->timer, on_closed);
 }
 
-/* Answer the first request in client->in, if it is whole. Returns its length. */
-static size_t take_request(struct http_client *client)
+/* Passes the first request in client->in to the server's handler. Returns the request's
+ * length, or 0 if it is still incomplete. */
+static size_t handle_request(struct http_client *client)
 {
-    char *end = strstr(client->in, "\r\n\r\n"), *length, after;
-    size_t whole;
+    char *end = strstr(client->in, "\r\n\r\n"), *length, saved;
+    size_t request_len;
 
     if (end == NULL)
         return 0;
     *end = '\0';
     length = strcasestr(client->in, "\r\nContent-Length:");
-    whole =
+    request_len =
         (size_t)(end + 4 - client->in) +
         (length == NULL ? 0 : strtoul(length + strlen("\r\nContent-Length:"), NULL, 10));
-    if (whole > client->in_len) {
+    if (request_len > client->in_len) {
         *end = '\r';
         return 0;
     }
-    after = client->in[whole];
-    client->in[whole] = '\0';
+    saved = client->in[request_len];
+    client->in[request_len] = '\0';
     client->server->requests++;
     client->server->answer(client, &(struct http_request){client->in, end + 4});
-    client->in[whole] = after;
-    return whole;
+    client->in[request_len] = saved;
+    return request_len;
 }
 
-static void on_room(uv_handle_t *handle, size_t wanted, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *buf)
 {
     struct http_client *client = handle->data;
 
@@ -156,10 +158,10 @@ static void on_room(uv_handle_t *handle, size_t wanted, uv_buf_t *buf)
                        (unsigned)(sizeof client->in - 1 - client->in_len));
 }
 
-static void on_bytes(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
+static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 {
     struct http_client *client = stream->data;
-    size_t taken;
+    size_t consumed;
 
     (void)buf;
     if (len < 0) {
@@ -168,9 +170,10 @@ static void on_bytes(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
     }
     client->in_len += (size_t)len;
     client->in[client->in_len] = '\0';
-    while (!uv_is_closing((uv_handle_t *)stream) && (taken = take_request(client)) > 0) {
-        client->in_len -= taken;
-        memmove(client->in, client->in + taken, client->in_len + 1);
+    while (!uv_is_closing((uv_handle_t *)stream) &&
+           (consumed = handle_request(client)) > 0) {
+        client->in_len -= consumed;
+        memmove(client->in, client->in + consumed, client->in_len + 1);
     }
 }
 
@@ -180,35 +183,36 @@ static void on_connection(uv_stream_t *stream, int status)
     socklen_t len = sizeof(int);
     int fd;
 
-    must(status);
+    check_uv(status);
     client->server = stream->data;
     client->server->connections++;
-    client->open = 2;
+    client->open_handles = 2;
     uv_timer_init(stream->loop, &client->timer);
     client->timer.data = client;
-    must(uv_tcp_init(stream->loop, &client->tcp));
+    check_uv(uv_tcp_init(stream->loop, &client->tcp));
     client->tcp.data = client;
-    must(uv_accept(stream, (uv_stream_t *)&client->tcp));
-    must(uv_fileno((uv_handle_t *)&client->tcp, &fd));
+    check_uv(uv_accept(stream, (uv_stream_t *)&client->tcp));
+    check_uv(uv_fileno((uv_handle_t *)&client->tcp, &fd));
     getsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &client->server->segment, &len);
     uv_tcp_nodelay(&client->tcp, 1);
-    must(uv_read_start((uv_stream_t *)&client->tcp, on_room, on_bytes));
-    /* The loop ends when the test has nothing under way. */
+    check_uv(uv_read_start((uv_stream_t *)&client->tcp, on_alloc, on_read));
+    /* An open connection must not keep the event loop running once the code under test is
+     * idle. */
     uv_unref((uv_handle_t *)&client->tcp);
 }
 
-void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *answer)
+void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *handler)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     int len = sizeof address;
 
-    *server = (struct http_server){.answer = answer};
-    must(uv_tcp_init(loop, &server->tcp));
+    *server = (struct http_server){.answer = handler};
+    check_uv(uv_tcp_init(loop, &server->tcp));
     server->tcp.data = server;
-    must(uv_tcp_bind(&server->tcp, (struct sockaddr *)&address, 0));
-    must(uv_listen((uv_stream_t *)&server->tcp, 16, on_connection));
-    must(uv_tcp_getsockname(&server->tcp, (struct sockaddr *)&address, &len));
+    check_uv(uv_tcp_bind(&server->tcp, (struct sockaddr *)&address, 0));
+    check_uv(uv_listen((uv_stream_t *)&server->tcp, 16, on_connection));
+    check_uv(uv_tcp_getsockname(&server->tcp, (struct sockaddr *)&address, &len));
     snprintf(server->url, sizeof server->url, "http://127.0.0.1:%u",
              ntohs(address.sin_port));
     uv_unref((uv_handle_t *)&server->tcp);

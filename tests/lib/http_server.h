@@ -1,19 +1,21 @@
-/* tests/lib/http_server.h: an HTTP server on loopback, in the loop of the test, that answers well or badly. */
+/* tests/lib/http_server.h: A mock HTTP server that listens on loopback and runs in the
+ * test's event loop. It can respond normally, slowly, endlessly or not at all. */
 #ifndef TESTS_LIB_HTTP_SERVER_H
 #define TESTS_LIB_HTTP_SERVER_H
 #include <uv.h>
 
 enum { HTTP_REQUEST_MAX = 64 * 1024 };
 
-/* One connection. */
+/* A client connection that the server has accepted. */
 struct http_client;
 
 struct http_request {
-    const char *head; /* the first line and the headers */
+    const char *head; /* request line and headers */
     const char *body;
 };
 
-/* Answers each request that has come whole, by the functions below, or later, or never. */
+/* Called for each complete request. The handler may respond at once, later or never,
+ * using the http_server_respond*() functions. */
 typedef void http_answer(struct http_client *client, const struct http_request *request);
 
 struct http_server {
@@ -21,18 +23,19 @@ struct http_server {
     http_answer *answer;
     char url[32]; /* "http://127.0.0.1:PORT" */
     unsigned connections, requests;
-    int segment; /* bytes that a packet to the last client carries, at most */
+    int segment; /* TCP maximum segment size of the latest connection, in bytes */
 };
 
-/* The caller keeps the server, until the loop has run once more after http_server_stop(). Ends the test if it cannot. */
-void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *answer);
+/* Starts listening on a free port, and aborts on failure. *server must stay valid until
+ * the loop has run once more after http_server_stop(). */
+void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *handler);
 void http_server_stop(struct http_server *server);
 
-/* A whole reply. */
+/* Sends a complete response at once. */
 void http_reply(struct http_client *client, unsigned status, const char *body);
-/* The same, a few bytes every millisecond. */
+/* Sends a complete response, a few bytes every millisecond. */
 void http_reply_slowly(struct http_client *client, unsigned status, const char *body);
-/* A reply that never ends, as fast as it is taken. */
+/* Sends a response with an endless body, as fast as the client reads it. */
 void http_reply_endlessly(struct http_client *client);
 void http_hang_up(struct http_client *client);
 

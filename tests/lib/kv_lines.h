@@ -1,28 +1,34 @@
-/* tests/lib/kv_lines.h: requests to a store of keys and values, and its answers, as lines of text. So the same lines can be
- * given to a real etcd and to a simulated one, and their answers compared as text.
+/* tests/lib/kv_lines.h: A line-based text format for key-value store requests and
+ * responses. Tests feed the same lines to a real etcd and to the simulated one, and
+ * compare the output.
  *
- * One request a line, words with one blank between them. Numbers are decimal. Keys and values are hex, "-" if empty.
+ * Each request is one line of tokens separated by single spaces. Numbers are decimal.
+ * Keys and values are hex, or "-" if empty.
  *   txn COMPARE... then OP... else OP...
- *     COMPARE  at KEY VERSION          the key was put so often; 0: it does not exist
+ *     COMPARE  at KEY VERSION          the key has this version; 0 if it is absent
  *              is KEY VALUE            the key exists and has this value
- *     OP       put KEY VALUE LEASE     0: no lease
- *              get KEY REVISION        0: as of this transaction
+ *     OP       put KEY VALUE LEASE     LEASE is 0 for no lease
+ *              get KEY REVISION        REVISION is 0 for this transaction's
  *              all KEY REVISION AFTER LIMIT
- *              del KEY                 all keys that begin with KEY
- *   grant SECONDS                      a lease
- *   members                            the store's members
- * LEASE is 1 for the first lease that was granted to this program, 2 for the second. Other numbers name no lease.
+ *                                      get up to LIMIT keys with prefix KEY, after AFTER
+ *              del KEY                 delete all keys with prefix KEY
+ *   grant SECONDS                      grant a lease
+ *   members                            list the store's members
+ * Leases are numbered 1, 2, ... in the order in which they were granted to this program.
+ * Any other number refers to a lease that does not exist.
  *
- * One answer a line:
- *   then REVISION RESULT...            the comparisons held
- *   else REVISION RESULT...            they did not
- *     RESULT   | and for each key found: KEY VALUE CREATED CHANGED VERSION; then "more" if the limit left some out.
- *              Each op has a result. That of a put or del is a "|" alone.
+ * Each response is one line:
+ *   then REVISION RESULT...            all comparisons were true
+ *   else REVISION RESULT...            a comparison was false
  *   lease REVISION LEASE
- *   members MEMBER...                  1 for the first id that this program heard of, 2 for the second; the lowest first
+ *   members MEMBER...
  *   compacted, too-many, lease-gone, refused or unknown
+ * There is one RESULT per op: "|", then KEY VALUE CREATE_REVISION MOD_REVISION VERSION
+ * for each key found, then "more" if LIMIT cut the list short. For put and del it is just
+ * "|". Members are numbered 1, 2, ... in the order in which this program first saw their
+ * ids, and are listed in ascending order.
  *
- * Example:
+ * Example of a request and its response:
  *   txn at 61 0 then put 61 6263 0 all - 0 - 1 else get 61 0
  *   then 2 | | 61 6263 2 2 1 */
 #ifndef TESTS_LIB_KV_LINES_H
@@ -32,28 +38,32 @@
 #include "replica/core/kv.h"
 
 enum {
-    KV_LINES_OPS = 2 * KV_OPS_MAX, /* of each list: more than a store takes */
+    /* Capacity of each list in a transaction. It exceeds the store's limit, so that tests
+     * can send oversized requests. */
+    KV_LINES_OPS = 2 * KV_OPS_MAX,
     KV_LINES_LEASES = 65536,
     KV_LINES_MEMBERS = 64,
 };
 
-/* Zero-initialised before the first line; large, so not for the stack. */
+/* State kept across lines. Zero it before the first line. Too large for the stack. */
 struct kv_lines {
-    struct kv_request
-        request; /* the last line's: it points into this struct and into the line */
+    /* The most recently parsed request. It points into this struct and into the line. */
+    struct kv_request request;
     struct kv_compare compares[KV_LINES_OPS];
     struct kv_op then[KV_LINES_OPS], otherwise[KV_LINES_OPS];
-    uint64_t leases[KV_LINES_LEASES]; /* the store's ids */
+    uint64_t leases[KV_LINES_LEASES]; /* the store's lease ids, in grant order */
     size_t lease_count;
-    uint64_t
-        members[KV_LINES_MEMBERS]; /* the store's ids, in the order of their appearance */
+    /* The store's member ids, in order of first appearance. */
+    uint64_t members[KV_LINES_MEMBERS];
     size_t member_count;
 };
 
-/* Read a line into lines->request. The line is changed, and must live as long as the request. Returns false if it is none. */
+/* Parses `line` into lines->request. The line is modified, and must outlive the request.
+ * Returns false if it is not a valid request. */
 bool kv_lines_read(struct kv_lines *lines, char *line);
 
-/* Write the answer to the last request as a line. */
-void kv_lines_write(struct kv_lines *lines, const struct kv_response *answer, FILE *out);
+/* Prints the response to lines->request as one line. */
+void kv_lines_write(struct kv_lines *lines, const struct kv_response *response,
+                    FILE *out);
 
 #endif

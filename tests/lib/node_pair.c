@@ -10,19 +10,20 @@
 struct store *store;
 struct node a = {.name = 1}, b = {.name = 2};
 uint64_t now_ms = 100000;
-static bool names_members = true;
-struct msg_response heard[CALLS];
-size_t requests_kept = 256;
-uint8_t peer_reads = READS_LIMITS;
+static bool etcd_lists_members = true;
+struct msg_response responses[CALLERS_MAX];
+size_t request_table_size = 256;
+uint8_t peer_read_level = READS_LIMITS;
 
 /* ---- nodes ---- */
 
-static void reply(void *arg, uint64_t completion_id, const struct msg_response *response)
+static void on_response(void *arg, uint64_t completion_id,
+                        const struct msg_response *response)
 {
     (void)arg;
-    cr_assert_eq(heard[completion_id].status, 0, "caller %d hears one answer",
+    cr_assert_eq(responses[completion_id].status, 0, "caller %d hears one answer",
                  (int)completion_id);
-    heard[completion_id] = *response;
+    responses[completion_id] = *response;
 }
 
 struct core *new_core(const struct node *node, uint64_t stream)
@@ -32,11 +33,11 @@ struct core *new_core(const struct node *node, uint64_t stream)
     struct core_config config = history_config(node->name, stream);
     struct core *core;
 
-    config.requests = requests_kept;
+    config.requests = request_table_size;
     core = core_new(&config);
     cr_assert_not_null(core);
     cr_assert_eq(core_trust(core, &peer, 1), ERR_OK);
-    core_set_members(core, 1, peer_reads);
+    core_set_members(core, 1, peer_read_level);
     core_set_etcd_prefix(core, "/tally");
     core_set_number_wait(core, WAIT_MS, false);
     core_set_time(core, now_ms);
@@ -50,82 +51,82 @@ void commit(struct node *node)
         core_gather_unasked(node->core, BLOCK_MAX);
     if (core_gathered(node->core) || core_must_seal(node->core)) {
         core_merge_epochs(node->core);
-        history_commit(&node->log, node->core, now_ms, reply, NULL);
+        history_commit(&node->log, node->core, now_ms, on_response, NULL);
     }
-    core_respond(node->core, reply, NULL);
+    core_respond(node->core, on_response, NULL);
 }
 
-void share(struct node *from, struct node *to)
+void replicate(struct node *from, struct node *to)
 {
     struct core_record record;
 
-    for (; from->shared < from->log.count; from->shared++)
-        if (core_receive(to->core, from->log.blocks[from->shared].bytes,
-                         from->log.blocks[from->shared].len, false,
+    for (; from->replicated < from->log.count; from->replicated++)
+        if (core_receive(to->core, from->log.blocks[from->replicated].bytes,
+                         from->log.blocks[from->replicated].len, false,
                          &record) == CORE_ACCEPTED) {
             history_add(&to->log, record.bytes, record.len);
-            cr_assert_eq(core_written(to->core, reply, NULL), ERR_OK);
+            cr_assert_eq(core_written(to->core, on_response, NULL), ERR_OK);
         }
 }
 
-/* ---- what they ask of etcd ---- */
+/* ---- etcd requests ---- */
 
-void tell(struct node *node, const struct kv_response *answer)
+void deliver_etcd_response(struct node *node, const struct kv_response *response)
 {
-    core_etcd_response(node->core, answer);
+    core_etcd_response(node->core, response);
     commit(node);
 }
 
-void tell_nothing(struct node *node)
+void time_out_etcd_request(struct node *node)
 {
-    tell(node, &(struct kv_response){.outcome = KV_UNKNOWN});
+    deliver_etcd_response(node, &(struct kv_response){.outcome = KV_UNKNOWN});
 }
 
-/* Returns false if the node has nothing to ask now. */
-bool ask(struct node *node)
+bool send_etcd_request(struct node *node)
 {
     struct kv_request request;
 
     commit(node);
-    /* It may wait a moment for more callers. */
+    /* The node may delay a claim briefly to batch more callers; skip that delay. */
     if (core_etcd_request_due(node->core) > now_ms &&
         core_etcd_request_due(node->core) <= now_ms + FINAL_BATCH_MS)
         now_ms = core_etcd_request_due(node->core);
     core_set_time(node->core, now_ms);
     if (!core_etcd_request(node->core, &request))
         return false;
-    if (request.kind == KV_MEMBERS && !names_members)
-        tell(node, &(struct kv_response){.outcome = KV_OK, .term = STORE_FIRST_TERM});
+    if (request.kind == KV_MEMBERS && !etcd_lists_members)
+        deliver_etcd_response(
+            node, &(struct kv_response){.outcome = KV_OK, .term = STORE_FIRST_TERM});
     else
-        tell(node, store_ask(store, &request));
-    /* Which members etcd has is asked beside what the tests are about. */
-    return request.kind != KV_MEMBERS || ask(node);
+        deliver_etcd_response(node, store_ask(store, &request));
+    /* Member list requests are incidental to the tests, so they do not count as the one
+     * request to send. */
+    return request.kind != KV_MEMBERS || send_etcd_request(node);
 }
 
-void ask_all(struct node *node)
+void drain_etcd_requests(struct node *node)
 {
-    while (ask(node))
+    while (send_etcd_request(node))
         continue;
 }
 
-/* The node's next request is a claim. etcd does it, and the answer gets lost. */
-void claim_unheard(struct node *node)
+void claim_and_lose_response(struct node *node)
 {
     struct kv_request request;
 
     cr_assert(core_etcd_request(node->core, &request));
     cr_assert_gt(request.txn.compare_count, 0);
     cr_assert(store_ask(store, &request)->succeeded);
-    tell_nothing(node);
+    time_out_etcd_request(node);
 }
 
-void pass(uint64_t ms)
+void run_for(uint64_t ms)
 {
     for (uint64_t end = now_ms + ms; now_ms < end; now_ms += STEP_MS) {
-        ask_all(&a);
-        share(&a, &b);
-        ask_all(&b);
-        share(&b, &a);
+        drain_etcd_requests(&a);
+        replicate(&a, &b);
+        drain_etcd_requests(&b);
+        replicate(&b, &a);
     }
 }
 
@@ -136,9 +137,9 @@ void call_with(struct node *node, uint64_t caller, struct msg_request request)
     struct msg_response response = {.status = 0};
 
     request.heard = core_position(node->core);
-    heard[caller].status = 0;
+    responses[caller].status = 0;
     if (core_count(node->core, &request, caller, BLOCK_MAX, &response) == CORE_RESPONDED)
-        heard[caller] = response;
+        responses[caller] = response;
     commit(node);
 }
 
@@ -147,7 +148,7 @@ void call(struct node *node, uint64_t caller, const char *counter, int32_t amoun
     call_with(node, caller, history_req(caller, counter, amount));
 }
 
-void call_for(struct node *node, uint64_t caller, uint32_t wait_ms)
+void call_with_timeout(struct node *node, uint64_t caller, uint32_t wait_ms)
 {
     struct msg_request request = history_req(caller, "hits", 1);
 
@@ -156,8 +157,7 @@ void call_for(struct node *node, uint64_t caller, uint32_t wait_ms)
     call_with(node, caller, request);
 }
 
-void call_anywhere(struct node *node, uint64_t caller, const char *counter,
-                   int32_t amount)
+void call_shared(struct node *node, uint64_t caller, const char *counter, int32_t amount)
 {
     struct msg_request request = history_req(caller, counter, amount);
 
@@ -174,16 +174,16 @@ void call_to_vote(struct node *node, uint64_t caller, uint64_t voter, const char
     call_with(node, caller, request);
 }
 
-void expect_heard(uint64_t caller, enum status status, int64_t number)
+void expect_response(uint64_t caller, enum status status, int64_t number)
 {
-    cr_expect_eq(heard[caller].status, status, "caller %d hears %s", (int)caller,
-                 heard[caller].status != 0 ? status_name(heard[caller].status)
-                                           : "nothing");
-    cr_expect_eq(heard[caller].number, number, "caller %d hears number %d", (int)caller,
-                 (int)heard[caller].number);
+    cr_expect_eq(responses[caller].status, status, "caller %d hears %s", (int)caller,
+                 responses[caller].status != 0 ? status_name(responses[caller].status)
+                                               : "nothing");
+    cr_expect_eq(responses[caller].number, number, "caller %d hears number %d",
+                 (int)caller, (int)responses[caller].number);
 }
 
-struct core_stats figures(const struct node *node)
+struct core_stats stats_of(const struct node *node)
 {
     struct core_stats f;
 
@@ -191,17 +191,17 @@ struct core_stats figures(const struct node *node)
     return f;
 }
 
-void begin(void)
+void set_up_pair(void)
 {
     cr_assert_geq(sodium_init(), 0);
-    store = store_new(CLUSTER);
+    store = store_new(ETCD_CLUSTER_ID);
     a.core = new_core(&a, 1);
     b.core = new_core(&b, 2);
     core_open(a.core);
     core_open(b.core);
 }
 
-void end(void)
+void tear_down_pair(void)
 {
     core_free(a.core);
     core_free(b.core);
@@ -210,39 +210,37 @@ void end(void)
     store_free(store);
 }
 
-/* Both give numbers, and know what etcd has of `hits`: ten were counted. */
-void begin_numbers(void)
+void set_up_final(void)
 {
-    begin();
-    pass(2000);
+    set_up_pair();
+    run_for(2000);
     call(&a, 1, "hits", 5);
-    ask_all(&a);
+    drain_etcd_requests(&a);
     call(&b, 2, "hits", 5);
-    pass(STEP_MS);
-    expect_heard(1, STATUS_FINAL, 5);
-    expect_heard(2, STATUS_FINAL, 10);
+    run_for(STEP_MS);
+    expect_response(1, STATUS_FINAL, 5);
+    expect_response(2, STATUS_FINAL, 10);
 }
 
-void begin_numbers_of_old(void)
+void set_up_final_without_members(void)
 {
-    names_members = false;
-    begin_numbers();
+    etcd_lists_members = false;
+    set_up_final();
 }
 
-void copy_begin(struct node *copy, uint64_t stream)
+void start_clone(struct node *clone, uint64_t stream)
 {
-    *copy = (struct node){.name = a.name};
-    copy->core = new_core(copy, stream);
-    core_open(copy->core);
+    *clone = (struct node){.name = a.name};
+    clone->core = new_core(clone, stream);
+    core_open(clone->core);
 }
 
-void copy_end(struct node *copy)
+void free_node(struct node *node)
 {
-    core_free(copy->core);
-    history_free(&copy->log);
+    core_free(node->core);
+    history_free(&node->log);
 }
 
-/* From a checkpoint that is made now. */
 void restart_from_checkpoint(struct node *node, uint64_t stream)
 {
     size_t max = core_encoded_max(node->core), state_len;

@@ -8,17 +8,17 @@
 size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w)
 {
     struct core_snapshot *snapshot;
-    size_t before = w->len, state;
+    size_t start = w->len, state_len;
 
     if (core_snapshot_new(core, requests, &snapshot) != ERR_OK)
         abort();
     while (!core_snapshot_state(snapshot, w, SIZE_MAX))
         continue;
-    state = w->len - before;
+    state_len = w->len - start;
     while (!core_snapshot_own(snapshot, w, SIZE_MAX))
         continue;
     core_snapshot_free(snapshot);
-    return state;
+    return state_len;
 }
 
 size_t snapshot_put(struct core *core, struct writer *w)

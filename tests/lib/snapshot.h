@@ -1,15 +1,16 @@
-/* tests/lib/snapshot.h: a core's snapshot at once, in the bytes that a checkpoint has of it. Without memory it ends the
- * test. */
+/* tests/lib/snapshot.h: Encodes a core's snapshot in a single call, in the checkpoint
+ * format. Aborts the test if out of memory. */
 #ifndef TESTS_LIB_SNAPSHOT_H
 #define TESTS_LIB_SNAPSHOT_H
 #include <stddef.h>
 
 #include "replica/core/core.h"
 
-/* Writes the state and then the node's own part. Returns how many bytes the state takes. w needs room for
- * core_encoded_max() bytes. Nothing may be gathered or unwritten, and no other snapshot be under way. */
+/* Writes the replicated state, followed by the node-local part, and returns the size of
+ * the replicated state in bytes. `w` must have space for core_encoded_max() bytes. There
+ * must be no pending ops, no unwritten blocks and no other snapshot in progress. */
 size_t snapshot_put(struct core *core, struct writer *w);
-/* The same with the last so many requests at most. */
+/* Like snapshot_put(), but includes at most the newest `requests` requests. */
 size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w);
 
 #endif

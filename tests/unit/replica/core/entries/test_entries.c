@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/entries/test_entries.c: entries that were put and not dropped are there, in whatever order the blocks come. */
+/* tests/unit/replica/core/entries/test_entries.c: Tests the replicated entry sets: the
+ * state is the set of entries put but not dropped, in whatever order blocks arrive. */
 #include <criterion/criterion.h>
 #include <sodium.h>
 #include <stdlib.h>
@@ -12,7 +13,8 @@
 
 enum { NODES = 3, STEPS = 400, KEYS = 3, ORDERS = 20, PUTS_MAX = STEPS, NOW_MS = 5000 };
 
-/* A node writes its own stream, and knows of each other one up to `seen`. */
+/* A node writes its own stream to `log`, and has applied the first seen[i] blocks of node
+ * i. */
 struct node {
     struct core *core;
     struct history log;
@@ -21,7 +23,7 @@ struct node {
 
 static struct node node[NODES];
 
-static struct core *core_of(uint8_t name, uint64_t stream)
+static struct core *new_core(uint8_t name, uint64_t stream)
 {
     const struct core_config config = history_config(name, stream);
     struct core *core = core_new(&config);
@@ -34,7 +36,7 @@ static void set_up(void)
 {
     cr_assert_geq(sodium_init(), 0);
     for (size_t i = 0; i < NODES; i++)
-        node[i] = (struct node){.core = core_of((uint8_t)i, 100 + i)};
+        node[i] = (struct node){.core = new_core((uint8_t)i, 100 + i)};
     srand(1);
 }
 
@@ -48,29 +50,29 @@ static void tear_down(void)
 
 TestSuite(entries, .init = set_up, .fini = tear_down);
 
-static void write_op(struct node *at, struct op op)
+static void write_op(struct node *writer, struct op op)
 {
     op.format = BLOCK_FORMAT;
     cr_assert_eq(entries_check(&op), ERR_OK);
-    core_write(at->core, &op);
-    history_commit(&at->log, at->core, NOW_MS, history_no_reply, NULL);
+    core_write(writer->core, &op);
+    history_commit(&writer->log, writer->core, NOW_MS, history_no_reply, NULL);
 }
 
-static void put(struct node *at, const char *key, uint64_t id, uint64_t when_ms,
+static void put(struct node *writer, const char *key, uint64_t id, uint64_t rank,
                 const char *text)
 {
     const struct entry entry = {.id = history_id(id),
-                                .rank = when_ms,
+                                .rank = rank,
                                 .text = text,
                                 .text_len = (uint8_t)strlen(text)};
 
-    write_op(at,
+    write_op(writer,
              entries_put_op(COMPONENT_NOTES, OP_PUT, key, (uint8_t)strlen(key), &entry));
 }
 
-static void drop(struct node *at, const char *key, const struct entry *entry)
+static void drop(struct node *writer, const char *key, const struct entry *entry)
 {
-    write_op(at, entries_drop_op(COMPONENT_NOTES, key, (uint8_t)strlen(key), entry));
+    write_op(writer, entries_drop_op(COMPONENT_NOTES, key, (uint8_t)strlen(key), entry));
 }
 
 static const struct ordered_map *notes(const struct core *core)
@@ -86,13 +88,13 @@ static bool find(const struct core *core, const char *key, uint64_t id,
     return entries_find(notes(core), key, (uint8_t)strlen(key), &wanted, entry);
 }
 
-static void hear(struct core *core, const struct history *from, size_t block)
+static void replay_block(struct core *core, const struct history *from, size_t block)
 {
     cr_assert_eq(core_replay(core, from->blocks[block].bytes, from->blocks[block].len),
                  ERR_OK);
 }
 
-static struct writer state_of(struct core *core)
+static struct writer encode_state(struct core *core)
 {
     size_t max = core_encoded_max(core);
     struct writer w = writer_of(malloc(max), max);
@@ -103,9 +105,9 @@ static struct writer state_of(struct core *core)
     return w;
 }
 
-static void expect_same(struct core *a, struct core *b)
+static void expect_same_state(struct core *a, struct core *b)
 {
-    struct writer one = state_of(a), two = state_of(b);
+    struct writer one = encode_state(a), two = encode_state(b);
 
     cr_assert_eq(one.len, two.len);
     cr_expect_arr_eq(one.start, two.start, one.len);
@@ -113,7 +115,7 @@ static void expect_same(struct core *a, struct core *b)
     free(two.start);
 }
 
-Test(entries, the_one_that_was_asked_for_last_comes_first)
+Test(entries, entries_are_listed_highest_rank_first)
 {
     struct entries_cursor c;
     struct entry e;
@@ -130,21 +132,21 @@ Test(entries, the_one_that_was_asked_for_last_comes_first)
     cr_expect_not(find(node[0].core, "colors", 1, &e));
 }
 
-Test(entries, a_drop_that_comes_before_its_entry_waits_for_it)
+Test(entries, a_drop_that_arrives_before_its_entry_still_removes_it)
 {
-    struct core *late = core_of(9, 999);
+    struct core *late = new_core(9, 999);
     struct entry e;
 
     put(&node[0], "color", 1, 10, "red");
-    hear(node[1].core, &node[0].log, 0);
+    replay_block(node[1].core, &node[0].log, 0);
     cr_assert(find(node[1].core, "color", 1, &e));
     drop(&node[1], "color", &e);
     cr_expect_not(find(node[1].core, "color", 1, &e));
-    hear(late, &node[1].log, 0);
+    replay_block(late, &node[1].log, 0);
     cr_expect_not(find(late, "color", 1, &e), "the drop is no entry");
-    hear(late, &node[0].log, 0);
+    replay_block(late, &node[0].log, 0);
     cr_expect_not(find(late, "color", 1, &e));
-    expect_same(late, node[1].core);
+    expect_same_state(late, node[1].core);
     cr_expect_eq(ordered_map_count(notes(late)), 0, "nothing is left of either");
     core_free(late);
 }
@@ -156,46 +158,48 @@ static const char *const keys[KEYS] = {"color", "size",
 static struct {
     struct entry entry;
     bool dropped;
-} made[PUTS_MAX];
+} puts_made[PUTS_MAX];
 static size_t put_count;
 
-static void put_any(struct node *at)
+static void put_random(struct node *writer)
 {
     const char *key = keys[put_count % KEYS];
 
-    put(at, key, put_count + 1, (uint64_t)(rand() % 50), "text");
-    cr_assert(find(at->core, key, put_count + 1, &made[put_count].entry));
+    put(writer, key, put_count + 1, (uint64_t)(rand() % 50), "text");
+    cr_assert(find(writer->core, key, put_count + 1, &puts_made[put_count].entry));
     put_count++;
 }
 
-/* One that the node knows. Another one may have dropped it, too. */
-static void drop_any(struct node *at)
+/* Picks a random entry and drops it if this node has it. Another node may drop the same
+ * entry concurrently. */
+static void drop_random(struct node *writer)
 {
     size_t i = (size_t)rand() % (put_count + 1);
     struct entry e;
 
-    if (i == put_count || !find(at->core, keys[i % KEYS], i + 1, &e))
+    if (i == put_count || !find(writer->core, keys[i % KEYS], i + 1, &e))
         return;
-    drop(at, keys[i % KEYS], &e);
-    made[i].dropped = true;
+    drop(writer, keys[i % KEYS], &e);
+    puts_made[i].dropped = true;
 }
 
-static void step(void)
+static void random_step(void)
 {
     size_t to = (size_t)rand() % NODES, from = (size_t)rand() % NODES;
 
     if (from != to && node[to].seen[from] < node[from].log.count)
-        hear(node[to].core, &node[from].log, node[to].seen[from]++);
+        replay_block(node[to].core, &node[from].log, node[to].seen[from]++);
     else if (rand() % 2 == 0)
-        put_any(&node[to]);
+        put_random(&node[to]);
     else
-        drop_any(&node[to]);
+        drop_random(&node[to]);
 }
 
-/* All blocks, those of each stream in their order, and otherwise in any. */
-static struct core *replayed(void)
+/* Returns a new core that has replayed all blocks, with the nodes' streams interleaved at
+ * random. */
+static struct core *replay_shuffled(void)
 {
-    struct core *core = core_of(9, 999);
+    struct core *core = new_core(9, 999);
     size_t seen[NODES] = {0}, left = 0;
 
     for (size_t i = 0; i < NODES; i++)
@@ -205,56 +209,57 @@ static struct core *replayed(void)
 
         if (seen[from] == node[from].log.count)
             continue;
-        hear(core, &node[from].log, seen[from]++);
+        replay_block(core, &node[from].log, seen[from]++);
         left--;
     }
     return core;
 }
 
-Test(entries, the_state_is_what_was_put_and_not_dropped_in_whatever_order_blocks_come)
+Test(entries, the_state_does_not_depend_on_the_order_in_which_blocks_arrive)
 {
     struct core *first;
 
     for (int i = 0; i < STEPS; i++)
-        step();
-    first = replayed();
+        random_step();
+    first = replay_shuffled();
     for (size_t i = 0; i < put_count; i++) {
         struct entry e;
 
-        cr_expect_eq(find(first, keys[i % KEYS], i + 1, &e), !made[i].dropped, "%zu", i);
+        cr_expect_eq(find(first, keys[i % KEYS], i + 1, &e), !puts_made[i].dropped, "%zu",
+                     i);
     }
     for (int i = 0; i < ORDERS; i++) {
-        struct core *core = replayed();
+        struct core *core = replay_shuffled();
 
-        expect_same(first, core);
+        expect_same_state(first, core);
         core_free(core);
     }
     core_free(first);
 }
 
-/* ---- what is stored ---- */
+/* ---- encoding ---- */
 
-Test(entries, they_are_in_checkpoints_and_older_versions_do_not_see_that_there_are_none)
+Test(entries, entries_survive_encoding_and_decoding_of_the_state)
 {
-    struct writer none = state_of(node[0].core), w;
-    struct core *core = core_of(9, 999);
+    struct writer empty = encode_state(node[0].core), w;
+    struct core *core = new_core(9, 999);
     struct entry e;
     struct reader r;
 
     put(&node[0], "color", 1, 10, "red");
     cr_expect_eq(node[0].log.blocks[0].bytes[0], 5, "the format");
-    w = state_of(node[0].core);
+    w = encode_state(node[0].core);
     r = reader_of(w.start, w.len);
     cr_assert_eq(core_decode_state(core, &r, 1), ERR_OK);
     cr_expect(find(core, "color", 1, &e));
-    expect_same(core, node[0].core);
-    cr_expect_lt(none.len, w.len);
-    free(none.start);
+    expect_same_state(core, node[0].core);
+    cr_expect_lt(empty.len, w.len);
+    free(empty.start);
     free(w.start);
     core_free(core);
 }
 
-Test(entries, what_no_node_would_have_written_is_refused)
+Test(entries, invalid_ops_are_rejected)
 {
     const struct entry entry = {
         .at = {history_id(1), 1}, .id = history_id(2), .text = ""};
@@ -281,15 +286,16 @@ Test(entries, what_no_node_would_have_written_is_refused)
     cr_expect_eq(entries_check(&op), ERR_MALFORMED);
 }
 
-/* A put, a claim with an end and `of`, and a drop of the first. */
-Test(entries, the_same_entries_make_the_same_bytes_as_ever_and_are_read_for_ever)
+/* The golden blocks hold a put, a claim with an expiry time and an `of` key, and a drop
+ * of the first entry. */
+Test(entries, encoding_matches_the_golden_files_and_they_remain_readable)
 {
     const struct entry claim = {.id = history_id(2),
                                 .rank = 1700000000123,
                                 .ends_ms = 1700000060123,
                                 .text = "paid",
                                 .text_len = 4};
-    struct core *core = core_of(9, 999);
+    struct core *core = new_core(9, 999);
     struct writer w;
     struct entry e;
     uint8_t *golden;
@@ -311,9 +317,9 @@ Test(entries, the_same_entries_make_the_same_bytes_as_ever_and_are_read_for_ever
         cr_expect_eq(core_replay(core, golden, len), ERR_OK);
         free(golden);
     }
-    w = state_of(core);
+    w = encode_state(core);
     cr_expect_eq(golden_differs(TESTS_DIR, "state-notes-1", w.start, w.len), -1);
     free(w.start);
-    expect_same(core, node[0].core);
+    expect_same_state(core, node[0].core);
     core_free(core);
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/entries/test_notes.c: values that all nodes share: which one holds, who may write over it, and when it ends. */
+/* tests/unit/replica/core/entries/test_notes.c: Tests notes, the replicated key-value
+ * store: conflict resolution, compare-and-set and expiry. */
 #include <criterion/criterion.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -14,15 +15,15 @@ enum { NODES = 2, DAY_MS = 24 * 3600 * 1000, MINUTE_MS = 60 * 1000 };
 struct node {
     struct core *core;
     struct history log;
-    size_t told; /* blocks of it that the other node was given */
+    size_t replicated; /* number of blocks in `log` already sent to the other node */
 };
 
 static struct node a, b;
-static uint64_t now_ms, asked;
-static struct msg_response heard;
+static uint64_t now_ms, last_id;
+static struct msg_response last_response;
 static char text[TEXT_MAX_BYTES + 1];
 
-static struct core *core_of(uint8_t name, uint64_t stream)
+static struct core *new_core(uint8_t name, uint64_t stream)
 {
     const struct core_config config = history_config(name, stream);
     struct core *core = core_new(&config);
@@ -35,8 +36,8 @@ static void set_up(void)
 {
     cr_assert_geq(sodium_init(), 0);
     now_ms = 1700000000000;
-    a = (struct node){.core = core_of(1, 101)};
-    b = (struct node){.core = core_of(2, 102)};
+    a = (struct node){.core = new_core(1, 101)};
+    b = (struct node){.core = new_core(2, 102)};
 }
 
 static void tear_down(void)
@@ -49,18 +50,19 @@ static void tear_down(void)
 
 TestSuite(notes, .init = set_up, .fini = tear_down);
 
-static void hear(const struct msg_response *response)
+static void save_response(const struct msg_response *response)
 {
-    heard = *response;
+    last_response = *response;
     memcpy(text, response->text.len > 0 ? response->text.bytes : "", response->text.len);
     text[response->text.len] = '\0';
 }
 
-static void reply(void *arg, uint64_t completion_id, const struct msg_response *response)
+static void on_response(void *arg, uint64_t completion_id,
+                        const struct msg_response *response)
 {
     (void)arg;
     (void)completion_id;
-    hear(response);
+    save_response(response);
 }
 
 static struct msg_text text_of(const char *value)
@@ -68,261 +70,262 @@ static struct msg_text text_of(const char *value)
     return (struct msg_text){value, (uint8_t)strlen(value)};
 }
 
-static struct msg_request question(enum verb verb, const char *value)
+static struct msg_request make_request(enum verb verb, const char *value)
 {
     return (struct msg_request){.verb = (uint8_t)verb,
-                                .id = history_id(++asked),
+                                .id = history_id(++last_id),
                                 .name_len = 5,
                                 .name = "color",
                                 .text = text_of(value)};
 }
 
-static void ask(struct node *at, struct msg_request request)
+static void submit(struct node *node, struct msg_request request)
 {
     struct msg_response response;
 
-    core_set_wall(at->core, now_ms);
-    heard.status = 0;
+    core_set_wall(node->core, now_ms);
+    last_response.status = 0;
     if (core_is_read_only(request.verb)) {
-        core_read(at->core, &request, &response);
-        hear(&response);
-    } else if (core_submit(at->core, &request, 1, BLOCK_MAX, &response) == CORE_RESPONDED)
-        hear(&response);
-    if (core_gathered(at->core))
-        history_commit(&at->log, at->core, now_ms, reply, NULL);
+        core_read(node->core, &request, &response);
+        save_response(&response);
+    } else if (core_submit(node->core, &request, 1, BLOCK_MAX, &response) ==
+               CORE_RESPONDED)
+        save_response(&response);
+    if (core_gathered(node->core))
+        history_commit(&node->log, node->core, now_ms, on_response, NULL);
 }
 
-static void remember(struct node *at, const char *value)
+static void remember(struct node *node, const char *value)
 {
-    ask(at, question(VERB_REMEMBER, value));
+    submit(node, make_request(VERB_REMEMBER, value));
 }
 
-static void expect_note(struct node *at, const char *value)
+static void expect_note(struct node *node, const char *value)
 {
-    ask(at, question(VERB_RECALL, ""));
-    cr_expect_eq(heard.status, STATUS_FINAL);
+    submit(node, make_request(VERB_RECALL, ""));
+    cr_expect_eq(last_response.status, STATUS_FINAL);
     cr_expect_str_eq(text, value);
 }
 
-static void tell(struct node *from, struct node *to)
+static void replicate(struct node *from, struct node *to)
 {
-    for (; from->told < from->log.count; from->told++)
-        cr_assert_eq(core_replay(to->core, from->log.blocks[from->told].bytes,
-                                 from->log.blocks[from->told].len),
+    for (; from->replicated < from->log.count; from->replicated++)
+        cr_assert_eq(core_replay(to->core, from->log.blocks[from->replicated].bytes,
+                                 from->log.blocks[from->replicated].len),
                      ERR_OK);
 }
 
-/* Whatever a node writes unasked. */
-static void pass(struct node *at, uint64_t ms)
+/* Advances the clock by `ms`, then lets the node commit its garbage collection ops. */
+static void advance_and_collect(struct node *node, uint64_t ms)
 {
     now_ms += ms;
-    core_set_wall(at->core, now_ms);
-    core_gather_unasked(at->core, BLOCK_MAX);
-    if (core_gathered(at->core))
-        history_commit(&at->log, at->core, now_ms, reply, NULL);
+    core_set_wall(node->core, now_ms);
+    core_gather_unasked(node->core, BLOCK_MAX);
+    if (core_gathered(node->core))
+        history_commit(&node->log, node->core, now_ms, on_response, NULL);
 }
 
-static size_t keys(const struct node *at)
+static size_t key_count(const struct node *node)
 {
-    return ordered_map_count(core_component_state(at->core, COMPONENT_NOTES));
+    return ordered_map_count(core_component_state(node->core, COMPONENT_NOTES));
 }
 
-Test(notes, what_was_written_last_is_read)
+Test(notes, a_read_returns_the_last_value_written)
 {
     expect_note(&a, "");
     remember(&a, "red");
-    cr_expect_eq(heard.status, STATUS_FINAL);
+    cr_expect_eq(last_response.status, STATUS_FINAL);
     cr_expect_str_eq(text, "red", "what is stored now");
     remember(&a, "green");
     expect_note(&a, "green");
-    ask(&a, question(VERB_FORGET, ""));
+    submit(&a, make_request(VERB_FORGET, ""));
     expect_note(&a, "");
 }
 
-Test(notes, each_of_has_a_note_of_its_own)
+Test(notes, each_of_key_has_its_own_value)
 {
-    struct msg_request one = question(VERB_REMEMBER, "red");
+    struct msg_request request = make_request(VERB_REMEMBER, "red");
 
-    one.of = text_of("+4930 1");
-    ask(&a, one);
+    request.of = text_of("+4930 1");
+    submit(&a, request);
     expect_note(&a, "");
-    one.verb = VERB_RECALL;
-    ask(&a, one);
+    request.verb = VERB_RECALL;
+    submit(&a, request);
     cr_expect_str_eq(text, "red");
 }
 
-Test(notes, one_that_ends_is_gone_then_and_leaves_nothing)
+Test(notes, an_expired_note_reads_as_empty_and_is_garbage_collected)
 {
-    struct msg_request one = question(VERB_REMEMBER, "red");
+    struct msg_request request = make_request(VERB_REMEMBER, "red");
 
-    one.for_ms = 1000;
-    ask(&a, one);
+    request.for_ms = 1000;
+    submit(&a, request);
     expect_note(&a, "red");
     now_ms += 1000;
     expect_note(&a, "");
-    pass(&a, MINUTE_MS);
-    cr_expect_eq(keys(&a), 0);
+    advance_and_collect(&a, MINUTE_MS);
+    cr_expect_eq(key_count(&a), 0);
 }
 
-Test(notes, one_that_is_written_over_a_value_needs_that_value)
+Test(notes, compare_and_set_succeeds_only_if_the_old_value_matches)
 {
-    struct msg_request voucher = question(VERB_REMEMBER, "used");
+    struct msg_request voucher = make_request(VERB_REMEMBER, "used");
 
     voucher.compares = true;
-    ask(&a, voucher);
-    cr_expect_eq(heard.status, STATUS_FINAL);
-    voucher.id = history_id(++asked);
-    ask(&a, voucher);
-    cr_expect_eq(heard.status, STATUS_DENIED);
+    submit(&a, voucher);
+    cr_expect_eq(last_response.status, STATUS_FINAL);
+    voucher.id = history_id(++last_id);
+    submit(&a, voucher);
+    cr_expect_eq(last_response.status, STATUS_DENIED);
     cr_expect_str_eq(text, "used");
     voucher.old = text_of("used");
     voucher.text = text_of("twice");
-    ask(&a, voucher);
+    submit(&a, voucher);
     expect_note(&a, "twice");
 }
 
-Test(notes, who_asks_again_because_his_answer_was_lost_hears_the_same)
+Test(notes, a_retried_compare_and_set_returns_the_original_result)
 {
-    struct msg_request voucher = question(VERB_REMEMBER, "used");
+    struct msg_request voucher = make_request(VERB_REMEMBER, "used");
 
     voucher.compares = true;
-    ask(&a, voucher);
-    ask(&a, voucher);
-    cr_expect_eq(heard.status, STATUS_FINAL);
+    submit(&a, voucher);
+    submit(&a, voucher);
+    cr_expect_eq(last_response.status, STATUS_FINAL);
     cr_expect_str_eq(text, "used");
     cr_expect_eq(a.log.count, 1, "it is written once");
 }
 
-Test(notes, of_two_nodes_that_did_not_see_each_other_the_last_one_holds)
+Test(notes, the_last_of_two_concurrent_writes_wins)
 {
     remember(&a, "red");
     now_ms += 5;
     remember(&b, "green");
-    tell(&a, &b);
-    tell(&b, &a);
+    replicate(&a, &b);
+    replicate(&b, &a);
     expect_note(&a, "green");
     expect_note(&b, "green");
-    pass(&a, 20000);
-    tell(&a, &b);
-    pass(&b, 0);
-    tell(&b, &a);
+    advance_and_collect(&a, 20000);
+    replicate(&a, &b);
+    advance_and_collect(&b, 0);
+    replicate(&b, &a);
     remember(&a, "blue");
-    tell(&a, &b);
+    replicate(&a, &b);
     expect_note(&b, "blue");
 }
 
-Test(notes, but_of_those_that_wrote_over_nothing_the_first)
+Test(notes, the_first_of_two_concurrent_compare_and_sets_wins)
 {
-    struct msg_request voucher = question(VERB_REMEMBER, "one");
+    struct msg_request voucher = make_request(VERB_REMEMBER, "one");
 
     voucher.compares = true;
-    ask(&a, voucher);
+    submit(&a, voucher);
     now_ms += 5;
-    voucher.id = history_id(++asked);
+    voucher.id = history_id(++last_id);
     voucher.text = text_of("two");
-    ask(&b, voucher);
-    tell(&a, &b);
-    tell(&b, &a);
+    submit(&b, voucher);
+    replicate(&a, &b);
+    replicate(&b, &a);
     expect_note(&a, "one");
     expect_note(&b, "one");
 }
 
-Test(notes, who_writes_where_nothing_is_has_it_also_where_others_still_have_what_ended)
+Test(notes, compare_and_set_on_an_empty_key_beats_an_expired_entry_that_a_peer_still_has)
 {
-    struct msg_request old = question(VERB_REMEMBER, "red"), one;
-    struct node third = {.core = core_of(3, 103)};
+    struct msg_request old = make_request(VERB_REMEMBER, "red"), request;
+    struct node third = {.core = new_core(3, 103)};
 
     old.for_ms = 1000;
-    ask(&b, old);
-    tell(&b, &third);
-    b.told = 0;
-    pass(&b, UINT64_C(2) * MINUTE_MS);
-    tell(&b, &a);
-    cr_assert_eq(keys(&a), 0);
-    one = question(VERB_REMEMBER, "mine");
-    one.compares = true;
-    ask(&a, one);
-    tell(&a, &third);
+    submit(&b, old);
+    replicate(&b, &third);
+    b.replicated = 0;
+    advance_and_collect(&b, UINT64_C(2) * MINUTE_MS);
+    replicate(&b, &a);
+    cr_assert_eq(key_count(&a), 0);
+    request = make_request(VERB_REMEMBER, "mine");
+    request.compares = true;
+    submit(&a, request);
+    replicate(&a, &third);
     expect_note(&third, "mine");
     core_free(third.core);
     history_free(&third.log);
 }
 
-Test(notes, what_was_forgotten_does_not_come_back_with_a_late_block)
+Test(notes, a_late_block_does_not_resurrect_a_forgotten_note)
 {
     remember(&a, "red");
-    tell(&a, &b);
+    replicate(&a, &b);
     now_ms += 5;
-    ask(&b, question(VERB_FORGET, ""));
+    submit(&b, make_request(VERB_FORGET, ""));
     remember(&a, "red");
     now_ms += 5;
-    ask(&b, question(VERB_FORGET, ""));
-    tell(&b, &a);
-    tell(&a, &b);
+    submit(&b, make_request(VERB_FORGET, ""));
+    replicate(&b, &a);
+    replicate(&a, &b);
     expect_note(&a, "");
-    pass(&a, DAY_MS + UINT64_C(2) * MINUTE_MS);
-    pass(&b, 0);
-    tell(&a, &b);
-    tell(&b, &a);
-    pass(&a, 0);
-    pass(&b, 0);
-    cr_expect_eq(keys(&a), 0);
+    advance_and_collect(&a, DAY_MS + UINT64_C(2) * MINUTE_MS);
+    advance_and_collect(&b, 0);
+    replicate(&a, &b);
+    replicate(&b, &a);
+    advance_and_collect(&a, 0);
+    advance_and_collect(&b, 0);
+    cr_expect_eq(key_count(&a), 0);
 }
 
 static enum status remember_of(const char *name, unsigned of)
 {
     char key[16];
-    struct msg_request one = question(VERB_REMEMBER, "red");
+    struct msg_request request = make_request(VERB_REMEMBER, "red");
 
-    one.name_len = (uint8_t)strlen(name);
-    memcpy(one.name, name, one.name_len);
+    request.name_len = (uint8_t)strlen(name);
+    memcpy(request.name, name, request.name_len);
     snprintf(key, sizeof key, "%u", of);
-    one.of = text_of(key);
-    ask(&a, one);
-    return heard.status;
+    request.of = text_of(key);
+    submit(&a, request);
+    return last_response.status;
 }
 
-Test(notes, a_key_of_each_calls_own_fills_the_share_of_its_name_and_not_the_node)
+Test(notes, a_unique_key_per_call_exhausts_only_its_own_name)
 {
-    const unsigned most = 2 * (unsigned)core_names_max(a.core);
+    const unsigned capacity = 2 * (unsigned)core_names_max(a.core);
     unsigned count = 0;
-    size_t crowd;
+    size_t full_count;
 
-    cr_expect_null(core_find_full_name(a.core, COMPONENT_NOTES, &crowd));
-    while (count < most && remember_of("wrong", count) == STATUS_FINAL)
+    cr_expect_null(core_find_full_name(a.core, COMPONENT_NOTES, &full_count));
+    while (count < capacity && remember_of("wrong", count) == STATUS_FINAL)
         count++;
-    cr_expect_eq(count, most / 2);
-    cr_expect_eq(heard.status, STATUS_DENIED);
-    cr_expect_str_eq(core_find_full_name(a.core, COMPONENT_NOTES, &crowd), "wrong");
-    cr_expect_eq(crowd, count);
+    cr_expect_eq(count, capacity / 2);
+    cr_expect_eq(last_response.status, STATUS_DENIED);
+    cr_expect_str_eq(core_find_full_name(a.core, COMPONENT_NOTES, &full_count), "wrong");
+    cr_expect_eq(full_count, count);
     cr_expect_eq(remember_of("wrong", 0), STATUS_FINAL, "what is there can be changed");
-    for (unsigned i = 0; i < most / 4; i++)
+    for (unsigned i = 0; i < capacity / 4; i++)
         cr_assert_eq(remember_of("right", i), STATUS_FINAL);
     remember(&a, "red");
-    cr_expect_eq(heard.status, STATUS_FINAL);
+    cr_expect_eq(last_response.status, STATUS_FINAL);
 }
 
-Test(notes, what_is_forgotten_takes_no_room_for_long_unless_a_member_is_away)
+Test(notes, a_tombstone_is_collected_early_only_while_all_members_are_in_sync)
 {
     const struct public_key peer = history_key(2).public;
 
     remember(&a, "red");
-    ask(&a, question(VERB_FORGET, ""));
-    pass(&a, UINT64_C(2) * MINUTE_MS);
-    cr_expect_eq(keys(&a), 0);
+    submit(&a, make_request(VERB_FORGET, ""));
+    advance_and_collect(&a, UINT64_C(2) * MINUTE_MS);
+    cr_expect_eq(key_count(&a), 0);
     cr_assert_eq(core_trust(a.core, &peer, 1), ERR_OK);
     core_open(a.core);
     core_set_members(a.core, 1, READS_ENTRIES);
     remember(&a, "red");
-    ask(&a, question(VERB_FORGET, ""));
-    pass(&a, UINT64_C(2) * MINUTE_MS);
-    cr_expect_eq(keys(&a), 1);
+    submit(&a, make_request(VERB_FORGET, ""));
+    advance_and_collect(&a, UINT64_C(2) * MINUTE_MS);
+    cr_expect_eq(key_count(&a), 1);
     core_set_agreed(a.core, (struct own_position){0}, (struct own_position){0}, true);
-    pass(&a, 0);
-    cr_expect_eq(keys(&a), 0);
+    advance_and_collect(&a, 0);
+    cr_expect_eq(key_count(&a), 0);
 }
 
-Test(notes, nobody_is_asked_to_write_what_a_member_cannot_read)
+Test(notes, writes_are_unavailable_until_every_member_can_read_entries)
 {
     const struct public_key peer = history_key(2).public;
 
@@ -330,8 +333,8 @@ Test(notes, nobody_is_asked_to_write_what_a_member_cannot_read)
     core_open(a.core);
     core_set_members(a.core, 1, READS_SPELLINGS);
     remember(&a, "red");
-    cr_expect_eq(heard.status, STATUS_UNAVAILABLE);
+    cr_expect_eq(last_response.status, STATUS_UNAVAILABLE);
     core_set_members(a.core, 1, READS_ENTRIES);
     remember(&a, "red");
-    cr_expect_eq(heard.status, 0, "it waits for the member");
+    cr_expect_eq(last_response.status, 0, "it waits for the member");
 }

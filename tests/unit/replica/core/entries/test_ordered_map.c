@@ -1,4 +1,6 @@
-/* tests/unit/replica/core/entries/test_ordered_map.c: keys with bytes: the same whatever way they came about, and in a checkpoint as of its moment. */
+/* tests/unit/replica/core/entries/test_ordered_map.c: Tests the ordered map: its encoding
+ * and digest depend only on its contents, and a snapshot is unaffected by later
+ * changes. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,35 +9,35 @@
 #include "replica/block/crypto.h"
 #include "replica/core/entries/ordered_map.h"
 
-enum { KEYS = 40, CHANGES = 4000, WHOLE = 1 << 20 };
+enum { KEYS = 40, CHANGES = 4000, BUFFER_BYTES = 1 << 20 };
 
-static struct ordered_map *state, *other;
+static struct ordered_map *map, *other;
 
 static void set_up(void)
 {
-    state = ordered_map_create(0, crypto_real.hash);
+    map = ordered_map_create(0, crypto_real.hash);
     other = ordered_map_create(0, crypto_real.hash);
-    cr_assert(state != NULL && other != NULL);
+    cr_assert(map != NULL && other != NULL);
     srand(1);
 }
 
 static void tear_down(void)
 {
-    ordered_map_destroy(state);
+    ordered_map_destroy(map);
     ordered_map_destroy(other);
 }
 
-TestSuite(keyed, .init = set_up, .fini = tear_down);
+TestSuite(ordered_map, .init = set_up, .fini = tear_down);
 
-static void set(struct ordered_map *k, const char *key, const char *value)
+static void set(struct ordered_map *m, const char *key, const char *value)
 {
-    cr_assert(ordered_map_set(k, key, (uint8_t)strlen(key), (const uint8_t *)value,
+    cr_assert(ordered_map_set(m, key, (uint8_t)strlen(key), (const uint8_t *)value,
                               (uint32_t)strlen(value)));
 }
 
-static void expect_value(const struct ordered_map *k, const char *key, const char *value)
+static void expect_value(const struct ordered_map *m, const char *key, const char *value)
 {
-    struct ordered_map_value got = ordered_map_get(k, key, (uint8_t)strlen(key));
+    struct ordered_map_value got = ordered_map_get(m, key, (uint8_t)strlen(key));
 
     if (value == NULL) {
         cr_expect_null(got.bytes, "%s", key);
@@ -46,18 +48,18 @@ static void expect_value(const struct ordered_map *k, const char *key, const cha
     cr_expect_arr_eq(got.bytes, value, got.len);
 }
 
-static struct writer encoded(struct ordered_map *k)
+static struct writer encode(struct ordered_map *m)
 {
-    struct writer w = writer_of(malloc(WHOLE), WHOLE);
+    struct writer w = writer_of(malloc(BUFFER_BYTES), BUFFER_BYTES);
 
     cr_assert_not_null(w.start);
-    ordered_map_encode(k, &w);
+    ordered_map_encode(m, &w);
     cr_assert_not(w.full);
-    cr_expect_leq(w.len, ordered_map_encoded_max(k));
+    cr_expect_leq(w.len, ordered_map_encoded_max(m));
     return w;
 }
 
-static void expect_same(struct writer a, struct writer b)
+static void expect_same_bytes(struct writer a, struct writer b)
 {
     cr_assert_eq(a.len, b.len);
     cr_expect_arr_eq(a.start, b.start, a.len);
@@ -65,121 +67,121 @@ static void expect_same(struct writer a, struct writer b)
     free(b.start);
 }
 
-static void expect_equal(struct ordered_map *a, struct ordered_map *b)
+static void expect_same_map(struct ordered_map *a, struct ordered_map *b)
 {
     struct hash one, two;
 
     ordered_map_digest(a, crypto_real.hash, &one);
     ordered_map_digest(b, crypto_real.hash, &two);
     cr_expect_arr_eq(one.byte, two.byte, sizeof one.byte);
-    expect_same(encoded(a), encoded(b));
+    expect_same_bytes(encode(a), encode(b));
 }
 
-/* One of some keys gets another value, or goes. */
-static void change(struct ordered_map *k)
+/* Sets a random key to a random value, or deletes it. */
+static void change_random_key(struct ordered_map *m)
 {
     char key[8], value[16];
 
     snprintf(key, sizeof key, "k%d", rand() % KEYS);
     snprintf(value, sizeof value, "%.*d", rand() % 12, rand() % 10);
-    set(k, key, rand() % 3 == 0 ? "" : value);
+    set(m, key, rand() % 3 == 0 ? "" : value);
 }
 
-static bool is_good(const uint8_t *bytes, uint32_t len)
+static bool is_valid(const uint8_t *bytes, uint32_t len)
 {
     return len > 0 && bytes[0] != '!';
 }
 
-static enum err decode(struct ordered_map *k, const void *bytes, size_t len, size_t items)
+static enum err decode(struct ordered_map *m, const void *bytes, size_t len, size_t items)
 {
     struct reader r = reader_of(bytes, len);
-    enum err err = ordered_map_decode_begin(k, &r, 1);
+    enum err err = ordered_map_decode_begin(m, &r, 1);
 
     if (err == ERR_OK)
         do
-            err = ordered_map_decode_step(k, &r, items, is_good);
+            err = ordered_map_decode_step(m, &r, items, is_valid);
         while (err == ERR_AGAIN);
     return err == ERR_OK && !reader_done(&r) ? ERR_MALFORMED : err;
 }
 
-Test(keyed, a_value_is_there_until_it_is_replaced_or_goes)
+Test(ordered_map, a_value_persists_until_it_is_replaced_or_deleted)
 {
-    set(state, "a", "1");
-    set(state, "b", "two");
-    set(state, "a", "one");
-    expect_value(state, "a", "one");
-    expect_value(state, "b", "two");
-    expect_value(state, "", NULL);
-    set(state, "b", "");
-    expect_value(state, "b", NULL);
-    set(state, "c", "");
-    cr_expect_eq(ordered_map_count(state), 1);
+    set(map, "a", "1");
+    set(map, "b", "two");
+    set(map, "a", "one");
+    expect_value(map, "a", "one");
+    expect_value(map, "b", "two");
+    expect_value(map, "", NULL);
+    set(map, "b", "");
+    expect_value(map, "b", NULL);
+    set(map, "c", "");
+    cr_expect_eq(ordered_map_count(map), 1);
 }
 
-Test(keyed, keys_come_in_the_order_of_their_bytes)
+Test(ordered_map, keys_are_iterated_in_byte_order)
 {
     static const char *const keys[] = {"a", "a\x01", "ab", "b", "\xff"};
-    struct ordered_map_cursor at = {.key = ""};
+    struct ordered_map_cursor cursor = {.key = ""};
 
     for (size_t i = 5; i-- > 0;)
-        set(state, keys[i], "1");
+        set(map, keys[i], "1");
     for (size_t i = 0; i < 5; i++) {
-        cr_assert(ordered_map_next(state, at.key, at.key_len, &at));
-        cr_expect_eq(at.key_len, strlen(keys[i]));
-        cr_expect_arr_eq(at.key, keys[i], at.key_len, "%zu", i);
+        cr_assert(ordered_map_next(map, cursor.key, cursor.key_len, &cursor));
+        cr_expect_eq(cursor.key_len, strlen(keys[i]));
+        cr_expect_arr_eq(cursor.key, keys[i], cursor.key_len, "%zu", i);
     }
-    cr_expect_not(ordered_map_next(state, at.key, at.key_len, &at));
+    cr_expect_not(ordered_map_next(map, cursor.key, cursor.key_len, &cursor));
 }
 
-Test(keyed, what_holds_the_same_has_the_same_bytes_and_digest_whatever_came_before)
+Test(ordered_map, maps_with_equal_contents_have_equal_encodings_and_digests)
 {
-    struct ordered_map_cursor at = {.key = ""};
+    struct ordered_map_cursor cursor = {.key = ""};
 
     for (int i = 0; i < CHANGES; i++)
-        change(state);
-    while (ordered_map_next(state, at.key, at.key_len, &at))
-        cr_assert(
-            ordered_map_set(other, at.key, at.key_len, at.value.bytes, at.value.len));
-    expect_equal(state, other);
-    change(state);
-    set(state, "new", "1");
-    set(state, "new", "");
+        change_random_key(map);
+    while (ordered_map_next(map, cursor.key, cursor.key_len, &cursor))
+        cr_assert(ordered_map_set(other, cursor.key, cursor.key_len, cursor.value.bytes,
+                                  cursor.value.len));
+    expect_same_map(map, other);
+    change_random_key(map);
+    set(map, "new", "1");
+    set(map, "new", "");
 }
 
-Test(keyed, a_snapshot_is_as_of_the_moment_when_it_began)
+Test(ordered_map, a_snapshot_ignores_changes_made_after_it_began)
 {
-    for (int turn = 0; turn < 200; turn++) {
-        struct writer before, w = writer_of(malloc(WHOLE), WHOLE);
-        bool over;
+    for (int round = 0; round < 200; round++) {
+        struct writer before, w = writer_of(malloc(BUFFER_BYTES), BUFFER_BYTES);
+        bool done;
 
         for (int i = 0; i < KEYS; i++)
-            change(state);
-        before = encoded(state);
-        ordered_map_snapshot_begin(state);
+            change_random_key(map);
+        before = encode(map);
+        ordered_map_snapshot_begin(map);
         do {
             for (int i = rand() % 20; i > 0; i--)
-                change(state);
-            over = ordered_map_snapshot_step(state, &w, 1 + (size_t)rand() % 5);
-        } while (!over);
+                change_random_key(map);
+            done = ordered_map_snapshot_step(map, &w, 1 + (size_t)rand() % 5);
+        } while (!done);
         cr_assert_not(w.full);
-        expect_same(before, w);
-        expect_same(encoded(state), encoded(state));
+        expect_same_bytes(before, w);
+        expect_same_bytes(encode(map), encode(map));
     }
 }
 
-Test(keyed, a_checkpoint_is_read_in_pieces)
+Test(ordered_map, a_map_can_be_decoded_incrementally)
 {
     struct writer w;
 
     for (int i = 0; i < CHANGES; i++)
-        change(state);
-    w = encoded(state);
+        change_random_key(map);
+    w = encode(map);
     cr_assert_eq(decode(other, w.start, w.len, 3), ERR_OK);
-    expect_equal(state, other);
+    expect_same_map(map, other);
     free(w.start);
 }
 
-Test(keyed, what_no_node_would_have_written_is_malformed)
+Test(ordered_map, invalid_encodings_are_rejected_as_malformed)
 {
     static const struct {
         const char *bytes;
@@ -188,29 +190,29 @@ Test(keyed, what_no_node_would_have_written_is_malformed)
     } rows[] = {
         {"\1\1a\1x", 5, ERR_OK},
         {"\2\1a\1x\1b\1x", 9, ERR_OK},
-        {"\0", 1, ERR_MALFORMED},                     /* what is empty is left out */
-        {"\2\1b\1x\1a\1x", 9, ERR_MALFORMED},         /* disorder */
-        {"\2\1a\1x\1a\1x", 9, ERR_MALFORMED},         /* a key twice */
-        {"\1\0\1x", 4, ERR_MALFORMED},                /* no key */
-        {"\1\1a\0", 4, ERR_MALFORMED},                /* no value */
-        {"\1\1a\1!", 5, ERR_MALFORMED},               /* a bad one */
-        {"\1\1a\2x", 5, ERR_MALFORMED},               /* one that is cut off */
-        {"\xff\xff\xff\x7f\1a\1x", 8, ERR_MALFORMED}, /* more keys than bytes */
+        {"\0", 1, ERR_MALFORMED},                     /* no keys: such a map is omitted */
+        {"\2\1b\1x\1a\1x", 9, ERR_MALFORMED},         /* keys out of order */
+        {"\2\1a\1x\1a\1x", 9, ERR_MALFORMED},         /* duplicate key */
+        {"\1\0\1x", 4, ERR_MALFORMED},                /* empty key */
+        {"\1\1a\0", 4, ERR_MALFORMED},                /* empty value */
+        {"\1\1a\1!", 5, ERR_MALFORMED},               /* value fails is_valid() */
+        {"\1\1a\2x", 5, ERR_MALFORMED},               /* truncated value */
+        {"\xff\xff\xff\x7f\1a\1x", 8, ERR_MALFORMED}, /* key count exceeds the input */
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
-        struct ordered_map *k = ordered_map_create(0, crypto_real.hash);
+        struct ordered_map *m = ordered_map_create(0, crypto_real.hash);
 
-        cr_expect_eq(decode(k, rows[i].bytes, rows[i].len, 1), rows[i].err, "%zu", i);
-        ordered_map_destroy(k);
+        cr_expect_eq(decode(m, rows[i].bytes, rows[i].len, 1), rows[i].err, "%zu", i);
+        ordered_map_destroy(m);
     }
 }
 
-Test(keyed, it_is_freed_in_pieces)
+Test(ordered_map, a_map_can_be_cleared_incrementally)
 {
     for (int i = 0; i < CHANGES; i++)
-        change(state);
-    cr_expect_not(ordered_map_clear(state, 1));
-    while (!ordered_map_clear(state, 5))
+        change_random_key(map);
+    cr_expect_not(ordered_map_clear(map, 1));
+    while (!ordered_map_clear(map, 5))
         continue;
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/final/test_claims.c: which counts of a node's own wait for FINAL numbers, and which number each of them gets. */
+/* tests/unit/replica/core/final/test_claims.c: Tests how a node tracks its counts that
+ * await FINAL numbers, and which number each count gets from an assignment. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
@@ -7,21 +8,21 @@
 
 static struct claims claims;
 static struct item hits, votes;
-static struct request requests[8]; /* number n stands in block n of the node's stream 1 */
+static struct request requests[8]; /* requests[n] is in block n of stream 1 */
 
-static void end(void)
+static void tear_down(void)
 {
     claims_clear(&claims);
 }
 
-TestSuite(claims, .fini = end);
+TestSuite(claims, .fini = tear_down);
 
 static struct own_position block(uint64_t number)
 {
     return (struct own_position){1, number};
 }
 
-/* A count in a block of its own, with the provisional number -1. */
+/* Adds a count that is alone in block `number`, with the provisional number -1. */
 static void count(struct item *item, uint64_t number, int64_t amount)
 {
     requests[number] = (struct request){
@@ -30,12 +31,13 @@ static void count(struct item *item, uint64_t number, int64_t amount)
     cr_assert(claims_add_count(&claims, item, amount, block(number)));
 }
 
-/* Counts of this amount, up to that block, have their numbers; the greatest is `last`. */
+/* Applies an assignment for the counts up to block `until`. Their amounts add up to
+ * `amount`, and the last of them gets the number `last`. */
 static void settle(struct item *item, uint64_t until, int64_t amount, int64_t last)
 {
-    const struct assignment note = {.last = last, .amount = amount, .revision = 1};
+    const struct assignment assignment = {.last = last, .amount = amount, .revision = 1};
 
-    claims_settle(&claims, item, &note, block(until), true);
+    claims_settle(&claims, item, &assignment, block(until), true);
 }
 
 static void expect_final(uint64_t number, int64_t expected)
@@ -44,7 +46,7 @@ static void expect_final(uint64_t number, int64_t expected)
     cr_expect_eq(requests[number].number, expected, "block %d", (int)number);
 }
 
-Test(claims, a_durable_count_is_claimed_until_it_has_its_number)
+Test(claims, a_claim_stays_open_until_its_count_has_a_number)
 {
     cr_expect_eq(claims_open_count(&claims), 0);
     count(&hits, 1, 2);
@@ -55,7 +57,7 @@ Test(claims, a_durable_count_is_claimed_until_it_has_its_number)
     expect_final(1, 50);
 }
 
-Test(claims, the_counts_of_one_claim_get_their_numbers_in_their_order)
+Test(claims, the_counts_of_a_claim_are_numbered_in_log_order)
 {
     count(&hits, 1, 1);
     count(&hits, 2, 10);
@@ -66,7 +68,7 @@ Test(claims, the_counts_of_one_claim_get_their_numbers_in_their_order)
     expect_final(3, 108);
 }
 
-Test(claims, a_correction_downwards_hides_no_number_of_those_after_it)
+Test(claims, counts_after_a_negative_amount_get_the_right_numbers)
 {
     count(&hits, 1, -3);
     count(&hits, 2, 1);
@@ -75,9 +77,9 @@ Test(claims, a_correction_downwards_hides_no_number_of_those_after_it)
     expect_final(2, 98);
 }
 
-/* As after a restore: the claim covered less than is here now, or what a peer has yet to give back. */
-Test(claims,
-     a_note_about_other_counts_than_those_that_are_remembered_gives_them_no_numbers)
+/* After a restore from backup, an assignment may cover fewer counts than the node now
+ * has, or counts that a peer has yet to send back. */
+Test(claims, an_assignment_that_does_not_match_the_known_counts_gives_them_no_numbers)
 {
     count(&hits, 1, 1);
     count(&hits, 2, 10);
@@ -89,9 +91,10 @@ Test(claims,
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-/* A disk is restored that has the first count, which is forgotten. This run counts 5, and then a peer gives back the notes of the
- * run that the disk has lost. */
-Test(claims, notes_of_a_lost_run_take_nothing_from_what_this_run_has_to_claim)
+/* The restored disk has only the first count, whose request has been evicted. The current
+ * run counts 5 more. Then a peer sends back the assignments of the earlier run, which the
+ * disk had lost. */
+Test(claims, assignments_of_a_lost_run_do_not_reduce_the_current_runs_claim)
 {
     const struct assignment one = {.last = 10, .amount = 1, .revision = 1},
                             more = {.last = 545, .amount = 535, .revision = 2};
@@ -105,9 +108,10 @@ Test(claims, notes_of_a_lost_run_take_nothing_from_what_this_run_has_to_claim)
     cr_expect_eq(claims.open->amount, 5);
 }
 
-/* The disk has lost the end of stream 1, and a peer gives it back after the node has counted in two others. The first note covers what
- * was left of stream 1, the second nothing that is here. */
-Test(claims, nor_from_what_was_counted_in_several_runs_since)
+/* The disk lost the tail of stream 1, and a peer sends it back after the node has counted
+ * in streams 2 and 3. The first assignment covers the surviving part of stream 1; the
+ * second covers only counts that were lost. */
+Test(claims, assignments_of_a_lost_run_do_not_reduce_a_claim_over_several_later_runs)
 {
     const struct assignment first = {.last = 1776, .amount = 1678, .revision = 1},
                             second = {.last = 2430, .amount = 653, .revision = 2};
@@ -122,7 +126,7 @@ Test(claims, nor_from_what_was_counted_in_several_runs_since)
     cr_expect_eq(claims.open->amount, 8);
 }
 
-Test(claims, more_runs_than_are_told_apart_lose_no_count)
+Test(claims, no_count_is_lost_with_more_streams_than_a_claim_has_spans)
 {
     const struct assignment one = {.last = 4, .amount = 4, .revision = 1},
                             rest = {.last = 40, .amount = 36, .revision = 2};
@@ -136,7 +140,7 @@ Test(claims, more_runs_than_are_told_apart_lose_no_count)
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-Test(claims, what_was_counted_after_the_claim_stays_open)
+Test(claims, a_count_made_after_the_claimed_block_stays_open)
 {
     count(&hits, 1, 1);
     count(&hits, 2, 5);
@@ -149,7 +153,7 @@ Test(claims, what_was_counted_after_the_claim_stays_open)
     expect_final(2, 120);
 }
 
-Test(claims, counters_do_not_mix)
+Test(claims, an_assignment_affects_only_its_own_counter)
 {
     count(&hits, 1, 1);
     count(&votes, 2, 1);
@@ -160,7 +164,7 @@ Test(claims, counters_do_not_mix)
     cr_expect_eq(claims.open->item, &votes);
 }
 
-Test(claims, requests_that_were_forgotten_change_no_number_of_the_others)
+Test(claims, evicting_a_request_does_not_change_the_numbers_of_the_others)
 {
     count(&hits, 1, 1);
     count(&hits, 2, 1);
@@ -172,7 +176,7 @@ Test(claims, requests_that_were_forgotten_change_no_number_of_the_others)
     expect_final(3, 103);
 }
 
-Test(claims, a_counter_of_which_all_requests_are_forgotten_can_be_counted_again)
+Test(claims, a_counter_whose_requests_were_all_evicted_can_be_counted_again)
 {
     count(&hits, 1, 1);
     claims_evict_request(&claims, &requests[1]);
@@ -181,19 +185,20 @@ Test(claims, a_counter_of_which_all_requests_are_forgotten_can_be_counted_again)
     expect_final(2, 102);
 }
 
-Test(claims, a_note_that_gives_no_numbers_leaves_the_provisional_ones)
+Test(claims, an_assignment_without_final_numbers_keeps_the_provisional_ones)
 {
-    const struct assignment note = {.amount = 1, .revision = 1};
+    const struct assignment assignment = {.amount = 1, .revision = 1};
 
     count(&hits, 1, 1);
-    claims_settle(&claims, &hits, &note, block(1), false);
+    claims_settle(&claims, &hits, &assignment, block(1), false);
     cr_expect_eq(requests[1].state, NUMBER_OF_STREAM);
     cr_expect_eq(requests[1].number, -1);
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-/* An old copy of the disk runs, too, and has noted what this node has noted. */
-Test(claims, a_copy_s_note_of_what_is_settled_changes_nothing)
+/* A clone, running from an old copy of the disk, logs an assignment for a count that this
+ * node has already settled. */
+Test(claims, a_clones_assignment_for_settled_counts_is_ignored)
 {
     count(&hits, 1, 1);
     settle(&hits, 1, 1, 101);
@@ -204,13 +209,13 @@ Test(claims, a_copy_s_note_of_what_is_settled_changes_nothing)
     cr_expect_eq(requests[2].state, NUMBER_OPEN);
 }
 
-Test(claims, a_note_of_a_counter_that_is_not_claimed_changes_nothing)
+Test(claims, an_assignment_for_a_counter_without_a_claim_is_ignored)
 {
     settle(&hits, 1, 1, 101);
     cr_expect_null(hits.claim);
 }
 
-Test(claims, one_from_a_checkpoint_goes_on_as_it_was)
+Test(claims, a_claim_restored_from_a_checkpoint_continues_where_it_left_off)
 {
     cr_assert(claims_restore(&claims, &hits, 6, block(1), block(3)));
     cr_expect_eq(claims_open_count(&claims), 1);
@@ -222,7 +227,7 @@ Test(claims, one_from_a_checkpoint_goes_on_as_it_was)
     expect_final(4, 107);
 }
 
-Test(claims, another_epoch_leaves_the_provisional_numbers)
+Test(claims, clearing_the_claims_leaves_open_requests_with_provisional_numbers)
 {
     count(&hits, 1, 1);
     count(&votes, 2, 1);
@@ -235,7 +240,7 @@ Test(claims, another_epoch_leaves_the_provisional_numbers)
     cr_expect_eq(claims_open_count(&claims), 0);
 }
 
-Test(claims, the_oldest_claims_of_nothing_are_dropped)
+Test(claims, the_oldest_idle_claims_are_evicted)
 {
     struct item *items = calloc(CLAIMS_IDLE_MAX + 2, sizeof *items);
 

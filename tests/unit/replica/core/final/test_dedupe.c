@@ -1,4 +1,6 @@
-/* tests/unit/replica/core/final/test_dedupe.c: callers who ask several nodes with the same id are counted once, and hear one number. */
+/* tests/unit/replica/core/final/test_dedupe.c: Tests deduplication across nodes: a
+ * request that reaches several nodes with the same id is counted once and gets one
+ * number. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -6,7 +8,7 @@
 #include "replica/core/peers.h"
 #include "tests/lib/node_pair.h"
 
-TestSuite(shared, .init = begin_numbers, .fini = end);
+TestSuite(dedupe, .init = set_up_final, .fini = tear_down_pair);
 
 static int64_t total(const struct node *node, const char *counter)
 {
@@ -18,274 +20,276 @@ static int64_t total(const struct node *node, const char *counter)
     return response.total;
 }
 
-Test(shared, a_caller_who_is_led_to_another_node_is_counted_once)
+Test(dedupe, a_retry_on_another_node_is_counted_once)
 {
-    call_anywhere(&a, 3, "hits", 2);
-    ask_all(&a);
-    expect_heard(3, STATUS_FINAL, 12);
-    cr_expect_not(heard[3].repeat);
-    call_anywhere(&b, 3, "hits", 2);
-    ask_all(&b);
-    expect_heard(3, STATUS_FINAL, 12);
-    cr_expect(heard[3].repeat, "he is told that he was counted before");
+    call_shared(&a, 3, "hits", 2);
+    drain_etcd_requests(&a);
+    expect_response(3, STATUS_FINAL, 12);
+    cr_expect_not(responses[3].repeat);
+    call_shared(&b, 3, "hits", 2);
+    drain_etcd_requests(&b);
+    expect_response(3, STATUS_FINAL, 12);
+    cr_expect(responses[3].repeat, "he is told that he was counted before");
     call(&b, 4, "hits", 1);
-    pass(STEP_MS);
-    expect_heard(4, STATUS_FINAL, 13);
+    run_for(STEP_MS);
+    expect_response(4, STATUS_FINAL, 13);
     cr_expect_eq(total(&a, "hits"), 13);
     cr_expect_eq(total(&b, "hits"), 13);
 }
 
-Test(shared, the_node_that_asks_etcd_first_has_counted_him)
+Test(dedupe, the_node_that_claims_an_id_first_keeps_the_count)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    call_anywhere(&a, 4, "hits", 1);
-    call_anywhere(&b, 4, "hits", 1);
-    ask_all(&b);
-    expect_heard(4, STATUS_FINAL, 11);
-    heard[4].status = 0;
-    pass(STEP_MS);
-    expect_heard(3, STATUS_FINAL, 12);
-    expect_heard(4, STATUS_FINAL, 11);
+    call_shared(&a, 3, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
+    call_shared(&b, 4, "hits", 1);
+    drain_etcd_requests(&b);
+    expect_response(4, STATUS_FINAL, 11);
+    responses[4].status = 0;
+    run_for(STEP_MS);
+    expect_response(3, STATUS_FINAL, 12);
+    expect_response(4, STATUS_FINAL, 11);
     cr_expect_eq(total(&a, "hits"), 12);
     cr_expect_eq(total(&b, "hits"), 12);
 }
 
-Test(shared, the_first_number_is_known_though_its_node_is_dead)
+Test(dedupe, a_retry_gets_the_original_number_even_if_the_first_node_is_down)
 {
-    call_anywhere(&a, 7, "hits", 1);
-    ask_all(&a);
+    call_shared(&a, 7, "hits", 1);
+    drain_etcd_requests(&a);
     call(&a, 3, "hits", 1);
-    call_anywhere(&a, 4, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
     call(&a, 5, "hits", 3);
-    claim_unheard(&a);
+    claim_and_lose_response(&a);
     call(&b, 6, "hits", 1);
-    ask_all(&b);
-    call_anywhere(&b, 4, "hits", 1);
-    ask_all(&b);
-    expect_heard(4, STATUS_FINAL, 13);
-    expect_heard(6, STATUS_FINAL, 17);
+    drain_etcd_requests(&b);
+    call_shared(&b, 4, "hits", 1);
+    drain_etcd_requests(&b);
+    expect_response(4, STATUS_FINAL, 13);
+    expect_response(6, STATUS_FINAL, 17);
 }
 
-/* Caller 3 was counted at both nodes, and etcd no longer has the revision that gave him his number. */
-static void forget_number(void)
+/* Counts caller 3 on node a, compacts away the etcd revision that holds their number, and
+ * then retries the request on node b. */
+static void retry_after_compaction(void)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
     call(&a, 4, "hits", 1);
-    ask_all(&a);
+    drain_etcd_requests(&a);
     cr_assert(store_compact(store, store_revision(store)));
-    call_anywhere(&b, 3, "hits", 1);
-    ask_all(&b);
+    call_shared(&b, 3, "hits", 1);
+    drain_etcd_requests(&b);
 }
 
-Test(shared, nobody_can_tell_the_number_once_etcd_has_forgotten_that_revision)
+Test(dedupe, a_retry_gets_UNKNOWN_once_etcd_has_compacted_the_original_revision)
 {
-    forget_number();
-    expect_heard(3, STATUS_UNKNOWN, 0);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_UNKNOWN, 0);
-    pass(STEP_MS);
+    retry_after_compaction();
+    expect_response(3, STATUS_UNKNOWN, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
+    run_for(STEP_MS);
     cr_expect_eq(total(&b, "hits"), 12, "but he is counted once");
 }
 
-Test(shared, and_he_waits_for_nothing_when_he_asks_again)
+Test(dedupe, a_retry_whose_number_is_lost_does_not_wait_for_replication)
 {
-    forget_number();
+    retry_after_compaction();
     core_set_copies(b.core, 2, WAIT_MS);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_UNKNOWN, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
 }
 
-/* b holds his first count, but not the note of its FINAL number. */
-Test(shared,
-     if_nobody_can_tell_the_final_number_he_hears_the_one_that_his_first_count_had)
+/* Node b has the block with the original count, but not the assignment of its FINAL
+ * number. */
+Test(dedupe, a_retry_gets_the_original_provisional_number_if_the_final_one_is_lost)
 {
-    call_anywhere(&a, 3, "hits", 1);
+    call_shared(&a, 3, "hits", 1);
     commit(&a);
-    share(&a, &b);
-    ask_all(&a);
+    replicate(&a, &b);
+    drain_etcd_requests(&a);
     call(&a, 4, "hits", 1);
-    ask_all(&a);
+    drain_etcd_requests(&a);
     cr_assert(store_compact(store, store_revision(store)));
-    heard[3].status = 0;
+    responses[3].status = 0;
     for (int calls = 0; calls < 2; calls++) {
-        call_anywhere(&b, 3, "hits", 1);
-        ask_all(&b);
-        expect_heard(3, STATUS_PROVISIONAL, 11);
-        cr_expect(heard[3].repeat);
+        call_shared(&b, 3, "hits", 1);
+        drain_etcd_requests(&b);
+        expect_response(3, STATUS_PROVISIONAL, 11);
+        cr_expect(responses[3].repeat);
     }
 }
 
-Test(shared, more_ids_than_fit_into_one_claim_are_told_in_several)
+Test(dedupe, ids_that_exceed_one_claim_are_spread_over_several)
 {
-    const uint64_t first = 10, past = CALLS; /* FINAL_IDS_MAX is 120 */
+    const uint64_t first = 10, past = CALLERS_MAX; /* more ids than FINAL_IDS_MAX (120) */
 
     for (uint64_t i = first; i < past; i++)
-        call_anywhere(&a, i, "votes", 1);
-    pass(STEP_MS);
+        call_shared(&a, i, "votes", 1);
+    run_for(STEP_MS);
     for (uint64_t i = first; i < past; i++)
-        call_anywhere(&b, i, "votes", 1);
-    pass(STEP_MS);
+        call_shared(&b, i, "votes", 1);
+    run_for(STEP_MS);
     for (uint64_t i = first; i < past; i++)
-        expect_heard(i, STATUS_FINAL, (int64_t)(i - first + 1));
+        expect_response(i, STATUS_FINAL, (int64_t)(i - first + 1));
     cr_expect_eq(total(&b, "votes"), (int64_t)(past - first));
 }
 
-Test(shared, repeats_are_known_after_a_restart)
+Test(dedupe, a_duplicate_keeps_the_original_number_across_restarts)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
-    call_anywhere(&b, 3, "hits", 1);
-    ask_all(&b);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 1);
+    drain_etcd_requests(&b);
     restart_from_log(&b, 11);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     restart_from_checkpoint(&b, 12);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&b, "hits"), 10);
 }
 
-Test(shared, and_those_that_a_restart_interrupted_are_found_then)
+Test(dedupe, a_duplicate_counted_just_before_a_restart_is_detected_afterwards)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
-    call_anywhere(&b, 3, "hits", 1);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 1);
     restart_from_checkpoint(&b, 11);
-    pass(2000);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    run_for(2000);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-Test(shared, a_count_that_a_copied_machine_has_told_of_is_not_taken_back)
+Test(dedupe, a_count_that_a_clone_has_claimed_is_not_taken_back)
 {
-    struct node copy;
+    struct node clone;
 
-    call_anywhere(&a, 3, "hits", 1);
-    copy_begin(&copy, 11);
-    cr_assert_eq(history_replay(&a.log, copy.core), ERR_OK);
-    ask(&copy); /* which epoch is open */
-    call(&copy, 4, "hits", 1);
-    ask_all(&copy);
-    expect_heard(4, STATUS_FINAL, 12);
-    ask_all(&a);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&a, 3, "hits", 1);
+    start_clone(&clone, 11);
+    cr_assert_eq(history_replay(&a.log, clone.core), ERR_OK);
+    send_etcd_request(&clone); /* The clone finds out which epoch is open. */
+    call(&clone, 4, "hits", 1);
+    drain_etcd_requests(&clone);
+    expect_response(4, STATUS_FINAL, 12);
+    drain_etcd_requests(&a);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&a, "hits"), 11);
-    copy_end(&copy);
+    free_node(&clone);
 }
 
-/* etcd begins with nothing, and then people begin another epoch. */
+/* Wipes etcd, and then starts a new epoch as the operator would. */
 static void lose_etcd(void)
 {
-    store_empty(store, CLUSTER + 1);
-    pass(6000);
-    cr_assert(giver_row(figures(&a).giver)->needs_new_epoch);
+    store_empty(store, ETCD_CLUSTER_ID + 1);
+    run_for(6000);
+    cr_assert(giver_row(stats_of(&a).giver)->needs_new_epoch);
     core_new_epoch(a.core);
-    pass(2000);
-    cr_assert_eq(figures(&b).giver, GIVER_ETCD);
+    run_for(2000);
+    cr_assert_eq(stats_of(&b).giver, GIVER_ETCD);
 }
 
-Test(shared, an_id_is_known_at_the_other_node_after_etcd_has_lost_its_data)
+Test(dedupe, ids_are_deduplicated_across_nodes_after_etcd_loses_its_data)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    call_anywhere(&a, 4, "hits", 1);
-    pass(STEP_MS);
+    call_shared(&a, 3, "hits", 1);
+    call_shared(&a, 4, "hits", 1);
+    run_for(STEP_MS);
     restart_from_checkpoint(&b, 11);
     lose_etcd();
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
-    cr_expect(heard[3].repeat);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect(responses[3].repeat);
     restart_from_log(&b, 12);
-    call_anywhere(&b, 4, "hits", 1);
-    expect_heard(4, STATUS_FINAL, 12);
+    call_shared(&b, 4, "hits", 1);
+    expect_response(4, STATUS_FINAL, 12);
     cr_expect_eq(total(&b, "hits"), 12);
 }
 
-/* Its node was started while another one was away, and made a checkpoint before that came back. */
-Test(shared, and_also_if_its_node_has_not_heard_all_others_since_a_start)
+/* Node b restarts while its peer is unreachable, and writes a checkpoint before it learns
+ * the peer's read level. */
+Test(dedupe, ids_survive_loss_of_etcd_on_a_node_that_restarted_without_its_peer)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    pass(STEP_MS);
-    peer_reads = 0;
+    call_shared(&a, 3, "hits", 1);
+    run_for(STEP_MS);
+    peer_read_level = 0;
     restart_from_log(&b, 11);
     restart_from_checkpoint(&b, 12);
     core_set_members(b.core, 1, READS_ENTRIES);
     lose_etcd();
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-Test(shared, and_also_if_the_request_never_got_a_final_number)
+Test(dedupe, an_id_that_never_got_a_final_number_survives_loss_of_etcd)
 {
-    call_anywhere(&a, 3, "hits", 1);
+    call_shared(&a, 3, "hits", 1);
     lose_etcd();
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_PROVISIONAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_PROVISIONAL, 11);
     core_set_number_wait(b.core, WAIT_MS, true);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_UNKNOWN, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_UNKNOWN, 0);
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-/* b is in the new epoch before it has heard what a had counted in the old one. */
-Test(shared,
-     what_another_node_counted_before_the_epoch_is_taken_back_though_it_was_heard_late)
+/* Node b enters the new epoch, and counts the retry, before it receives the original
+ * count that node a made in the old epoch. */
+Test(dedupe, a_duplicate_is_taken_back_when_its_original_from_an_old_epoch_arrives_late)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
     core_new_epoch(b.core);
-    call_anywhere(&b, 3, "hits", 1);
-    store_empty(store, CLUSTER + 1);
-    pass(3000);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    store_empty(store, ETCD_CLUSTER_ID + 1);
+    run_for(3000);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&a, "hits"), 11);
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-Test(shared, another_amount_or_counter_with_a_known_id_is_an_error_at_every_node)
+Test(dedupe, reusing_an_id_with_another_amount_or_counter_is_an_error_on_any_node)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
-    share(&a, &b);
-    call_anywhere(&b, 3, "hits", 4);
-    expect_heard(3, STATUS_ERROR, 0);
-    call_anywhere(&b, 3, "other", 1);
-    expect_heard(3, STATUS_ERROR, 0);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    replicate(&a, &b);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "other", 1);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
 }
 
-Test(shared, and_also_if_only_etcd_knows_it)
+Test(dedupe, reusing_an_id_with_another_amount_is_an_error_even_if_only_etcd_knows_the_id)
 {
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
-    call_anywhere(&b, 3, "hits", 4);
-    ask_all(&b);
-    expect_heard(3, STATUS_ERROR, 0);
-    call_anywhere(&b, 3, "hits", 4);
-    expect_heard(3, STATUS_ERROR, 0);
-    pass(STEP_MS);
-    call_anywhere(&b, 3, "hits", 4);
-    expect_heard(3, STATUS_ERROR, 0);
-    call_anywhere(&b, 3, "hits", 1);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
+    call_shared(&b, 3, "hits", 4);
+    drain_etcd_requests(&b);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    run_for(STEP_MS);
+    call_shared(&b, 3, "hits", 4);
+    expect_response(3, STATUS_ERROR, 0);
+    call_shared(&b, 3, "hits", 1);
+    expect_response(3, STATUS_FINAL, 11);
     cr_expect_eq(total(&b, "hits"), 11);
 }
 
-Test(shared, an_id_is_forgotten_after_a_day)
+Test(dedupe, an_id_is_still_deduplicated_after_24_hours)
 {
     const uint64_t hour = UINT64_C(3600) * 1000;
 
-    call_anywhere(&a, 3, "hits", 1);
-    ask_all(&a);
+    call_shared(&a, 3, "hits", 1);
+    drain_etcd_requests(&a);
     now_ms += 24 * hour;
     store_set_time(store, now_ms);
-    call_anywhere(&b, 3, "hits", 1);
-    pass(STEP_MS);
-    expect_heard(3, STATUS_FINAL, 11);
+    call_shared(&b, 3, "hits", 1);
+    run_for(STEP_MS);
+    expect_response(3, STATUS_FINAL, 11);
     now_ms += 2 * hour;
     store_set_time(store, now_ms);
     restart_from_log(&a, 11);

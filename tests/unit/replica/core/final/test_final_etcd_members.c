@@ -1,4 +1,6 @@
-/* tests/unit/replica/core/final/test_final_etcd_members.c: may an etcd with these members go on from one with those? */
+/* tests/unit/replica/core/final/test_final_etcd_members.c: Tests which changes to etcd's
+ * member list count as normal membership changes, and the list's encoding. Each letter in
+ * a string stands for one member. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -13,47 +15,47 @@ static struct etcd_member_list members(const char *names)
     return m;
 }
 
-static bool follow(const char *old, const char *now)
+static bool can_follow(const char *old, const char *now)
 {
     const struct etcd_member_list before = members(old), after = members(now);
 
     return etcd_members_can_follow(&before, &after);
 }
 
-Test(kv_members, one_comes_or_goes_at_a_time)
+Test(etcd_members, a_list_that_keeps_a_majority_of_the_old_members_is_accepted)
 {
-    cr_expect(follow("abc", "abc"));
-    cr_expect(follow("abc", "cab"));
-    cr_expect(follow("abc", "ab"));
-    cr_expect(follow("abc", "abd"));
-    cr_expect(follow("a", "ab"));
+    cr_expect(can_follow("abc", "abc"));
+    cr_expect(can_follow("abc", "cab"));
+    cr_expect(can_follow("abc", "ab"));
+    cr_expect(can_follow("abc", "abd"));
+    cr_expect(can_follow("a", "ab"));
 }
 
-Test(kv_members, one_old_member_alone_or_new_ones_are_another_etcd)
+Test(etcd_members, a_list_without_a_majority_of_the_old_members_is_rejected)
 {
-    cr_expect_not(follow("abc", "c"));
-    cr_expect_not(follow("ab", "b"));
-    cr_expect_not(follow("abc", "def"));
-    cr_expect_not(follow("a", "b"));
+    cr_expect_not(can_follow("abc", "c"));
+    cr_expect_not(can_follow("ab", "b"));
+    cr_expect_not(can_follow("abc", "def"));
+    cr_expect_not(can_follow("a", "b"));
 }
 
-Test(kv_members, nothing_is_said_of_members_that_are_not_known)
+Test(etcd_members, any_change_is_accepted_if_either_list_is_unknown)
 {
-    cr_expect(follow("", "abc"));
-    cr_expect(follow("abc", ""));
+    cr_expect(can_follow("", "abc"));
+    cr_expect(can_follow("abc", ""));
 }
 
-Test(kv_members, a_value_is_read_as_it_was_written)
+Test(etcd_members, a_list_round_trips_and_a_damaged_encoding_is_rejected)
 {
-    const struct etcd_member_list said = members("abc");
+    const struct etcd_member_list written = members("abc");
     uint8_t bytes[ETCD_MEMBERS_VALUE_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
     struct etcd_member_list read;
 
-    etcd_members_encode(&said, &w);
+    etcd_members_encode(&written, &w);
     cr_assert_eq(etcd_members_decode(&(struct kv_bytes){bytes, w.len}, &read), ERR_OK);
     cr_expect_eq(read.epoch, 7);
-    cr_expect(etcd_members_equal(&said, &read));
+    cr_expect(etcd_members_equal(&written, &read));
     cr_expect_eq(etcd_members_decode(&(struct kv_bytes){bytes, w.len - 1}, &read),
                  ERR_MALFORMED);
     bytes[0]++;

@@ -1,35 +1,36 @@
-/* tests/unit/replica/core/final/test_giver.c: who gives new counts their numbers. */
+/* tests/unit/replica/core/final/test_giver.c: Tests the state table of the giver, the
+ * source of numbers for new counts. */
 #include <criterion/criterion.h>
 #include <string.h>
 
 #include "replica/core/giver.h"
 
-Test(giver, only_the_nodes_own_order_and_etcd_give_final_numbers)
+Test(giver, only_a_standalone_node_and_etcd_give_final_numbers)
 {
     for (enum giver g = 0; g < GIVER_COUNT; g++)
         cr_expect_eq(giver_row(g)->status == STATUS_FINAL,
                      g == GIVER_SELF || g == GIVER_ETCD, "%s", giver_row(g)->name);
 }
 
-Test(giver, nobody_waits_but_for_etcd)
+Test(giver, callers_wait_only_while_etcd_assigns_numbers)
 {
     for (enum giver g = 0; g < GIVER_COUNT; g++)
         cr_expect_eq(giver_row(g)->callers_wait, g == GIVER_ETCD, "%s",
                      giver_row(g)->name);
 }
 
-Test(giver, people_are_told_why_an_etcd_gives_no_numbers_and_what_to_do)
+Test(giver, every_state_in_which_etcd_gives_no_numbers_has_a_reason_and_a_remedy)
 {
     for (enum giver g = 0; g < GIVER_COUNT; g++) {
         const struct giver_row *row = giver_row(g);
-        bool lacks = row->uses_etcd && row->status != STATUS_FINAL;
+        bool degraded = row->uses_etcd && row->status != STATUS_FINAL;
 
-        cr_expect_eq(strlen(row->reason) > 0, lacks, "%s", row->name);
-        cr_expect_eq(strlen(row->remedy) > 0, lacks, "%s", row->name);
+        cr_expect_eq(strlen(row->reason) > 0, degraded, "%s", row->name);
+        cr_expect_eq(strlen(row->remedy) > 0, degraded, "%s", row->name);
     }
 }
 
-Test(giver, a_doubt_ends_only_with_the_epoch)
+Test(giver, only_a_new_epoch_ends_a_state_that_needs_one)
 {
     for (enum giver g = 0; g < GIVER_COUNT; g++)
         for (enum giver_event e = 0;
@@ -39,7 +40,7 @@ Test(giver, a_doubt_ends_only_with_the_epoch)
                          giver_row(g)->name);
 }
 
-Test(giver, each_state_is_found_by_its_name)
+Test(giver, each_state_can_be_found_by_name)
 {
     for (enum giver g = 0; g < GIVER_COUNT; g++)
         cr_expect_eq(giver_find(giver_row(g)->name), giver_row(g));

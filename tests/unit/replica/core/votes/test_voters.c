@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/votes/test_voters.c: of all counts of a voter one holds, the same one wherever the same is known. */
+/* tests/unit/replica/core/votes/test_voters.c: Tests the table of voters: exactly one of
+ * a voter's counts is valid, and nodes with the same information choose the same one. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,19 +7,19 @@
 #include "replica/core/votes/voters.h"
 #include "tests/lib/history.h"
 
-enum { ITEMS = 3, WHOLE = 1 << 20 };
+enum { ITEMS = 3, ALL_AT_ONCE = 1 << 20 };
 
 static const char *const names[ITEMS] = {"song-1", "song-2", "song-33"};
 static int64_t totals[ITEMS];
 
-/* What can become known of votes. */
-enum what { COUNTED, OUT, NUMBERED };
+/* The updates that the table can receive about a vote. */
+enum step_kind { COUNTED, SUPERSEDED, NUMBERED };
 struct step {
-    enum what what;
+    enum step_kind kind;
     struct vote vote;
 };
 
-static struct voters *made(void)
+static struct voters *new_voters(void)
 {
     struct voters *v = voters_new(crypto_real.hash);
 
@@ -36,8 +37,8 @@ static int64_t *total_of(const struct vote *vote)
     return NULL;
 }
 
-/* As the core does with what a change says. */
-static void settle(const struct vote_change *change)
+/* Applies the corrections in *change to the totals, as the core does. */
+static void apply_change(const struct vote_change *change)
 {
     if (change->revoked.key != NULL)
         *total_of(&change->revoked) -= change->revoked.value;
@@ -45,21 +46,21 @@ static void settle(const struct vote_change *change)
         *total_of(&change->restored) += change->restored.value;
 }
 
-static void take(struct voters *v, const struct step *step)
+static void apply_step(struct voters *v, const struct step *step)
 {
     const struct vote *vote = &step->vote;
     const struct first_number first = {.known = true, .number = 7};
     struct vote_change change;
 
-    if (step->what == COUNTED) {
+    if (step->kind == COUNTED) {
         *total_of(vote) += vote->value;
         cr_assert(voters_add(v, vote, &change));
-    } else if (step->what == OUT)
+    } else if (step->kind == SUPERSEDED)
         cr_assert(voters_supersede(v, &vote->voter, vote->origin, &first, &change));
     else
         cr_assert(
             voters_set_number(v, &vote->voter, vote->origin, vote->number, &change));
-    settle(&change);
+    apply_change(&change);
 }
 
 static struct vote vote(uint64_t voter, uint64_t origin, size_t item, uint64_t stamp_ms)
@@ -79,7 +80,7 @@ static void reset_totals(void)
         totals[i] = 0;
 }
 
-static struct writer encoded(struct voters *v, size_t votes)
+static struct writer encode(struct voters *v, size_t votes)
 {
     size_t size = voters_encoded_max(v);
     struct writer w = writer_of(malloc(size), size);
@@ -93,7 +94,7 @@ static struct writer encoded(struct voters *v, size_t votes)
 
 static void expect_same(struct voters *a, struct voters *b)
 {
-    struct writer one = encoded(a, 1), other = encoded(b, WHOLE);
+    struct writer one = encode(a, 1), other = encode(b, ALL_AT_ONCE);
     struct hash of_a, of_b;
 
     voters_digest(a, &of_a);
@@ -105,7 +106,7 @@ static void expect_same(struct voters *a, struct voters *b)
     free(other.start);
 }
 
-static int64_t all_totals(void)
+static int64_t sum_of_totals(void)
 {
     int64_t sum = 0;
 
@@ -114,53 +115,53 @@ static int64_t all_totals(void)
     return sum;
 }
 
-Test(voters, the_first_of_two_counts_holds_and_only_it_is_in_a_total)
+Test(voters, only_the_earlier_of_two_votes_is_valid_and_adds_to_a_total)
 {
     const struct step late = {COUNTED, vote(1, 7, 1, 2000)},
                       early = {COUNTED, vote(1, 8, 0, 1000)};
-    struct voters *v = made();
-    struct vote held;
+    struct voters *v = new_voters();
+    struct vote valid;
 
     reset_totals();
-    cr_expect_not(voters_find(v, &late.vote.voter, &held));
-    take(v, &late);
+    cr_expect_not(voters_find(v, &late.vote.voter, &valid));
+    apply_step(v, &late);
     cr_expect_eq(totals[1], 1);
-    take(v, &early);
-    cr_assert(voters_find(v, &late.vote.voter, &held));
-    cr_expect_eq(held.number, early.vote.number);
-    cr_expect_eq(total_of(&held), &totals[0]);
+    apply_step(v, &early);
+    cr_assert(voters_find(v, &late.vote.voter, &valid));
+    cr_expect_eq(valid.number, early.vote.number);
+    cr_expect_eq(total_of(&valid), &totals[0]);
     cr_expect_eq(totals[0], 1);
     cr_expect_eq(totals[1], 0);
     voters_free(v);
 }
 
-Test(voters, the_one_that_etcd_knows_holds_though_it_came_later)
+Test(voters, the_vote_that_etcd_numbered_is_valid_even_if_it_was_cast_later)
 {
     const struct step steps[] = {{COUNTED, vote(1, 7, 0, 1000)},
                                  {COUNTED, vote(1, 8, 1, 2000)},
-                                 {OUT, vote(1, 7, 0, 0)},
+                                 {SUPERSEDED, vote(1, 7, 0, 0)},
                                  {NUMBERED, vote(1, 8, 1, 0)}};
-    struct voters *v = made();
-    struct vote held;
+    struct voters *v = new_voters();
+    struct vote valid;
 
     reset_totals();
     for (size_t i = 0; i < 4; i++)
-        take(v, &steps[i]);
-    cr_assert(voters_find(v, &steps[0].vote.voter, &held));
-    cr_expect_eq(held.origin, 8);
-    cr_expect(held.final);
+        apply_step(v, &steps[i]);
+    cr_assert(voters_find(v, &steps[0].vote.voter, &valid));
+    cr_expect_eq(valid.origin, 8);
+    cr_expect(valid.final);
     cr_expect_eq(totals[0], 0);
     cr_expect_eq(totals[1], 1);
     voters_free(v);
 }
 
-/* Any number of streams may have counted a voter; each says what it knows in any order. */
-Test(voters, whatever_the_order_in_which_it_is_known_the_same_holds)
+/* Several streams have counted each voter, and their updates arrive in random order. */
+Test(voters, the_valid_vote_does_not_depend_on_the_order_of_updates)
 {
     enum { VOTERS = 40, ORIGINS = 3, STEPS = VOTERS * ORIGINS * 2, ROUNDS = 50 };
     struct step steps[STEPS];
     struct voters *first = NULL;
-    int64_t of_first[ITEMS];
+    int64_t first_totals[ITEMS];
     size_t n = 0;
 
     srandom(1);
@@ -171,10 +172,10 @@ Test(voters, whatever_the_order_in_which_it_is_known_the_same_holds)
 
             steps[n++] = (struct step){COUNTED, one};
             if (i % 3 == 1)
-                steps[n++] = (struct step){o == i % ORIGINS ? NUMBERED : OUT, one};
+                steps[n++] = (struct step){o == i % ORIGINS ? NUMBERED : SUPERSEDED, one};
         }
     for (int round = 0; round < ROUNDS; round++) {
-        struct voters *v = made();
+        struct voters *v = new_voters();
 
         reset_totals();
         for (size_t i = n; i > 1; i--) {
@@ -185,26 +186,26 @@ Test(voters, whatever_the_order_in_which_it_is_known_the_same_holds)
             steps[other] = step;
         }
         for (size_t i = 0; i < n; i++)
-            take(v, &steps[i]);
-        cr_assert_eq(all_totals(), VOTERS);
+            apply_step(v, &steps[i]);
+        cr_assert_eq(sum_of_totals(), VOTERS);
         if (first == NULL) {
             first = v;
             for (size_t i = 0; i < ITEMS; i++)
-                of_first[i] = totals[i];
+                first_totals[i] = totals[i];
             continue;
         }
         expect_same(first, v);
         for (size_t i = 0; i < ITEMS; i++)
-            cr_assert_eq(totals[i], of_first[i]);
+            cr_assert_eq(totals[i], first_totals[i]);
         voters_free(v);
     }
     voters_free(first);
 }
 
-Test(voters, what_is_encoded_is_read_back_and_a_snapshot_is_of_its_moment)
+Test(voters, a_snapshot_round_trips_and_ignores_changes_made_after_it_began)
 {
     enum { VOTERS = 5000, MORE = 1000 };
-    struct voters *v = made(), *back = made(), *then = made();
+    struct voters *v = new_voters(), *decoded = new_voters(), *expected = new_voters();
     struct writer w;
     struct reader r;
     enum err err;
@@ -212,48 +213,48 @@ Test(voters, what_is_encoded_is_read_back_and_a_snapshot_is_of_its_moment)
     for (uint64_t i = 0; i < VOTERS; i++) {
         const struct step step = {COUNTED, vote(i, i % 5, i % ITEMS, i)};
 
-        take(v, &step);
-        take(then, &step);
+        apply_step(v, &step);
+        apply_step(expected, &step);
     }
     w = writer_of(malloc(voters_encoded_max(v)), voters_encoded_max(v));
     voters_snapshot_begin(v);
     for (uint64_t i = 0; !voters_snapshot_step(v, &w, 10); i++)
-        take(v, &(struct step){COUNTED, vote(VOTERS + i % MORE, i / MORE, 0, 1)});
+        apply_step(v, &(struct step){COUNTED, vote(VOTERS + i % MORE, i / MORE, 0, 1)});
     r = reader_of(w.start, w.len);
-    cr_assert_eq(voters_decode_begin(back, &r), ERR_OK);
-    while ((err = voters_decode_step(back, &r, 100)) == ERR_AGAIN)
+    cr_assert_eq(voters_decode_begin(decoded, &r), ERR_OK);
+    while ((err = voters_decode_step(decoded, &r, 100)) == ERR_AGAIN)
         continue;
     cr_assert_eq(err, ERR_OK);
     cr_expect(reader_done(&r));
-    cr_expect_eq(voters_count(back), VOTERS);
-    expect_same(then, back);
+    cr_expect_eq(voters_count(decoded), VOTERS);
+    expect_same(expected, decoded);
     cr_expect_gt(voters_count(v), VOTERS);
     free(w.start);
     voters_free(v);
-    voters_free(back);
-    voters_free(then);
+    voters_free(decoded);
+    voters_free(expected);
 }
 
-/* Every byte changed, and every length. */
-Test(voters, what_is_damaged_is_refused_or_means_something_else)
+/* Truncates the encoding at every length, and then corrupts each byte in turn. */
+Test(voters, a_damaged_encoding_is_rejected_or_has_a_different_digest)
 {
-    struct voters *v = made();
+    struct voters *v = new_voters();
     struct writer w;
 
     for (uint64_t i = 0; i < 3; i++)
-        take(v, &(struct step){COUNTED, vote(i, i, i, 1)});
-    take(v, &(struct step){OUT, vote(9, 9, 0, 1)});
-    w = encoded(v, WHOLE);
+        apply_step(v, &(struct step){COUNTED, vote(i, i, i, 1)});
+    apply_step(v, &(struct step){SUPERSEDED, vote(9, 9, 0, 1)});
+    w = encode(v, ALL_AT_ONCE);
     for (size_t i = 0; i < 2 * w.len; i++) {
-        struct voters *back = made();
+        struct voters *decoded = new_voters();
         struct reader r = reader_of(w.start, i < w.len ? i : w.len);
         enum err err;
 
         if (i >= w.len)
             w.start[i - w.len] ^= 0x55;
-        err = voters_decode_begin(back, &r);
+        err = voters_decode_begin(decoded, &r);
         if (err == ERR_OK)
-            err = voters_decode_step(back, &r, WHOLE);
+            err = voters_decode_step(decoded, &r, ALL_AT_ONCE);
         if (i < w.len)
             cr_expect_eq(err, ERR_MALFORMED, "of %zu bytes", i);
         else {
@@ -261,12 +262,12 @@ Test(voters, what_is_damaged_is_refused_or_means_something_else)
                 struct hash a, b;
 
                 voters_digest(v, &a);
-                voters_digest(back, &b);
+                voters_digest(decoded, &b);
                 cr_expect_not(hash_equal(&a, &b), "byte %zu", i - w.len);
             }
             w.start[i - w.len] ^= 0x55;
         }
-        voters_free(back);
+        voters_free(decoded);
     }
     free(w.start);
     voters_free(v);

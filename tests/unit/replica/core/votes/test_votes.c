@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/votes/test_votes.c: a voter is counted once, at whatever nodes he calls, for however long the vote lasts. */
+/* tests/unit/replica/core/votes/test_votes.c: Tests that a voter is counted once,
+ * whichever nodes they call and however long the vote lasts. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,9 +12,9 @@
 
 enum { VOTER = 5000 };
 
-static void begin_votes(void);
-TestSuite(votes, .init = begin_votes, .fini = end);
-TestSuite(final_votes, .init = begin_numbers, .fini = end);
+static void set_up_votes(void);
+TestSuite(votes, .init = set_up_votes, .fini = tear_down_pair);
+TestSuite(votes_with_etcd, .init = set_up_final, .fini = tear_down_pair);
 
 static int64_t total(const struct node *node, const char *counter)
 {
@@ -25,25 +26,25 @@ static int64_t total(const struct node *node, const char *counter)
     return response.total;
 }
 
-/* Without asking etcd. */
-static void meet(void)
+/* Exchanges blocks between the two nodes, without sending any request to etcd. */
+static void sync_nodes(void)
 {
-    share(&a, &b);
-    share(&b, &a);
+    replicate(&a, &b);
+    replicate(&b, &a);
     commit(&a);
     commit(&b);
 }
 
-/* They have one secret by then. */
-static void begin_votes(void)
+/* Starts both nodes, and lets them agree on the secret for hashing voter ids. */
+static void set_up_votes(void)
 {
-    begin();
+    set_up_pair();
     commit(&a);
     commit(&b);
-    meet();
+    sync_nodes();
 }
 
-static void expect_equal(void)
+static void expect_same_state(void)
 {
     struct hash of_a, of_b;
 
@@ -52,207 +53,209 @@ static void expect_equal(void)
     cr_expect(hash_equal(&of_a, &of_b));
 }
 
-Test(votes, a_second_call_hears_the_first_number_also_for_another_candidate)
+Test(votes, a_repeat_voter_gets_the_original_number_even_for_another_candidate)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
     call_to_vote(&a, 2, VOTER + 1, "song-1");
-    expect_heard(2, STATUS_PROVISIONAL, 2);
-    cr_expect_not(heard[2].repeat);
+    expect_response(2, STATUS_PROVISIONAL, 2);
+    cr_expect_not(responses[2].repeat);
     call_to_vote(&a, 3, VOTER, "song-2");
-    expect_heard(3, STATUS_PROVISIONAL, 1);
-    cr_expect(heard[3].repeat);
-    meet();
+    expect_response(3, STATUS_PROVISIONAL, 1);
+    cr_expect(responses[3].repeat);
+    sync_nodes();
     call_to_vote(&b, 4, VOTER + 1, "song-1");
-    expect_heard(4, STATUS_PROVISIONAL, 2);
-    cr_expect(heard[4].repeat, "the other node knows him, too");
+    expect_response(4, STATUS_PROVISIONAL, 2);
+    cr_expect(responses[4].repeat, "the other node knows him, too");
     cr_expect_eq(total(&b, "song-1"), 2);
     cr_expect_eq(total(&b, "song-2"), 0);
 }
 
-Test(votes, who_reaches_two_nodes_at_once_is_counted_once_when_they_meet)
+Test(votes, concurrent_votes_on_two_nodes_count_once_after_replication)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
     now_ms += 10;
     call_to_vote(&b, 2, VOTER, "song-2");
     cr_expect_eq(total(&b, "song-2"), 1);
-    meet();
+    sync_nodes();
     cr_expect_eq(total(&a, "song-1"), 1);
     cr_expect_eq(total(&b, "song-1"), 1);
     cr_expect_eq(total(&a, "song-2"), 0);
     cr_expect_eq(total(&b, "song-2"), 0);
-    expect_equal();
+    expect_same_state();
 }
 
-Test(votes, nobody_is_forgotten_over_a_restart_and_many_other_counts)
+Test(votes, voters_are_remembered_across_restarts_and_many_other_counts)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
     for (uint64_t i = 0; i < 1000; i++)
         call(&a, 10 + i % 100, i % 100 == 0 ? "hits" : "other", 1);
     restart_from_checkpoint(&a, 50);
     call_to_vote(&a, 2, VOTER, "song-1");
-    expect_heard(2, STATUS_PROVISIONAL, 1);
-    cr_expect(heard[2].repeat);
+    expect_response(2, STATUS_PROVISIONAL, 1);
+    cr_expect(responses[2].repeat);
     restart_from_log(&a, 51);
     call_to_vote(&a, 3, VOTER, "song-1");
-    cr_expect(heard[3].repeat);
+    cr_expect(responses[3].repeat);
     cr_expect_eq(total(&a, "song-1"), 1);
 }
 
-Test(votes, none_is_taken_while_a_node_could_not_read_it)
+Test(votes, voting_is_unavailable_until_every_member_can_read_votes)
 {
     core_set_members(a.core, 1, BLOCK_FORMAT_EPOCH);
     call_to_vote(&a, 1, VOTER, "song-1");
-    expect_heard(1, STATUS_UNAVAILABLE, 0);
+    expect_response(1, STATUS_UNAVAILABLE, 0);
     core_set_members(a.core, 1, READS_VOTES);
     call_to_vote(&a, 1, VOTER, "song-1");
-    expect_heard(1, STATUS_PROVISIONAL, 1);
+    expect_response(1, STATUS_PROVISIONAL, 1);
 }
 
-static void end_vote(struct node *node, uint64_t id, bool forget)
+static void close_vote(struct node *node, uint64_t id, bool forget)
 {
-    const struct core_closing wanted = {
+    const struct core_closing closing = {
         .id = history_id(id), .forget = forget, .name_len = 5, .name = "final"};
     enum status status;
 
-    cr_assert_eq(core_close(node->core, &wanted, BLOCK_MAX, &status), CORE_WAITS);
+    cr_assert_eq(core_close(node->core, &closing, BLOCK_MAX, &status), CORE_WAITS);
     cr_expect(status_has_number(status));
     commit(node);
 }
 
-Test(votes, a_closed_vote_takes_nobody_but_still_knows_who_voted)
+Test(votes, a_closed_vote_denies_new_voters_but_recognizes_earlier_ones)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
-    end_vote(&a, 9000, false);
-    meet();
+    close_vote(&a, 9000, false);
+    sync_nodes();
     call_to_vote(&b, 2, VOTER, "song-1");
-    expect_heard(2, STATUS_PROVISIONAL, 1);
+    expect_response(2, STATUS_PROVISIONAL, 1);
     call_to_vote(&b, 3, VOTER + 1, "song-1");
-    expect_heard(3, STATUS_DENIED, 0);
-    cr_expect(heard[3].closed);
+    expect_response(3, STATUS_DENIED, 0);
+    cr_expect(responses[3].closed);
     call(&b, 4, "song-1", 1);
-    expect_heard(4, STATUS_PROVISIONAL, 2);
-    meet();
-    expect_equal();
+    expect_response(4, STATUS_PROVISIONAL, 2);
+    sync_nodes();
+    expect_same_state();
 }
 
-/* Both forget it at once, and a vote of before comes late. */
-Test(votes, the_totals_stay_when_the_voters_are_forgotten)
+/* Both nodes forget the vote concurrently, and node a receives an earlier count only
+ * afterwards. */
+Test(votes, totals_are_kept_when_a_vote_is_forgotten)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
     now_ms += 10;
     call_to_vote(&b, 2, VOTER, "song-1");
     call_to_vote(&b, 3, VOTER + 1, "song-1");
-    meet();
+    sync_nodes();
     cr_assert_eq(total(&a, "song-1"), 2);
     call_to_vote(&b, 4, VOTER + 2, "song-1");
-    end_vote(&a, 9000, true);
-    end_vote(&b, 9001, true);
-    meet();
+    close_vote(&a, 9000, true);
+    close_vote(&b, 9001, true);
+    sync_nodes();
     cr_expect_eq(total(&a, "song-1"), 3);
     cr_expect_eq(total(&b, "song-1"), 3);
-    expect_equal();
+    expect_same_state();
     restart_from_checkpoint(&a, 50);
     cr_expect_eq(total(&a, "song-1"), 3);
-    expect_equal();
+    expect_same_state();
     restart_from_log(&a, 51);
     cr_expect_eq(total(&a, "song-1"), 3);
-    expect_equal();
+    expect_same_state();
 }
 
-Test(final_votes, each_gets_one_final_number_which_every_node_knows)
+Test(votes_with_etcd, a_voter_gets_the_same_final_number_from_every_node)
 {
     call_to_vote(&a, 1, VOTER, "hits");
-    ask_all(&a);
-    expect_heard(1, STATUS_FINAL, 11);
+    drain_etcd_requests(&a);
+    expect_response(1, STATUS_FINAL, 11);
     call_to_vote(&b, 2, VOTER, "hits");
-    ask_all(&b);
-    expect_heard(2, STATUS_FINAL, 11);
-    cr_expect(heard[2].repeat, "the nodes have not met, and etcd knows him");
-    pass(STEP_MS);
+    drain_etcd_requests(&b);
+    expect_response(2, STATUS_FINAL, 11);
+    cr_expect(responses[2].repeat, "the nodes have not met, and etcd knows him");
+    run_for(STEP_MS);
     call_to_vote(&b, 3, VOTER, "hits");
-    expect_heard(3, STATUS_FINAL, 11);
-    cr_expect(heard[3].repeat);
+    expect_response(3, STATUS_FINAL, 11);
+    cr_expect(responses[3].repeat);
     restart_from_checkpoint(&b, 60);
     call_to_vote(&b, 4, VOTER, "hits");
-    expect_heard(4, STATUS_FINAL, 11);
-    pass(1000);
+    expect_response(4, STATUS_FINAL, 11);
+    run_for(1000);
     call(&b, 5, "hits", 1);
-    pass(STEP_MS);
-    expect_heard(5, STATUS_FINAL, 12);
+    run_for(STEP_MS);
+    expect_response(5, STATUS_FINAL, 12);
     cr_expect_eq(total(&a, "hits"), 12);
     cr_expect_eq(total(&b, "hits"), 12);
-    expect_equal();
+    expect_same_state();
 }
 
-/* What counted first by the clock need not be what etcd heard of first. */
-Test(final_votes, the_one_that_asks_etcd_first_holds)
+/* The count with the earlier timestamp need not be the one that reaches etcd first. */
+Test(votes_with_etcd, the_vote_that_reaches_etcd_first_is_valid)
 {
     call_to_vote(&a, 1, VOTER, "hits");
     now_ms += 10;
     call_to_vote(&b, 2, VOTER, "song-2");
-    ask_all(&b);
-    expect_heard(2, STATUS_FINAL, 1);
-    pass(STEP_MS);
-    expect_heard(1, STATUS_FINAL, 1);
-    cr_expect(heard[1].repeat);
+    drain_etcd_requests(&b);
+    expect_response(2, STATUS_FINAL, 1);
+    run_for(STEP_MS);
+    expect_response(1, STATUS_FINAL, 1);
+    cr_expect(responses[1].repeat);
     cr_expect_eq(total(&a, "hits"), 10);
     cr_expect_eq(total(&b, "hits"), 10);
     cr_expect_eq(total(&a, "song-2"), 1);
-    expect_equal();
+    expect_same_state();
 }
 
-/* He is counted at a, and calls b before etcd has answered a. */
-static void call_again_at_once(void)
+/* The voter is counted on node a, and calls node b before node a has a number from
+ * etcd. */
+static void call_again_before_numbered(void)
 {
     call_to_vote(&a, 1, VOTER, "hits");
-    share(&a, &b);
+    replicate(&a, &b);
     call_to_vote(&b, 5, VOTER, "song-2");
-    cr_expect_eq(heard[5].status, 0, "he waits");
+    cr_expect_eq(responses[5].status, 0, "he waits");
 }
 
-Test(final_votes, who_calls_another_node_at_once_waits_for_the_number_that_he_got)
+Test(votes_with_etcd, a_repeat_call_to_another_node_waits_for_the_original_final_number)
 {
-    call_again_at_once();
+    call_again_before_numbered();
     call(&b, 6, "hits", 1);
-    ask_all(&b);
-    ask_all(&a);
-    expect_heard(1, STATUS_FINAL, 12);
-    share(&a, &b);
+    drain_etcd_requests(&b);
+    drain_etcd_requests(&a);
+    expect_response(1, STATUS_FINAL, 12);
+    replicate(&a, &b);
     commit(&b);
-    expect_heard(5, STATUS_FINAL, 12);
-    cr_expect(heard[5].repeat);
-    cr_expect_eq(heard[5].total, 12, "of the counter that he was counted on");
+    expect_response(5, STATUS_FINAL, 12);
+    cr_expect(responses[5].repeat);
+    cr_expect_eq(responses[5].total, 12, "of the counter that he was counted on");
     cr_expect_eq(total(&b, "song-2"), 0);
 }
 
-Test(final_votes, and_if_none_comes_hears_the_provisional_one_or_that_nobody_knows)
+Test(votes_with_etcd, a_repeat_call_that_times_out_gets_the_provisional_number_or_UNKNOWN)
 {
-    call_again_at_once();
+    call_again_before_numbered();
     core_set_number_wait(b.core, WAIT_MS, true);
     call_to_vote(&b, 6, VOTER, "hits");
     now_ms += WAIT_MS;
     commit(&b);
-    expect_heard(5, STATUS_PROVISIONAL, 11);
-    expect_heard(6, STATUS_UNKNOWN, 0);
+    expect_response(5, STATUS_PROVISIONAL, 11);
+    expect_response(6, STATUS_UNKNOWN, 0);
 }
 
-Test(final_votes, the_total_is_of_the_counter_on_which_a_voter_was_counted_first)
+Test(votes_with_etcd, a_repeat_voter_gets_the_total_of_the_counter_they_first_voted_for)
 {
     call_to_vote(&a, 1, VOTER, "hits");
-    ask_all(&a);
+    drain_etcd_requests(&a);
     call_to_vote(&b, 2, VOTER, "song-2");
-    ask_all(&b);
-    expect_heard(2, STATUS_FINAL, 11);
-    cr_expect_eq(heard[2].total, 11);
-    pass(STEP_MS);
+    drain_etcd_requests(&b);
+    expect_response(2, STATUS_FINAL, 11);
+    cr_expect_eq(responses[2].total, 11);
+    run_for(STEP_MS);
     call(&a, 3, "hits", 4);
-    pass(STEP_MS);
+    run_for(STEP_MS);
     call_to_vote(&b, 4, VOTER, "song-2");
-    expect_heard(4, STATUS_FINAL, 11);
-    cr_expect_eq(heard[4].total, 15);
+    expect_response(4, STATUS_FINAL, 11);
+    cr_expect_eq(responses[4].total, 15);
 }
 
-/* Ids of requests and voters that etcd has. */
+/* Returns the number of request and voter ids stored in etcd. */
 static size_t ids_in_etcd(void)
 {
     static const char all[] = "/tally/";
@@ -267,40 +270,41 @@ static size_t ids_in_etcd(void)
     return ids;
 }
 
-Test(final_votes, etcd_forgets_the_voters_of_a_forgotten_vote_and_nobody_else)
+Test(votes_with_etcd, forgetting_a_vote_purges_its_voters_from_etcd_but_no_other_ids)
 {
-    const uint64_t first = 10, past = 190; /* more than one portion */
+    const uint64_t first = 10, past = 190; /* more voters than one purge batch */
 
     for (uint64_t i = first; i < past; i++)
         call_to_vote(i % 2 == 0 ? &a : &b, i, VOTER + i, "hits");
-    call_anywhere(&a, 3, "hits", 1);
-    pass(STEP_MS);
+    call_shared(&a, 3, "hits", 1);
+    run_for(STEP_MS);
     cr_assert_eq(ids_in_etcd(), past - first + 1);
-    end_vote(&b, 9000, true);
-    pass(1000);
+    close_vote(&b, 9000, true);
+    run_for(1000);
     cr_expect_eq(ids_in_etcd(), 1);
-    call_anywhere(&b, 3, "hits", 1);
-    pass(STEP_MS);
-    cr_expect(heard[3].repeat);
+    call_shared(&b, 3, "hits", 1);
+    run_for(STEP_MS);
+    cr_expect(responses[3].repeat);
 }
 
-Test(final_votes, etcd_forgets_them_also_if_it_or_the_node_was_away)
+Test(votes_with_etcd, the_purge_completes_after_an_etcd_timeout_and_a_restart)
 {
     struct kv_request lost;
 
     call_to_vote(&a, 1, VOTER, "hits");
-    ask_all(&a);
-    end_vote(&a, 9000, true);
+    drain_etcd_requests(&a);
+    close_vote(&a, 9000, true);
     cr_assert(core_etcd_request(a.core, &lost));
-    tell_nothing(&a);
+    time_out_etcd_request(&a);
     cr_assert_eq(ids_in_etcd(), 1);
     restart_from_checkpoint(&a, 60);
-    pass(1000);
+    run_for(1000);
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* etcd gets no claim of the node, and answers all else. */
-static void ask_but_claim_nothing(struct node *node)
+/* Sends the node's next etcd request, unless it is a claim; a claim times out without
+ * reaching etcd. */
+static void send_etcd_request_unless_claim(struct node *node)
 {
     struct kv_request request;
 
@@ -308,62 +312,64 @@ static void ask_but_claim_nothing(struct node *node)
     if (!core_etcd_request(node->core, &request))
         return;
     if (request.txn.compare_count > 0)
-        tell_nothing(node);
+        time_out_etcd_request(node);
     else
-        tell(node, store_ask(store, &request));
+        deliver_etcd_response(node, store_ask(store, &request));
 }
 
-/* Both nodes have removed the others by then, and do not look again. */
-Test(final_votes, a_voter_of_whom_etcd_is_told_after_that_is_forgotten_after_a_day)
+/* By the time the claim reaches etcd, both nodes have finished their purge and do not
+ * scan again, so the voter's key must expire by itself. */
+Test(votes_with_etcd, a_voter_claimed_after_the_purge_expires_from_etcd_after_a_day)
 {
     const uint64_t hour = UINT64_C(3600) * 1000;
 
     call_to_vote(&a, 1, VOTER, "hits");
-    end_vote(&b, 9000, true);
-    share(&b, &a);
+    close_vote(&b, 9000, true);
+    replicate(&b, &a);
     for (uint64_t end = now_ms + 1000; now_ms < end; now_ms += STEP_MS) {
-        ask_but_claim_nothing(&a);
-        ask_all(&b);
+        send_etcd_request_unless_claim(&a);
+        drain_etcd_requests(&b);
     }
-    pass(3000);
+    run_for(3000);
     cr_expect_eq(ids_in_etcd(), 1);
     now_ms += 26 * hour;
     store_set_time(store, now_ms);
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* The node had removed the voters in its former life, and had marked that in etcd. */
-Test(final_votes, etcd_forgets_those_of_whom_a_restored_node_has_told_it)
+/* Before its disk was restored, node a had already purged the voters and put its purge
+ * marker in etcd. */
+Test(votes_with_etcd, voters_that_a_restored_node_put_into_etcd_are_purged)
 {
     const size_t backup = a.log.count;
 
     call_to_vote(&a, 1, VOTER, "hits");
-    pass(STEP_MS);
-    end_vote(&b, 9000, true);
-    pass(1000);
+    run_for(STEP_MS);
+    close_vote(&b, 9000, true);
+    run_for(1000);
     cr_assert_eq(ids_in_etcd(), 0);
     while (a.log.count > backup)
         free(a.log.blocks[--a.log.count].bytes);
-    a.shared = backup;
+    a.replicated = backup;
     restart_from_log(&a, 60);
     call_to_vote(&a, 2, VOTER + 1, "hits");
-    ask_all(&a);
+    drain_etcd_requests(&a);
     cr_assert_eq(ids_in_etcd(), 1);
     restart_from_log(&a, 61);
-    b.shared = 0;
-    pass(1000);
+    b.replicated = 0;
+    run_for(1000);
     cr_expect_eq(ids_in_etcd(), 0);
 }
 
-/* The node was away for so long that it goes over to the other one's checkpoint. */
-static void go_over(struct node *node, uint64_t stream, const struct node *to)
+/* Makes `node` install a snapshot of `peer`, as it does after falling too far behind. */
+static void install_snapshot(struct node *node, uint64_t stream, const struct node *peer)
 {
-    size_t max = core_encoded_max(to->core);
+    size_t max = core_encoded_max(peer->core);
     struct writer w = writer_of(malloc(max), max);
     struct core *new = new_core(node, stream);
     struct reader r;
 
-    core_encode_state(to->core, &w);
+    core_encode_state(peer->core, &w);
     cr_assert_not(w.full);
     r = reader_of(w.start, w.len);
     cr_assert_eq(core_adopt(new, node->core, &r, SIZE_MAX), ERR_OK);
@@ -375,20 +381,21 @@ static void go_over(struct node *node, uint64_t stream, const struct node *to)
     free((void *)w.start);
 }
 
-/* By that it hears that the vote is forgotten, of which it has told etcd in between. */
-Test(final_votes, etcd_forgets_them_also_if_the_node_hears_of_it_by_a_checkpoint)
+/* Node a puts a voter into etcd after node b has purged the vote, and learns that the
+ * vote is forgotten only from the snapshot. */
+Test(votes_with_etcd, voters_are_purged_when_a_peers_snapshot_has_forgotten_the_vote)
 {
     call_to_vote(&a, 1, VOTER, "hits");
-    pass(STEP_MS);
-    end_vote(&b, 9000, true);
+    run_for(STEP_MS);
+    close_vote(&b, 9000, true);
     for (uint64_t end = now_ms + 1000; now_ms < end; now_ms += STEP_MS)
-        ask_all(&b);
+        drain_etcd_requests(&b);
     cr_assert_eq(ids_in_etcd(), 0);
     call_to_vote(&a, 2, VOTER + 1, "hits");
-    ask_all(&a);
+    drain_etcd_requests(&a);
     cr_assert_eq(ids_in_etcd(), 1);
-    share(&a, &b);
-    go_over(&a, 62, &b);
-    pass(1000);
+    replicate(&a, &b);
+    install_snapshot(&a, 62, &b);
+    run_for(1000);
     cr_expect_eq(ids_in_etcd(), 0);
 }

@@ -1,4 +1,5 @@
-/* tests/unit/replica/core/votes/test_votes_golden.c: what was stored of a vote is read for ever, and is written with the same bytes. */
+/* tests/unit/replica/core/votes/test_votes_golden.c: Golden-file tests for votes: the
+ * encoding of logs and states must not change, and stored ones must remain readable. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,32 +13,33 @@
 
 enum { VOTER = 5000, LOG_MAX = 256 * 1024, FORGOTTEN = 9000 };
 
-TestSuite(votes_golden, .init = begin_numbers_of_old, .fini = end);
+TestSuite(votes_golden, .init = set_up_final_without_members, .fini = tear_down_pair);
 
-/* A voter whom both nodes count at once, so that etcd decides; and one more. */
-static void vote(void)
+/* Casts the votes in the golden files: one voter calls both nodes at once, so that etcd
+ * decides which count is valid, and a second voter calls node a. */
+static void cast_votes(void)
 {
     call_to_vote(&a, 1, VOTER, "song-1");
     now_ms += 10;
     call_to_vote(&b, 2, VOTER, "song-2");
-    ask_all(&b);
-    pass(STEP_MS);
+    drain_etcd_requests(&b);
+    run_for(STEP_MS);
     call_to_vote(&a, 3, VOTER + 1, "song-1");
-    pass(STEP_MS);
+    run_for(STEP_MS);
 }
 
-static void forget(void)
+static void forget_vote(void)
 {
-    const struct core_closing wanted = {
+    const struct core_closing closing = {
         .id = history_id(FORGOTTEN), .forget = true, .name_len = 5, .name = "final"};
     enum status status;
 
-    cr_assert_eq(core_close(a.core, &wanted, BLOCK_MAX, &status), CORE_WAITS);
+    cr_assert_eq(core_close(a.core, &closing, BLOCK_MAX, &status), CORE_WAITS);
     commit(&a);
 }
 
-/* Each block behind its length. */
-static struct writer log_of(const struct node *node)
+/* Serializes the node's log, with a u32 length before each block. */
+static struct writer encode_log(const struct node *node)
 {
     uint8_t *bytes = malloc(LOG_MAX);
     struct writer w = writer_of(bytes, LOG_MAX);
@@ -57,19 +59,21 @@ static void expect_golden(const char *name, struct writer w)
     free(w.start);
 }
 
-static struct writer state_of(const struct node *node)
+static struct writer encode_state(const struct node *node)
 {
     size_t max = core_encoded_max(node->core);
     struct writer w = writer_of(malloc(max), max);
 
     cr_assert_not_null(w.start);
-    w.len = snapshot_put(node->core, &w); /* without what only this node remembers */
+    /* Keep only the replicated state, not the node-local part. */
+    w.len = snapshot_put(node->core, &w);
     return w;
 }
 
-static unsigned kinds; /* of ops that read_log() has seen: a bit each */
+static unsigned
+    seen_kinds; /* bitmask of the op kinds that replay_golden_log() has seen */
 
-static void note_kinds(const uint8_t *bytes, size_t len)
+static void record_op_kinds(const uint8_t *bytes, size_t len)
 {
     struct block_cursor cursor;
     struct block block;
@@ -78,10 +82,10 @@ static void note_kinds(const uint8_t *bytes, size_t len)
     cr_assert_eq(block_decode(bytes, len, &crypto_real, &block), ERR_OK);
     cursor = block_ops(&block);
     while (block_next_op(&cursor, &op))
-        kinds |= 1u << op.kind;
+        seen_kinds |= 1u << op.kind;
 }
 
-static void read_log(const char *name)
+static void replay_golden_log(const char *name)
 {
     size_t len;
     uint8_t *golden = golden_read(TESTS_DIR, name, &len);
@@ -93,7 +97,7 @@ static void read_log(const char *name)
         uint32_t size = read_u32(&r);
         const uint8_t *bytes = read_bytes(&r, size);
 
-        note_kinds(bytes, size);
+        record_op_kinds(bytes, size);
         cr_assert_eq(core_replay(a.core, bytes, size), ERR_OK);
     }
     core_open(a.core);
@@ -115,39 +119,39 @@ static void expect_totals(int64_t first, int64_t second)
     }
 }
 
-Test(votes_golden, the_same_votes_make_the_same_bytes_as_ever)
+Test(votes_golden, the_encoding_of_votes_matches_the_golden_files)
 {
     cr_assert_eq(BLOCK_FORMAT, 5, "a new format needs new golden files, beside these");
     cr_assert_eq(voting_store.version, 1, "so does a new version of a component");
-    vote();
-    expect_golden("votes-4-state", state_of(&a));
-    expect_golden("votes-4-log", log_of(&a));
-    forget();
-    expect_golden("votes-4-forgotten-state", state_of(&a));
-    expect_golden("votes-4-forgotten-log", log_of(&a));
+    cast_votes();
+    expect_golden("votes-4-state", encode_state(&a));
+    expect_golden("votes-4-log", encode_log(&a));
+    forget_vote();
+    expect_golden("votes-4-forgotten-state", encode_state(&a));
+    expect_golden("votes-4-forgotten-log", encode_log(&a));
 }
 
-Test(votes_golden, a_stored_log_still_knows_who_voted)
+Test(votes_golden, replaying_the_golden_log_restores_the_voters)
 {
-    read_log("votes-4-log");
+    replay_golden_log("votes-4-log");
     expect_totals(1, 1);
     call_to_vote(&a, 10, VOTER, "song-1");
-    cr_expect(heard[10].repeat);
-    cr_expect_eq(heard[10].number, 1);
+    cr_expect(responses[10].repeat);
+    cr_expect_eq(responses[10].number, 1);
     expect_totals(1, 1);
 }
 
-Test(votes_golden, a_stored_log_still_ends_the_vote)
+Test(votes_golden, replaying_the_golden_log_of_a_forgotten_vote_keeps_it_closed)
 {
-    read_log("votes-4-forgotten-log");
+    replay_golden_log("votes-4-forgotten-log");
     for (unsigned kind = OP_VOTE; kind <= OP_VOID; kind++)
-        cr_expect(kinds & 1u << kind, "the log has an op of kind %u", kind);
+        cr_expect(seen_kinds & 1u << kind, "the log has an op of kind %u", kind);
     expect_totals(1, 1);
     call_to_vote(&a, 10, VOTER + 2, "song-1");
-    expect_heard(10, STATUS_DENIED, 0);
+    expect_response(10, STATUS_DENIED, 0);
 }
 
-Test(votes_golden, a_stored_state_is_the_one_of_its_log)
+Test(votes_golden, each_golden_state_matches_its_golden_log)
 {
     static const char *const names[][2] = {
         {"votes-4-log", "votes-4-state"},
@@ -159,7 +163,7 @@ Test(votes_golden, a_stored_state_is_the_one_of_its_log)
         uint8_t *golden;
         size_t len;
 
-        read_log(names[i][0]);
+        replay_golden_log(names[i][0]);
         core_digest(a.core, &of_log);
         core_free(a.core);
         a.core = new_core(&a, 78);
