@@ -1,11 +1,12 @@
-/* tests/unit/replica/membership/test_roster.c: the list of nodes, and the word of an invitation as people paste it. */
+/* tests/unit/replica/membership/test_roster.c: Tests the roster (the cluster's member
+ * list), and the parsing of invitation tokens as users paste them. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "replica/membership/invitation.h"
 
-/* ---- the list ---- */
+/* ---- roster ---- */
 
 static void put(struct roster *roster, uint8_t number, const char *name,
                 const char *address)
@@ -17,7 +18,7 @@ static void put(struct roster *roster, uint8_t number, const char *name,
     roster_put(roster, &node);
 }
 
-static struct roster three(void)
+static struct roster three_nodes(void)
 {
     struct roster roster = {.era = 5};
 
@@ -27,22 +28,21 @@ static struct roster three(void)
     return roster;
 }
 
-Test(roster, a_late_list_brings_back_neither_a_removed_node_nor_an_earlier_era)
+Test(roster, merging_a_stale_roster_restores_neither_a_removed_node_nor_an_older_era)
 {
-    const struct roster late = three();
-    struct roster roster = three();
+    const struct roster stale = three_nodes();
+    struct roster roster = three_nodes();
 
     roster.node[1].removed = true;
     roster.era++;
-    cr_assert_not(roster_merge(&roster, &late));
+    cr_assert_not(roster_merge(&roster, &stale));
     cr_assert_eq(roster_live_count(&roster), 2);
     cr_assert_eq(roster.era, 6);
 }
 
-Test(roster,
-     the_later_of_two_nodes_with_one_name_shows_its_key_until_the_other_is_removed)
+Test(roster, a_duplicate_name_gets_a_key_suffix_until_the_earlier_node_is_removed)
 {
-    struct roster roster = three();
+    struct roster roster = three_nodes();
     char name[ROSTER_NAME_SIZE];
 
     put(&roster, 4, "b", "192.0.2.4:4574");
@@ -55,10 +55,10 @@ Test(roster,
     cr_assert_str_eq(name, "b");
 }
 
-Test(roster, etcd_has_three_members_on_three_machines_or_else_one)
+Test(roster, etcd_gets_three_members_only_if_there_are_three_distinct_hosts)
 {
     const struct roster_node *members[ROSTER_ETCD_MEMBERS];
-    struct roster roster = three();
+    struct roster roster = three_nodes();
 
     cr_assert_eq(roster_etcd_members(&roster, members), 3);
     roster.node[0].removed = true;
@@ -70,9 +70,9 @@ Test(roster, etcd_has_three_members_on_three_machines_or_else_one)
     cr_assert_str_eq(members[2]->name, "e");
 }
 
-Test(roster, a_list_that_is_cut_inside_a_line_is_refused)
+Test(roster, a_roster_truncated_within_a_line_is_rejected)
 {
-    const struct roster roster = three();
+    const struct roster roster = three_nodes();
     char text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
     struct roster read;
@@ -86,7 +86,7 @@ Test(roster, a_list_that_is_cut_inside_a_line_is_refused)
                   "%zu bytes", len);
 }
 
-Test(roster, a_list_of_a_newer_version_is_told_from_a_damaged_one)
+Test(roster, a_roster_from_a_newer_version_is_not_reported_as_malformed)
 {
     static const char text[] = "tally nodes 2\nanything\n";
     struct roster read;
@@ -94,40 +94,40 @@ Test(roster, a_list_of_a_newer_version_is_told_from_a_damaged_one)
     cr_assert_eq(roster_read(text, sizeof text - 1, &read, NULL), ERR_VERSION);
 }
 
-Test(roster, an_address_leaves_room_for_the_ports_of_etcd)
+Test(roster, an_address_needs_a_port_low_enough_for_the_etcd_ports_above_it)
 {
     cr_assert(roster_address_valid("192.0.2.1:65532"));
     cr_assert_not(roster_address_valid("192.0.2.1:65533"));
     cr_assert_not(roster_address_valid("192.0.2.1"));
 }
 
-/* ---- the word ---- */
+/* ---- invitations ---- */
 
-static const struct invitation_token made = {.inviter = {{0xfb, 0xff, 7}},
-                                             .secret = {1, 2, 3}};
+static const struct invitation_token sample_token = {.inviter = {{0xfb, 0xff, 7}},
+                                                     .secret = {1, 2, 3}};
 
-/* Static. */
-static const char *word_of(const char *address)
+/* Returns the text of the sample token for `address`, in a static buffer. */
+static const char *token_text(const char *address)
 {
     static char text[INVITATION_TOKEN_SIZE];
-    struct invitation_token word = made;
+    struct invitation_token token = sample_token;
 
-    snprintf(word.address, sizeof word.address, "%s", address);
-    invitation_write_token(&word, text);
+    snprintf(token.address, sizeof token.address, "%s", address);
+    invitation_write_token(&token, text);
     return text;
 }
 
-static void expect_read(const char *text, const char *address)
+static void expect_token(const char *text, const char *address)
 {
-    struct invitation_token word;
+    struct invitation_token token;
 
-    cr_assert_eq(invitation_read_token(text, &word), ERR_OK, "%s", text);
-    cr_assert_str_eq(word.address, address);
-    cr_assert(roster_same_key(&word.inviter, &made.inviter));
-    cr_assert_arr_eq(word.secret, made.secret, sizeof word.secret);
+    cr_assert_eq(invitation_read_token(text, &token), ERR_OK, "%s", text);
+    cr_assert_str_eq(token.address, address);
+    cr_assert(roster_same_key(&token.inviter, &sample_token.inviter));
+    cr_assert_arr_eq(token.secret, sample_token.secret, sizeof token.secret);
 }
 
-Test(word, it_names_the_port_only_if_that_is_not_the_usual_one)
+Test(token, a_token_includes_the_port_only_if_it_is_not_the_default)
 {
     static const char *const cases[][2] = {{"192.0.2.1:4574", "192.0.2.1/"},
                                            {"192.0.2.1:5000", "192.0.2.1:5000/"},
@@ -137,16 +137,16 @@ Test(word, it_names_the_port_only_if_that_is_not_the_usual_one)
                                            {"[2001:db8::1]:5000", "[2001:db8::1]:5000/"}};
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        const char *text = word_of(cases[i][0]);
+        const char *text = token_text(cases[i][0]);
 
         cr_assert(strncmp(text, cases[i][1], strlen(cases[i][1])) == 0, "%s", text);
-        expect_read(text, cases[i][0]);
+        expect_token(text, cases[i][0]);
     }
 }
 
-Test(word, it_may_be_pasted_with_its_command_in_quotes_or_wrapped)
+Test(token, a_token_may_be_pasted_with_its_command_in_quotes_or_line_wrapped)
 {
-    /* Before it, in the middle of its letters, and behind it. */
+    /* Each case gives the text to insert before the token, within it, and after it. */
     static const char *const cases[][3] = {
         {"tallyctl cluster join ", "", "\n"},
         {"tally-2# /usr/bin/tallyctl cluster join ", "", ""},
@@ -156,45 +156,45 @@ Test(word, it_may_be_pasted_with_its_command_in_quotes_or_wrapped)
         {"\u201c", "", "\u201d"},
         {"join\u00a0", "\u200b", ""},
         {"  ", "\r\n    ", " \r\n"}};
-    const char *word = word_of("192.0.2.1:4574");
+    const char *token = token_text("192.0.2.1:4574");
     char text[2 * INVITATION_TOKEN_SIZE];
 
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        snprintf(text, sizeof text, "%s%.40s%s%.60s%s", cases[i][0], word, cases[i][1],
-                 word + 40, cases[i][2]);
-        expect_read(text, "192.0.2.1:4574");
+        snprintf(text, sizeof text, "%s%.40s%s%.60s%s", cases[i][0], token, cases[i][1],
+                 token + 40, cases[i][2]);
+        expect_token(text, "192.0.2.1:4574");
     }
 }
 
-Test(word, people_may_write_another_address_before_it)
+Test(token, the_user_may_replace_the_address_in_a_token)
 {
     char text[INVITATION_TOKEN_SIZE];
 
     snprintf(text, sizeof text, "other.example:6000%s",
-             strchr(word_of("192.0.2.1:4574"), '/'));
-    expect_read(text, "other.example:6000");
+             strchr(token_text("192.0.2.1:4574"), '/'));
+    expect_token(text, "other.example:6000");
 }
 
-Test(word, it_is_refused_if_it_is_cut_off_mistyped_or_has_no_address)
+Test(token, a_token_is_rejected_if_truncated_mistyped_or_without_an_address)
 {
-    const char *whole = word_of("192.0.2.1:4574"), *slash = strchr(whole, '/');
+    const char *whole = token_text("192.0.2.1:4574"), *slash = strchr(whole, '/');
     char text[INVITATION_TOKEN_SIZE];
-    struct invitation_token word;
+    struct invitation_token token;
 
-    cr_assert_eq(invitation_read_token(slash, &word), ERR_MALFORMED);
-    cr_assert_eq(invitation_read_token(slash + 1, &word), ERR_MALFORMED);
+    cr_assert_eq(invitation_read_token(slash, &token), ERR_MALFORMED);
+    cr_assert_eq(invitation_read_token(slash + 1, &token), ERR_MALFORMED);
     for (size_t i = 0; whole[i] != '\0'; i++) {
         memcpy(text, whole, sizeof text);
         text[i] = whole[i] == 'Q' ? 'g' : 'Q';
         cr_assert(whole + i < slash ||
-                      invitation_read_token(text, &word) == ERR_MALFORMED,
+                      invitation_read_token(text, &token) == ERR_MALFORMED,
                   "%s", text);
         text[i] = '\0';
-        cr_assert_eq(invitation_read_token(text, &word), ERR_MALFORMED, "%s", text);
+        cr_assert_eq(invitation_read_token(text, &token), ERR_MALFORMED, "%s", text);
     }
 }
 
-Test(invitation, it_lasts_one_hour_and_bears_a_clock_that_is_set_back_a_little)
+Test(invitation, an_invitation_lasts_one_hour_and_tolerates_a_small_backward_clock_step)
 {
     const struct invitation invitation = {.created_s = 10000},
                             withdrawn = {.created_s = 0};

@@ -1,5 +1,7 @@
-/* tests/unit/replica/peers/test_agreement.c: notes in a cluster. Who hears FINAL has written what all nodes read. If two write over the same value, only
- * one of them hears it. Several nodes in one process; time is the test's. */
+/* tests/unit/replica/peers/test_agreement.c: Tests agreement on notes, on a cluster of
+ * nodes in one process with a simulated clock. A write that gets FINAL is visible on all
+ * nodes, and of concurrent compare-and-set writes over the same value, at most one gets
+ * FINAL. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -9,12 +11,12 @@
 
 enum { NODES = 3, SEEDS = 40 };
 
-static uint64_t asked;
+static uint64_t last_id;
 
-static struct msg_request question(enum verb verb, const char *value, bool compares)
+static struct msg_request make_request(enum verb verb, const char *value, bool compares)
 {
     return (struct msg_request){.verb = (uint8_t)verb,
-                                .id = history_id(++asked),
+                                .id = history_id(++last_id),
                                 .name_len = 4,
                                 .name = "lock",
                                 .compares = compares,
@@ -23,7 +25,7 @@ static struct msg_request question(enum verb verb, const char *value, bool compa
 
 static uint64_t remember(struct cluster *c, size_t node, const char *value, bool compares)
 {
-    const struct msg_request request = question(VERB_REMEMBER, value, compares);
+    const struct msg_request request = make_request(VERB_REMEMBER, value, compares);
 
     return cluster_question(c, node, &request);
 }
@@ -36,9 +38,9 @@ static enum status status(struct cluster *c, size_t node, uint64_t completion_id
     return response.status;
 }
 
-static bool reads(struct cluster *c, size_t node, const char *value)
+static bool has_value(struct cluster *c, size_t node, const char *value)
 {
-    const struct msg_request request = question(VERB_RECALL, "", false);
+    const struct msg_request request = make_request(VERB_RECALL, "", false);
     struct msg_response response;
 
     core_read(node_core(cluster_node(c, node)), &request, &response);
@@ -47,7 +49,7 @@ static bool reads(struct cluster *c, size_t node, const char *value)
             memcmp(response.text.bytes, value, response.text.len) == 0);
 }
 
-static struct cluster *cluster(uint64_t seed)
+static struct cluster *start_cluster(uint64_t seed)
 {
     struct cluster *c = cluster_new(NODES, seed);
 
@@ -55,19 +57,19 @@ static struct cluster *cluster(uint64_t seed)
     return c;
 }
 
-static void cut(struct cluster *c, size_t node, bool cut)
+static void set_isolated(struct cluster *c, size_t node, bool isolated)
 {
     for (size_t i = 0; i < NODES; i++) {
         if (i == node)
             continue;
-        cluster_cut(c, i, node, cut);
-        cluster_cut(c, node, i, cut);
+        cluster_cut(c, i, node, isolated);
+        cluster_cut(c, node, i, isolated);
     }
 }
 
-Test(agreement, who_hears_FINAL_has_written_what_all_nodes_read)
+Test(agreement, a_write_that_gets_FINAL_is_visible_on_all_nodes)
 {
-    struct cluster *c = cluster(1);
+    struct cluster *c = start_cluster(1);
     uint64_t completion_id = remember(c, 0, "mine", false);
     unsigned ms = 0;
 
@@ -77,18 +79,19 @@ Test(agreement, who_hears_FINAL_has_written_what_all_nodes_read)
     cr_expect_eq(status(c, 0, completion_id), STATUS_FINAL);
     cr_expect_lt(ms, 30, "after %u ms", ms);
     for (size_t i = 0; i < NODES; i++)
-        cr_expect(reads(c, i, "mine"), "node %zu", i);
+        cr_expect(has_value(c, i, "mine"), "node %zu", i);
     cluster_free(c);
 }
 
-/* Three write at almost the same moment. Returns how many hear FINAL. */
-static unsigned winners(uint64_t seed, unsigned lost)
+/* Submits a compare-and-set on each node at almost the same time, on a network that loses
+ * and duplicates loss_percent of the messages. Returns how many get FINAL. */
+static unsigned count_winners(uint64_t seed, unsigned loss_percent)
 {
-    struct cluster *c = cluster(seed);
+    struct cluster *c = start_cluster(seed);
     uint64_t completion_id[NODES];
     unsigned final = 0;
 
-    cluster_set_loss(c, lost, lost);
+    cluster_set_loss(c, loss_percent, loss_percent);
     for (size_t i = 0; i < NODES; i++) {
         completion_id[i] = remember(c, i, "mine", true);
         cluster_run(c, seed % 7);
@@ -102,26 +105,27 @@ static unsigned winners(uint64_t seed, unsigned lost)
     return final;
 }
 
-Test(agreement, of_those_who_write_over_the_same_value_one_hears_FINAL)
+Test(agreement, at_most_one_concurrent_compare_and_set_gets_FINAL)
 {
     unsigned won = 0;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        unsigned final = winners(seed, seed % 2 == 0 ? 0 : 20);
+        unsigned final = count_winners(seed, seed % 2 == 0 ? 0 : 20);
 
         cr_expect_leq(final, 1, "seed %llu: %u", (unsigned long long)seed, final);
         won += final;
     }
-    /* What is lost, or overtaken, takes longer than anybody waits. */
+    /* Not every run has a winner: recovering from a lost or reordered message takes
+     * longer than a write waits for agreement. */
     cr_expect_gt(won, SEEDS / 2, "%u", won);
 }
 
-Test(agreement, a_node_out_of_reach_costs_half_a_second_and_later_nothing)
+Test(agreement, an_unreachable_node_delays_writes_by_500_ms_until_it_is_known_to_be_down)
 {
-    struct cluster *c = cluster(1);
+    struct cluster *c = start_cluster(1);
     uint64_t completion_id;
 
-    cut(c, 2, true);
+    set_isolated(c, 2, true);
     completion_id = remember(c, 0, "one", false);
     cluster_run(c, 490);
     cr_expect_eq(status(c, 0, completion_id), 0);
@@ -131,19 +135,19 @@ Test(agreement, a_node_out_of_reach_costs_half_a_second_and_later_nothing)
     completion_id = remember(c, 0, "two", false);
     cluster_run(c, 30);
     cr_expect_eq(status(c, 0, completion_id), STATUS_PROVISIONAL);
-    cut(c, 2, false);
+    set_isolated(c, 2, false);
     cluster_run(c, 6000);
-    cr_expect(reads(c, 2, "two"));
+    cr_expect(has_value(c, 2, "two"));
     completion_id = remember(c, 2, "three", false);
     cluster_run(c, 30);
     cr_expect_eq(status(c, 2, completion_id), STATUS_FINAL);
     cluster_free(c);
 }
 
-Test(agreement, who_asks_again_hears_the_same_also_after_a_restart)
+Test(agreement, a_retry_gets_the_original_result_even_after_a_restart)
 {
-    struct cluster *c = cluster(1);
-    const struct msg_request request = question(VERB_REMEMBER, "mine", true);
+    struct cluster *c = start_cluster(1);
+    const struct msg_request request = make_request(VERB_REMEMBER, "mine", true);
     uint64_t completion_id = cluster_question(c, 0, &request);
 
     cluster_run(c, 100);

@@ -1,11 +1,13 @@
-/* A node's state is taken from a peer, and there is no memory for it. transfer.c itself is included, so that it can be refused any. */
+/* tests/unit/replica/peers/test_transfer_memory.c: Tests running out of memory while
+ * fetching a peer's snapshot. transfer.c is included directly, so that its calls to
+ * realloc() can be made to fail. */
 #include <criterion/criterion.h>
 #include <stdlib.h>
 
 #define realloc(bytes, size) (NULL)
 #include "replica/peers/transfer.c" /* NOLINT(bugprone-suspicious-include) */
 
-Test(transfer_memory, a_state_for_which_there_is_none_is_told_of)
+Test(transfer_memory, a_failed_allocation_is_reported_as_ERR_MEMORY)
 {
     static const uint8_t state[] = {1};
     const struct transfer_piece piece = {

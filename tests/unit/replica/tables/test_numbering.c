@@ -1,4 +1,5 @@
-/* tests/unit/replica/tables/test_numbering.c: notes of FINAL numbers in a block, and what they come to in a counter. */
+/* tests/unit/replica/tables/test_numbering.c: Tests the encoding of assignments (the log
+ * records of FINAL numbers), and each counter's summary of them, struct numbering. */
 #include <criterion/criterion.h>
 #include <string.h>
 
@@ -6,52 +7,54 @@
 #include "replica/tables/numbering.h"
 #include "tests/lib/history.h"
 
-/* ---- a note ---- */
+/* ---- assignments ---- */
 
-static struct assignment a_note(uint64_t revision, int64_t last)
+static struct assignment make_assignment(uint64_t revision, int64_t last)
 {
     return (struct assignment){
         .until = {history_id(1), 7}, .last = last, .amount = 1, .revision = revision};
 }
 
-static void expect_read_again(const struct assignment *note)
+static void expect_assignment_round_trip(const struct assignment *assignment)
 {
     char text[ASSIGNMENT_TEXT_MAX];
-    uint8_t len = assignment_write(note, text);
+    uint8_t len = assignment_write(assignment, text);
     struct assignment read;
 
     cr_assert_leq(len, ASSIGNMENT_TEXT_MAX);
-    cr_assert_eq(assignment_read(&note->until.stream, note->last, text, len, &read),
-                 ERR_OK);
-    cr_expect(id_equal(&read.until.stream, &note->until.stream));
-    cr_expect_eq(read.until.number, note->until.number);
-    cr_expect_eq(read.last, note->last);
-    cr_expect_eq(read.amount, note->amount);
-    cr_expect_eq(read.revision, note->revision);
+    cr_assert_eq(
+        assignment_read(&assignment->until.stream, assignment->last, text, len, &read),
+        ERR_OK);
+    cr_expect(id_equal(&read.until.stream, &assignment->until.stream));
+    cr_expect_eq(read.until.number, assignment->until.number);
+    cr_expect_eq(read.last, assignment->last);
+    cr_expect_eq(read.amount, assignment->amount);
+    cr_expect_eq(read.revision, assignment->revision);
 }
 
-Test(numbering, a_note_is_read_as_it_was_written)
+Test(numbering, an_assignment_round_trips)
 {
-    struct assignment note = a_note(300, -5);
+    struct assignment assignment = make_assignment(300, -5);
 
-    expect_read_again(&note);
-    note = (struct assignment){.until = {history_id(2), UINT64_MAX},
-                               .last = INT64_MIN,
-                               .amount = INT64_MIN,
-                               .revision = UINT64_MAX};
-    expect_read_again(&note);
+    expect_assignment_round_trip(&assignment);
+    assignment = (struct assignment){.until = {history_id(2), UINT64_MAX},
+                                     .last = INT64_MIN,
+                                     .amount = INT64_MIN,
+                                     .revision = UINT64_MAX};
+    expect_assignment_round_trip(&assignment);
 }
 
-/* Block, revision and amount. */
+/* Parses an assignment's text, which is three varints: block number, revision and
+ * amount. */
 static enum err read_text(const char *text, uint8_t len)
 {
     const struct id stream = history_id(1);
-    struct assignment note;
+    struct assignment assignment;
 
-    return assignment_read(&stream, 1, text, len, &note);
+    return assignment_read(&stream, 1, text, len, &assignment);
 }
 
-Test(numbering, a_note_has_one_encoding)
+Test(numbering, an_assignment_has_only_one_valid_encoding)
 {
     cr_expect_eq(read_text("\x07\x09\x02", 3), ERR_OK);
     cr_expect_eq(read_text("\x07\x09", 2), ERR_MALFORMED, "cut");
@@ -60,25 +63,25 @@ Test(numbering, a_note_has_one_encoding)
     cr_expect_eq(read_text("\x87\x00\x09\x02", 4), ERR_MALFORMED, "a longer 7");
 }
 
-Test(numbering, a_note_is_of_a_block_and_of_a_revision)
+Test(numbering, an_assignment_with_block_or_revision_zero_is_malformed)
 {
     cr_expect_eq(read_text("\x00\x09\x02", 3), ERR_MALFORMED);
     cr_expect_eq(read_text("\x07\x00\x02", 3), ERR_MALFORMED);
 }
 
-/* ---- what counts and notes come to ---- */
+/* ---- applying counts and assignments ---- */
 
-/* Of a block: an amount that it counts, or a note. */
+/* One op in a block of `epoch`: either a count of `amount`, or an assignment. */
 struct step {
     uint64_t epoch;
     int64_t amount;
-    struct assignment note; /* revision 0: there is none */
+    struct assignment assignment; /* its revision is 0 if this step is a count */
 };
 
-static void take(struct numbering *n, const struct step *step)
+static void apply_step(struct numbering *n, const struct step *step)
 {
-    if (step->note.revision > 0)
-        numbering_assign(n, step->epoch, &step->note);
+    if (step->assignment.revision > 0)
+        numbering_assign(n, step->epoch, &step->assignment);
     else
         numbering_count(n, step->epoch, step->amount);
 }
@@ -94,9 +97,10 @@ static void expect_same(const struct numbering *a, const struct numbering *b)
 
 enum { STEPS = 6 };
 
-/* Takes the steps in each order that there is. `order` is what is chosen so far. */
-static void try_orders(const struct step steps[STEPS], size_t order[STEPS], size_t chosen,
-                       const struct numbering *expected)
+/* Applies the steps in every permutation, recursively, and expects the same result from
+ * each. order[0..chosen) is the part of the permutation that is already fixed. */
+static void check_permutations(const struct step steps[STEPS], size_t order[STEPS],
+                               size_t chosen, const struct numbering *expected)
 {
     struct numbering n = {0};
 
@@ -107,44 +111,46 @@ static void try_orders(const struct step steps[STEPS], size_t order[STEPS], size
             used = used || order[i] == next;
         order[chosen] = next;
         if (!used)
-            try_orders(steps, order, chosen + 1, expected);
+            check_permutations(steps, order, chosen + 1, expected);
     }
     if (chosen < STEPS)
         return;
     for (size_t i = 0; i < STEPS; i++)
-        take(&n, &steps[order[i]]);
+        apply_step(&n, &steps[order[i]]);
     expect_same(&n, expected);
 }
 
-Test(numbering, the_order_of_arrival_makes_no_difference)
+Test(numbering, the_order_of_counts_and_assignments_does_not_matter)
 {
-    const struct step steps[STEPS] = {{.epoch = 1, .amount = 100},
-                                      {.epoch = 2, .amount = 5},
-                                      {.epoch = 2, .amount = -2},
-                                      {.epoch = 1, .note = a_note(900, 100)},
-                                      {.epoch = 2, .note = a_note(20, 105)},
-                                      {.epoch = 2, .note = a_note(30, 103)}};
+    const struct step steps[STEPS] = {
+        {.epoch = 1, .amount = 100},
+        {.epoch = 2, .amount = 5},
+        {.epoch = 2, .amount = -2},
+        {.epoch = 1, .assignment = make_assignment(900, 100)},
+        {.epoch = 2, .assignment = make_assignment(20, 105)},
+        {.epoch = 2, .assignment = make_assignment(30, 103)}};
     const struct numbering expected = {
         .epoch = 2, .epoch_total = 3, .assigned_epoch = 2, .revision = 30, .last = 103};
     size_t order[STEPS];
 
-    try_orders(steps, order, 0, &expected);
+    check_permutations(steps, order, 0, &expected);
 }
 
-/* An etcd that went back comes to the same revision again. */
-Test(numbering, nor_does_it_for_two_notes_of_one_revision)
+/* After a rollback, etcd can use the same revision for a different claim. */
+Test(numbering, the_order_of_two_assignments_with_the_same_revision_does_not_matter)
 {
-    const struct assignment notes[] = {a_note(20, 11), a_note(20, 15)};
+    const struct assignment assignments[] = {make_assignment(20, 11),
+                                             make_assignment(20, 15)};
     struct numbering one = {0}, other = {0};
 
-    numbering_assign(&one, 1, &notes[0]);
-    numbering_assign(&one, 1, &notes[1]);
-    numbering_assign(&other, 1, &notes[1]);
-    numbering_assign(&other, 1, &notes[0]);
+    numbering_assign(&one, 1, &assignments[0]);
+    numbering_assign(&one, 1, &assignments[1]);
+    numbering_assign(&other, 1, &assignments[1]);
+    numbering_assign(&other, 1, &assignments[0]);
     expect_same(&one, &other);
 }
 
-Test(numbering, counts_without_an_epoch_leave_it_empty)
+Test(numbering, counts_outside_an_epoch_leave_the_numbering_empty)
 {
     struct numbering n = {0};
 
@@ -154,19 +160,19 @@ Test(numbering, counts_without_an_epoch_leave_it_empty)
     cr_expect_not(numbering_is_empty(&n));
 }
 
-Test(numbering, a_note_alone_is_kept_too)
+Test(numbering, an_assignment_is_recorded_even_without_any_count)
 {
-    const struct assignment note = a_note(4, 12);
+    const struct assignment assignment = make_assignment(4, 12);
     struct numbering n = {0};
 
-    numbering_assign(&n, 3, &note);
+    numbering_assign(&n, 3, &assignment);
     cr_expect_not(numbering_is_empty(&n));
     cr_expect_eq(n.last, 12);
 }
 
-/* ---- in a checkpoint ---- */
+/* ---- checkpoint encoding ---- */
 
-static void expect_decoded_again(const struct numbering *n, size_t len)
+static void expect_numbering_round_trip(const struct numbering *n, size_t len)
 {
     uint8_t bytes[NUMBERING_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
@@ -187,18 +193,18 @@ static void expect_decoded_again(const struct numbering *n, size_t len)
     }
 }
 
-Test(numbering, it_is_decoded_as_it_was_encoded)
+Test(numbering, a_numbering_round_trips_and_truncation_is_detected)
 {
-    expect_decoded_again(&(struct numbering){0}, 2);
-    expect_decoded_again(&(struct numbering){.epoch = 1, .epoch_total = -1}, 3);
-    expect_decoded_again(
+    expect_numbering_round_trip(&(struct numbering){0}, 2);
+    expect_numbering_round_trip(&(struct numbering){.epoch = 1, .epoch_total = -1}, 3);
+    expect_numbering_round_trip(
         &(struct numbering){.assigned_epoch = 1, .revision = 2, .last = 3}, 4);
-    expect_decoded_again(
+    expect_numbering_round_trip(
         &(struct numbering){UINT64_MAX, INT64_MIN, UINT64_MAX, UINT64_MAX, INT64_MIN},
         NUMBERING_MAX);
 }
 
-Test(numbering, a_noted_epoch_without_a_revision_is_malformed)
+Test(numbering, an_assigned_epoch_without_a_revision_is_malformed)
 {
     const uint8_t bytes[] = {0, 1, 0, 5};
     struct reader r = reader_of(bytes, sizeof bytes);
@@ -208,8 +214,9 @@ Test(numbering, a_noted_epoch_without_a_revision_is_malformed)
     cr_expect_not(reader_done(&r));
 }
 
-/* Counters are written in version 2 then. */
-Test(numbering, counters_of_version_3_without_any_are_malformed)
+/* If no counter has a numbering, the encoder writes version 2, so version 3 is not a
+ * valid encoding of that state. */
+Test(numbering, version_3_counters_without_any_numbering_are_malformed)
 {
     /* One counter, "a", with total 5, no retirement and an empty numbering. */
     const uint8_t bytes[] = {1, 1, 'a', 10, 0, 0, 0};

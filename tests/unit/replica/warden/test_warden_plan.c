@@ -1,4 +1,6 @@
-/* tests/unit/replica/warden/test_warden_plan.c: each rule of plan_next(). Node N has the key N, and its member of etcd has the id N. */
+/* tests/unit/replica/warden/test_warden_plan.c: Tests each rule of plan_next(), which
+ * decides what the warden does next with its node's etcd member. Node N has key N, and
+ * its etcd member has id N. */
 #include <criterion/criterion.h>
 #include <stdio.h>
 
@@ -8,7 +10,9 @@ static struct roster roster;
 static struct member_status leader;
 static struct plan_view view;
 
-/* A letter for each of the four nodes: v has a vote, l is a learner, a was added as one and has not started, - is no member. */
+/* Sets the leader's member list. `kinds` has one character for each of the four nodes:
+ * 'v' for a voter, 'l' for a learner, 'a' for a learner that was added but has not
+ * started, and '-' for a node without a member. */
 static void set_members(const char *kinds)
 {
     leader = (struct member_status){.id = 1, .leader = 1};
@@ -26,8 +30,9 @@ static void set_members(const char *kinds)
     }
 }
 
-/* All is well, and node 1 leads. The view is that of node `self`, whose member runs if it has started. */
-static void begin(unsigned self, const char *kinds)
+/* Sets up a healthy cluster led by node 1, as seen by node `self`. That node's member is
+ * running if `kinds` makes it a voter or a started learner. */
+static void set_up_view(unsigned self, const char *kinds)
 {
     const bool runs = kinds[self - 1] == 'v' || kinds[self - 1] == 'l';
 
@@ -53,19 +58,19 @@ static void begin(unsigned self, const char *kinds)
         cr_assert_eq(plan_next(&view).member, (id)); \
     } while (0)
 
-Test(plan, nobody_does_anything_while_all_is_well)
+Test(warden_plan, no_node_takes_a_step_in_a_healthy_cluster)
 {
     for (unsigned self = 1; self <= 4; self++) {
-        begin(self, "vvv-");
+        set_up_view(self, "vvv-");
         EXPECT(STEP_NONE, 0);
     }
 }
 
-/* ---- a member that does not run ---- */
+/* ---- stopped members ---- */
 
-Test(plan, only_the_founder_starts_without_a_leader_and_without_data)
+Test(warden_plan, only_the_founder_starts_without_a_leader_and_without_data)
 {
-    begin(1, "----");
+    set_up_view(1, "----");
     view.leader = NULL;
     EXPECT(STEP_NONE, 0);
     view.is_founder = true;
@@ -74,30 +79,30 @@ Test(plan, only_the_founder_starts_without_a_leader_and_without_data)
     EXPECT(STEP_RESUME, 0);
 }
 
-Test(plan, a_node_adds_its_member_if_it_reaches_the_leader_and_nobody_else_learns)
+Test(warden_plan, a_node_adds_its_member_if_it_reaches_the_leader_and_there_is_no_learner)
 {
-    begin(2, "v---");
+    set_up_view(2, "v---");
     EXPECT(STEP_ADD, 0);
     view.leader_reachable = false;
     EXPECT(STEP_NONE, 0);
-    begin(2, "v-l-");
+    set_up_view(2, "v-l-");
     EXPECT(STEP_NONE, 0);
-    begin(2, "va--");
+    set_up_view(2, "va--");
     EXPECT(STEP_JOIN, 0);
 }
 
-Test(plan, a_member_that_has_lost_its_data_leaves_first)
+Test(warden_plan, a_member_that_has_lost_its_data_leaves_before_rejoining)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.running = view.has_data = false;
     EXPECT(STEP_LEAVE, 2);
     set_members("vlv-");
     EXPECT(STEP_LEAVE, 2);
 }
 
-Test(plan, data_that_does_not_start_is_given_up_only_if_the_others_work)
+Test(warden_plan, a_member_that_keeps_failing_discards_its_data_only_if_there_is_a_leader)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.running = false;
     view.failures = PLAN_FAILURES - 1;
     EXPECT(STEP_RESUME, 0);
@@ -107,9 +112,9 @@ Test(plan, data_that_does_not_start_is_given_up_only_if_the_others_work)
     EXPECT(STEP_RESUME, 0);
 }
 
-Test(plan, a_member_that_the_leader_no_longer_lists_is_wiped)
+Test(warden_plan, a_member_that_the_leader_no_longer_lists_is_wiped)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     set_members("v-v-");
     EXPECT(STEP_WIPE, 0);
     view.running = false;
@@ -118,22 +123,22 @@ Test(plan, a_member_that_the_leader_no_longer_lists_is_wiped)
 
 /* ---- the leader ---- */
 
-Test(plan, the_leader_promotes_a_learner_that_has_started_but_restarts_first)
+Test(warden_plan, the_leader_promotes_a_started_learner_but_restarts_first_if_stale)
 {
-    begin(1, "va--");
+    set_up_view(1, "va--");
     EXPECT(STEP_NONE, 0);
     set_members("vl--");
     EXPECT(STEP_PROMOTE, 2);
     view.stale = true;
     EXPECT(STEP_RESTART, 0);
     cr_assert_not(plan_next(&view).needs_lock);
-    begin(3, "vlv-");
+    set_up_view(3, "vlv-");
     EXPECT(STEP_NONE, 0);
 }
 
-Test(plan, the_leader_removes_the_member_of_a_removed_node)
+Test(warden_plan, the_leader_removes_the_member_of_a_removed_node)
 {
-    begin(1, "vvv-");
+    set_up_view(1, "vvv-");
     roster.node[2].removed = true;
     view.others_healthy = false;
     EXPECT(STEP_REMOVE, 3);
@@ -142,9 +147,9 @@ Test(plan, the_leader_removes_the_member_of_a_removed_node)
     EXPECT(STEP_NONE, 0);
 }
 
-Test(plan, a_new_machine_at_the_address_of_a_removed_one_keeps_its_learner)
+Test(warden_plan, a_learner_at_the_address_of_a_removed_node_is_not_removed)
 {
-    begin(1, "vv--");
+    set_up_view(1, "vv--");
     roster.node[2].removed = true;
     snprintf(roster.node[3].address, ROSTER_ADDRESS_SIZE, "192.0.2.3:4574");
     set_members("vv-a");
@@ -153,16 +158,16 @@ Test(plan, a_new_machine_at_the_address_of_a_removed_one_keeps_its_learner)
     EXPECT(STEP_REMOVE, 3);
 }
 
-Test(plan, a_leader_whose_list_is_late_keeps_a_member_that_it_does_not_know)
+Test(warden_plan, a_leader_with_an_outdated_roster_keeps_a_member_that_it_does_not_know)
 {
-    begin(1, "vvvv");
+    set_up_view(1, "vvvv");
     roster.count = 3;
     EXPECT(STEP_NONE, 0);
 }
 
-Test(plan, a_learner_that_is_away_or_slow_is_removed)
+Test(warden_plan, an_unreachable_or_slow_learner_is_removed)
 {
-    begin(1, "va--");
+    set_up_view(1, "va--");
     view.learner_unreachable_ms = PLAN_LEARNER_UNREACHABLE_MS - 1;
     view.learner_ms = PLAN_LEARNER_MS - 1;
     EXPECT(STEP_NONE, 0);
@@ -173,21 +178,21 @@ Test(plan, a_learner_that_is_away_or_slow_is_removed)
     EXPECT(STEP_REMOVE, 2);
 }
 
-Test(plan, a_fourth_member_is_removed_only_when_three_others_vote_and_work)
+Test(warden_plan, a_fourth_member_is_removed_only_when_three_other_voters_are_healthy)
 {
-    begin(1, "vvvv");
+    set_up_view(1, "vvvv");
     EXPECT(STEP_REMOVE, 4);
     view.others_healthy = false;
     EXPECT(STEP_NONE, 0);
-    begin(1, "vvav");
+    set_up_view(1, "vvav");
     EXPECT(STEP_NONE, 0);
 }
 
-/* ---- a member that runs ---- */
+/* ---- running members ---- */
 
-Test(plan, a_stale_member_restarts_in_turn_and_waits_a_while_for_one_that_is_down)
+Test(warden_plan, a_stale_member_restarts_under_the_lock_and_delays_if_a_voter_is_down)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.stale = true;
     EXPECT(STEP_RESTART, 0);
     cr_assert(plan_next(&view).needs_lock);
@@ -198,9 +203,9 @@ Test(plan, a_stale_member_restarts_in_turn_and_waits_a_while_for_one_that_is_dow
     EXPECT(STEP_RESTART, 0);
 }
 
-Test(plan, a_stale_member_without_a_leader_waits_a_while_and_needs_no_turn)
+Test(warden_plan, without_a_leader_a_stale_member_restarts_after_a_delay_without_the_lock)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.stale = true;
     view.leader = NULL;
     view.stale_ms = PLAN_LEADERLESS_MS - 1;
@@ -210,9 +215,9 @@ Test(plan, a_stale_member_without_a_leader_waits_a_while_and_needs_no_turn)
     cr_assert_not(plan_next(&view).needs_lock);
 }
 
-Test(plan, a_member_with_lower_revisions_leaves_only_if_two_others_work)
+Test(warden_plan, a_member_with_lagging_revisions_leaves_only_if_two_others_are_healthy)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.revision_lags = true;
     EXPECT(STEP_LEAVE, 2);
     cr_assert(plan_next(&view).needs_lock);
@@ -223,18 +228,18 @@ Test(plan, a_member_with_lower_revisions_leaves_only_if_two_others_work)
     EXPECT(STEP_NONE, 0);
 }
 
-Test(plan, a_node_whose_member_cannot_start_changes_nothing_for_it_may_be_a_copy)
+Test(warden_plan, a_blocked_node_takes_no_step_because_it_may_be_a_clone)
 {
-    begin(2, "vvv-");
+    set_up_view(2, "vvv-");
     view.running = view.has_data = false;
     EXPECT(STEP_LEAVE, 2);
     view.blocked = true;
     EXPECT(STEP_NONE, 0);
 }
 
-Test(plan, the_leader_cuts_the_history_of_a_large_database_and_not_too_often)
+Test(warden_plan, the_leader_compacts_a_large_database_at_most_once_per_interval)
 {
-    begin(1, "vvv-");
+    set_up_view(1, "vvv-");
     leader.revision = PLAN_HISTORY + 1;
     leader.db_bytes = PLAN_LARGE_BYTES - 1;
     view.since_compaction_ms = PLAN_COMPACT_MS;
