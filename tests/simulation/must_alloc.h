@@ -1,9 +1,9 @@
-/* tests/simulation/must_alloc.h: a simulation without memory ends. */
+/* tests/simulation/must_alloc.h: Aborts the simulation when it runs out of memory. */
 #ifndef SIMULATION_MUST_ALLOC_H
 #define SIMULATION_MUST_ALLOC_H
 #include <stdlib.h>
 
-/* What malloc(), calloc() or realloc() returned, never NULL. */
+/* Returns `memory`, a result of malloc(), calloc() or realloc(). Aborts if it is NULL. */
 static inline void *must(void *memory)
 {
     if (memory == NULL)

@@ -15,35 +15,37 @@
 enum {
     BACKUPS = 4,
     TIMEOUT_MS = 1000,
-    /* The administrator notices that something is wrong after about so long. */
+    /* Mean time until the operator notices a problem. */
     OPERATOR_MS = 5000,
-    FAULT_MS = 2 * OPERATOR_MS, /* between two calls of sim_etcd_fault(), at most */
+    FAULT_MS = 2 * OPERATOR_MS, /* maximum interval between calls of sim_etcd_fault() */
 };
 
 struct sim_etcd {
     struct cluster *cluster;
     struct store *store, *backup[BACKUPS];
     struct store_net *net;
-    struct rng rng, renewal; /* the latter: of its members */
+    struct rng rng, replacement_rng; /* the latter only for replacing etcd members */
     struct etcd_members members;
     bool calm;
-    bool lost;          /* it went back once */
-    bool loses;         /* and will, when there is a quorum again */
-    bool forces;        /* and all but one of its members are gone */
-    uint64_t quorum_ms; /* when there is one again; 0: there is one */
-    /* A machine is away, with this node and a member of etcd, which has this store. The other machines fall then. NULL: none is. */
-    struct member *away;
-    struct store *its_store;
-    uint64_t fall_ms;
+    bool lost_data;      /* etcd has been emptied or rolled back at least once */
+    bool will_lose_data; /* etcd will be emptied or restored when quorum returns */
+    bool will_force; /* etcd will be restarted from one old member when quorum returns */
+    uint64_t quorum_ms; /* time at which quorum returns; 0 if etcd has quorum */
+    /* The stale-machine scenario. One machine, with node `stale_node`, is powered off,
+     * and its etcd member keeps the contents `stale_store`. All other machines fail at
+     * `others_fail_ms`. The pointers are NULL outside this scenario. */
+    struct member *stale_node;
+    struct store *stale_store;
+    uint64_t others_fail_ms;
 };
 
-/* ---- the way to it ---- */
+/* ---- requests and responses ---- */
 
-static uint64_t on_answer(void *arg, uint64_t asker, uint64_t number,
-                          const struct kv_response *answer)
+static uint64_t on_response(void *arg, uint64_t client, uint64_t number,
+                            const struct kv_response *response)
 {
     struct sim_etcd *e = arg;
-    struct member *m = member_of_run(e->cluster, asker);
+    struct member *m = member_of_run(e->cluster, client);
 
     if (!member_runs(m) || number != m->asked)
         return 0;
@@ -51,27 +53,28 @@ static uint64_t on_answer(void *arg, uint64_t asker, uint64_t number,
         return m->paused_until_ms - e->cluster->now_ms;
     trace_actor(m->name);
     e->cluster->acting = m;
-    trace(TRACE_TOLD, (uint64_t)answer->outcome, answer->revision);
-    if (answer->outcome == KV_UNKNOWN || answer->outcome == KV_REFUSED)
+    trace(TRACE_TOLD, (uint64_t)response->outcome, response->revision);
+    if (response->outcome == KV_UNKNOWN || response->outcome == KV_REFUSED)
         etcd_members_failed(&e->members, m->index);
-    member_told(m, answer);
+    member_told(m, response);
     return 0;
 }
 
-/* A request of a process that has ended goes on its way. */
-static bool reaches(void *arg, uint64_t asker)
+/* Returns true if the client's etcd member is up. A request from a process that has since
+ * exited is still delivered. */
+static bool is_reachable(void *arg, uint64_t client)
 {
     const struct sim_etcd *e = arg;
-    const struct member *m = member_of_run(e->cluster, asker);
+    const struct member *m = member_of_run(e->cluster, client);
 
     return m == NULL || etcd_members_reached(&e->members, m->index, e->cluster->now_ms);
 }
 
-static const struct revisions *revisions_asked(void *arg, uint64_t asker)
+static const struct revisions *client_revisions(void *arg, uint64_t client)
 {
     const struct sim_etcd *e = arg;
 
-    return etcd_members_revisions(&e->members, member_of_run(e->cluster, asker)->index);
+    return etcd_members_revisions(&e->members, member_of_run(e->cluster, client)->index);
 }
 
 static void draw_rates(struct sim_etcd *e)
@@ -108,12 +111,12 @@ struct sim_etcd *sim_etcd_new(struct cluster *c)
                                        .schedule = &c->schedule,
                                        .event = EVENT_STORE,
                                        .now_ms = &c->now_ms,
-                                       .answer = on_answer,
-                                       .reaches = reaches,
-                                       .member = revisions_asked,
+                                       .answer = on_response,
+                                       .reaches = is_reachable,
+                                       .member = client_revisions,
                                        .arg = e};
     rng_seed(&config.rng, c->options->seed, 18);
-    rng_seed(&e->renewal, c->options->seed, 23);
+    rng_seed(&e->replacement_rng, c->options->seed, 23);
     e->net = store_net_new(&config);
     etcd_members_begin(&e->members);
     draw_rates(e);
@@ -126,20 +129,20 @@ void sim_etcd_free(struct sim_etcd *e)
         return;
     store_net_free(e->net);
     store_free(e->store);
-    if (e->its_store != NULL)
-        store_free(e->its_store);
+    if (e->stale_store != NULL)
+        store_free(e->stale_store);
     for (size_t i = 0; i < BACKUPS; i++)
         if (e->backup[i] != NULL)
             store_free(e->backup[i]);
     free(e);
 }
 
-/* As replica/cluster/final_numbers.c does it: nobody waits for an answer to what was asked before. */
 struct store *sim_etcd_store(const struct sim_etcd *e)
 {
     return e->store;
 }
 
+/* Abandons any request in flight, as replica/cluster/final_numbers.c does. */
 void sim_etcd_configure(struct member *m)
 {
     const struct kv_response unknown = {.outcome = KV_UNKNOWN};
@@ -158,15 +161,15 @@ uint64_t sim_etcd_ask(struct member *m)
 {
     struct sim_etcd *e = m->cluster->etcd;
     struct node_time now = member_time(m);
-    struct core_stats figures;
+    struct core_stats stats;
     struct kv_request request;
     uint64_t due;
 
     if (e == NULL)
         return UINT64_MAX;
     if (node_etcd_request(m->process, now, &request)) {
-        core_stats(node_core(m->process), &figures);
-        trace(TRACE_ASKS, request.txn.compare_count, figures.epoch);
+        core_stats(node_core(m->process), &stats);
+        trace(TRACE_ASKS, request.txn.compare_count, stats.epoch);
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
         store_net_ask(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
     }
@@ -179,7 +182,7 @@ void sim_etcd_event(struct sim_etcd *e, const struct event *event)
     store_net_event(e->net, event);
 }
 
-/* ---- what happens to it ---- */
+/* ---- faults ---- */
 
 static void back_up(struct sim_etcd *e)
 {
@@ -190,19 +193,19 @@ static void back_up(struct sim_etcd *e)
     *to = store_copy(e->store);
 }
 
-/* The administrator may say that etcd is an old copy, as RECOVERY.md has it: he removes the epoch's key before anybody
- * reaches it. */
-static void declare(struct sim_etcd *e)
+/* Marks a restored etcd as outdated, as an operator would: deletes the epoch key before
+ * any node can connect. */
+static void delete_epoch_key(struct sim_etcd *e)
 {
     static const char all[] = "/tally/";
     const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     struct kv_request request = {.kind = KV_TXN, .txn = {.then = &get, .then_count = 1}};
-    const struct kv_response *answer = store_ask(e->store, &request);
+    const struct kv_response *response = store_ask(e->store, &request);
     char key[REGISTER_KEY_MAX];
     struct kv_op remove = {.kind = KV_DELETE_PREFIX};
 
-    for (size_t i = 0; i < answer->results[0].count; i++) {
-        const struct kv_bytes *found = &answer->results[0].pairs[i].key;
+    for (size_t i = 0; i < response->results[0].count; i++) {
+        const struct kv_bytes *found = &response->results[0].pairs[i].key;
 
         if (found->len < strlen("/epoch") || found->len > sizeof key ||
             memcmp((const char *)found->bytes + found->len - strlen("/epoch"), "/epoch",
@@ -218,7 +221,8 @@ static void declare(struct sim_etcd *e)
     store_ask(e->store, &request);
 }
 
-/* Nobody who is cut off from the other nodes, too, can tell that etcd is an old copy. */
+/* Returns true if the plan has no fault that can isolate a node from its peers. An
+ * isolated node cannot detect by itself that etcd was restored from an old backup. */
 static bool is_connected(const struct cluster_plan *p)
 {
     return !p->has[CLUSTER_loss] && !p->has[CLUSTER_reorder] && !p->has[CLUSTER_split] &&
@@ -226,12 +230,12 @@ static bool is_connected(const struct cluster_plan *p)
            !p->has[CLUSTER_pause] && !p->has[CLUSTER_reload];
 }
 
-static void lose(struct sim_etcd *e)
+static void lose_data(struct sim_etcd *e)
 {
     const struct store *copy = e->backup[rng_below(&e->rng, BACKUPS)];
     uint64_t cluster = rng_chance(&e->rng, 1, 2) ? 1 : rng_next(&e->rng);
 
-    e->lost = true;
+    e->lost_data = true;
     etcd_members_replace(&e->members);
     trace(TRACE_ETCD_LOST, copy != NULL ? store_revision(copy) : 0,
           store_revision(e->store));
@@ -241,11 +245,12 @@ static void lose(struct sim_etcd *e)
     else
         store_empty(e->store, cluster);
     if (!is_connected(&e->cluster->plan) || rng_chance(&e->rng, 1, 2))
-        declare(e);
+        delete_epoch_key(e);
 }
 
-/* Others use the same etcd. */
-static void change_others(struct store *store, uint64_t revision)
+/* Raises the store's revision to `revision`, by writes of other applications that share
+ * the same etcd. */
+static void write_unrelated_keys(struct store *store, uint64_t revision)
 {
     const struct kv_op put = {.kind = KV_PUT, .key = {"others", strlen("others")}};
     const struct kv_request request = {.txn = {.then = &put, .then_count = 1}};
@@ -254,58 +259,63 @@ static void change_others(struct store *store, uint64_t revision)
         store_ask(store, &request);
 }
 
-/* The administrator starts an old member as a new cluster, which etcd's own pages advise when most members are gone. Its revision may
- * be above all that were seen before anybody asks it again. Then only its members tell. */
-static void force(struct sim_etcd *e)
+/* Restarts etcd from one old member with --force-new-cluster, as etcd's documentation
+ * advises after most members are lost. Before any node reconnects, the revision may
+ * already exceed every revision seen earlier. Then only the member list reveals the
+ * rollback. */
+static void force_new_cluster(struct sim_etcd *e)
 {
     const struct store *backup = e->backup[rng_below(&e->rng, BACKUPS)],
-                       *copy = e->its_store != NULL ? e->its_store : backup;
+                       *copy = e->stale_store != NULL ? e->stale_store : backup;
     const uint64_t revision = store_revision(e->store);
-    const bool grows = copy == e->its_store || revision % 2 == 0;
+    const bool grows = copy == e->stale_store || revision % 2 == 0;
 
     if (copy == NULL)
         return;
-    e->lost = true;
+    e->lost_data = true;
     etcd_members_replace(&e->members);
     e->cluster->figures->faults[CLUSTER_forced]++;
     trace(TRACE_ETCD_FORCED, store_revision(copy), store_revision(e->store));
     store_net_reset(e->net);
     store_force(e->store, copy);
     if (grows)
-        change_others(e->store, revision + 1);
+        write_unrelated_keys(e->store, revision + 1);
 }
 
-/* He looks at `tallyctl status` of a node, and does what it says. Now and then he does it though nothing is wrong. */
-static void operate(struct sim_etcd *e)
+/* The operator checks `tallyctl status` on a random node, and starts a new epoch if it
+ * asks for one. Occasionally the operator starts one although nothing is wrong. */
+static void run_operator(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
     struct member *m = c->member[rng_below(&e->rng, c->plan.nodes)];
-    struct core_stats figures;
-    bool doubts;
+    struct core_stats stats;
+    bool distrusts;
 
     if (!member_runs(m) || m->paused_until_ms > c->now_ms)
         return;
-    core_stats(node_core(m->process), &figures);
-    doubts = giver_row(figures.giver)->needs_new_epoch;
-    if (doubts && !e->lost && !e->members.differed)
+    core_stats(node_core(m->process), &stats);
+    distrusts = giver_row(stats.giver)->needs_new_epoch;
+    if (distrusts && !e->lost_data && !e->members.differed)
         broken("%s doubts an etcd that has lost nothing (%s)", m->name,
-               giver_row(figures.giver)->name);
-    if (!doubts && (e->calm || figures.epoch == 0 || !rng_chance(&e->rng, 1, 20)))
+               giver_row(stats.giver)->name);
+    if (!distrusts && (e->calm || stats.epoch == 0 || !rng_chance(&e->rng, 1, 20)))
         return;
-    trace(TRACE_NEW_EPOCH, figures.epoch, (uint64_t)figures.giver);
+    trace(TRACE_NEW_EPOCH, stats.epoch, (uint64_t)stats.giver);
     core_new_epoch(node_core(m->process));
     member_turn_soon(m);
 }
 
-/* Restoring it takes some time. */
-static void cut(struct sim_etcd *e, bool loses)
+/* Takes etcd's quorum away for a random time. The outage lasts at least 10 s if etcd
+ * loses data, because a restore takes time. */
+static void lose_quorum(struct sim_etcd *e, bool loses_data)
 {
     store_net_set_quorum(e->net, false);
-    e->loses = loses;
-    e->quorum_ms = e->cluster->now_ms + rng_wide(&e->rng, loses ? 10000 : 100, 60000);
+    e->will_lose_data = loses_data;
+    e->quorum_ms =
+        e->cluster->now_ms + rng_wide(&e->rng, loses_data ? 10000 : 100, 60000);
 }
 
-static void turn_off(struct member *m, uint64_t until_ms)
+static void power_off(struct member *m, uint64_t until_ms)
 {
     m->off_until_ms = until_ms;
     trace_actor(m->name);
@@ -313,67 +323,69 @@ static void turn_off(struct member *m, uint64_t until_ms)
         member_bury(m, false);
 }
 
-static void leave(struct sim_etcd *e)
+static void make_machine_stale(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
 
-    e->away = c->member[rng_below(&e->rng, c->plan.nodes)];
-    e->its_store = store_copy(e->store);
-    e->fall_ms = c->now_ms + rng_wide(&e->rng, 5000, 30000);
-    turn_off(e->away, e->fall_ms + FAULT_MS);
+    e->stale_node = c->member[rng_below(&e->rng, c->plan.nodes)];
+    e->stale_store = store_copy(e->store);
+    e->others_fail_ms = c->now_ms + rng_wide(&e->rng, 5000, 30000);
+    power_off(e->stale_node, e->others_fail_ms + FAULT_MS);
 }
 
-/* That machine comes back alone, and the administrator starts its old member of etcd as a new cluster. So the node knows as little
- * of the last numbers as etcd does. */
-static void fall(struct sim_etcd *e)
+/* Powers off all machines. The stale one returns first, and the operator restarts etcd
+ * from its old member, so neither that node nor etcd knows the latest numbers. */
+static void fail_all_machines(struct sim_etcd *e)
 {
     struct cluster *c = e->cluster;
     const uint64_t back_ms = c->now_ms + FAULT_MS;
 
     for (unsigned i = 0; i < c->plan.nodes; i++)
-        turn_off(c->member[i],
-                 c->member[i] == e->away ? back_ms : back_ms + UINT64_C(3) * FAULT_MS);
+        power_off(c->member[i], c->member[i] == e->stale_node
+                                    ? back_ms
+                                    : back_ms + UINT64_C(3) * FAULT_MS);
     store_net_set_quorum(e->net, false);
     e->quorum_ms = back_ms;
-    e->loses = false;
-    e->forces = true;
-    e->away = NULL;
+    e->will_lose_data = false;
+    e->will_force = true;
+    e->stale_node = NULL;
 }
 
-static void mend(struct sim_etcd *e)
+static void restore_quorum(struct sim_etcd *e)
 {
-    if (e->loses)
-        lose(e);
-    if (e->forces)
-        force(e);
-    if (e->its_store != NULL && e->away == NULL) {
-        store_free(e->its_store);
-        e->its_store = NULL;
+    if (e->will_lose_data)
+        lose_data(e);
+    if (e->will_force)
+        force_new_cluster(e);
+    if (e->stale_store != NULL && e->stale_node == NULL) {
+        store_free(e->stale_store);
+        e->stale_store = NULL;
     }
     store_net_set_quorum(e->net, true);
     etcd_members_back(&e->members, e->cluster->now_ms);
     e->quorum_ms = 0;
-    e->loses = e->forces = false;
+    e->will_lose_data = e->will_force = false;
 }
 
-static void stop(struct sim_etcd *e, uint64_t kind)
+static void start_outage(struct sim_etcd *e, uint64_t kind)
 {
-    /* Once only: it has one member afterwards, and nobody can tell that from its old copy. */
+    /* Force a new cluster at most once. Afterwards etcd has a single member, so the
+     * member list would not reveal a second rollback. */
     bool forces =
-        kind >= 3 && kind < 6 && !e->lost && cluster_has(e->cluster, CLUSTER_forced);
+        kind >= 3 && kind < 6 && !e->lost_data && cluster_has(e->cluster, CLUSTER_forced);
 
-    if (forces && e->its_store == NULL && store_revision(e->store) % 2 == 0) {
-        leave(e);
+    if (forces && e->stale_store == NULL && store_revision(e->store) % 2 == 0) {
+        make_machine_stale(e);
         return;
     }
-    cut(e, forces || (e->cluster->plan.etcd_goes && kind < 3));
+    lose_quorum(e, forces || (e->cluster->plan.etcd_goes && kind < 3));
     if (forces) {
-        e->loses = false;
-        e->forces = true;
+        e->will_lose_data = false;
+        e->will_force = true;
     }
 }
 
-static void of_members(struct sim_etcd *e, uint64_t kind)
+static void inject_member_fault(struct sim_etcd *e, uint64_t kind)
 {
     const uint64_t now_ms = e->cluster->now_ms;
 
@@ -386,22 +398,25 @@ static void of_members(struct sim_etcd *e, uint64_t kind)
         etcd_members_replace(&e->members);
 }
 
-/* What `tallyctl status` has to say of each node before a member is replaced. Else it may be that no node notes the members. */
-static bool all_well(const struct cluster *c)
+/* Returns true if every node is running and gets its numbers from etcd. The operator
+ * confirms this with `tallyctl status` before replacing an etcd member; otherwise it may
+ * be that no node records the new member list. */
+static bool all_nodes_use_etcd(const struct cluster *c)
 {
-    struct core_stats figures = {.giver = GIVER_ETCD};
+    struct core_stats stats = {.giver = GIVER_ETCD};
 
-    for (unsigned i = 0; i < c->plan.nodes && figures.giver == GIVER_ETCD; i++) {
+    for (unsigned i = 0; i < c->plan.nodes && stats.giver == GIVER_ETCD; i++) {
         if (!member_runs(c->member[i]))
             return false;
-        core_stats(node_core(c->member[i]->process), &figures);
+        core_stats(node_core(c->member[i]->process), &stats);
     }
-    return figures.giver == GIVER_ETCD;
+    return stats.giver == GIVER_ETCD;
 }
 
-/* True if members are replaced in this history. It draws nothing, so all other seeds keep their histories, and none of seeds.txt
- * is among these. --without falls leaves it out, too. */
-static bool renews(const struct cluster *c)
+/* Returns true if the operator replaces healthy etcd members in this history. The choice
+ * uses no random number, so it does not affect the histories of other seeds, and it
+ * selects no seed in seeds.txt. `--without falls` disables it. */
+static bool replaces_members(const struct cluster *c)
 {
     return c->options->seed % 14 == 6 &&
            (c->options->without & (UINT32_C(1) << CLUSTER_falls)) == 0;
@@ -412,18 +427,18 @@ void sim_etcd_fault(struct sim_etcd *e)
     uint64_t kind = rng_below(&e->rng, 100);
 
     if (e->quorum_ms != 0 && e->cluster->now_ms >= e->quorum_ms)
-        mend(e);
-    if (e->away != NULL && e->cluster->now_ms >= e->fall_ms && !e->calm)
-        fall(e);
-    operate(e);
+        restore_quorum(e);
+    if (e->stale_node != NULL && e->cluster->now_ms >= e->others_fail_ms && !e->calm)
+        fail_all_machines(e);
+    run_operator(e);
     if (cluster_has(e->cluster, CLUSTER_falls) && kind >= 50)
-        of_members(e, kind);
-    if (!e->calm && e->quorum_ms == 0 && renews(e->cluster))
-        etcd_members_renew(&e->members, e->store, &e->renewal, all_well(e->cluster),
-                           e->cluster->now_ms);
+        inject_member_fault(e, kind);
+    if (!e->calm && e->quorum_ms == 0 && replaces_members(e->cluster))
+        etcd_members_renew(&e->members, e->store, &e->replacement_rng,
+                           all_nodes_use_etcd(e->cluster), e->cluster->now_ms);
     if (!e->calm) {
         if (kind < 10 && e->quorum_ms == 0)
-            stop(e, kind);
+            start_outage(e, kind);
         else if (kind < 20)
             store_compact(e->store, store_revision(e->store));
         else if (kind < 40)
@@ -439,12 +454,12 @@ void sim_etcd_calm(struct sim_etcd *e)
     if (e == NULL)
         return;
     e->calm = true;
-    mend(e);
+    restore_quorum(e);
     etcd_members_calm(&e->members, e->store);
     *store_net_rates(e->net) = (struct store_net_rates){.way_ms = 5};
 }
 
 bool sim_etcd_was_lost(const struct sim_etcd *e)
 {
-    return e->lost;
+    return e->lost_data;
 }

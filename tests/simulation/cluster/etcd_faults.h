@@ -1,5 +1,7 @@
-/* tests/simulation/cluster/etcd_faults.h: the simulated etcd of a cluster: what happens to it, and what its administrator does. It has three
- * members, and each node asks one of them until that fails, then the next one. Only histories whose plan has `etcd` have one. */
+/* tests/simulation/cluster/etcd_faults.h: The etcd of a simulated cluster: its faults,
+ * and the operator's repairs. It has three members. Each node sends its requests to one
+ * member until a request fails, then moves to the next. Only histories with plan.etcd
+ * have an etcd. */
 #ifndef SIMULATION_CLUSTER_ETCD_FAULTS_H
 #define SIMULATION_CLUSTER_ETCD_FAULTS_H
 #include <stdbool.h>
@@ -12,24 +14,26 @@ struct member;
 struct store;
 struct sim_etcd;
 
-/* NULL: the history has none. */
+/* Returns NULL if the history has no etcd. */
 struct sim_etcd *sim_etcd_new(struct cluster *c);
 void sim_etcd_free(struct sim_etcd *e);
 
-/* To look into it. */
+/* Returns the key-value store, so that checks can inspect it. */
 struct store *sim_etcd_store(const struct sim_etcd *e);
 
-/* A process starts, or its tally.conf has changed. */
+/* Applies the node's etcd settings. Call when its process starts or reloads
+ * tally.conf. */
 void sim_etcd_configure(struct member *m);
-/* Asks if there is anything to ask. Returns when the process wants to ask again, by its own clock. */
+/* Sends the node's next etcd request, if it has one. Returns when to call again, on the
+ * node's monotonic clock, or UINT64_MAX if no request is due. */
 uint64_t sim_etcd_ask(struct member *m);
-/* A message on the way to etcd or back. */
+/* Handles EVENT_STORE: delivers a request to etcd, or a response to a node. */
 void sim_etcd_event(struct sim_etcd *e, const struct event *event);
-/* Something happens to etcd, or the administrator looks at it. */
+/* Handles EVENT_ETCD: may inject or end a fault, and lets the operator check on etcd. */
 void sim_etcd_fault(struct sim_etcd *e);
-/* From here on nothing happens to it any more. */
+/* Ends all etcd faults, and injects no more. */
 void sim_etcd_calm(struct sim_etcd *e);
-/* True if it went back once, so that it does not know what it had done. */
+/* Returns true if etcd has ever been emptied or rolled back, losing committed writes. */
 bool sim_etcd_was_lost(const struct sim_etcd *e);
 
 #endif

@@ -3,9 +3,10 @@
 #include "replica/core/final/internal.h"
 #include "tests/simulation/trace.h"
 
-/* Nodes look every FINAL_HEARTBEAT_MS which members there are, and note them in etcd. If most members are new at the next look, nodes
- * take it for another etcd, and doubt it. So the administrator waits for so long between two replacements. */
-enum { NOTED_MS = 2 * FINAL_HEARTBEAT_MS };
+/* Time that the operator waits between two member replacements. Nodes read the member
+ * list every FINAL_HEARTBEAT_MS and record it in etcd. If most members are new at the
+ * next read, nodes conclude that this is a different etcd and distrust it. */
+enum { REPLACE_INTERVAL_MS = 2 * FINAL_HEARTBEAT_MS };
 
 void etcd_members_begin(struct etcd_members *e)
 {
@@ -28,7 +29,8 @@ void etcd_members_fall(struct etcd_members *e, struct store *store, struct rng *
     e->differs = member;
     e->differed = true;
     e->down_until_ms[member] = back_ms;
-    /* Most nodes look at all members soon. */
+    /* In three cases out of four, nodes soon probe all members and detect the
+     * divergence. */
     e->known_ms =
         rng_chance(rng, 1, 4) ? UINT64_MAX : back_ms + rng_wide(rng, 100, 20000);
     trace(TRACE_ETCD_FELL, member, lost);
@@ -54,8 +56,8 @@ void etcd_members_replace(struct etcd_members *e)
     e->differs = ETCD_MEMBERS;
 }
 
-static void leave(struct etcd_members *e, struct store *store, struct rng *rng,
-                  uint64_t now_ms)
+static void remove_member(struct etcd_members *e, struct store *store, struct rng *rng,
+                          uint64_t now_ms)
 {
     e->left = (unsigned)rng_below(rng, ETCD_MEMBERS);
     e->next_ms = now_ms + rng_wide(rng, 100, 60000);
@@ -64,10 +66,11 @@ static void leave(struct etcd_members *e, struct store *store, struct rng *rng,
     trace(TRACE_ETCD_LEFT, e->left, 0);
 }
 
-/* The new member gets all data from its leader, and has its revisions then. Here the leader is always one with the revisions
- * of the store: if two members have lower ones, all of them have to begin again (RECOVERY.md). */
-static void join(struct etcd_members *e, struct store *store, uint64_t ready_ms,
-                 uint64_t now_ms)
+/* Adds the replacement member, which copies its data and revisions from the leader. The
+ * simulated leader never has diverged revisions: if two real members have diverged, the
+ * operator has to rebuild all members instead. */
+static void add_member(struct etcd_members *e, struct store *store, uint64_t ready_ms,
+                       uint64_t now_ms)
 {
     trace(TRACE_ETCD_JOINS, e->left, ready_ms - now_ms);
     store_add_member(store);
@@ -75,37 +78,37 @@ static void join(struct etcd_members *e, struct store *store, uint64_t ready_ms,
     if (e->differs == e->left)
         e->differs = ETCD_MEMBERS;
     e->down_until_ms[e->left] = ready_ms;
-    e->next_ms = ready_ms + NOTED_MS;
+    e->next_ms = ready_ms + REPLACE_INTERVAL_MS;
     e->left = ETCD_MEMBERS;
 }
 
 void etcd_members_renew(struct etcd_members *e, struct store *store, struct rng *rng,
-                        bool all_well, uint64_t now_ms)
+                        bool healthy, uint64_t now_ms)
 {
     if (now_ms < e->next_ms)
         return;
     if (e->left != ETCD_MEMBERS)
-        join(e, store, now_ms + rng_wide(rng, 100, 20000), now_ms);
-    else if (all_well && store_members(store) == ETCD_MEMBERS && rng_chance(rng, 1, 3))
-        leave(e, store, rng, now_ms);
+        add_member(e, store, now_ms + rng_wide(rng, 100, 20000), now_ms);
+    else if (healthy && store_members(store) == ETCD_MEMBERS && rng_chance(rng, 1, 3))
+        remove_member(e, store, rng, now_ms);
 }
 
 void etcd_members_back(struct etcd_members *e, uint64_t now_ms)
 {
-    if (e->left == ETCD_MEMBERS && e->next_ms < now_ms + NOTED_MS)
-        e->next_ms = now_ms + NOTED_MS;
+    if (e->left == ETCD_MEMBERS && e->next_ms < now_ms + REPLACE_INTERVAL_MS)
+        e->next_ms = now_ms + REPLACE_INTERVAL_MS;
 }
 
 void etcd_members_calm(struct etcd_members *e, struct store *store)
 {
     if (e->left != ETCD_MEMBERS)
-        join(e, store, 0, 0);
+        add_member(e, store, 0, 0);
     for (unsigned i = 0; i < ETCD_MEMBERS; i++)
         e->down_until_ms[i] = 0;
     e->known_ms = 0;
 }
 
-static void ask_next(struct etcd_members *e, unsigned machine)
+static void use_next_member(struct etcd_members *e, unsigned machine)
 {
     e->asked[machine] = (e->asked[machine] + 1) % ETCD_MEMBERS;
 }
@@ -113,12 +116,12 @@ static void ask_next(struct etcd_members *e, unsigned machine)
 void etcd_members_choose(struct etcd_members *e, unsigned machine, uint64_t now_ms)
 {
     if (e->asked[machine] == e->differs && now_ms >= e->known_ms)
-        ask_next(e, machine);
+        use_next_member(e, machine);
 }
 
 void etcd_members_failed(struct etcd_members *e, unsigned machine)
 {
-    ask_next(e, machine);
+    use_next_member(e, machine);
 }
 
 bool etcd_members_reached(const struct etcd_members *e, unsigned machine, uint64_t now_ms)

@@ -1,4 +1,5 @@
-/* tests/simulation/cluster/etcd_members.h: which member of the simulated etcd each machine asks, and what happens to members. */
+/* tests/simulation/cluster/etcd_members.h: The members of the simulated etcd: which one
+ * each machine sends its requests to, and how members fail and are replaced. */
 #ifndef SIMULATION_CLUSTER_ETCD_MEMBERS_H
 #define SIMULATION_CLUSTER_ETCD_MEMBERS_H
 #include <stdbool.h>
@@ -14,36 +15,49 @@ enum { ETCD_MEMBERS = 3 };
 struct etcd_members {
     struct revisions revisions[ETCD_MEMBERS];
     uint64_t down_until_ms[ETCD_MEMBERS];
-    unsigned differs;  /* this one has revisions of its own; ETCD_MEMBERS: none does */
-    uint64_t known_ms; /* from then on nodes know that, and ask another member */
-    bool differed;     /* one did once */
-    unsigned left;     /* this one was removed, and a new one joins; ETCD_MEMBERS: none */
-    uint64_t next_ms;  /* when that is, or when the next one may be removed */
-    unsigned asked[MEMBERS_MAX]; /* by the machine with this index */
+    /* Index of the member whose revisions lag behind the others'; ETCD_MEMBERS if
+     * none. */
+    unsigned differs;
+    /* time from which nodes know of the diverged member and avoid it */
+    uint64_t known_ms;
+    bool differed; /* some member's revisions have diverged at least once */
+    /* Index of the member that was removed and awaits its replacement; ETCD_MEMBERS if
+     * none. */
+    unsigned left;
+    /* Time at which the replacement joins, or else the earliest time of the next
+     * removal. */
+    uint64_t next_ms;
+    /* etcd member that each machine uses, by machine index */
+    unsigned asked[MEMBERS_MAX];
 };
 
-/* Each machine asks another member at first, as if each had one of its own. */
+/* Initialises *e. Machines are assigned to members round-robin, as if each used a local
+ * one. */
 void etcd_members_begin(struct etcd_members *e);
-/* One dies while it compacts its history, and has a lower revision when it is back. */
+/* Crashes a random member during a compaction, so that it restarts with a lower revision
+ * than the others. At most one member is diverged at a time. */
 void etcd_members_fall(struct etcd_members *e, struct store *store, struct rng *rng,
                        uint64_t now_ms);
-/* One is away for a while. */
+/* Stops a random member for up to 30 s. */
 void etcd_members_stop(struct etcd_members *e, struct rng *rng, uint64_t now_ms);
-/* The administrator replaces the one that differs by a new one. */
+/* Replaces the member whose revisions have diverged, if any, with a fresh one. */
 void etcd_members_replace(struct etcd_members *e);
-/* The administrator removes a member while all is well, and adds a new one some time later, which begins without data. To be
- * called now and then: does what is due. */
+/* Simulates routine member replacement: the operator removes a member while the cluster
+ * is healthy, and later adds a new, empty one. Call periodically; takes the step that is
+ * due. */
 void etcd_members_renew(struct etcd_members *e, struct store *store, struct rng *rng,
-                        bool all_well, uint64_t now_ms);
-/* There is a quorum again: until now no node could note which members there are. */
+                        bool healthy, uint64_t now_ms);
+/* Call when quorum returns. Postpones the next removal, because no node could record the
+ * member list during the outage. */
 void etcd_members_back(struct etcd_members *e, uint64_t now_ms);
-/* All are there, and nodes ask none that differs. */
+/* Ends all member faults: every member is up, and nodes avoid a diverged one. */
 void etcd_members_calm(struct etcd_members *e, struct store *store);
 
-/* The machine is about to ask, or its last request has failed: then it asks the next member. */
+/* Call etcd_members_choose() before a request: it skips a member known to have diverged.
+ * Call etcd_members_failed() after a failed request: it moves to the next member. */
 void etcd_members_choose(struct etcd_members *e, unsigned machine, uint64_t now_ms);
 void etcd_members_failed(struct etcd_members *e, unsigned machine);
-/* True if the member is there that the machine asks. */
+/* Returns true if the etcd member that this machine uses is up. */
 bool etcd_members_reached(const struct etcd_members *e, unsigned machine,
                           uint64_t now_ms);
 const struct revisions *etcd_members_revisions(const struct etcd_members *e,

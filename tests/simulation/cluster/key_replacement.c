@@ -6,8 +6,9 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/models/votes.h"
 
-/* True if the person would be counted. Such a vote is left in the block that gathers, which nobody writes. respelled: his number now
- * has another spelling, and the one under which he is known is among the older ones. */
+/* Returns true if the person's vote would be counted. Such a vote stays in the pending
+ * block, which is never written. If `respelled`, the phone number has a new spelling, and
+ * the recorded one is passed as an older spelling. */
 static bool may_vote(struct core *core, unsigned person, bool respelled)
 {
     struct msg_request request = {
@@ -28,15 +29,15 @@ static bool may_vote(struct core *core, unsigned person, bool respelled)
     return core_count(core, &request, 0, BLOCK_MAX, &response) != CORE_RESPONDED;
 }
 
-void heir_check(struct core *core, struct core *heir, const struct key_pair *former)
+void heir_check(struct core *core, struct core *successor, const struct key_pair *old_key)
 {
-    core_inherit_voters(heir, former);
+    core_inherit_voters(successor, old_key);
     for (unsigned person = 0; person < PERSONS; person++) {
         if (may_vote(core, person, false))
             continue;
         if (may_vote(core, person, true))
             broken("person %u may vote again by another spelling of his number", person);
-        if (may_vote(heir, person, false))
+        if (may_vote(successor, person, false))
             broken("person %u may vote again at a node that goes on for another one",
                    person);
     }

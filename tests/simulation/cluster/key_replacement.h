@@ -1,10 +1,14 @@
-/* tests/simulation/cluster/key_replacement.h: a node with a new key that goes on for another one, as `tallyctl restore --new-key` makes it. */
+/* tests/simulation/cluster/key_replacement.h: Checks voting on a node that succeeds
+ * another under a new key, as after `tallyctl restore --new-key`. */
 #ifndef SIMULATION_CLUSTER_KEY_REPLACEMENT_H
 #define SIMULATION_CLUSTER_KEY_REPLACEMENT_H
 #include "replica/core/core.h"
 
-/* Check that the heir counts nobody whom the core does not count, because he has voted. Both hold the same blocks; former is the core's key.
- * Nor may the core count him if an earlier version knew him by an older spelling of his number. */
-void heir_check(struct core *core, struct core *heir, const struct key_pair *former);
+/* Checks that everyone whom `core` rejects as having voted is also rejected by
+ * `successor`. Both must hold the same blocks; `old_key` is the key of `core`. Also
+ * checks that `core` rejects a voter whom an earlier version recorded under an older
+ * spelling of their phone number. */
+void heir_check(struct core *core, struct core *successor,
+                const struct key_pair *old_key);
 
 #endif

@@ -6,22 +6,24 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    ROOM = 5 * WAL_SEGMENT_MIN,
-    REFUSES_MS =
-        15 * 1000, /* counts may be refused for so long, such as after a restart */
+    DISK_BYTES = 5 * WAL_SEGMENT_MIN,
+    /* How long a node may refuse counts for lack of space, for example after a
+     * restart. */
+    MAX_REFUSAL_MS = 15 * 1000,
 };
 
 void absent_draw(struct cluster *c)
 {
-    static const enum cluster_fault stay[] = {CLUSTER_loss, CLUSTER_twice, CLUSTER_kill};
+    static const enum cluster_fault kept_faults[] = {CLUSTER_loss, CLUSTER_twice,
+                                                     CLUSTER_kill};
     struct cluster_plan *p = &c->plan;
     bool has[CLUSTER_FAULT_COUNT] = {[CLUSTER_burst] = true, [CLUSTER_absent] = true};
 
     if (c->options->seed % 16 != 9 || p->etcd || p->nodes < 2 ||
         (c->options->without & (UINT32_C(1) << CLUSTER_absent)) != 0)
         return;
-    for (size_t i = 0; i < sizeof stay / sizeof *stay; i++)
-        has[stay[i]] = p->has[stay[i]];
+    for (size_t i = 0; i < sizeof kept_faults / sizeof *kept_faults; i++)
+        has[kept_faults[i]] = p->has[kept_faults[i]];
     memcpy(p->has, has, sizeof has);
     memset(p->late, 0, sizeof p->late);
     p->unlisted = false;
@@ -42,7 +44,7 @@ void absent_begin(struct cluster *c)
     if (!c->plan.has[CLUSTER_absent])
         return;
     for (unsigned i = 0; i < c->plan.nodes; i++)
-        simdisk_rates(c->member[i]->disk)->room = ROOM;
+        simdisk_rates(c->member[i]->disk)->room = DISK_BYTES;
     cluster_event(c, rng_between(&c->alone, 5000, UINT64_C(30) * 1000), EVENT_ABSENT,
                   rng_below(&c->alone, c->plan.nodes), NULL);
 }
@@ -69,6 +71,6 @@ void absent_refused(struct member *m)
         return;
     if (m->refuses_ms == 0)
         m->refuses_ms = c->now_ms;
-    if (c->now_ms - m->refuses_ms > REFUSES_MS)
+    if (c->now_ms - m->refuses_ms > MAX_REFUSAL_MS)
         broken("counts are refused for want of room, because a peer is away");
 }

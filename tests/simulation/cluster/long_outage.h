@@ -1,15 +1,17 @@
-/* tests/simulation/cluster/long_outage.h: a node is away for almost all of a history, and the others' disks are too small for the log that it
- * lacks. They have to go on counting. Only histories whose plan has CLUSTER_absent have that. */
+/* tests/simulation/cluster/long_outage.h: Scenario in which one node is down for almost
+ * the whole history, and the other nodes' disks are too small for the log that it misses.
+ * They must keep counting. Applies only to plans with CLUSTER_absent. */
 #ifndef SIMULATION_CLUSTER_LONG_OUTAGE_H
 #define SIMULATION_CLUSTER_LONG_OUTAGE_H
 #include "tests/simulation/cluster/cluster.h"
 
-/* Decide whether the history is such a one. Then it has hardly any other fault. */
+/* Decides whether this history has a long outage. If so, disables most other faults. */
 void absent_draw(struct cluster *c);
 void absent_begin(struct cluster *c);
-/* EVENT_ABSENT: this node goes. */
+/* Handles EVENT_ABSENT: takes this node down until the fault phase ends. */
 void absent_event(struct cluster *c, unsigned node);
-/* A count was refused, because the node has no room or is not ready. */
+/* Call when a node refuses a count because it is out of space or not ready. Fails the
+ * simulation if it stays out of space for too long. */
 void absent_refused(struct member *m);
 
 #endif

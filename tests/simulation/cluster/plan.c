@@ -1,14 +1,15 @@
-/* tests/simulation/cluster/plan.c: what a history of a cluster draws for itself before it begins. */
+/* tests/simulation/cluster/plan.c: Derives a cluster history's plan from its seed: the
+ * number of nodes, their settings, the load and the enabled faults. */
 #include "tests/simulation/cluster/cluster.h"
 #include "tests/simulation/cluster/long_outage.h"
 #include "tests/simulation/models/notes.h"
 
 enum {
-    TURN_COUNTS = 700, /* so that a block of a burst has about 64 KiB */
+    BATCH_COUNTS = 700, /* counts per event loop iteration: a block of about 64 KiB */
 };
 
-/* Each history has its own mix: one with every fault at once would rarely get far with
- * any. */
+/* Enables a random subset of the faults. A history with all faults at once would rarely
+ * explore any of them deeply. */
 static void draw_faults(struct cluster *c, struct rng *r)
 {
     struct cluster_plan *p = &c->plan;
@@ -55,11 +56,11 @@ static void draw_plan(struct cluster *c)
     p->counters = (unsigned)rng_wide(&r, 1, ARCHIVE_COUNTERS);
     p->tag_max = rng_chance(&r, 1, 2) ? 0 : (unsigned)rng_between(&r, 1, TAG_MAX_BYTES);
     p->requests = 1U << rng_between(&r, 10, 15);
-    p->turn_counts = p->requests / 2 < TURN_COUNTS ? p->requests / 2 : TURN_COUNTS;
+    p->turn_counts = p->requests / 2 < BATCH_COUNTS ? p->requests / 2 : BATCH_COUNTS;
     p->checkpoint_bytes = rng_wide(&r, 32 * 1024, 2 * 1024 * 1024);
     p->checkpoint_ms = rng_wide(&r, 5 * 1000, 600 * 1000);
     p->error_rate = (uint32_t)rng_wide(&r, 20, 2000);
-    if (rng_chance(&r, 1, 4)) { /* So much that the log is let go of. */
+    if (rng_chance(&r, 1, 4)) { /* Write so much that old log segments get deleted. */
         for (unsigned i = CLUSTER_wipe; i < CLUSTER_ETCD_FAULT; i++)
             p->has[i] = (p->has[i] || i == CLUSTER_burst || rng_chance(&r, 1, 2)) &&
                         (c->options->without & (1U << i)) == 0;
@@ -83,7 +84,8 @@ static void draw_plan(struct cluster *c)
     p->votes = c->options->seed % 16 == 5 || (p->etcd && c->options->seed % 8 == 2);
 }
 
-/* An answer of etcd is for many blocks, of which the oldest requests are no longer remembered. */
+/* Plans bursts so large that one etcd response covers many blocks, and the node has
+ * already forgotten the oldest request ids in them. */
 static void draw_crowd(struct cluster_plan *p, struct rng *r)
 {
     p->turn_counts = (unsigned)rng_wide(r, 10, 200);
@@ -94,7 +96,8 @@ static void draw_crowd(struct cluster_plan *p, struct rng *r)
     p->has[CLUSTER_burst] = true;
 }
 
-/* What only histories with an etcd draw. The last two leave less room for other faults, so they are rarer. */
+/* Draws the faults that need an etcd. CLUSTER_alone and CLUSTER_crowd crowd out other
+ * faults, so they are chosen less often. */
 static void draw_etcd(struct cluster *c)
 {
     struct cluster_plan *p = &c->plan;
@@ -108,19 +111,21 @@ static void draw_etcd(struct cluster *c)
         draw_crowd(p, &r);
 }
 
-/* Lists of peers change in one way at a time, and nobody copies a node that has yet to become part of the cluster. */
-static void draw_alone(struct cluster *c)
+/* Plans the standalone scenario (standalone.h). It excludes other faults that change peer
+ * lists, and those that copy a node, which might not have joined the cluster yet. */
+static void draw_standalone(struct cluster *c)
 {
-    static const enum cluster_fault others[] = {CLUSTER_clone, CLUSTER_resume,
-                                                CLUSTER_reload, CLUSTER_late};
+    static const enum cluster_fault excluded[] = {CLUSTER_clone, CLUSTER_resume,
+                                                  CLUSTER_reload, CLUSTER_late};
     struct cluster_plan *p = &c->plan;
 
     if (!p->etcd)
         p->has[CLUSTER_alone] =
             c->options->seed % 16 == 7 && p->nodes > 1 &&
             (c->options->without & (UINT32_C(1) << CLUSTER_alone)) == 0;
-    for (size_t i = 0; i < sizeof others / sizeof *others && p->has[CLUSTER_alone]; i++)
-        p->has[others[i]] = false;
+    for (size_t i = 0; i < sizeof excluded / sizeof *excluded && p->has[CLUSTER_alone];
+         i++)
+        p->has[excluded[i]] = false;
     if (p->has[CLUSTER_alone])
         p->unlisted = false;
     for (unsigned i = 0; i < p->nodes && p->has[CLUSTER_alone]; i++)
@@ -132,7 +137,7 @@ void plan_draw(struct cluster *c)
     draw_plan(c);
     if (c->plan.etcd)
         draw_etcd(c);
-    draw_alone(c);
+    draw_standalone(c);
     absent_draw(c);
     sim_notes_plan(c);
 }

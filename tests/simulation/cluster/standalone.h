@@ -1,21 +1,25 @@
-/* tests/simulation/cluster/standalone.h: a node that begins alone, becomes part of a cluster by a reload, and is the last one left later. Only
- * histories whose plan has CLUSTER_alone have that. */
+/* tests/simulation/cluster/standalone.h: Scenario in which a node starts standalone,
+ * joins a cluster through a reload, and is later the only node left. Applies only to
+ * plans with CLUSTER_alone. */
 #ifndef SIMULATION_CLUSTER_STANDALONE_H
 #define SIMULATION_CLUSTER_STANDALONE_H
 #include <stdbool.h>
 
 #include "tests/simulation/cluster/cluster.h"
 
-/* Node 0 alone is called at first. The others run, too, and no tally.conf names another node. */
+/* Starts the scenario. All nodes run, but no tally.conf lists a peer, and only node 0
+ * gets calls. */
 void alone_begin(struct cluster *c);
-/* EVENT_ALONE: the tally.conf of this node changes. */
+/* Handles EVENT_ALONE: adds all peers to this node's tally.conf. If `node` is plan.nodes,
+ * instead stops all nodes but a random one for a while. */
 void alone_event(struct cluster *c, unsigned node);
-/* True if callers do not know of this node yet. */
+/* Returns true if this node has not joined the cluster yet, and so must get no calls. */
 bool alone_is_unknown(const struct member *m);
-/* Each tally.conf names all nodes, and etcd. */
+/* Ends the scenario's faults: every node may start, and has etcd in its tally.conf. */
 void alone_calm(struct cluster *c);
 
-/* All is over, and was checked: now all nodes but one are gone for good. Callers of that one go on. */
+/* Runs after the final checks: permanently stops all nodes but one, which must keep
+ * serving its callers. */
 void alone_last(struct cluster *c);
 
 #endif

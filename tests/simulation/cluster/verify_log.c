@@ -1,4 +1,5 @@
-/* tests/simulation/cluster/verify_log.c: what tallyctl verify says of a node's log at the end of a history. */
+/* tests/simulation/cluster/verify_log.c: Runs the checks of `tallyctl verify` on a node's
+ * log at the end of a history. */
 #include <inttypes.h>
 
 #include "replica/node/verify.h"
@@ -9,12 +10,12 @@ void check_verified(const struct member *m)
 {
     const struct cluster *c = m->cluster;
     struct verify_report report;
-    struct node_figures figures;
+    struct node_figures stats;
     enum err err;
 
-    node_figures(m->process, &figures);
+    node_figures(m->process, &stats);
     err = verify_log(simdisk_interface(m->disk), c->crypto, &c->keys[m->node].public,
-                     figures.end.lsn, &report);
+                     stats.end.lsn, &report);
     if (err != ERR_OK)
         broken("verify finds a fault in the log of node %u: %s, at %s:%" PRIu64, m->node,
                report.reason, report.file, report.offset);

@@ -3,20 +3,21 @@
 #include <stdint.h>
 #include <string.h>
 
-/* Lists come first, so that each is aligned; then bytes. */
-static void *take(uint8_t **room, const void *from, size_t len)
+/* Copies len bytes to *cursor, advances it, and returns the copy. Callers append all
+ * arrays before any byte strings, so that the arrays stay aligned. */
+static void *append(uint8_t **cursor, const void *from, size_t len)
 {
-    void *to = *room;
+    void *to = *cursor;
 
     if (len > 0)
         memcpy(to, from, len);
-    *room += len;
+    *cursor += len;
     return to;
 }
 
-static void take_bytes(uint8_t **room, struct kv_bytes *bytes)
+static void append_bytes(uint8_t **cursor, struct kv_bytes *bytes)
 {
-    bytes->bytes = take(room, bytes->bytes, bytes->len);
+    bytes->bytes = append(cursor, bytes->bytes, bytes->len);
 }
 
 /* ---- requests ---- */
@@ -42,46 +43,46 @@ size_t kv_request_size(const struct kv_request *request)
     return size;
 }
 
-static void take_ops(uint8_t **room, struct kv_op *ops, size_t count)
+static void append_op_bytes(uint8_t **cursor, struct kv_op *ops, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        take_bytes(room, &ops[i].key);
-        take_bytes(room, &ops[i].value);
-        take_bytes(room, &ops[i].after);
+        append_bytes(cursor, &ops[i].key);
+        append_bytes(cursor, &ops[i].value);
+        append_bytes(cursor, &ops[i].after);
     }
 }
 
-void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *room)
+void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *buffer)
 {
     const struct kv_txn *txn = &from->txn;
-    uint8_t *at = room;
+    uint8_t *cursor = buffer;
     struct kv_compare *compares =
-        take(&at, txn->compares, txn->compare_count * sizeof *compares);
-    struct kv_op *then = take(&at, txn->then, txn->then_count * sizeof *then),
-                 *otherwise =
-                     take(&at, txn->otherwise, txn->otherwise_count * sizeof *otherwise);
+        append(&cursor, txn->compares, txn->compare_count * sizeof *compares);
+    struct kv_op *then = append(&cursor, txn->then, txn->then_count * sizeof *then),
+                 *otherwise = append(&cursor, txn->otherwise,
+                                     txn->otherwise_count * sizeof *otherwise);
 
     for (size_t i = 0; i < txn->compare_count; i++) {
-        take_bytes(&at, &compares[i].key);
-        take_bytes(&at, &compares[i].value);
+        append_bytes(&cursor, &compares[i].key);
+        append_bytes(&cursor, &compares[i].value);
     }
-    take_ops(&at, then, txn->then_count);
-    take_ops(&at, otherwise, txn->otherwise_count);
+    append_op_bytes(&cursor, then, txn->then_count);
+    append_op_bytes(&cursor, otherwise, txn->otherwise_count);
     *to = *from;
     to->txn.compares = compares;
     to->txn.then = then;
     to->txn.otherwise = otherwise;
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-size_t kv_answer_size(const struct kv_response *answer)
+size_t kv_answer_size(const struct kv_response *response)
 {
-    size_t size = answer->result_count * sizeof *answer->results +
-                  answer->member_count * sizeof *answer->members;
+    size_t size = response->result_count * sizeof *response->results +
+                  response->member_count * sizeof *response->members;
 
-    for (size_t i = 0; i < answer->result_count; i++) {
-        const struct kv_result *result = &answer->results[i];
+    for (size_t i = 0; i < response->result_count; i++) {
+        const struct kv_result *result = &response->results[i];
 
         size += result->count * sizeof *result->pairs;
         for (size_t j = 0; j < result->count; j++)
@@ -90,22 +91,24 @@ size_t kv_answer_size(const struct kv_response *answer)
     return size;
 }
 
-void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *room)
+void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *buffer)
 {
-    uint8_t *at = room;
+    uint8_t *cursor = buffer;
     struct kv_result *results =
-        take(&at, from->results, from->result_count * sizeof *results);
-    uint64_t *members = take(&at, from->members, from->member_count * sizeof *members);
-    struct kv_pair *pairs = (struct kv_pair *)(void *)at;
+        append(&cursor, from->results, from->result_count * sizeof *results);
+    uint64_t *members =
+        append(&cursor, from->members, from->member_count * sizeof *members);
+    struct kv_pair *pairs = (struct kv_pair *)(void *)cursor;
     size_t count = 0;
 
     for (size_t i = 0; i < from->result_count; i++) {
-        results[i].pairs = take(&at, results[i].pairs, results[i].count * sizeof *pairs);
+        results[i].pairs =
+            append(&cursor, results[i].pairs, results[i].count * sizeof *pairs);
         count += results[i].count;
     }
     for (size_t i = 0; i < count; i++) {
-        take_bytes(&at, &pairs[i].key);
-        take_bytes(&at, &pairs[i].value);
+        append_bytes(&cursor, &pairs[i].key);
+        append_bytes(&cursor, &pairs[i].value);
     }
     *to = *from;
     to->results = results;

@@ -1,17 +1,18 @@
-/* tests/simulation/etcd/kv_copy.h: copies of requests and answers, with all that they point to in one piece of memory behind
- * them. */
+/* tests/simulation/etcd/kv_copy.h: Deep copies of etcd requests and responses. Everything
+ * that a copy points to is stored in one buffer, which the caller provides. */
 #ifndef SIMULATION_ETCD_KV_COPY_H
 #define SIMULATION_ETCD_KV_COPY_H
 #include <stddef.h>
 
 #include "replica/core/kv.h"
 
-/* Bytes of what it points to. */
+/* Return the buffer size, in bytes, that a deep copy of the request or response needs. */
 size_t kv_request_size(const struct kv_request *request);
-size_t kv_answer_size(const struct kv_response *answer);
+size_t kv_answer_size(const struct kv_response *response);
 
-/* room: as many bytes, aligned as malloc() does; the copy is good as long as they are. */
-void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *room);
-void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *room);
+/* Deep-copy *from to *to. `buffer` must have the size given by kv_request_size() or
+ * kv_response_size(), be aligned as by malloc(), and outlive the copy. */
+void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *buffer);
+void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *buffer);
 
 #endif

@@ -8,7 +8,7 @@ bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix)
            bytes_equal((struct kv_bytes){bytes.bytes, prefix.len}, prefix);
 }
 
-static size_t bytes_of(const struct kv_txn *txn)
+static size_t txn_bytes(const struct kv_txn *txn)
 {
     const struct kv_op *lists[] = {txn->then, txn->otherwise};
     const size_t counts[] = {txn->then_count, txn->otherwise_count};
@@ -23,13 +23,13 @@ static size_t bytes_of(const struct kv_txn *txn)
     return sum;
 }
 
-static bool is_of_one_key(const struct kv_op *op)
+static bool is_single_key_op(const struct kv_op *op)
 {
     return op->kind == KV_PUT || op->kind == KV_GET;
 }
 
-/* Does another op of the list put the same key, or delete it? */
-static bool collides(const struct kv_op *put, const struct kv_op *ops, size_t count)
+/* Returns true if another op in `ops` puts or deletes the key that `put` writes. */
+static bool conflicts(const struct kv_op *put, const struct kv_op *ops, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         if (&ops[i] == put)
@@ -42,12 +42,12 @@ static bool collides(const struct kv_op *put, const struct kv_op *ops, size_t co
     return false;
 }
 
-static bool are_allowed(const struct kv_op *ops, size_t count)
+static bool ops_are_valid(const struct kv_op *ops, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (is_of_one_key(&ops[i]) && ops[i].key.len == 0)
+        if (is_single_key_op(&ops[i]) && ops[i].key.len == 0)
             return false;
-        if (ops[i].kind == KV_PUT && collides(&ops[i], ops, count))
+        if (ops[i].kind == KV_PUT && conflicts(&ops[i], ops, count))
             return false;
     }
     return true;
@@ -56,13 +56,13 @@ static bool are_allowed(const struct kv_op *ops, size_t count)
 enum kv_outcome kv_check_form(const struct kv_txn *txn)
 {
     if (txn->compare_count > KV_OPS_MAX || txn->then_count > KV_OPS_MAX ||
-        txn->otherwise_count > KV_OPS_MAX || bytes_of(txn) > KV_BYTES_MAX)
+        txn->otherwise_count > KV_OPS_MAX || txn_bytes(txn) > KV_BYTES_MAX)
         return KV_TOO_LARGE;
     for (size_t i = 0; i < txn->compare_count; i++)
         if (txn->compares[i].key.len == 0)
             return KV_REFUSED;
-    return are_allowed(txn->then, txn->then_count) &&
-                   are_allowed(txn->otherwise, txn->otherwise_count)
+    return ops_are_valid(txn->then, txn->then_count) &&
+                   ops_are_valid(txn->otherwise, txn->otherwise_count)
                ? KV_OK
                : KV_REFUSED;
 }

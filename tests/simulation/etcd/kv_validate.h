@@ -1,4 +1,5 @@
-/* tests/simulation/etcd/kv_validate.h: which requests etcd refuses whatever it holds. */
+/* tests/simulation/etcd/kv_validate.h: Detects transactions that etcd rejects regardless
+ * of its contents. */
 #ifndef SIMULATION_ETCD_KV_VALIDATE_H
 #define SIMULATION_ETCD_KV_VALIDATE_H
 #include <stdbool.h>
@@ -6,7 +7,10 @@
 #include "replica/core/kv.h"
 
 bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix);
-/* KV_OK if both lists of the transaction may be done. */
+/* Returns KV_OK if the comparisons and both branches of the transaction are valid.
+ * Errors: KV_TOO_LARGE  too many comparisons, ops or bytes
+ *         KV_REFUSED    an empty key, or a branch that puts a key twice, or both puts and
+ *                       deletes it */
 enum kv_outcome kv_check_form(const struct kv_txn *txn);
 
 #endif

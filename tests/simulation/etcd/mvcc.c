@@ -24,24 +24,24 @@ static int key_order(const struct key *a, const struct key *b)
     return bytes_order(a->name, b->name);
 }
 
-/* RB_GENERATE_STATIC() says __unused, which glibc does not know. */
+/* Replaces RB_GENERATE_STATIC(), which uses __unused, a macro that glibc lacks. */
 #define TREE_ATTRIBUTES __attribute__((unused)) static
 RB_PROTOTYPE_INTERNAL(key_tree, key, order, key_order, TREE_ATTRIBUTES)
 RB_GENERATE_INTERNAL(key_tree, key, order, key_order, TREE_ATTRIBUTES)
 
-/* The macros of tree.h take no const, also to read. */
-static struct key_tree *tree_of(const struct versions *all)
+/* Casts away const, because the tree.h macros do not accept it even for lookups. */
+static struct key_tree *tree_of(const struct versions *mvcc)
 {
-    return (struct key_tree *)(uintptr_t)&all->tree;
+    return (struct key_tree *)(uintptr_t)&mvcc->tree;
 }
 
-/* ---- reading ---- */
+/* ---- reads ---- */
 
-const struct key *versions_first(const struct versions *all, struct kv_bytes from)
+const struct key *versions_first(const struct versions *mvcc, struct kv_bytes from)
 {
     struct key wanted = {.name = from};
 
-    return RB_NFIND(key_tree, tree_of(all), &wanted);
+    return RB_NFIND(key_tree, tree_of(mvcc), &wanted);
 }
 
 const struct key *versions_next(const struct key *key)
@@ -49,13 +49,14 @@ const struct key *versions_next(const struct key *key)
     return RB_NEXT(key_tree, NULL, (struct key *)(uintptr_t)key);
 }
 
-/* How many of its versions are no younger than the revision. */
+/* Returns how many of the key's versions were written at or before `revision`. */
 static size_t count_until(const struct key *key, uint64_t revision)
 {
     size_t low = 0, high = key->count;
 
+    /* Fast path: most reads want the latest version. */
     if (high > 0 && key->versions[high - 1].changed <= revision)
-        return high; /* Most reads want the last one. */
+        return high;
     while (low < high) {
         size_t middle = low + (high - low) / 2;
 
@@ -70,35 +71,36 @@ static size_t count_until(const struct key *key, uint64_t revision)
 const struct version *versions_at(const struct key *key, uint64_t revision)
 {
     size_t count = count_until(key, revision);
-    /* clang-tidy does not know that such a key has versions: NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
+    /* count > 0 implies that key->versions is not NULL, which clang-tidy cannot see. */
+    /* NOLINTNEXTLINE(clang-analyzer-core.NullDereference) */
     return count > 0 && key->versions[count - 1].number > 0 ? &key->versions[count - 1]
                                                             : NULL;
 }
 
-const struct version *versions_find(const struct versions *all, struct kv_bytes name,
+const struct version *versions_find(const struct versions *mvcc, struct kv_bytes name,
                                     uint64_t revision)
 {
     struct key wanted = {.name = name};
-    const struct key *key = RB_FIND(key_tree, tree_of(all), &wanted);
+    const struct key *key = RB_FIND(key_tree, tree_of(mvcc), &wanted);
 
     return key != NULL ? versions_at(key, revision) : NULL;
 }
 
-/* ---- changes ---- */
+/* ---- writes ---- */
 
-static struct key *key_new(struct versions *all, struct kv_bytes name)
+static struct key *key_new(struct versions *mvcc, struct kv_bytes name)
 {
     struct key *key = must(calloc(1, sizeof *key + name.len));
 
     if (name.len > 0)
         memcpy(key->bytes, name.bytes, name.len);
     key->name = (struct kv_bytes){key->bytes, name.len};
-    RB_INSERT(key_tree, &all->tree, key);
+    RB_INSERT(key_tree, &mvcc->tree, key);
     return key;
 }
 
-/* Takes over the version, and its value with it. */
-static void add(struct key *key, const struct version *version)
+/* Appends a version to the key, which takes ownership of the version's value. */
+static void append_version(struct key *key, const struct version *version)
 {
     assert(key->count == 0 || key->versions[key->count - 1].changed < version->changed);
     if (key->count == key->size) {
@@ -108,7 +110,7 @@ static void add(struct key *key, const struct version *version)
     key->versions[key->count++] = *version;
 }
 
-static struct kv_bytes keep(struct kv_bytes value)
+static struct kv_bytes copy_value(struct kv_bytes value)
 {
     void *bytes;
 
@@ -119,35 +121,35 @@ static struct kv_bytes keep(struct kv_bytes value)
     return (struct kv_bytes){bytes, value.len};
 }
 
-void versions_put(struct versions *all, struct kv_bytes name, struct kv_bytes value,
+void versions_put(struct versions *mvcc, struct kv_bytes name, struct kv_bytes value,
                   uint64_t lease, uint64_t revision)
 {
-    struct key wanted = {.name = name}, *key = RB_FIND(key_tree, &all->tree, &wanted);
+    struct key wanted = {.name = name}, *key = RB_FIND(key_tree, &mvcc->tree, &wanted);
     const struct version *last;
     struct version version = {.changed = revision,
                               .created = revision,
                               .number = 1,
                               .lease = lease,
-                              .value = keep(value)};
+                              .value = copy_value(value)};
 
     if (key == NULL)
-        key = key_new(all, name);
+        key = key_new(mvcc, name);
     last = versions_at(key, UINT64_MAX);
     if (last != NULL) {
         version.created = last->created;
         version.number = last->number + 1;
     }
-    add(key, &version);
+    append_version(key, &version);
 }
 
 void versions_delete(const struct key *key, uint64_t revision)
 {
-    add((struct key *)(uintptr_t)key, &(struct version){.changed = revision});
+    append_version((struct key *)(uintptr_t)key, &(struct version){.changed = revision});
 }
 
-/* ---- all of them ---- */
+/* ---- compaction, copying and clearing ---- */
 
-static void forget(struct key *key, size_t count)
+static void drop_oldest_versions(struct key *key, size_t count)
 {
     for (size_t i = 0; i < count; i++)
         free((void *)(uintptr_t)key->versions[i].value.bytes);
@@ -156,29 +158,29 @@ static void forget(struct key *key, size_t count)
         memmove(key->versions, key->versions + count, key->count * sizeof *key->versions);
 }
 
-static void key_free(struct versions *all, struct key *key)
+static void key_free(struct versions *mvcc, struct key *key)
 {
-    RB_REMOVE(key_tree, &all->tree, key);
-    forget(key, key->count);
+    RB_REMOVE(key_tree, &mvcc->tree, key);
+    drop_oldest_versions(key, key->count);
     free(key->versions);
     free(key);
 }
 
-void versions_compact(struct versions *all, uint64_t revision)
+void versions_compact(struct versions *mvcc, uint64_t revision)
 {
     struct key *key, *next;
 
-    RB_FOREACH_SAFE(key, key_tree, &all->tree, next)
+    RB_FOREACH_SAFE(key, key_tree, &mvcc->tree, next)
     {
         size_t old = count_until(key, revision);
 
-        /* A read at this revision still finds the last of them, unless the key was deleted. */
+        /* Keep the version that a read at `revision` returns, unless it is a deletion. */
         if (old > 0 && key->versions[old - 1].number > 0)
             old--;
         if (old == key->count)
-            key_free(all, key);
+            key_free(mvcc, key);
         else
-            forget(key, old);
+            drop_oldest_versions(key, old);
     }
 }
 
@@ -193,16 +195,16 @@ void versions_copy(struct versions *to, const struct versions *from)
         for (size_t i = 0; i < key->count; i++) {
             struct version version = key->versions[i];
 
-            version.value = keep(version.value);
-            add(copy, &version);
+            version.value = copy_value(version.value);
+            append_version(copy, &version);
         }
     }
 }
 
-void versions_clear(struct versions *all)
+void versions_clear(struct versions *mvcc)
 {
     struct key *key;
 
-    while ((key = RB_ROOT(&all->tree)) != NULL)
-        key_free(all, key);
+    while ((key = RB_ROOT(&mvcc->tree)) != NULL)
+        key_free(mvcc, key);
 }

@@ -4,11 +4,11 @@
 
 void revisions_fall(struct revisions *r, uint64_t now, uint64_t lost)
 {
-    uint64_t lower = r->count > 0 ? r->step[r->count - 1].lower : 0;
+    uint64_t offset = r->count > 0 ? r->step[r->count - 1].lower : 0;
 
     assert(r->count < REVISIONS_STEPS);
     r->step[r->count].after = now;
-    r->step[r->count++].lower = lower + lost;
+    r->step[r->count++].lower = offset + lost;
 }
 
 uint64_t revisions_of_member(const struct revisions *r, uint64_t revision)
@@ -19,7 +19,8 @@ uint64_t revisions_of_member(const struct revisions *r, uint64_t revision)
     return revision;
 }
 
-/* The member's revision when it fell stands for all changes that it has forgotten, and so for the last one. */
+/* The revision with which the member restarted covers all the changes that it forgot, so
+ * it maps to the last of them. */
 uint64_t revisions_of_store(const struct revisions *r, uint64_t revision)
 {
     for (size_t i = r != NULL ? r->count : 0; i-- > 0;)

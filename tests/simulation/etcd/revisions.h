@@ -1,6 +1,8 @@
-/* tests/simulation/etcd/revisions.h: how one member of etcd numbers the changes. A member that died while it compacted its history
- * may have a lower revision than the others afterwards (etcd-io/etcd#17780): it gives every later change a lower one, too. What
- * was changed before keeps its revision. So a revision of one member may be another moment for the next one. */
+/* tests/simulation/etcd/revisions.h: Translates between the store's revisions and those
+ * of one etcd member. A member that crashes during compaction may restart with a lower
+ * revision than the others (etcd-io/etcd#17780), and then numbers all later changes lower
+ * too. Earlier changes keep their revisions. So the same revision can denote different
+ * points in time on different members. */
 #ifndef SIMULATION_ETCD_REVISIONS_H
 #define SIMULATION_ETCD_REVISIONS_H
 #include <stddef.h>
@@ -8,19 +10,20 @@
 
 enum { REVISIONS_STEPS = 16 };
 
-/* Zero-initialised: as the store has them. */
+/* One member's revision offsets. If zero-initialised, it has the store's revisions. */
 struct revisions {
     struct {
-        uint64_t after; /* changes after this revision of the store */
-        uint64_t lower; /* have one that is lower by so many */
+        uint64_t after; /* store revision at which the member crashed */
+        uint64_t lower; /* how much lower the member's revisions are from then on */
     } step[REVISIONS_STEPS];
     size_t count;
 };
 
-/* The store is at `now`, and its last `lost` changes were deletions, which the member has forgotten. It has room for
- * REVISIONS_STEPS of these. */
+/* Records a crash at store revision `now`, in which the member forgot the last `lost`
+ * changes, all of them deletions. At most REVISIONS_STEPS crashes can be recorded. */
 void revisions_fall(struct revisions *r, uint64_t now, uint64_t lost);
-/* How the member calls this revision of the store; and back. NULL: the member has those of the store. */
+/* Convert a store revision to the member's numbering, and back. If `r` is NULL, the
+ * revision is returned unchanged. */
 uint64_t revisions_of_member(const struct revisions *r, uint64_t revision);
 uint64_t revisions_of_store(const struct revisions *r, uint64_t revision);
 

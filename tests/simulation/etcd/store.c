@@ -8,11 +8,11 @@
 #include "tests/simulation/etcd/mvcc.h"
 #include "tests/simulation/must_alloc.h"
 
-/* etcd refuses a longer one. */
+/* The longest lease TTL that etcd accepts. */
 static const uint64_t ttl_max_s = 9000000000;
 
 struct lease {
-    uint64_t id, ttl_ms, ends_ms;
+    uint64_t id, ttl_ms, expires_ms;
 };
 
 struct store {
@@ -20,24 +20,27 @@ struct store {
     uint64_t compacted; /* the oldest revision that can be read */
     struct versions keys;
     struct lease *leases;
-    size_t lease_count, lease_size;
-    uint64_t last_lease; /* no id comes twice, not even after a restore */
-    uint64_t members[STORE_MEMBERS_MAX], last_member; /* the same for their ids */
+    size_t lease_count, lease_capacity;
+    /* last lease id issued; ids are not reused, even after a restore */
+    uint64_t last_lease;
+    uint64_t members[STORE_MEMBERS_MAX], last_member; /* member ids are never reused */
     size_t member_count;
 
-    const struct revisions *as; /* the numbers of the member that answers */
-    /* The last answer. */
-    struct kv_response answer;
+    /* revision numbering of the member that serves the current request */
+    const struct revisions *numbering;
+    /* Storage for the latest response. */
+    struct kv_response response;
     struct kv_result results[KV_OPS_MAX];
-    struct kv_pair *pairs; /* of all results, one after another */
-    size_t pair_count, pair_size;
+    struct kv_pair *pairs; /* the pairs of all results, concatenated */
+    size_t pair_count, pair_capacity;
 };
 
-/* ---- ranges ---- */
+/* ---- key ranges ---- */
 
-/* The first key from here on, itself included, that begins with the prefix and exists at the revision; NULL: none does. */
-static const struct key *existing(const struct key *key, struct kv_bytes prefix,
-                                  uint64_t revision)
+/* Returns the first key at or after `key` that has the prefix and exists at `revision`,
+ * or NULL if there is none. */
+static const struct key *next_live_key(const struct key *key, struct kv_bytes prefix,
+                                       uint64_t revision)
 {
     while (key != NULL && kv_begins_with(key->name, prefix)) {
         if (versions_at(key, revision) != NULL)
@@ -47,7 +50,7 @@ static const struct key *existing(const struct key *key, struct kv_bytes prefix,
     return NULL;
 }
 
-/* ---- may the request be done? ---- */
+/* ---- validation ---- */
 
 static struct lease *find_lease(const struct store *s, uint64_t id)
 {
@@ -57,7 +60,8 @@ static struct lease *find_lease(const struct store *s, uint64_t id)
     return NULL;
 }
 
-/* Only the list that is going to be done has to pass. Leases are looked at first. */
+/* Checks the leases and revisions that `ops` refer to. As in etcd, only the branch that
+ * will run is checked, and lease errors take precedence. */
 static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
                                  size_t count)
 {
@@ -69,9 +73,9 @@ static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
         if ((ops[i].kind != KV_GET && ops[i].kind != KV_GET_PREFIX) ||
             ops[i].revision == 0)
             continue;
-        if (revisions_of_store(s->as, ops[i].revision) > s->revision)
+        if (revisions_of_store(s->numbering, ops[i].revision) > s->revision)
             return KV_REFUSED;
-        if (revisions_of_store(s->as, ops[i].revision) < s->compacted)
+        if (revisions_of_store(s->numbering, ops[i].revision) < s->compacted)
             return KV_COMPACTED;
     }
     return KV_OK;
@@ -79,27 +83,27 @@ static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
 
 /* ---- transactions ---- */
 
-static bool holds(struct store *s, const struct kv_compare *compare)
+static bool comparison_succeeds(struct store *s, const struct kv_compare *compare)
 {
-    const struct version *now = versions_find(&s->keys, compare->key, UINT64_MAX);
+    const struct version *current = versions_find(&s->keys, compare->key, UINT64_MAX);
 
     if (compare->test == KV_VALUE_IS)
-        return now != NULL && bytes_equal(now->value, compare->value);
-    return (now != NULL ? now->number : 0) == compare->version;
+        return current != NULL && bytes_equal(current->value, compare->value);
+    return (current != NULL ? current->number : 0) == compare->version;
 }
 
 static void add_pair(struct store *s, struct kv_bytes key, const struct version *version)
 {
-    if (s->pair_count == s->pair_size) {
-        s->pair_size = s->pair_size == 0 ? 16 : 2 * s->pair_size;
-        s->pairs = must(realloc(s->pairs, s->pair_size * sizeof *s->pairs));
+    if (s->pair_count == s->pair_capacity) {
+        s->pair_capacity = s->pair_capacity == 0 ? 16 : 2 * s->pair_capacity;
+        s->pairs = must(realloc(s->pairs, s->pair_capacity * sizeof *s->pairs));
     }
-    s->pairs[s->pair_count++] =
-        (struct kv_pair){.key = key,
-                         .value = version->value,
-                         .create_revision = revisions_of_member(s->as, version->created),
-                         .mod_revision = revisions_of_member(s->as, version->changed),
-                         .version = version->number};
+    s->pairs[s->pair_count++] = (struct kv_pair){
+        .key = key,
+        .value = version->value,
+        .create_revision = revisions_of_member(s->numbering, version->created),
+        .mod_revision = revisions_of_member(s->numbering, version->changed),
+        .version = version->number};
 }
 
 static void get(struct store *s, const struct kv_op *op, uint64_t revision,
@@ -117,16 +121,16 @@ static void get(struct store *s, const struct kv_op *op, uint64_t revision,
     result->count = 1;
 }
 
-static void get_all(struct store *s, const struct kv_op *op, uint64_t revision,
-                    struct kv_result *result)
+static void get_prefix(struct store *s, const struct kv_op *op, uint64_t revision,
+                       struct kv_result *result)
 {
     bool begins_later = bytes_order(op->after, op->key) >= 0 && op->after.len > 0;
     const struct key *key = versions_first(&s->keys, begins_later ? op->after : op->key);
 
     if (begins_later && key != NULL && bytes_equal(key->name, op->after))
         key = versions_next(key);
-    for (key = existing(key, op->key, revision); key != NULL;
-         key = existing(versions_next(key), op->key, revision)) {
+    for (key = next_live_key(key, op->key, revision); key != NULL;
+         key = next_live_key(versions_next(key), op->key, revision)) {
         if (op->limit > 0 && result->count == op->limit) {
             result->more = true;
             return;
@@ -136,23 +140,23 @@ static void get_all(struct store *s, const struct kv_op *op, uint64_t revision,
     }
 }
 
-/* Returns true if there was one. */
-static bool delete_all(struct store *s, struct kv_bytes prefix, uint64_t revision)
+/* Deletes all keys with the prefix. Returns true if there were any. */
+static bool delete_prefix(struct store *s, struct kv_bytes prefix, uint64_t revision)
 {
     const struct key *key =
-        existing(versions_first(&s->keys, prefix), prefix, UINT64_MAX);
+        next_live_key(versions_first(&s->keys, prefix), prefix, UINT64_MAX);
     bool any = key != NULL;
 
-    for (; key != NULL; key = existing(versions_next(key), prefix, UINT64_MAX))
+    for (; key != NULL; key = next_live_key(versions_next(key), prefix, UINT64_MAX))
         versions_delete(key, revision);
     return any;
 }
 
-/* Returns true if the op changed something. */
-static bool do_op(struct store *s, const struct kv_op *op, struct kv_result *result)
+/* Executes one op. Returns true if it changed the store. */
+static bool execute_op(struct store *s, const struct kv_op *op, struct kv_result *result)
 {
     uint64_t as_of =
-        op->revision != 0 ? revisions_of_store(s->as, op->revision) : UINT64_MAX;
+        op->revision != 0 ? revisions_of_store(s->numbering, op->revision) : UINT64_MAX;
 
     *result = (struct kv_result){0};
     switch (op->kind) {
@@ -160,53 +164,54 @@ static bool do_op(struct store *s, const struct kv_op *op, struct kv_result *res
         versions_put(&s->keys, op->key, op->value, op->lease, s->revision + 1);
         return true;
     case KV_DELETE_PREFIX:
-        return delete_all(s, op->key, s->revision + 1);
+        return delete_prefix(s, op->key, s->revision + 1);
     case KV_GET:
         get(s, op, as_of, result);
         break;
     case KV_GET_PREFIX:
-        get_all(s, op, as_of, result);
+        get_prefix(s, op, as_of, result);
         break;
     }
     return false;
 }
 
-static void do_ops(struct store *s, const struct kv_op *ops, size_t count)
+static void execute_ops(struct store *s, const struct kv_op *ops, size_t count)
 {
     size_t first = 0;
     bool changed = false;
 
     s->pair_count = 0;
     for (size_t i = 0; i < count; i++)
-        changed = do_op(s, &ops[i], &s->results[i]) || changed;
+        changed = execute_op(s, &ops[i], &s->results[i]) || changed;
     s->revision += changed;
-    for (size_t i = 0; i < count; i++) { /* Only now do the pairs no longer move. */
+    /* Set the pointers last, because add_pair() may reallocate s->pairs. */
+    for (size_t i = 0; i < count; i++) {
         if (s->results[i].count > 0)
             s->results[i].pairs = &s->pairs[first];
         first += s->results[i].count;
     }
-    s->answer.results = s->results;
-    s->answer.result_count = count;
+    s->response.results = s->results;
+    s->response.result_count = count;
 }
 
 static enum kv_outcome transact(struct store *s, const struct kv_txn *txn)
 {
     enum kv_outcome outcome = kv_check_form(txn);
-    bool held = true;
+    bool succeeded = true;
     const struct kv_op *ops;
     size_t count;
 
     if (outcome != KV_OK)
         return outcome;
-    for (size_t i = 0; i < txn->compare_count && held; i++)
-        held = holds(s, &txn->compares[i]);
-    ops = held ? txn->then : txn->otherwise;
-    count = held ? txn->then_count : txn->otherwise_count;
+    for (size_t i = 0; i < txn->compare_count && succeeded; i++)
+        succeeded = comparison_succeeds(s, &txn->compares[i]);
+    ops = succeeded ? txn->then : txn->otherwise;
+    count = succeeded ? txn->then_count : txn->otherwise_count;
     outcome = check_ops(s, ops, count);
     if (outcome != KV_OK)
         return outcome;
-    s->answer.succeeded = held;
-    do_ops(s, ops, count);
+    s->response.succeeded = succeeded;
+    execute_ops(s, ops, count);
     return KV_OK;
 }
 
@@ -218,41 +223,43 @@ static enum kv_outcome grant(struct store *s, uint64_t ttl_s)
         return KV_REFUSED;
     if (ttl_s < STORE_TTL_MIN_S)
         ttl_s = STORE_TTL_MIN_S;
-    if (s->lease_count == s->lease_size) {
-        s->lease_size = s->lease_size == 0 ? 4 : 2 * s->lease_size;
-        s->leases = must(realloc(s->leases, s->lease_size * sizeof *s->leases));
+    if (s->lease_count == s->lease_capacity) {
+        s->lease_capacity = s->lease_capacity == 0 ? 4 : 2 * s->lease_capacity;
+        s->leases = must(realloc(s->leases, s->lease_capacity * sizeof *s->leases));
     }
-    s->answer.lease = ++s->last_lease;
-    s->leases[s->lease_count++] = (struct lease){
-        .id = s->last_lease, .ttl_ms = ttl_s * 1000, .ends_ms = s->now_ms + ttl_s * 1000};
+    s->response.lease = ++s->last_lease;
+    s->leases[s->lease_count++] = (struct lease){.id = s->last_lease,
+                                                 .ttl_ms = ttl_s * 1000,
+                                                 .expires_ms = s->now_ms + ttl_s * 1000};
     return KV_OK;
 }
 
 static void renew_leases(struct store *s)
 {
     for (size_t i = 0; i < s->lease_count; i++)
-        s->leases[i].ends_ms = s->now_ms + s->leases[i].ttl_ms;
+        s->leases[i].expires_ms = s->now_ms + s->leases[i].ttl_ms;
 }
 
-/* The one that ended first; NULL: none has. */
-static struct lease *ended(const struct store *s)
+/* Returns the expired lease with the earliest deadline, or NULL if none has expired. */
+static struct lease *first_expired_lease(const struct store *s)
 {
     struct lease *first = NULL;
 
     for (size_t i = 0; i < s->lease_count; i++)
-        if (s->leases[i].ends_ms <= s->now_ms &&
-            (first == NULL || s->leases[i].ends_ms < first->ends_ms))
+        if (s->leases[i].expires_ms <= s->now_ms &&
+            (first == NULL || s->leases[i].expires_ms < first->expires_ms))
             first = &s->leases[i];
     return first;
 }
 
-static void end_lease(struct store *s, struct lease *lease)
+static void expire_lease(struct store *s, struct lease *lease)
 {
     const struct kv_bytes all = {0};
     bool any = false;
 
-    for (const struct key *key = existing(versions_first(&s->keys, all), all, UINT64_MAX);
-         key != NULL; key = existing(versions_next(key), all, UINT64_MAX)) {
+    for (const struct key *key =
+             next_live_key(versions_first(&s->keys, all), all, UINT64_MAX);
+         key != NULL; key = next_live_key(versions_next(key), all, UINT64_MAX)) {
         if (versions_at(key, UINT64_MAX)->lease != lease->id)
             continue;
         versions_delete(key, s->revision + 1);
@@ -270,13 +277,13 @@ void store_set_time(struct store *s, uint64_t now_ms)
 
     assert(now_ms >= s->now_ms);
     s->now_ms = now_ms;
-    while ((lease = ended(s)) != NULL)
-        end_lease(s, lease);
+    while ((lease = first_expired_lease(s)) != NULL)
+        expire_lease(s, lease);
 }
 
 /* ---- members ---- */
 
-static void renew_members(struct store *s)
+static void assign_new_member_ids(struct store *s)
 {
     for (size_t i = 0; i < s->member_count; i++)
         s->members[i] = ++s->last_member;
@@ -311,9 +318,9 @@ size_t store_members(const struct store *s)
     return s->member_count;
 }
 
-/* ---- the store ---- */
+/* ---- requests and lifecycle ---- */
 
-static enum kv_outcome answer_to(struct store *s, const struct kv_request *request)
+static enum kv_outcome dispatch(struct store *s, const struct kv_request *request)
 {
     switch (request->kind) {
     case KV_TXN:
@@ -321,8 +328,8 @@ static enum kv_outcome answer_to(struct store *s, const struct kv_request *reque
     case KV_GRANT:
         return grant(s, request->ttl_s);
     case KV_MEMBERS:
-        s->answer.members = s->members;
-        s->answer.member_count = s->member_count;
+        s->response.members = s->members;
+        s->response.member_count = s->member_count;
         break;
     }
     return KV_OK;
@@ -333,22 +340,23 @@ const struct kv_response *store_ask(struct store *s, const struct kv_request *re
     return store_ask_member(s, NULL, request);
 }
 
-const struct kv_response *store_ask_member(struct store *s, const struct revisions *as,
+const struct kv_response *store_ask_member(struct store *s,
+                                           const struct revisions *numbering,
                                            const struct kv_request *request)
 {
     enum kv_outcome outcome;
 
-    s->as = as;
-    s->answer = (struct kv_response){.from_store = true};
-    outcome = answer_to(s, request);
-    s->answer.outcome = outcome;
+    s->numbering = numbering;
+    s->response = (struct kv_response){.from_store = true};
+    outcome = dispatch(s, request);
+    s->response.outcome = outcome;
     if (outcome == KV_OK) {
-        s->answer.cluster_id = s->cluster;
-        s->answer.revision =
-            request->kind == KV_MEMBERS ? 0 : revisions_of_member(as, s->revision);
-        s->answer.term = s->term;
+        s->response.cluster_id = s->cluster;
+        s->response.revision =
+            request->kind == KV_MEMBERS ? 0 : revisions_of_member(numbering, s->revision);
+        s->response.term = s->term;
     }
-    return &s->answer;
+    return &s->response;
 }
 
 bool store_compact(struct store *s, uint64_t revision)
@@ -391,7 +399,7 @@ void store_empty(struct store *s, uint64_t cluster)
     s->revision = STORE_FIRST_REVISION;
     s->compacted = 0;
     s->term = STORE_FIRST_TERM;
-    renew_members(s);
+    assign_new_member_ids(s);
 }
 
 void store_restore(struct store *s, const struct store *copy, uint64_t cluster)
@@ -403,7 +411,7 @@ void store_restore(struct store *s, const struct store *copy, uint64_t cluster)
     if (copy->lease_count > 0) {
         s->leases = must(realloc(s->leases, copy->lease_count * sizeof *s->leases));
         memcpy(s->leases, copy->leases, copy->lease_count * sizeof *s->leases);
-        s->lease_size = s->lease_count = copy->lease_count;
+        s->lease_capacity = s->lease_count = copy->lease_count;
     }
     if (s->last_lease < copy->last_lease)
         s->last_lease = copy->last_lease;

@@ -1,7 +1,11 @@
-/* tests/simulation/etcd/store.h: a simulated etcd, which answers each request as etcd 3.4 does, at once. Nothing is random, and
- * its clock is the caller's. store_net.h is the slow and faulty way to it.
- * tests/servers/test_simulated_etcd.py compares its answers with those of a real etcd. One difference is known: etcd does not notice
- * that a list puts a key and deletes it if it deletes all keys, or all that begin with 0xff bytes. This store refuses it. */
+/* tests/simulation/etcd/store.h: A simulated etcd that responds to each request
+ * immediately, as etcd 3.4 would. It is deterministic, and the caller sets its clock.
+ * store_net.h adds a slow and unreliable network.
+ *
+ * tests/servers/test_simulated_etcd.py compares its responses with those of a real etcd.
+ * There is one known difference. This store always rejects a branch that both puts and
+ * deletes a key. etcd misses the conflict if the delete covers all keys, or has a prefix
+ * of only 0xff bytes. */
 #ifndef SIMULATION_ETCD_STORE_H
 #define SIMULATION_ETCD_STORE_H
 #include <stdbool.h>
@@ -12,58 +16,66 @@
 #include "tests/simulation/etcd/revisions.h"
 
 enum {
-    STORE_FIRST_REVISION = 1, /* of an empty store */
-    STORE_FIRST_TERM = 2,     /* of a new cluster's first leader */
-    STORE_TTL_MIN_S = 2,      /* a shorter lease lasts so long */
-    STORE_MEMBERS = 3,        /* of a new store */
+    STORE_FIRST_REVISION = 1, /* revision of an empty store */
+    STORE_FIRST_TERM = 2,     /* Raft term of a new cluster's first leader */
+    STORE_TTL_MIN_S = 2,      /* shorter lease TTLs are raised to this */
+    STORE_MEMBERS = 3,        /* number of members of a new store */
     STORE_MEMBERS_MAX = 16,
 };
 
 struct store;
 
-/* An empty one; cluster: its id. */
+/* Creates an empty store with the cluster id `cluster`. */
 struct store *store_new(uint64_t cluster);
 void store_free(struct store *s);
 
-/* Does the request, and answers it. The answer is good until the next call with this store. */
+/* Executes the request. The response is valid until the next call on this store. */
 const struct kv_response *store_ask(struct store *s, const struct kv_request *request);
-/* The same, by a member that has revisions of its own: in the request, and in the answer. */
-const struct kv_response *store_ask_member(struct store *s, const struct revisions *as,
+/* Like store_execute(), on a member with diverged revisions. Revisions in both the
+ * request and the response use that member's numbering. */
+const struct kv_response *store_ask_member(struct store *s,
+                                           const struct revisions *numbering,
                                            const struct kv_request *request);
 
-/* It is now_ms, and never less than before. Leases that have run out end in their order. Each deletes its keys, in one
- * revision. */
+/* Advances the clock, which must never go back. Leases expire in order of their
+ * deadlines, and each deletes its keys in a single revision. */
 void store_set_time(struct store *s, uint64_t now_ms);
 
-/* Forgets what was before this revision, which can still be read. Returns false, as etcd refuses it, if that was done
- * before, or if the store has not come to this revision yet. */
+/* Discards the history before `revision`, which itself stays readable. Like etcd, refuses
+ * and returns false if the revision is already compacted or is in the future. */
 bool store_compact(struct store *s, uint64_t revision);
 
-/* Another program deletes so many keys of its own, and then the history up to there is forgotten. */
+/* Simulates another application that deletes `changes` keys of its own, one revision
+ * each, followed by a compaction up to the new revision. */
 void store_lose(struct store *s, uint64_t changes);
 
-/* At now_ms it gets a new leader. No lease ended while it had none, and all last their whole time again. */
+/* Elects a new leader at now_ms. No lease expires during the time without a leader, and
+ * every lease restarts with its full TTL. */
 void store_next_term(struct store *s, uint64_t now_ms);
 
-/* A backup, to be freed. */
+/* Returns a backup of the store. Release it with store_free(). */
 struct store *store_copy(const struct store *s);
-/* A new cluster, with as many new members, begins with what a copy of this store, or of another one, holds. Its leases last
- * their whole time again. cluster: its id. It may be the old one, since etcd makes it from the members' configuration. */
+/* Replaces the store with a new cluster restored from `copy`, a backup of any store. The
+ * member count stays, but all member ids are new, and leases restart with their full TTL.
+ * The id `cluster` may equal the old one, because etcd derives it from the members'
+ * configuration. */
 void store_restore(struct store *s, const struct store *copy, uint64_t cluster);
-/* A new cluster, with as many new members, begins with nothing. */
+/* Replaces the store with a new, empty cluster with the same number of members, all with
+ * new ids. */
 void store_empty(struct store *s, uint64_t cluster);
 
-/* The store consists of these members from now on, 1 to STORE_MEMBERS_MAX: some were added or removed, or it was started anew
- * from an old one (--force-new-cluster). A new store has the ids 1 to STORE_MEMBERS. No new member gets an id that was here. */
+/* Sets the member list to 1 to STORE_MEMBERS_MAX ids, as after a membership change or
+ * --force-new-cluster. A new store has the ids 1 to STORE_MEMBERS. Members created later
+ * never reuse an id. */
 void store_set_members(struct store *s, const uint64_t *ids, size_t count);
 
-/* One member, of several, is removed; and a new one is added, which has no id that was here. */
+/* Remove a member, which must not be the only one, or add one with an unused id. */
 void store_remove_member(struct store *s, size_t index);
 void store_add_member(struct store *s);
 size_t store_members(const struct store *s);
 
-/* It is started anew from one old member (--force-new-cluster), whose data is the copy. The cluster's id and this member's, the first
- * one's, stay, and the term grows. */
+/* Simulates a restart with --force-new-cluster of the first member, whose data is `copy`.
+ * The cluster id and that member's id are kept, and the term increases. */
 void store_force(struct store *s, const struct store *copy);
 
 uint64_t store_revision(const struct store *s);

@@ -1,13 +1,15 @@
-/* tests/simulation/etcd/store_client.c: asks the simulated store, as tests/servers/kv_client.c asks a real etcd.
+/* tests/simulation/etcd/store_client.c: Sends requests to the simulated store, as
+ * tests/servers/kv_client.c does to a real etcd.
  *
  *   store_client
  *
- * Each line of standard input is a request, and its answer is a line of standard output. tests/lib/kv_lines.h has both
- * formats. The store has one member at first. Three requests are for this program alone:
- *   time MS            it is so late; answered with "time REVISION"
- *   compact REVISION   answered with "done" or "refused"
- *   have COUNT         the store has so many members now, with the ids from 1 on; answered with "done"
- * Exit code: 0 at the end of the input, 2 usage, or a line that is no request. */
+ * Reads one request per line from standard input, and prints one response per line, in
+ * the formats of tests/lib/kv_lines.h. The store starts with one member. Three more
+ * commands exist only in this program:
+ *   time MS           sets the clock; prints "time REVISION"
+ *   compact REVISION  prints "done" or "refused"
+ *   have COUNT        sets the member ids to 1..COUNT; prints "done"
+ * Exit code: 0 at the end of the input, 2 for a usage error or an invalid line. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,8 +18,9 @@
 #include "tests/lib/kv_lines.h"
 #include "tests/simulation/etcd/store.h"
 
-/* The number after this word; false: the line does not begin with it. */
-static bool read_command(const char *line, const char *word, uint64_t *number)
+/* Parses the number that follows `word`. Returns false if the line does not start with
+ * `word`. */
+static bool parse_command(const char *line, const char *word, uint64_t *number)
 {
     size_t len = strlen(word);
 
@@ -36,17 +39,18 @@ static void set_members(struct store *store, size_t count)
     store_set_members(store, ids, count);
 }
 
-/* Returns false if it is no request. */
-static bool answer(struct store *store, struct kv_lines *lines, char *line)
+/* Executes one input line and prints the response. Returns false if the line is
+ * invalid. */
+static bool handle_line(struct store *store, struct kv_lines *lines, char *line)
 {
     uint64_t number;
 
-    if (read_command(line, "time ", &number)) {
+    if (parse_command(line, "time ", &number)) {
         store_set_time(store, number);
         printf("time %" PRIu64 "\n", store_revision(store));
-    } else if (read_command(line, "compact ", &number)) {
+    } else if (parse_command(line, "compact ", &number)) {
         puts(store_compact(store, number) ? "done" : "refused");
-    } else if (read_command(line, "have ", &number)) {
+    } else if (parse_command(line, "have ", &number)) {
         set_members(store, number);
         puts("done");
     } else if (kv_lines_read(lines, line)) {
@@ -73,7 +77,7 @@ int main(int argc, char **argv)
     store = store_new(1);
     set_members(store, 1);
     while (code == 0 && getline(&line, &size, stdin) > 0)
-        if (!answer(store, &lines, line))
+        if (!handle_line(store, &lines, line))
             code = 2;
     if (code != 0)
         fprintf(stderr, "%s: no request: %s\n", argv[0], line);

@@ -5,37 +5,39 @@
 #include "tests/simulation/etcd/kv_copy.h"
 #include "tests/simulation/must_alloc.h"
 
-/* What arrives with one event. */
-struct parcel {
+/* The payload of one scheduled event. */
+struct message {
     enum {
-        REQUEST, /* at the store */
-        ANSWER,  /* at the asker */
-        TIMEOUT, /* there too: an answer that no store gave */
+        REQUEST,  /* delivered to the store */
+        RESPONSE, /* delivered to the client */
+        TIMEOUT,  /* delivered to the client as a response that the store never sent */
     } kind;
-    uint64_t completion_id; /* of what was asked; no two have the same */
-    uint64_t asker;
-    const struct revisions *member; /* a REQUEST's: who answers it */
+    uint64_t completion_id; /* uniquely identifies the request */
+    uint64_t client;
+    /* REQUEST only: numbering of the member that serves it */
+    const struct revisions *member;
     union {
         struct kv_request request;
-        struct kv_response answer;
+        struct kv_response response;
     };
-    max_align_t room[]; /* for what it points to */
+    max_align_t buffer[]; /* storage for the deep copy of the request or response */
 };
 
-/* Somebody waits for an answer. */
-struct open {
+/* A request whose client is still waiting for the response. */
+struct pending {
     uint64_t completion_id, number;
 };
 
 struct store_net {
     struct store_net_config config;
     struct store_net_rates rates;
-    uint64_t tickets, reset; /* up to `reset` nothing arrives */
-    struct open *open;
-    size_t open_count, open_size;
+    /* Last completion id issued. Messages with ids up to `reset_id` are dropped. */
+    uint64_t last_id, reset_id;
+    struct pending *pending;
+    size_t pending_count, pending_capacity;
     bool no_quorum;
-    struct parcel **held; /* requests that came without a quorum */
-    size_t held_count, held_size;
+    struct message **held; /* requests that arrived while there was no quorum */
+    size_t held_count, held_capacity;
 };
 
 struct store_net *store_net_new(const struct store_net_config *config)
@@ -53,7 +55,7 @@ void store_net_free(struct store_net *n)
     for (size_t i = 0; i < n->held_count; i++)
         free(n->held[i]);
     free(n->held);
-    free(n->open);
+    free(n->pending);
     free(n);
 }
 
@@ -69,134 +71,134 @@ static bool happens(struct store_net *n, unsigned rate)
     return rng_chance(&n->config.rng, rate, 1000);
 }
 
-static uint64_t way_ms(struct store_net *n)
+static uint64_t draw_latency_ms(struct store_net *n)
 {
     uint64_t longest_ms = happens(n, n->rates.late) ? n->rates.late_ms : n->rates.way_ms;
 
     return rng_between(&n->config.rng, 1, longest_ms > 0 ? longest_ms : 1);
 }
 
-static void add(struct store_net *n, uint64_t in_ms, struct parcel *p)
+static void schedule_message(struct store_net *n, uint64_t in_ms, struct message *p)
 {
     schedule_add(n->config.schedule, *n->config.now_ms + in_ms, n->config.event, 0, p);
 }
 
-static void send_request(struct store_net *n, uint64_t completion_id, uint64_t asker,
+static void send_request(struct store_net *n, uint64_t completion_id, uint64_t client,
                          const struct kv_request *request)
 {
-    struct parcel *p = must(malloc(sizeof *p + kv_request_size(request)));
+    struct message *p = must(malloc(sizeof *p + kv_request_size(request)));
 
     p->kind = REQUEST;
     p->completion_id = completion_id;
-    p->asker = asker;
-    p->member = n->config.member != NULL ? n->config.member(n->config.arg, asker) : NULL;
-    kv_request_copy(&p->request, request, p->room);
-    add(n, way_ms(n), p);
+    p->client = client;
+    p->member = n->config.member != NULL ? n->config.member(n->config.arg, client) : NULL;
+    kv_request_copy(&p->request, request, p->buffer);
+    schedule_message(n, draw_latency_ms(n), p);
 }
 
-static void send_answer(struct store_net *n, const struct parcel *request,
-                        const struct kv_response *answer)
+static void send_response(struct store_net *n, const struct message *request,
+                          const struct kv_response *response)
 {
-    struct parcel *p = must(malloc(sizeof *p + kv_answer_size(answer)));
+    struct message *p = must(malloc(sizeof *p + kv_answer_size(response)));
 
-    p->kind = ANSWER;
+    p->kind = RESPONSE;
     p->completion_id = request->completion_id;
-    p->asker = request->asker;
-    kv_answer_copy(&p->answer, answer, p->room);
-    add(n, way_ms(n), p);
+    p->client = request->client;
+    kv_answer_copy(&p->response, response, p->buffer);
+    schedule_message(n, draw_latency_ms(n), p);
 }
 
-static void set_timeout(struct store_net *n, uint64_t completion_id, uint64_t asker,
+static void set_timeout(struct store_net *n, uint64_t completion_id, uint64_t client,
                         uint64_t in_ms, enum kv_outcome outcome)
 {
-    struct parcel *p = must(malloc(sizeof *p));
+    struct message *p = must(malloc(sizeof *p));
 
-    *p = (struct parcel){.kind = TIMEOUT,
-                         .completion_id = completion_id,
-                         .asker = asker,
-                         .answer = {.outcome = outcome}};
-    add(n, in_ms, p);
+    *p = (struct message){.kind = TIMEOUT,
+                          .completion_id = completion_id,
+                          .client = client,
+                          .response = {.outcome = outcome}};
+    schedule_message(n, in_ms, p);
 }
 
-/* ---- askers ---- */
+/* ---- client side ---- */
 
-static bool reaches(const struct store_net *n, uint64_t asker)
+static bool is_reachable(const struct store_net *n, uint64_t client)
 {
-    return n->config.reaches == NULL || n->config.reaches(n->config.arg, asker);
+    return n->config.reaches == NULL || n->config.reaches(n->config.arg, client);
 }
 
-static void open_add(struct store_net *n, const struct open *open)
+static void add_pending(struct store_net *n, const struct pending *pending)
 {
-    if (n->open_count == n->open_size) {
-        n->open_size = n->open_size == 0 ? 16 : 2 * n->open_size;
-        n->open = must(realloc(n->open, n->open_size * sizeof *n->open));
+    if (n->pending_count == n->pending_capacity) {
+        n->pending_capacity = n->pending_capacity == 0 ? 16 : 2 * n->pending_capacity;
+        n->pending = must(realloc(n->pending, n->pending_capacity * sizeof *n->pending));
     }
-    n->open[n->open_count++] = *open;
+    n->pending[n->pending_count++] = *pending;
 }
 
-void store_net_ask(struct store_net *n, uint64_t asker, uint64_t number,
+void store_net_ask(struct store_net *n, uint64_t client, uint64_t number,
                    const struct kv_request *request, uint64_t timeout_ms)
 {
-    const uint64_t completion_id = ++n->tickets;
+    const uint64_t completion_id = ++n->last_id;
     bool sent = !happens(n, n->rates.unsent) &&
-                (reaches(n, asker) || rng_chance(&n->config.rng, 1, 2));
+                (is_reachable(n, client) || rng_chance(&n->config.rng, 1, 2));
 
-    open_add(n, &(struct open){completion_id, number});
+    add_pending(n, &(struct pending){completion_id, number});
     if (timeout_ms == 0)
         timeout_ms = 1;
     if (happens(n, n->rates.broken))
         timeout_ms = rng_between(&n->config.rng, 1, timeout_ms);
-    set_timeout(n, completion_id, asker, timeout_ms, sent ? KV_UNKNOWN : KV_REFUSED);
+    set_timeout(n, completion_id, client, timeout_ms, sent ? KV_UNKNOWN : KV_REFUSED);
     if (!sent || happens(n, n->rates.request_lost))
         return;
-    send_request(n, completion_id, asker, request);
+    send_request(n, completion_id, client, request);
     if (happens(n, n->rates.twice))
-        send_request(n, completion_id, asker, request);
+        send_request(n, completion_id, client, request);
 }
 
-/* The first answer counts, and nobody waits for the next ones. */
-static void arrive_at_asker(struct store_net *n, struct parcel *p)
+/* Delivers the first response or timeout for a request, and discards any later ones. */
+static void deliver_to_client(struct store_net *n, struct message *p)
 {
-    uint64_t again_ms = 0;
+    uint64_t retry_ms = 0;
     size_t i = 0;
 
-    while (i < n->open_count && n->open[i].completion_id != p->completion_id)
+    while (i < n->pending_count && n->pending[i].completion_id != p->completion_id)
         i++;
-    if (i < n->open_count) {
-        again_ms =
-            n->config.answer(n->config.arg, p->asker, n->open[i].number, &p->answer);
-        if (again_ms == 0)
-            n->open[i] = n->open[--n->open_count];
+    if (i < n->pending_count) {
+        retry_ms = n->config.answer(n->config.arg, p->client, n->pending[i].number,
+                                    &p->response);
+        if (retry_ms == 0)
+            n->pending[i] = n->pending[--n->pending_count];
     }
-    if (again_ms > 0)
-        add(n, again_ms, p);
+    if (retry_ms > 0)
+        schedule_message(n, retry_ms, p);
     else
         free(p);
 }
 
-/* ---- the store ---- */
+/* ---- store side ---- */
 
-static void hold(struct store_net *n, struct parcel *p)
+static void hold(struct store_net *n, struct message *p)
 {
-    if (n->held_count == n->held_size) {
-        n->held_size = n->held_size == 0 ? 16 : 2 * n->held_size;
-        n->held = must(realloc(n->held, n->held_size * sizeof(void *)));
+    if (n->held_count == n->held_capacity) {
+        n->held_capacity = n->held_capacity == 0 ? 16 : 2 * n->held_capacity;
+        n->held = must(realloc(n->held, n->held_capacity * sizeof(void *)));
     }
     n->held[n->held_count++] = p;
 }
 
-static void arrive_at_store(struct store_net *n, struct parcel *p)
+static void deliver_to_store(struct store_net *n, struct message *p)
 {
-    const struct kv_response *answer;
+    const struct kv_response *response;
 
     if (n->no_quorum) {
         hold(n, p);
         return;
     }
     store_set_time(n->config.store, *n->config.now_ms);
-    answer = store_ask_member(n->config.store, p->member, &p->request);
+    response = store_ask_member(n->config.store, p->member, &p->request);
     if (!happens(n, n->rates.answer_lost))
-        send_answer(n, p, answer);
+        send_response(n, p, response);
     free(p);
 }
 
@@ -206,10 +208,10 @@ void store_net_set_quorum(struct store_net *n, bool quorum)
         store_next_term(n->config.store, *n->config.now_ms);
     n->no_quorum = !quorum;
     for (; quorum && n->held_count > 0; n->held_count--) {
-        struct parcel *p = n->held[n->held_count - 1];
+        struct message *p = n->held[n->held_count - 1];
 
         if (rng_chance(&n->config.rng, 1, 2))
-            add(n, way_ms(n), p);
+            schedule_message(n, draw_latency_ms(n), p);
         else
             free(p);
     }
@@ -217,19 +219,20 @@ void store_net_set_quorum(struct store_net *n, bool quorum)
 
 void store_net_reset(struct store_net *n)
 {
-    n->reset = n->tickets;
+    n->reset_id = n->last_id;
 }
 
-/* ---- both ---- */
+/* ---- event dispatch ---- */
 
 void store_net_event(struct store_net *n, const struct event *event)
 {
-    struct parcel *p = event->of;
+    struct message *p = event->of;
 
-    if (p->kind != TIMEOUT && (p->completion_id <= n->reset || !reaches(n, p->asker)))
+    if (p->kind != TIMEOUT &&
+        (p->completion_id <= n->reset_id || !is_reachable(n, p->client)))
         free(p);
     else if (p->kind == REQUEST)
-        arrive_at_store(n, p);
+        deliver_to_store(n, p);
     else
-        arrive_at_asker(n, p);
+        deliver_to_client(n, p);
 }

@@ -1,6 +1,7 @@
-/* tests/simulation/etcd/store_net.h: the way from simulated nodes to the store (store.h) and back. Requests and answers take
- * time, overtake each other, get lost, or come late or twice. But each request has one answer: KV_UNKNOWN if nothing else
- * came in time, and KV_REFUSED if it was never sent. All times are simulated. */
+/* tests/simulation/etcd/store_net.h: The network between simulated nodes and the store
+ * (store.h). Requests and responses are delayed, reordered, lost or duplicated. Even so,
+ * each request gets exactly one response: KV_UNKNOWN if it timed out, and KV_REFUSED if
+ * it was never sent. All times are simulated. */
 #ifndef SIMULATION_ETCD_STORE_NET_H
 #define SIMULATION_ETCD_STORE_NET_H
 #include <stdbool.h>
@@ -11,60 +12,66 @@
 #include "tests/simulation/rng.h"
 #include "tests/simulation/schedule.h"
 
-/* What may go wrong. Zeros: nothing, and a message takes 1 ms. */
+/* Latencies and fault rates. If all are zero, nothing fails and a message takes 1 ms. */
 struct store_net_rates {
-    uint64_t way_ms;  /* most messages take up to so long, each way */
-    uint64_t late_ms; /* and late ones so long, which may be after their sender gave up */
-    unsigned late;    /* of 1000 messages: come late */
-    unsigned
-        unsent; /* of 1000 requests: there is no connection, so the answer is KV_REFUSED */
-    unsigned request_lost; /* of 1000 requests: never reach the store */
-    unsigned answer_lost;  /* of 1000 answers: never reach the asker */
-    unsigned twice;        /* of 1000 requests: reach the store twice */
-    unsigned broken; /* of 1000 requests: the asker gets KV_UNKNOWN before its time-out */
+    uint64_t way_ms;  /* maximum one-way latency of an ordinary message */
+    uint64_t late_ms; /* maximum latency of a late message; may exceed the timeout */
+    unsigned late;    /* messages per 1000 that are late */
+    unsigned unsent;  /* requests per 1000 that find no connection and get KV_REFUSED */
+    unsigned request_lost; /* requests per 1000 that never reach the store */
+    unsigned answer_lost;  /* responses per 1000 that never reach the client */
+    unsigned twice;        /* requests per 1000 that reach the store twice */
+    unsigned broken; /* requests per 1000 that get KV_UNKNOWN before their timeout */
 };
 
-/* The answer to request `number` of this asker; its memory is good until the function returns. Returns 0 if the asker took
- * it, or is gone. Returns after how many ms the answer is to come again if the asker stands still. */
-typedef uint64_t store_net_answer_fn(void *arg, uint64_t asker, uint64_t number,
-                                     const struct kv_response *answer);
+/* Delivers the response to the client's request `number`. The response is valid only
+ * during the call. Returns 0 if the client accepted it or has exited. If the client is
+ * paused, returns the delay in ms after which to deliver it again. */
+typedef uint64_t store_net_answer_fn(void *arg, uint64_t client, uint64_t number,
+                                     const struct kv_response *response);
 
 struct store_net_config {
     struct store *store;
-    struct schedule
-        *schedule; /* where its events go; the history's loop gives them back */
-    int event;     /* their kind */
+    /* Queue for the network's events. The main loop passes them to store_net_event(). */
+    struct schedule *schedule;
+    int event; /* event kind to schedule them with */
     const uint64_t *now_ms;
-    struct rng rng; /* seeded */
+    struct rng rng; /* must already be seeded */
     store_net_answer_fn *answer;
-    /* False if nothing gets from this asker to the store now, nor back; also for one that has ended. NULL: all does. Half of
-     * the requests that are asked meanwhile are refused, as where a new connection is needed. */
-    bool (*reaches)(void *arg, uint64_t asker);
-    /* How the member of the store numbers changes that this asker asks now; good as long as the net is. NULL: as the store. */
-    const struct revisions *(*member)(void *arg, uint64_t asker);
+    /* Returns false while the client is cut off from the store in both directions; it is
+     * also called for clients that have exited. Half of the requests made meanwhile get
+     * KV_REFUSED, as if they needed a new connection. If NULL, no client is cut off. */
+    bool (*reaches)(void *arg, uint64_t client);
+    /* Returns the revision numbering of the member that the client currently uses, which
+     * must stay valid as long as the network. If NULL, the store's numbering is used. */
+    const struct revisions *(*member)(void *arg, uint64_t client);
     void *arg;
 };
 
 struct store_net;
 
-/* The store and all that the config points to have to live longer. */
+/* The store, and everything else that `config` points to, must outlive the network. */
 struct store_net *store_net_new(const struct store_net_config *config);
 void store_net_free(struct store_net *n);
-/* They can be changed at any time, and count for what is sent from then on. */
+/* Returns the fault rates, which the caller may change at any time. A change affects the
+ * messages sent after it. */
 struct store_net_rates *store_net_rates(struct store_net *n);
 
-/* Sends a copy of the request. The answer comes by config.answer, within timeout_ms, and never before this returns. asker:
- * unique to one run of one process, so that its successor gets none of its answers. A request goes on its way even if its
- * asker ends. */
-void store_net_ask(struct store_net *n, uint64_t asker, uint64_t number,
+/* Sends a copy of the request. config.on_response is called within timeout_ms, but never
+ * before this function returns. `client` must be unique to one run of one process, so
+ * that a restarted process gets none of the old responses. The request stays in flight
+ * even if the client exits. */
+void store_net_ask(struct store_net *n, uint64_t client, uint64_t number,
                    const struct kv_request *request, uint64_t timeout_ms);
-/* Does what an event of config.event says. Takes event->of. */
+/* Handles an event of kind config.event. Takes ownership of event->of. */
 void store_net_event(struct store_net *n, const struct event *event);
 
-/* Without a quorum the store does nothing. When it has one again, under a new leader, it does some of the requests that
- * came in the meantime, although their askers have long given up. */
+/* Takes the store's quorum away, or restores it. Without quorum it executes nothing. When
+ * quorum returns, under a new leader, it executes about half of the requests that arrived
+ * meanwhile, even if their clients timed out long ago. */
 void store_net_set_quorum(struct store_net *n, bool quorum);
-/* All connections end, as when etcd is restored: nothing that is on its way arrives, in either direction. */
+/* Closes all connections, as when etcd is restored: drops every request and response in
+ * flight. */
 void store_net_reset(struct store_net *n);
 
 #endif

@@ -1,4 +1,5 @@
-/* tests/simulation/joins/admin_actions.c: invitations, applications and removals (joins.h). */
+/* tests/simulation/joins/admin_actions.c: The operator's actions in the membership
+ * simulation (joins.h): invitations, joins and removals. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,11 +9,11 @@
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
-enum { VISIT_ROUNDS = 5 }; /* HELLOs in both directions take three */
+enum { CONNECT_ROUNDS = 5 }; /* the exchange of HELLOs takes three rounds */
 
 static const struct id own_cluster = {{1}}, other_cluster = {{2}};
 
-/* ---- a connection to the peers' port ---- */
+/* ---- connections to the peer port ---- */
 
 struct connection {
     struct joins *world;
@@ -20,9 +21,9 @@ struct connection {
     struct joins_reply reply;
 };
 
-static void take_answer(void *arg, const uint8_t *bytes, size_t len)
+static void on_response(void *arg, const uint8_t *bytes, size_t len)
 {
-    static uint8_t opened[JOIN_RESPONSE_MAX + LINK_OVERHEAD];
+    static uint8_t plaintext[JOIN_RESPONSE_MAX + LINK_OVERHEAD];
     struct connection *c = arg;
     struct link_message message;
     struct id fresh;
@@ -30,44 +31,45 @@ static void take_answer(void *arg, const uint8_t *bytes, size_t len)
     c->reply.any = true;
     if (c->reply.message.type != 0)
         return;
-    memcpy(opened, bytes, len);
+    memcpy(plaintext, bytes, len);
     rng_bytes(&c->world->rng, &fresh, sizeof fresh);
-    if (link_open(c->link, opened, len, &fresh, c->world->now_ms, &message) == LINK_TAKEN)
+    if (link_open(c->link, plaintext, len, &fresh, c->world->now_ms, &message) ==
+        LINK_TAKEN)
         c->reply.message = message;
 }
 
 struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
-                               const char *host, const struct writer *application)
+                               const char *host, const struct writer *request)
 {
     uint8_t bytes[LINK_OVERHEAD + JOIN_REQUEST_MAX];
     struct connection c = {.world = to->world};
-    struct non_member_message visit = {.bytes = bytes,
-                                       .host = host,
-                                       .cluster = own_cluster,
-                                       .now = joins_time(to),
-                                       .respond = take_answer,
-                                       .arg = &c};
+    struct non_member_message incoming = {.bytes = bytes,
+                                          .host = host,
+                                          .cluster = own_cluster,
+                                          .now = joins_time(to),
+                                          .respond = on_response,
+                                          .arg = &c};
     struct id ids[2];
 
     trace_actor(to->actor);
     rng_bytes(&to->world->rng, ids, sizeof ids);
     c.link = must(link_new(&crypto_fast, key, &to->key.public, &ids[0], &ids[1]));
-    for (int i = 0; i < VISIT_ROUNDS && c.reply.message.type == 0; i++) {
+    for (int i = 0; i < CONNECT_ROUNDS && c.reply.message.type == 0; i++) {
         if (link_wants_hello(c.link))
-            visit.len = link_seal_hello(c.link, bytes);
-        else if (link_up(c.link) && application != NULL)
-            visit.len =
-                link_seal(c.link, LINK_JOIN, application->start, application->len, bytes);
+            incoming.len = link_seal_hello(c.link, bytes);
+        else if (link_up(c.link) && request != NULL)
+            incoming.len =
+                link_seal(c.link, LINK_JOIN, request->start, request->len, bytes);
         else
             break;
-        non_members_receive(&to->guests, &visit);
+        non_members_receive(&to->guests, &incoming);
     }
     link_free(c.link);
     joins_follow(to);
     return c.reply;
 }
 
-/* ---- drawing ---- */
+/* ---- random choice of a machine ---- */
 
 static bool may_invite(const struct machine *m)
 {
@@ -79,21 +81,23 @@ static bool is_new(const struct machine *m)
     return m->runs && m->number != 0 && m->roster_len == 0;
 }
 
-/* Returns NULL if no machine fits. */
-static struct machine *draw(struct joins *w, bool (*fits)(const struct machine *m))
+/* Returns a random machine among those that satisfy `fits`, or NULL if there is none. */
+static struct machine *pick_machine(struct joins *w,
+                                    bool (*fits)(const struct machine *m))
 {
-    struct machine *drawn = NULL;
+    struct machine *picked = NULL;
     uint64_t count = 0;
 
     for (struct machine *m = w->machine; m < joins_end(w); m++)
         if (fits(m) && rng_chance(&w->rng, 1, ++count))
-            drawn = m;
-    return drawn;
+            picked = m;
+    return picked;
 }
 
 /* ---- joining ---- */
 
-/* Returns NULL if none was made. */
+/* Has `m` create an invitation. Returns NULL if `m` is NULL or no invitation was
+ * created. */
 static struct joins_invitation *invite(struct joins *w, struct machine *m)
 {
     struct joins_invitation *i = &w->invitation[w->invitation_count];
@@ -112,35 +116,38 @@ static struct joins_invitation *invite(struct joins *w, struct machine *m)
     return err == ERR_OK ? i : NULL;
 }
 
-/* Returns false if no answer came. */
-static bool send_application(const struct joins_try *try, const struct key_pair *signer,
-                             struct join_response *admission)
+/* Sends a join request to the inviter and checks the response. Returns false if there was
+ * no response. */
+static bool send_join_request(const struct joins_try *attempt,
+                              const struct key_pair *signer,
+                              struct join_response *admission)
 {
-    struct machine *inviter = try->invitation->inviter;
-    struct key_pair key = try->invitation->key;
+    struct machine *inviter = attempt->invitation->inviter;
+    struct key_pair key = attempt->invitation->key;
     uint8_t bytes[JOIN_REQUEST_MAX];
     struct writer w = writer_of(bytes, sizeof bytes);
     struct joins_reply reply;
 
-    if (try->cheat == CHEAT_STRANGER)
+    if (attempt->cheat == CHEAT_STRANGER)
         rng_bytes(&inviter->world->rng, &key, sizeof key);
-    join_msg_write_request(&try->application, &crypto_fast, signer, &key.public, &w);
-    reply = joins_visit(inviter, &key, try->from->host, &w);
+    join_msg_write_request(&attempt->application, &crypto_fast, signer, &key.public, &w);
+    reply = joins_visit(inviter, &key, attempt->from->host, &w);
     joins_check_invitations(inviter);
-    if (try->cheat == CHEAT_STRANGER && reply.any)
+    if (attempt->cheat == CHEAT_STRANGER && reply.any)
         broken("machine %u answers a stranger", inviter->number);
-    if (reply.message.type != LINK_ANSWER && try->cheat < CHEAT_FORGED)
+    if (reply.message.type != LINK_ANSWER && attempt->cheat < CHEAT_FORGED)
         broken("machine %u does not answer an application", inviter->number);
     if (reply.message.type != LINK_ANSWER)
         return false;
     if (join_msg_read_response(reply.message.payload, reply.message.len, admission) !=
         ERR_OK)
         broken("the answer of machine %u cannot be read", inviter->number);
-    joins_check_admission(try, admission);
+    joins_check_admission(attempt, admission);
     return true;
 }
 
-/* A copy applies with the key of a machine that was let in. It never runs as a node. */
+/* Returns the key with which `m` asks to join. With CHEAT_COPY it poses as a clone, using
+ * the key of a machine that was already admitted. Such a clone never runs as a node. */
 static const struct key_pair *draw_key(struct machine *m, enum joins_cheat cheat)
 {
     const struct machine *other =
@@ -151,30 +158,33 @@ static const struct key_pair *draw_key(struct machine *m, enum joins_cheat cheat
     return other->roster_len > 0 ? &other->key : &m->world->machine[0].key;
 }
 
-static void apply(struct machine *m, struct joins_invitation *invitation,
-                  enum joins_cheat cheat)
+static void request_join(struct machine *m, struct joins_invitation *invitation,
+                         enum joins_cheat cheat)
 {
     struct joins *w = m->world;
     struct machine *inviter = invitation->inviter;
     struct key_pair signer = *draw_key(m, cheat);
-    struct joins_try try = {.invitation = invitation,
-                            .application = {.key = signer.public, .port = ROSTER_PORT},
-                            .cheat = cheat,
-                            .from = m};
+    struct joins_try attempt = {
+        .invitation = invitation,
+        .application = {.key = signer.public, .port = ROSTER_PORT},
+        .cheat = cheat,
+        .from = m};
     struct join_response admission;
     unsigned verdict;
 
     if (!joins_reach(m, inviter))
         return;
-    snprintf(try.application.name, sizeof try.application.name, "%s", m->name);
-    memcpy(try.application.inviter_address, inviter->address, sizeof inviter->address);
+    snprintf(attempt.application.name, sizeof attempt.application.name, "%s", m->name);
+    memcpy(attempt.application.inviter_address, inviter->address,
+           sizeof inviter->address);
     if (cheat == CHEAT_FOREIGN || rng_chance(&w->rng, 1, 4))
-        try.application.cluster = cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
+        attempt.application.cluster =
+            cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
     if (cheat == CHEAT_FORGED)
         rng_bytes(&w->rng, &signer, sizeof signer);
     trace_actor(m->actor);
     trace(TRACE_APPLIES, (uint64_t)(invitation - w->invitation), cheat);
-    verdict = send_application(&try, &signer, &admission) ? admission.verdict : 0;
+    verdict = send_join_request(&attempt, &signer, &admission) ? admission.verdict : 0;
     trace(TRACE_JUDGES, verdict, 0);
     w->figure[JOINS_VERDICTS + verdict]++;
     if (verdict != ADMISSION_GRANTED || cheat != CHEAT_NONE)
@@ -190,30 +200,32 @@ static void apply(struct machine *m, struct joins_invitation *invitation,
     }
 }
 
-/* Some invitations lie unused, for apply_again(). */
-static void join(struct joins *w, struct machine *inviter)
+/* Invites a new machine, which usually joins. Some invitations are left unused, for
+ * reuse_invitation(). */
+static void invite_and_join(struct joins *w, struct machine *inviter)
 {
-    struct machine *m = draw(w, is_new);
+    struct machine *m = pick_machine(w, is_new);
     struct joins_invitation *invitation = m != NULL ? invite(w, inviter) : NULL;
 
     if (invitation == NULL)
         return;
     if (joins_strikes(w, JOINS_cheat, 3))
-        apply(m, invitation,
-              (enum joins_cheat)rng_between(&w->rng, CHEAT_COPY, CHEAT_STRANGER));
+        request_join(m, invitation,
+                     (enum joins_cheat)rng_between(&w->rng, CHEAT_COPY, CHEAT_STRANGER));
     if (rng_chance(&w->rng, 4, 5))
-        apply(m, invitation, CHEAT_NONE);
+        request_join(m, invitation, CHEAT_NONE);
 }
 
-/* Mostly the machine that used the invitation types the line again. */
-static void apply_again(struct joins *w)
+/* Sends a join request with an earlier invitation, either from the machine that already
+ * used it, as if the operator repeated the command, or from a new machine. */
+static void reuse_invitation(struct joins *w)
 {
     struct joins_invitation *i = &w->invitation[rng_below(&w->rng, w->invitation_count)];
-    struct machine *m =
-        i->used && rng_chance(&w->rng, 1, 2) ? joins_find(w, &i->user) : draw(w, is_new);
+    struct machine *m = i->used && rng_chance(&w->rng, 1, 2) ? joins_find(w, &i->user)
+                                                             : pick_machine(w, is_new);
 
     if (m != NULL && m != i->inviter && (is_new(m) || joins_is_node(m)))
-        apply(m, i, CHEAT_NONE);
+        request_join(m, i, CHEAT_NONE);
 }
 
 /* ---- removing ---- */
@@ -238,10 +250,11 @@ static void remove_set(struct machine *m, unsigned set)
         broken("machine %u has removed a node, and still lists it", m->number);
 }
 
-/* It may also hit a machine that is only awaited, or is unknown there. */
+/* Has a random node remove a random machine, and sometimes all etcd members too. The
+ * target may be a machine whose join is still pending, or that the node does not know. */
 static void remove_some(struct joins *w)
 {
-    struct machine *m = draw(w, joins_is_node);
+    struct machine *m = pick_machine(w, joins_is_node);
     unsigned set = 1U << rng_below(&w->rng, JOINS_MACHINES);
 
     if (m == NULL)
@@ -253,26 +266,29 @@ static void remove_some(struct joins *w)
 
 void joins_people_turn(struct joins *w)
 {
-    /* The first three nodes come soon, so that most of the history has an etcd of three. */
+    /* Add the first three nodes quickly, so that etcd has three members for most of the
+     * history. */
     if (rng_chance(&w->rng, 1, w->figure[JOINS_ENTRIES] < 2 ? 6 : 70)) {
-        struct machine *inviter = draw(w, may_invite);
+        struct machine *inviter = pick_machine(w, may_invite);
 
-        join(w, inviter);
+        invite_and_join(w, inviter);
         if (rng_chance(&w->rng, 1, 2))
-            join(w, rng_chance(&w->rng, 1, 3) ? inviter : draw(w, may_invite));
+            invite_and_join(w, rng_chance(&w->rng, 1, 3) ? inviter
+                                                         : pick_machine(w, may_invite));
     }
     if (w->invitation_count > 0 && joins_strikes(w, JOINS_reuse, 25))
-        apply_again(w);
+        reuse_invitation(w);
     if (!joins_strikes(w, JOINS_remove, 100))
         return;
     remove_some(w);
     if (rng_chance(&w->rng, 1, 2))
         remove_some(w);
     if (rng_chance(&w->rng, 1, 2))
-        join(w, draw(w, may_invite));
+        invite_and_join(w, pick_machine(w, may_invite));
 }
 
-/* A node that has removed this one is left alone: it has to say so by itself. */
+/* A node that has removed `m` is not removed in turn, because the protocol must inform
+ * `m` without the operator's help. */
 void joins_people_tidy(struct joins *w)
 {
     for (struct machine *m = w->machine; m < joins_end(w); m++) {

@@ -1,18 +1,20 @@
-/* tests/simulation/joins/check.c: what is promised of joins, lists of nodes and eras (joins.h). */
+/* tests/simulation/joins/check.c: Invariants of joins, rosters and etcd eras in the
+ * membership simulation (joins.h). */
 #include <string.h>
 
 #include "tests/simulation/broken.h"
 #include "tests/simulation/joins/joins.h"
 
-/* ---- lists ---- */
+/* ---- rosters ---- */
 
 void joins_check_next(struct machine *m, const struct roster *next)
 {
-    const struct roster *now = &m->council.roster;
+    const struct roster *current = &m->council.roster;
 
-    if (next->era < now->era)
+    if (next->era < current->era)
         broken("machine %u goes back to an earlier era", m->number);
-    for (const struct roster_node *n = now->node; n < now->node + now->count; n++) {
+    for (const struct roster_node *n = current->node; n < current->node + current->count;
+         n++) {
         if (roster_find(next, &n->key) == NULL)
             broken("machine %u forgets the node %s", m->number, n->name);
         if (n->removed && roster_is_live(next, &n->key))
@@ -71,30 +73,31 @@ void joins_check_invitations(const struct machine *m)
         broken("machine %u uses other invitations than its disk has", m->number);
 }
 
-/* ---- applications ---- */
+/* ---- join requests ---- */
 
-static bool is_past(const struct joins_invitation *i)
+static bool is_expired(const struct joins_invitation *i)
 {
     return joins_time(i->inviter).wall_s >= i->made_s + INVITATION_LIFETIME_S;
 }
 
-static void check_granted(const struct joins_try *try, const struct roster *roster)
+static void check_granted(const struct joins_try *attempt, const struct roster *roster)
 {
-    struct joins_invitation *i = try->invitation;
-    const struct public_key *key = &try->application.key;
+    struct joins_invitation *i = attempt->invitation;
+    const struct public_key *key = &attempt->application.key;
     const struct roster_node *known = roster_find(&i->inviter->council.roster, key);
     const unsigned number = i->inviter->number;
 
-    if (try->cheat == CHEAT_FOREIGN)
+    if (attempt->cheat == CHEAT_FOREIGN)
         broken("machine %u lets in the log of another cluster", number);
     if (!roster_is_live(roster, key))
         broken("machine %u grants a list that lacks the new node", number);
-    /* A node may ask for the list again, from its own address. */
-    if (known != NULL && strcmp(known->address, try->from->address) == 0)
+    /* A node that has already joined may request the roster again from its own
+     * address. */
+    if (known != NULL && strcmp(known->address, attempt->from->address) == 0)
         return;
     if (known != NULL)
         broken("machine %u lets in a copy of %s", number, known->name);
-    if (is_past(i))
+    if (is_expired(i))
         broken("machine %u takes an invitation after its hour", number);
     if (i->used && !roster_same_key(&i->user, key))
         broken("machine %u lets in two machines with one invitation", number);
@@ -102,20 +105,20 @@ static void check_granted(const struct joins_try *try, const struct roster *rost
     i->user = *key;
 }
 
-void joins_check_admission(const struct joins_try *try,
+void joins_check_admission(const struct joins_try *attempt,
                            const struct join_response *admission)
 {
-    const struct joins_invitation *i = try->invitation;
+    const struct joins_invitation *i = attempt->invitation;
     const enum admission_verdict verdict = admission->verdict;
 
-    if (try->cheat == CHEAT_FORGED)
+    if (attempt->cheat == CHEAT_FORGED)
         broken("machine %u believes a forged proof", i->inviter->number);
     if (verdict == ADMISSION_GRANTED)
-        check_granted(try, &admission->roster);
+        check_granted(attempt, &admission->roster);
     if ((verdict == ADMISSION_USED && !i->used) ||
-        (verdict == ADMISSION_EXPIRED && !i->used && !is_past(i) &&
+        (verdict == ADMISSION_EXPIRED && !i->used && !is_expired(i) &&
          !membership_is_removed(&i->inviter->council)) ||
-        (verdict == ADMISSION_FOREIGN && try->cheat != CHEAT_FOREIGN) ||
+        (verdict == ADMISSION_FOREIGN && attempt->cheat != CHEAT_FOREIGN) ||
         (verdict == ADMISSION_FAILED &&
          i->inviter->disk_fails_ms <= i->inviter->world->now_ms) ||
         verdict == ADMISSION_FULL)
@@ -125,7 +128,8 @@ void joins_check_admission(const struct joins_try *try,
 
 /* ---- eras ---- */
 
-/* True if each report of `other` that m may still go by says that etcd works, and that m could be a member. */
+/* Returns true if every report from `other` that `m` may still rely on says that etcd
+ * works, and `m` is eligible to be a member of that etcd. */
 static bool is_known_to_work(const struct machine *m, const struct machine *other)
 {
     return other->works_ms != 0 && other->data != NULL &&
@@ -140,12 +144,12 @@ void joins_check_era(const struct machine *m)
         broken("machine %u is removed, and begins an era", m->number);
     for (struct machine *other = m->world->machine; other < joins_end(m->world);
          other++) {
-        const uint64_t heard_ms = m->heard_ms[other->number];
+        const uint64_t received_ms = m->heard_ms[other->number];
 
         if ((m->live & other->bit) == 0)
             continue;
         if (other != m &&
-            (heard_ms == 0 || m->world->now_ms - heard_ms >= MEMBERSHIP_TIMEOUT_MS))
+            (received_ms == 0 || m->world->now_ms - received_ms >= MEMBERSHIP_TIMEOUT_MS))
             broken("machine %u begins an era, and does not hear machine %u", m->number,
                    other->number);
         if (is_known_to_work(m, other))
@@ -154,10 +158,11 @@ void joins_check_era(const struct machine *m)
     }
 }
 
-/* ---- after the faults ---- */
+/* ---- convergence after the fault phase ---- */
 
-/* The text of a list, without the line that names its owner. */
-static bool have_same_list(const struct machine *a, const struct machine *b)
+/* Returns true if both machines have the same era and roster. Compares the saved text
+ * after the "self" line, which names the file's owner. */
+static bool have_same_roster(const struct machine *a, const struct machine *b)
 {
     const char *self = strstr(a->roster_text, "self ");
     const size_t from = (size_t)(strchr(self, '\n') - a->roster_text);
@@ -168,31 +173,32 @@ static bool have_same_list(const struct machine *a, const struct machine *b)
                0;
 }
 
-static const char *find_amiss(const struct machine *m, const struct machine *other)
+static const char *find_problem(const struct machine *m, const struct machine *other)
 {
     if (other->runs && (other->removed & m->bit) != 0)
         return "does not know that it is removed";
     if (!joins_is_node(other))
         return "lists a node that is gone";
-    if (!have_same_list(m, other))
+    if (!have_same_roster(m, other))
         return "has another list than one of its nodes";
     if ((m->wanted & other->bit) != 0 && (other->works_ms == 0 || other->data->full))
         return "wants a member of etcd that does not work";
     return NULL;
 }
 
-/* Nodes that remove each other while they are cut apart can part for good. Each part has to be well then. */
+/* Nodes that remove each other during a partition can split the cluster permanently. So
+ * each node is compared only with the nodes that its own roster lists as live. */
 const char *joins_unsettled(const struct joins *w, unsigned *number)
 {
     for (*number = 0; *number < JOINS_MACHINES; ++*number) {
         const struct machine *m = &w->machine[*number];
 
         for (unsigned i = 0; i < JOINS_MACHINES && joins_is_node(m); i++) {
-            const char *amiss =
-                (m->live & 1U << i) != 0 ? find_amiss(m, &w->machine[i]) : NULL;
+            const char *problem =
+                (m->live & 1U << i) != 0 ? find_problem(m, &w->machine[i]) : NULL;
 
-            if (amiss != NULL)
-                return amiss;
+            if (problem != NULL)
+                return problem;
         }
     }
     return NULL;

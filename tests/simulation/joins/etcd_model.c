@@ -1,35 +1,39 @@
-/* tests/simulation/joins/etcd_model.c: a model of etcd and of the warden (joins.h). A member works while it reaches most of the voters.
- * Only a member that works can change the voters, by the rules of warden/plan.h. There are no learners. */
+/* tests/simulation/joins/etcd_model.c: Model of etcd and of the warden, its supervisor,
+ * for the membership simulation (joins.h). A member works while it can reach a majority
+ * of the voters. Only a working member can change the set of voters, following the rules
+ * of warden/plan.h. Learners are not modelled. */
 #include "tests/simulation/broken.h"
 #include "tests/simulation/joins/joins.h"
 #include "tests/simulation/trace.h"
 
-static unsigned size_of(unsigned set)
+static unsigned set_size(unsigned set)
 {
     return (unsigned)__builtin_popcount(set);
 }
 
-/* A member has the root certificates of the live nodes in its list. */
-static bool trust(const struct machine *a, const struct machine *b)
+/* Returns true if the two machines' etcd members can communicate. Each member trusts only
+ * the root certificates of the live nodes in its roster. */
+static bool can_communicate(const struct machine *a, const struct machine *b)
 {
     return joins_reach(a, b) && joins_is_node(a) && joins_is_node(b) &&
            (a->live & b->bit) != 0 && (b->live & a->bit) != 0 &&
            a->council.roster.era == b->council.roster.era;
 }
 
-static bool has_majority(const struct machine *m)
+static bool has_quorum(const struct machine *m)
 {
     unsigned reached = 0;
 
     if (m->data == NULL || (m->data->voters & m->bit) == 0)
         return false;
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
-        if (other->data == m->data && trust(m, other))
+        if (other->data == m->data && can_communicate(m, other))
             reached |= other->bit;
-    return 2 * size_of(reached & m->data->voters) > size_of(m->data->voters);
+    return 2 * set_size(reached & m->data->voters) > set_size(m->data->voters);
 }
 
-/* The members that `by` reaches take part in the change, and so they know of it. */
+/* Changes the voters of the etcd that `by` belongs to. Only the members that `by` can
+ * reach learn of the change. */
 static void set_voters(const struct machine *by, unsigned voters)
 {
     struct joins *w = by->world;
@@ -39,11 +43,11 @@ static void set_voters(const struct machine *by, unsigned voters)
     trace(TRACE_VOTERS, voters, by->data->era);
     by->data->voters = voters;
     for (struct machine *m = w->machine; m < joins_end(w); m++)
-        if (m->data == by->data && trust(by, m))
-            m->voters = (uint8_t)size_of(voters);
+        if (m->data == by->data && can_communicate(by, m))
+            m->voters = (uint8_t)set_size(voters);
 }
 
-static void begin(struct machine *m)
+static void bootstrap(struct machine *m)
 {
     struct joins *w = m->world;
 
@@ -55,29 +59,31 @@ static void begin(struct machine *m)
     m->founds = 0;
 }
 
-/* etcd's version is the least of its members', and never falls. */
-static void lead(struct machine *m)
+/* Acts as the warden of a member with quorum: removes obsolete voters, and updates the
+ * cluster version, which is the lowest version among the voters and never decreases. */
+static void maintain_voters(struct machine *m)
 {
     struct joins_etcd *etcd = m->data;
-    uint16_t least = UINT16_MAX;
+    uint16_t lowest = UINT16_MAX;
 
     set_voters(m, etcd->voters & ~m->removed);
-    if (size_of(etcd->voters & m->wanted) == ROSTER_ETCD_MEMBERS)
+    if (set_size(etcd->voters & m->wanted) == ROSTER_ETCD_MEMBERS)
         set_voters(m, etcd->voters & ~(m->live & ~m->wanted));
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
-        if ((etcd->voters & other->bit) != 0 && other->version < least)
-            least = other->version;
-    etcd->version = least;
+        if ((etcd->voters & other->bit) != 0 && other->version < lowest)
+            lowest = other->version;
+    etcd->version = lowest;
 }
 
-/* For a member that does not work: ask one that does. */
-static void follow(struct machine *m)
+/* Acts as the warden of a member without quorum: finds a working member, and takes the
+ * next step towards joining its etcd. */
+static void try_to_join(struct machine *m)
 {
     const struct machine *leader = NULL;
     struct joins_etcd *etcd;
 
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
-        if (other != m && trust(m, other) && has_majority(other) &&
+        if (other != m && can_communicate(m, other) && has_quorum(other) &&
             other->data->era == m->council.roster.era)
             leader = other;
     if (leader == NULL)
@@ -105,14 +111,14 @@ struct node_report joins_etcd_turn(struct machine *m)
         m->works_ms = 0;
     }
     if (m->founds != 0 && m->founds == report.era && joins_is_node(m))
-        begin(m);
-    if (acts && has_majority(m))
-        lead(m);
+        bootstrap(m);
+    if (acts && has_quorum(m))
+        maintain_voters(m);
     else if (acts)
-        follow(m);
-    if (has_majority(m)) {
+        try_to_join(m);
+    if (has_quorum(m)) {
         m->works_ms = m->works_ms != 0 ? m->works_ms : w->now_ms;
-        m->voters = (uint8_t)size_of(m->data->voters);
+        m->voters = (uint8_t)set_size(m->data->voters);
         report.state = m->data->full ? ETCD_FULL : ETCD_WORKS;
         report.min_version = m->data->full ? 0 : m->data->version;
     } else {
@@ -127,7 +133,7 @@ bool joins_etcd_misleads(const struct joins *w)
 {
     for (const struct machine *m = w->machine; m < joins_end(w); m++)
         if (joins_is_node(m) && m->data != NULL &&
-            ((m->data->voters & m->bit) == 0 || m->voters != size_of(m->data->voters)))
+            ((m->data->voters & m->bit) == 0 || m->voters != set_size(m->data->voters)))
             return true;
     return false;
 }

@@ -1,4 +1,5 @@
-/* tests/simulation/joins/joins.c: the history, the machines and the network (joins.h). */
+/* tests/simulation/joins/joins.c: Main loop, machines, network and faults of the
+ * membership simulation (joins.h). */
 #include "tests/simulation/joins/joins.h"
 
 #include <assert.h>
@@ -14,12 +15,15 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    TURN_MS = 250,
+    TICK_MS = 250,
     FIRST_WALL_S = 1800000000,
-    TIDY_MS = 20000, /* between two looks of a person, after the faults */
-    /* After the faults, all has to be well within so long. ETCD_BOOTSTRAP_OUTAGE_MS would hide a cause that the steward misses. */
+    ADMIN_CHECK_MS =
+        20000, /* interval between the operator's checks after the fault phase */
+    /* Time limit for converging after the fault phase. It is shorter than
+     * ETCD_BOOTSTRAP_OUTAGE_MS, because that fallback would mask any failure that
+     * etcd_bootstrap_tick() does not recognise. */
     SETTLE_MS = 3 * 60 * 1000,
-    STAYS_MS = JOINS_LATE_MS + 1000, /* and it has to stay so for so long */
+    STABLE_MS = JOINS_LATE_MS + 1000, /* how long the cluster must then stay converged */
 };
 static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_OUTAGE_MS, "see above");
 static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
@@ -27,17 +31,17 @@ static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a 
 #define JOINS_FAULT_NAME(name, text) {#name, text},
 static const struct fault_name fault_names[] = {JOINS_FAULTS(JOINS_FAULT_NAME)};
 
-/* membership_config.random has no argument. */
+/* Global, because the membership_config.random callback takes no context argument. */
 static struct rng secrets;
 
-/* ---- looking ---- */
+/* ---- queries ---- */
 
-bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t of)
+bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t one_in)
 {
-    const bool strikes = w->has[fault] && rng_chance(&w->rng, 1, of);
+    const bool injected = w->has[fault] && rng_chance(&w->rng, 1, one_in);
 
-    w->figure[JOINS_STRUCK + fault] += strikes;
-    return strikes;
+    w->figure[JOINS_STRUCK + fault] += injected;
+    return injected;
 }
 
 struct membership_time joins_time(const struct machine *m)
@@ -49,14 +53,14 @@ struct membership_time joins_time(const struct machine *m)
                                               w->skipped_s - m->behind_s};
 }
 
-static bool way_is_open(const struct machine *from, const struct machine *to)
+static bool route_is_open(const struct machine *from, const struct machine *to)
 {
     return from->cut_ms[to->number] <= from->world->now_ms;
 }
 
 bool joins_reach(const struct machine *a, const struct machine *b)
 {
-    return a->runs && b->runs && way_is_open(a, b) && way_is_open(b, a);
+    return a->runs && b->runs && route_is_open(a, b) && route_is_open(b, a);
 }
 
 bool joins_is_node(const struct machine *m)
@@ -72,7 +76,7 @@ struct machine *joins_find(struct joins *w, const struct public_key *key)
     return NULL;
 }
 
-/* ---- what a council is given ---- */
+/* ---- membership callbacks ---- */
 
 static bool disk_fails(const struct machine *m)
 {
@@ -109,7 +113,7 @@ static enum err save_invitations(void *arg, const struct invitations *list)
     return ERR_OK;
 }
 
-static enum err found(void *arg, uint64_t era)
+static enum err save_founder(void *arg, uint64_t era)
 {
     struct machine *m = arg;
 
@@ -121,14 +125,14 @@ static enum err found(void *arg, uint64_t era)
     return ERR_OK;
 }
 
-static void send_list(void *arg, const struct public_key *key, const uint8_t *bytes,
-                      size_t len)
+static void send_roster(void *arg, const struct public_key *key, const uint8_t *bytes,
+                        size_t len)
 {
     struct machine *m = arg;
     struct joins *w = m->world;
     struct machine *to = joins_find(w, key);
 
-    if (!to->runs || !way_is_open(m, to) || joins_strikes(w, JOINS_lose, 5))
+    if (!to->runs || !route_is_open(m, to) || joins_strikes(w, JOINS_lose, 5))
         return;
     for (int copies = 1 + joins_strikes(w, JOINS_repeat, 10);
          copies > 0 && w->flight_count < JOINS_FLIGHTS; copies--) {
@@ -137,7 +141,7 @@ static void send_list(void *arg, const struct public_key *key, const uint8_t *by
         w->flight[w->flight_count++] = (struct joins_flight){
             .from = m,
             .to = to,
-            .due_ms = w->now_ms + (late ? rng_wide(&w->rng, TURN_MS, JOINS_LATE_MS) : 0),
+            .due_ms = w->now_ms + (late ? rng_wide(&w->rng, TICK_MS, JOINS_LATE_MS) : 0),
             .bytes = memcpy(must(malloc(len)), bytes, len),
             .len = len};
     }
@@ -148,9 +152,9 @@ static void draw_secret(void *to, size_t len)
     rng_bytes(&secrets, to, len);
 }
 
-/* ---- a machine ---- */
+/* ---- machines ---- */
 
-static void read_sets(struct machine *m)
+static void compute_sets(struct machine *m)
 {
     const struct roster *roster = &m->council.roster;
     const struct roster_node *members[ROSTER_ETCD_MEMBERS];
@@ -176,7 +180,7 @@ void joins_follow(struct machine *m)
     if (m->followed == m->council.generation)
         return;
     joins_check_roster(m);
-    read_sets(m);
+    compute_sets(m);
 }
 
 static void start(struct machine *m)
@@ -191,8 +195,8 @@ static void start(struct machine *m)
     c->config = (struct membership_config){.own_key = m->key.public,
                                            .save_roster = save_roster,
                                            .save_invitations = save_invitations,
-                                           .save_founder = found,
-                                           .send = send_list,
+                                           .save_founder = save_founder,
+                                           .send = send_roster,
                                            .random = draw_secret,
                                            .arg = m};
     snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
@@ -208,7 +212,7 @@ static void start(struct machine *m)
     m->boot_ms = m->world->now_ms;
     joins_check_roster(m);
     joins_check_invitations(m);
-    read_sets(m);
+    compute_sets(m);
 }
 
 void joins_enter(struct machine *m, const struct roster *roster)
@@ -228,7 +232,7 @@ static void stop(struct machine *m, uint64_t for_ms)
     m->start_ms = m->world->now_ms + for_ms;
 }
 
-static void take_turn(struct machine *m)
+static void tick_machine(struct machine *m)
 {
     struct node_report report;
 
@@ -239,14 +243,14 @@ static void take_turn(struct machine *m)
     trace_actor(m->actor);
     report = joins_etcd_turn(m);
     membership_tick(&m->council, &report, joins_time(m).mono_ms);
-    /* The steward tries again if the disk has failed. */
+    /* A disk error can be ignored: the next tick retries. */
     (void)etcd_bootstrap_tick(&m->council, joins_time(m).mono_ms);
     joins_follow(m);
 }
 
-/* ---- the network ---- */
+/* ---- network ---- */
 
-static bool lingers(const struct machine *m, const struct machine *other)
+static bool is_lingering(const struct machine *m, const struct machine *other)
 {
     for (size_t i = 0; i < m->council.report_count; i++)
         if (roster_same_key(&m->council.reports[i].key, &other->key.public))
@@ -254,8 +258,8 @@ static bool lingers(const struct machine *m, const struct machine *other)
     return false;
 }
 
-/* True if this LINK_NODES has the machine as removed. */
-static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
+/* Returns true if the roster in this LINK_NODES payload lists `m` as removed. */
+static bool lists_as_removed(const uint8_t *bytes, size_t len, const struct machine *m)
 {
     struct node_report report;
     struct roster roster;
@@ -265,15 +269,17 @@ static bool removes(const uint8_t *bytes, size_t len, const struct machine *m)
            !roster_is_live(&roster, &m->key.public);
 }
 
-static void take_list(struct machine *m, const struct machine *from, const uint8_t *bytes,
-                      size_t len)
+static void receive_roster(struct machine *m, const struct machine *from,
+                           const uint8_t *bytes, size_t len)
 {
-    const uint64_t changes = m->council.generation;
-    /* Of two nodes that remove each other at once, the one with the greater key listens. */
-    const bool listens = (m->live & from->bit) != 0 ||
-                         (lingers(m, from) && memcmp(&m->key.public, &from->key.public,
-                                                     PUBLIC_KEY_BYTES) > 0);
-    const bool goes = listens && removes(bytes, len, m);
+    const uint64_t generation = m->council.generation;
+    /* If two nodes remove each other at once, the one with the greater key accepts its
+     * removal. */
+    const bool accepts =
+        (m->live & from->bit) != 0 ||
+        (is_lingering(m, from) &&
+         memcmp(&m->key.public, &from->key.public, PUBLIC_KEY_BYTES) > 0);
+    const bool must_leave = accepts && lists_as_removed(bytes, len, m);
     enum err err;
 
     trace_actor(m->actor);
@@ -281,17 +287,18 @@ static void take_list(struct machine *m, const struct machine *from, const uint8
                              joins_time(m).mono_ms);
     if (err != ERR_OK && !disk_fails(m))
         broken("machine %u cannot take the list of machine %u", m->number, from->number);
-    if (goes && !membership_is_removed(&m->council))
+    if (must_leave && !membership_is_removed(&m->council))
         broken("machine %u hears that it is removed, and goes on", m->number);
-    if ((m->live & from->bit) == 0 && !goes && m->council.generation != changes)
+    if ((m->live & from->bit) == 0 && !must_leave && m->council.generation != generation)
         broken("machine %u is removed, and has changed the list of machine %u",
                from->number, m->number);
     m->heard_ms[from->number] = m->world->now_ms;
     joins_follow(m);
 }
 
-/* A machine that is no peer of the receiver gets no further than its HELLO. */
-static void knock(struct machine *from, struct machine *to)
+/* Connects `from` to a machine that does not regard it as a peer. `from` gets no further
+ * than the handshake, but may be notified that it was removed. */
+static void connect_as_non_member(struct machine *from, struct machine *to)
 {
     const bool known = ((to->live | to->removed) & from->bit) != 0;
     const struct joins_reply reply = joins_visit(to, &from->key, from->host, NULL);
@@ -302,14 +309,14 @@ static void knock(struct machine *from, struct machine *to)
     if (reply.message.type != LINK_NODES || joins_strikes(to->world, JOINS_lose, 5))
         return;
     to->world->figure[JOINS_FAREWELLS]++;
-    take_list(from, to, reply.message.payload, reply.message.len);
+    receive_roster(from, to, reply.message.payload, reply.message.len);
 }
 
 static void deliver(struct joins *w)
 {
     size_t kept = 0;
 
-    /* Nothing is sent meanwhile: only membership_tick() sends. */
+    /* The array can be compacted in place: only membership_tick() adds messages to it. */
     for (const struct joins_flight *f = w->flight; f < w->flight + w->flight_count; f++) {
         if (f->due_ms > w->now_ms) {
             w->flight[kept++] = *f;
@@ -317,9 +324,9 @@ static void deliver(struct joins *w)
         }
         w->figure[JOINS_MESSAGES]++;
         if (f->to->runs && (f->to->peers & f->from->bit) != 0)
-            take_list(f->to, f->from, f->bytes, f->len);
+            receive_roster(f->to, f->from, f->bytes, f->len);
         else if (joins_reach(f->from, f->to) && (f->from->peers & f->to->bit) != 0)
-            knock(f->from, f->to);
+            connect_as_non_member(f->from, f->to);
         free(f->bytes);
     }
     w->flight_count = kept;
@@ -327,7 +334,7 @@ static void deliver(struct joins *w)
 
 /* ---- faults ---- */
 
-static void cut(struct machine *m, uint64_t for_ms)
+static void cut_routes(struct machine *m, uint64_t for_ms)
 {
     struct joins *w = m->world;
     const bool all = rng_chance(&w->rng, 1, 2);
@@ -354,16 +361,16 @@ static void move_clock(struct machine *m)
     trace(TRACE_CLOCK, joins_time(m).wall_s, 0);
 }
 
-static void strike(struct joins *w)
+static void inject_faults(struct joins *w)
 {
     struct machine *m = &w->machine[rng_below(&w->rng, JOINS_MACHINES)];
-    const uint64_t for_ms = rng_wide(&w->rng, TURN_MS, 40000);
+    const uint64_t for_ms = rng_wide(&w->rng, TICK_MS, 40000);
 
     if (!m->runs || !m->admitted)
         return;
     trace_actor(m->actor);
     if (joins_strikes(w, JOINS_cut, 40))
-        cut(m, for_ms);
+        cut_routes(m, for_ms);
     if (joins_strikes(w, JOINS_clock, 80))
         move_clock(m);
     if (joins_strikes(w, JOINS_disk, 50)) {
@@ -383,13 +390,14 @@ static void strike(struct joins *w)
         stop(m, for_ms);
 }
 
-/* ---- the history ---- */
+/* ---- main loop ---- */
 
 static void make_machine(struct joins *w, unsigned number)
 {
     static const char *const names[] = {"debian", "debian", "debian-2", "tally"};
     struct machine *m = &w->machine[number];
-    /* Now and then a machine has the address of an earlier one, and can only replace it. */
+    /* Occasionally a machine reuses an earlier machine's address, so it can join only as
+     * a replacement for that machine. */
     const unsigned host = number > 3 && rng_chance(&w->rng, 1, 6) ? number - 4 : number;
 
     m->world = w;
@@ -404,12 +412,12 @@ static void make_machine(struct joins *w, unsigned number)
     roster_format_address(m->host, ROSTER_PORT, m->address);
 }
 
-static void turn(struct joins *w)
+static void tick(struct joins *w)
 {
-    w->now_ms += TURN_MS;
+    w->now_ms += TICK_MS;
     deliver(w);
     for (struct machine *m = w->machine; m < joins_end(w); m++)
-        take_turn(m);
+        tick_machine(m);
 }
 
 static void end_faults(struct joins *w)
@@ -423,8 +431,8 @@ static void end_faults(struct joins *w)
     }
 }
 
-/* The last events before the failure show where each machine is stuck. */
-static void describe(const struct joins *w)
+/* Logs each node's state, so that the trace before a failure shows where it is stuck. */
+static void log_states(const struct joins *w)
 {
     for (const struct machine *m = w->machine; m < joins_end(w); m++) {
         trace_actor(m->actor);
@@ -439,28 +447,28 @@ static void describe(const struct joins *w)
 static void settle(struct joins *w)
 {
     const uint64_t calm_ms = w->now_ms;
-    uint64_t amiss_ms = calm_ms, limit_ms = SETTLE_MS;
+    uint64_t last_problem_ms = calm_ms, limit_ms = SETTLE_MS;
 
-    while (w->now_ms - amiss_ms < STAYS_MS) {
-        const char *amiss;
+    while (w->now_ms - last_problem_ms < STABLE_MS) {
+        const char *problem;
         unsigned number;
 
-        turn(w);
-        if ((w->now_ms - calm_ms) % TIDY_MS == 0)
+        tick(w);
+        if ((w->now_ms - calm_ms) % ADMIN_CHECK_MS == 0)
             joins_people_tidy(w);
-        amiss = joins_unsettled(w, &number);
+        problem = joins_unsettled(w, &number);
         if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_misleads(w))
             limit_ms += ETCD_BOOTSTRAP_OUTAGE_MS;
-        if (amiss != NULL && w->now_ms - calm_ms > limit_ms) {
-            describe(w);
-            broken("long after the last fault, machine %u %s", number, amiss);
+        if (problem != NULL && w->now_ms - calm_ms > limit_ms) {
+            log_states(w);
+            broken("long after the last fault, machine %u %s", number, problem);
         }
-        if (amiss != NULL)
-            amiss_ms = w->now_ms;
+        if (problem != NULL)
+            last_problem_ms = w->now_ms;
     }
-    w->figure[JOINS_SETTLE_MS] = amiss_ms - calm_ms;
+    w->figure[JOINS_SETTLE_MS] = last_problem_ms - calm_ms;
     w->figure[JOINS_HISTORIES] = 1;
-    trace(TRACE_EQUAL, amiss_ms - calm_ms, 0);
+    trace(TRACE_EQUAL, last_problem_ms - calm_ms, 0);
 }
 
 static void run(const struct sim_options *options, struct sim_result *result)
@@ -478,9 +486,9 @@ static void run(const struct sim_options *options, struct sim_result *result)
     for (unsigned i = 0; i < JOINS_MACHINES; i++)
         make_machine(w, i);
     while (w->now_ms < options->length_ms) {
-        turn(w);
+        tick(w);
         joins_people_turn(w);
-        strike(w);
+        inject_faults(w);
     }
     end_faults(w);
     settle(w);

@@ -1,9 +1,10 @@
-/* tests/simulation/joins/joins.h: histories of `sim --joins`: machines that invite, join and remove each other, and begin etcd anew.
- * They run replica/membership/. Disks, clocks, the network, people and etcd are simulated.
- *   joins.c         the history, the machines and the network
- *   admin_actions.c  invitations, applications and removals
- *   etcd_model.c    a model of etcd and of the warden
- *   check.c   what is promised */
+/* tests/simulation/joins/joins.h: The membership simulation, `sim --joins`: machines
+ * invite, join and remove each other, and bootstrap etcd again. They run the real code of
+ * replica/membership/. Disks, clocks, the network, the operator and etcd are simulated.
+ *   joins.c          main loop, machines, network and faults
+ *   admin_actions.c  invitations, join requests and removals
+ *   etcd_model.c     model of etcd and of the warden, its supervisor
+ *   check.c          invariant checks */
 #ifndef SIMULATION_JOINS_JOINS_H
 #define SIMULATION_JOINS_JOINS_H
 #include "replica/membership/non_members.h"
@@ -29,7 +30,7 @@
 #define JOINS_FAULT(name, text) JOINS_##name,
 enum joins_fault { JOINS_FAULTS(JOINS_FAULT) JOINS_FAULT_COUNT };
 
-/* Places in sim_result.figure. */
+/* Indexes of this simulation's statistics in sim_result.figure. */
 enum joins_figure {
     JOINS_MESSAGES,
     JOINS_ENTRIES,
@@ -37,63 +38,71 @@ enum joins_figure {
     JOINS_ERAS,
     JOINS_HISTORIES,
     JOINS_SETTLE_MS,
-    JOINS_VERDICTS, /* by enum admission_verdict; 0: no answer */
-    JOINS_STRUCK = JOINS_VERDICTS + ADMISSION_FAILED + 1, /* by enum joins_fault */
+    /* first of one counter per enum admission_verdict; verdict 0 means no response */
+    JOINS_VERDICTS,
+    /* first of one counter per enum joins_fault */
+    JOINS_STRUCK = JOINS_VERDICTS + ADMISSION_FAILED + 1,
 };
 
 enum {
-    JOINS_MACHINES = 8, /* in one history, the dead and the removed ones included */
+    JOINS_MACHINES = 8, /* machines in one history, including dead and removed ones */
     JOINS_INVITATIONS = 48,
     JOINS_ETCDS = 256,
     JOINS_FLIGHTS = 1024,
-    JOINS_LATE_MS = 8000, /* the longest way of a message */
+    JOINS_LATE_MS = 8000, /* maximum delay of a message */
 };
 
-/* A set of machines is an unsigned, with a bit for each. */
+/* A simulated machine. A set of machines is a bit mask of their `bit` members. */
 struct machine {
     struct joins *world;
     unsigned number, bit;
     char host[ROSTER_ADDRESS_SIZE], address[ROSTER_ADDRESS_SIZE];
     char actor[8];
-    const char *name; /* that it wishes for */
+    const char *name; /* node name that it asks for; need not be unique */
     struct key_pair key;
-    bool admitted; /* it began the cluster, or a node has granted its application */
+    bool admitted; /* it founded the cluster, or a node has granted its join request */
     bool runs, dead;
-    uint64_t boot_ms, start_ms;        /* its last start, and its next one */
-    uint64_t behind_s;                 /* its wall clock is late by so much */
-    uint64_t disk_fails_ms;            /* until then */
-    uint64_t cut_ms[JOINS_MACHINES];   /* the way to each machine, until then */
-    uint64_t heard_ms[JOINS_MACHINES]; /* when this run last took a list of each */
+    uint64_t boot_ms, start_ms; /* times of its last start and of its next one */
+    uint64_t behind_s;          /* how far its wall clock is behind */
+    uint64_t disk_fails_ms;     /* disk writes fail until this time */
+    /* The route to each other machine is cut until this time. */
+    uint64_t cut_ms[JOINS_MACHINES];
+    /* When a roster last arrived from each machine; 0 if none has since the last
+     * start. */
+    uint64_t heard_ms[JOINS_MACHINES];
 
     struct membership council;
     struct non_members guests;
-    uint64_t followed;                     /* council.changes, as of the next four */
-    unsigned live, removed, peers, wanted; /* by its list; wanted: as members of etcd */
+    /* membership.generation when live, removed, peers and wanted were computed */
+    uint64_t followed;
+    /* Sets of machines according to this machine's roster. `wanted` are those that should
+     * be etcd members. */
+    unsigned live, removed, peers, wanted;
 
-    /* Its disk. A length of 0: there is no such file. */
+    /* The files on its disk. A length of 0 means that the file does not exist. */
     size_t roster_len, invitations_len;
     char roster_text[ROSTER_TEXT_MAX], invitations_text[INVITATIONS_TEXT_MAX];
-    uint64_t founds; /* the era that it may begin */
+    uint64_t founds; /* era whose etcd this machine is to bootstrap; 0 if none */
 
-    /* Its member of etcd. */
+    /* The machine's etcd member. `version` is the installed etcd release, 305 for 3.5. */
     uint16_t version;
-    struct joins_etcd *data; /* NULL: it has none */
-    uint8_t voters;          /* when it last knew */
-    uint64_t works_ms;       /* since when it works; 0: it does not */
+    struct joins_etcd *data; /* etcd cluster whose data the member has; NULL if none */
+    uint8_t voters;          /* number of voters, as last known to the member */
+    uint64_t works_ms;       /* since when the member has had quorum; 0 if it has none */
 };
 
 struct joins_etcd {
     uint64_t era;
     unsigned voters;
-    uint16_t version; /* the least that a new member needs */
+    uint16_t version; /* minimum etcd version that a new member needs */
     bool full;
 };
 
-/* An invitation, and what has really become of it. */
+/* An invitation and its true usage, against which the inviter's verdicts are checked. */
 struct joins_invitation {
     struct key_pair key;
     struct machine *inviter;
-    uint64_t made_s; /* by the inviter's clock */
+    uint64_t made_s; /* creation time, on the inviter's wall clock */
     bool used;
     struct public_key user;
 };
@@ -109,7 +118,7 @@ struct joins {
     struct rng rng;
     uint64_t now_ms, skipped_s;
     uint64_t *figure;
-    bool has[JOINS_FAULT_COUNT]; /* all false once faults have ended */
+    bool has[JOINS_FAULT_COUNT]; /* enabled faults; all false after the fault phase */
     struct machine machine[JOINS_MACHINES];
     size_t invitation_count, etcd_count, flight_count;
     struct joins_invitation invitation[JOINS_INVITATIONS];
@@ -117,7 +126,7 @@ struct joins {
     struct joins_flight flight[JOINS_FLIGHTS];
 };
 
-/* Behind the last machine. */
+/* Returns a pointer just past the last machine. */
 static inline const struct machine *joins_end(const struct joins *w)
 {
     return w->machine + JOINS_MACHINES;
@@ -125,43 +134,50 @@ static inline const struct machine *joins_end(const struct joins *w)
 
 /* ---- joins.c ---- */
 
-/* True in one of `of` cases, if the history has this fault. It is counted then. */
-bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t of);
+/* Decides whether to inject a fault: returns true with probability 1/one_in if the fault
+ * is enabled, and then counts it in the statistics. */
+bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t one_in);
 struct membership_time joins_time(const struct machine *m);
-/* True if both run, and neither way between them is cut. */
+/* Returns true if both machines are running and neither direction between them is cut. */
 bool joins_reach(const struct machine *a, const struct machine *b);
-/* True if it runs, and its own list has it as a live node. */
+/* Returns true if the machine is running and its own roster lists it as a live node. */
 bool joins_is_node(const struct machine *m);
 /* Returns NULL if no machine has this key. */
 struct machine *joins_find(struct joins *w, const struct public_key *key);
-/* Call this after anything that may have changed the machine's list. */
+/* If the machine's roster has changed, checks it and recomputes the sets derived from it.
+ * Call after anything that may have changed the roster. */
 void joins_follow(struct machine *m);
-/* Write this list to the machine's disk, and start the machine again. */
+/* Completes a join: writes the roster to the machine's disk and restarts the machine. */
 void joins_enter(struct machine *m, const struct roster *roster);
 
 /* ---- admin_actions.c ---- */
 
-/* What a guest got over one connection. The payload is good until the next call. */
+/* What a non-member received over one connection. The payload is valid until the next
+ * joins_connect(). */
 struct joins_reply {
-    bool any;                    /* even a HELLO */
-    struct link_message message; /* type 0: none */
+    bool any;                    /* anything was received, even just a HELLO */
+    struct link_message message; /* first message after the handshake; type 0 if none */
 };
-/* Greet `to` under this key, and send LINK_JOIN if there is an application. */
+/* Connects to `to` from `host` and performs the handshake with `key`. Then sends
+ * `request` as a LINK_JOIN, unless it is NULL. */
 struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
-                               const char *host, const struct writer *application);
-/* What people do in one turn while there are faults. */
+                               const char *host, const struct writer *request);
+/* Performs the operator's random joins and removals for one tick of the fault phase. */
 void joins_people_turn(struct joins *w);
-/* Remove the nodes that will never be heard, as tallyctl status advises. */
+/* Removes the nodes that will never report again, as `tallyctl status` advises. */
 void joins_people_tidy(struct joins *w);
 
 /* ---- etcd_model.c ---- */
 
-/* One turn of the machine's member. Returns what the node reports. */
+/* Advances the machine's etcd member by one tick. Returns the report that the node sends
+ * to its peers. */
 struct node_report joins_etcd_turn(struct machine *m);
-/* True if a node reports voters that are out of date. The steward may then see no cause, and waits for ETCD_BOOTSTRAP_OUTAGE_MS. */
+/* Returns true if some node reports outdated information about etcd's voters. Then
+ * etcd_bootstrap_tick() may see no reason to act until ETCD_BOOTSTRAP_OUTAGE_MS has
+ * passed. */
 bool joins_etcd_misleads(const struct joins *w);
 
-/* ---- check.c: these end the history if a promise is broken ---- */
+/* ---- check.c: a failed check ends the simulation ---- */
 
 enum joins_cheat { CHEAT_NONE, CHEAT_COPY, CHEAT_FOREIGN, CHEAT_FORGED, CHEAT_STRANGER };
 
@@ -172,16 +188,18 @@ struct joins_try {
     const struct machine *from;
 };
 
-/* Before the machine saves this list. */
+/* Checks that `next` is a valid successor of the machine's roster. Call before saving
+ * it. */
 void joins_check_next(struct machine *m, const struct roster *next);
 void joins_check_roster(const struct machine *m);
 void joins_check_invitations(const struct machine *m);
-/* After the inviter has answered. */
-void joins_check_admission(const struct joins_try *try,
+/* Checks that the inviter's response to a join request is justified. */
+void joins_check_admission(const struct joins_try *attempt,
                            const struct join_response *admission);
-/* Before the machine begins an era. */
+/* Checks that the machine is entitled to start a new era. Call before it does so. */
 void joins_check_era(const struct machine *m);
-/* Returns NULL if all is as it has to be without faults, else what is not, and at which machine. */
+/* Returns NULL if the cluster has converged to a healthy state. Otherwise returns a
+ * description of a problem, and sets *number to the machine that has it. */
 const char *joins_unsettled(const struct joins *w, unsigned *number);
 
 #endif

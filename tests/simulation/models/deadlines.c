@@ -7,12 +7,12 @@
 #include "tests/simulation/models/notes.h"
 
 enum {
-    LONGEST_MS = 20 * 1000,
-    PATIENT_MS = 3000, /* many times what the simulated etcd takes without faults */
-    HARDLY_MS = 20,
-    TRIALS = 8,   /* moments */
-    TRIAL_MS = 4, /* between two of them: an answer of etcd takes longer */
-    SLACK_MS = 5, /* clocks of nodes count whole milliseconds */
+    MAX_TIMEOUT_MS = 20 * 1000,
+    LONG_TIMEOUT_MS = 3000, /* far longer than the simulated etcd takes without faults */
+    SHORT_TIMEOUT_MS = 20,
+    PROBES = 8,            /* number of probe rounds */
+    PROBE_INTERVAL_MS = 4, /* time between rounds; shorter than an etcd round trip */
+    SLACK_MS = 5,          /* allows for node clocks that count whole milliseconds */
 };
 
 void patience_draw(struct cluster *c, struct msg_request *request)
@@ -21,7 +21,7 @@ void patience_draw(struct cluster *c, struct msg_request *request)
         return;
     request->waits = true;
     request->wait_ms =
-        rng_chance(&c->wait, 1, 4) ? 0 : (uint32_t)rng_wide(&c->wait, 1, LONGEST_MS);
+        rng_chance(&c->wait, 1, 4) ? 0 : (uint32_t)rng_wide(&c->wait, 1, MAX_TIMEOUT_MS);
     request->late_fails = rng_chance(&c->wait, 1, 3);
     request->late_provisional = !request->late_fails && rng_chance(&c->wait, 1, 2);
 }
@@ -32,8 +32,9 @@ bool patience_late_fails(const struct member *m, const struct msg_request *reque
            (m->cluster->plan.late_fails && !request->late_provisional);
 }
 
-/* By a clock that is a tenth too slow. */
-static uint64_t most_ms(const struct member *m, const struct msg_request *request)
+/* Returns the longest time that the response may take, allowing for a node clock that
+ * runs 10% slow. */
+static uint64_t max_response_ms(const struct member *m, const struct msg_request *request)
 {
     const struct cluster_plan *plan = &m->cluster->plan;
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
@@ -45,36 +46,39 @@ static uint64_t most_ms(const struct member *m, const struct msg_request *reques
     return ms * 10 / 9 + SLACK_MS;
 }
 
-void patience_taken(const struct member *m, struct ask *ask)
+void patience_taken(const struct member *m, struct ask *pending)
 {
-    ask->taken_ms = m->cluster->now_ms;
-    ask->held_up_ms = m->held_up_ms;
-    ask->most_ms = most_ms(m, &ask->req);
+    pending->taken_ms = m->cluster->now_ms;
+    pending->held_up_ms = m->held_up_ms;
+    pending->most_ms = max_response_ms(m, &pending->req);
 }
 
-void patience_answered(const struct member *m, const struct ask *ask,
+void patience_answered(const struct member *m, const struct ask *pending,
                        const struct msg_response *response)
 {
-    uint64_t waited_ms = m->cluster->now_ms - ask->taken_ms,
-             held_up_ms = m->held_up_ms - ask->held_up_ms, most = most_ms(m, &ask->req);
+    uint64_t waited_ms = m->cluster->now_ms - pending->taken_ms,
+             held_up_ms = m->held_up_ms - pending->held_up_ms,
+             limit_ms = max_response_ms(m, &pending->req);
 
-    /* Its tally.conf may have an etcd since then, or none any longer. */
-    if (most < ask->most_ms)
-        most = ask->most_ms;
-    if (waited_ms > most + held_up_ms)
+    /* A reload may have added or removed etcd since the request arrived, so use the
+     * larger of the two limits. */
+    if (limit_ms < pending->most_ms)
+        limit_ms = pending->most_ms;
+    if (waited_ms > limit_ms + held_up_ms)
         broken("a caller who may wait %" PRIu64 " ms is answered after %" PRIu64
                " ms, of which the disk took %" PRIu64,
-               most, waited_ms, held_up_ms);
-    if (ask->patient && response->status != STATUS_FINAL)
+               limit_ms, waited_ms, held_up_ms);
+    if (pending->patient && response->status != STATUS_FINAL)
         broken("a caller who may wait %" PRIu32
                " ms hears %s, and etcd answers within a few",
-               ask->req.wait_ms, status_name(response->status));
+               pending->req.wait_ms, status_name(response->status));
 }
 
 void patience_begin(struct cluster *c, uint64_t in_ms)
 {
-    for (unsigned i = 0; i < TRIALS && c->plan.etcd; i++)
-        cluster_event(c, in_ms + UINT64_C(1) * i * TRIAL_MS, EVENT_TRIAL, 0, NULL);
+    for (unsigned i = 0; i < PROBES && c->plan.etcd; i++)
+        cluster_event(c, in_ms + UINT64_C(1) * i * PROBE_INTERVAL_MS, EVENT_TRIAL, 0,
+                      NULL);
 }
 
 void patience_try(struct cluster *c)
@@ -88,7 +92,7 @@ void patience_try(struct cluster *c)
             check_stuck(m) != NODE_GOES_ON)
             continue;
         if (c->plan.has[CLUSTER_impatient])
-            load_waiting(m, (uint32_t)rng_below(&c->wait, HARDLY_MS), false);
-        load_waiting(m, PATIENT_MS, true);
+            load_waiting(m, (uint32_t)rng_below(&c->wait, SHORT_TIMEOUT_MS), false);
+        load_waiting(m, LONG_TIMEOUT_MS, true);
     }
 }

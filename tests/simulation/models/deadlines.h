@@ -1,5 +1,7 @@
-/* tests/simulation/models/deadlines.h: callers who wait for FINAL numbers, each as long as he likes. Nobody waits longer than that, and
- * what the disk takes; and how long one of them waits changes nothing for the others. */
+/* tests/simulation/models/deadlines.h: Checks the timeouts of callers that wait for FINAL
+ * numbers. Each caller may choose its own timeout. No response may take longer than that
+ * plus the time lost to the disk, and one caller's timeout must not affect another
+ * caller. */
 #ifndef SIMULATION_MODELS_DEADLINES_H
 #define SIMULATION_MODELS_DEADLINES_H
 #include <stdbool.h>
@@ -7,18 +9,22 @@
 #include "common/request/msg.h"
 #include "tests/simulation/cluster/cluster.h"
 
-/* How long the caller waits, and what he wants to hear then. */
+/* Randomly sets the request's timeout, and what it asks to get if that expires. */
 void patience_draw(struct cluster *c, struct msg_request *request);
-/* True if he hears UNKNOWN rather than a PROVISIONAL number. */
+/* Returns true if the request gets UNKNOWN on timeout, rather than a PROVISIONAL
+ * number. */
 bool patience_late_fails(const struct member *m, const struct msg_request *request);
 
-/* The process takes his question; and answers it. */
-void patience_taken(const struct member *m, struct ask *ask);
-void patience_answered(const struct member *m, const struct ask *ask,
+/* Record when the state process accepts a request, and check that its response arrives in
+ * time. */
+void patience_taken(const struct member *m, struct ask *pending);
+void patience_answered(const struct member *m, const struct ask *pending,
                        const struct msg_response *response);
 
-/* No more faults, and all nodes are equal: callers who hardly wait ask beside others who do, who all have to hear FINAL numbers.
- * EVENT_TRIAL is one moment of that. */
+/* Probes a cluster that has converged after the fault phase: callers with long timeouts
+ * must all get FINAL numbers, even alongside callers with very short ones.
+ * sim_deadlines_schedule_probes() schedules several EVENT_TRIALs, and
+ * sim_deadlines_probe() handles one. */
 void patience_begin(struct cluster *c, uint64_t in_ms);
 void patience_try(struct cluster *c);
 

@@ -12,41 +12,43 @@
 #include "tests/simulation/models/votes.h"
 #include "tests/simulation/trace.h"
 
-/* What one note gives: the numbers above last - amount, up to last. */
-struct given {
+/* The range of numbers, first to last inclusive, that one assignment record issues. */
+struct range {
     int64_t first, last;
     struct position until;
-    const struct archived *block; /* with the note */
-    uint32_t name;                /* of the cluster in etcd */
+    const struct archived *block; /* block that contains the assignment */
+    uint32_t cluster_name;        /* the cluster's name in etcd */
     uint32_t serial;
 };
 
 struct numbers {
     struct cluster *cluster;
-    struct given *given[ARCHIVE_COUNTERS]; /* in their order */
-    size_t count[ARCHIVE_COUNTERS], size[ARCHIVE_COUNTERS];
-    struct given *forgotten; /* which others have given anew */
-    uint32_t *forgotten_of;  /* their counters */
-    size_t forgotten_count, forgotten_size;
-    struct idmap said; /* who has heard which number */
-    struct idmap
-        heard; /* and which a request that may reach several nodes got: its serial, and where it stands */
+    struct range *ranges[ARCHIVE_COUNTERS]; /* per counter, sorted by number */
+    size_t count[ARCHIVE_COUNTERS], capacity[ARCHIVE_COUNTERS];
+    struct range *forgotten;     /* lost ranges whose numbers were issued again */
+    uint32_t *forgotten_counter; /* the counter of each range in `forgotten` */
+    size_t forgotten_count, forgotten_capacity;
+    struct idmap recipients;   /* maps each returned number to the request that got it */
+    struct idmap shared_index; /* maps a shared request's id to an index in `shared` */
     struct shared_number {
         int64_t number;
-        size_t counts; /* in the archive when it was said */
-        /* In etcd, of the clusters that gave it, and whose node said it. */
-        uint32_t given, name;
+        size_t counts; /* total counts in the archive when the number was returned */
+        /* Names in etcd of the cluster that assigned the number, and of the cluster whose
+         * node returned it. */
+        uint32_t assigned_in, returned_in;
     } * shared;
-    size_t shared_count, shared_size;
-    struct idmap taken_back; /* how often a request's count was */
+    size_t shared_count, shared_capacity;
+    /* maps a request id to how many of its counts were undone */
+    struct idmap undone;
     uint32_t serial;
-    uint64_t epoch; /* the newest that gave a number */
-    bool left_out
-        [NODES_MAX]; /* an epoch began while the node was missing in another one's tally.conf */
+    uint64_t epoch; /* latest epoch with an assignment */
+    /* True for a node that was missing from another node's tally.conf when an epoch
+     * began. */
+    bool unlisted[NODES_MAX];
 };
 
-static void on_note(void *arg, const struct archived *block, uint32_t counter,
-                    const struct op *op);
+static void on_assignment(void *arg, const struct archived *block, uint32_t counter,
+                          const struct op *op);
 
 struct numbers *numbers_new(struct cluster *c)
 {
@@ -58,7 +60,7 @@ struct numbers *numbers_new(struct cluster *c)
     if (n == NULL)
         abort();
     n->cluster = c;
-    archive_on_note(c->archive, on_note, n);
+    archive_on_note(c->archive, on_assignment, n);
     return n;
 }
 
@@ -67,26 +69,26 @@ void numbers_free(struct numbers *n)
     if (n == NULL)
         return;
     for (size_t i = 0; i < ARCHIVE_COUNTERS; i++)
-        free(n->given[i]);
-    idmap_clear(&n->said);
-    idmap_clear(&n->heard);
-    idmap_clear(&n->taken_back);
+        free(n->ranges[i]);
+    idmap_clear(&n->recipients);
+    idmap_clear(&n->shared_index);
+    idmap_clear(&n->undone);
     free(n->shared);
     free(n->forgotten);
-    free(n->forgotten_of);
+    free(n->forgotten_counter);
     free(n);
 }
 
-/* ---- what is said ---- */
+/* ---- assignments and responses ---- */
 
-static size_t place_of(const struct numbers *n, uint32_t counter, int64_t number)
+static size_t lower_bound(const struct numbers *n, uint32_t counter, int64_t number)
 {
     size_t low = 0, high = n->count[counter];
 
     while (low < high) {
         size_t middle = (low + high) / 2;
 
-        if (n->given[counter][middle].last < number)
+        if (n->ranges[counter][middle].last < number)
             low = middle + 1;
         else
             high = middle;
@@ -94,66 +96,74 @@ static size_t place_of(const struct numbers *n, uint32_t counter, int64_t number
     return low;
 }
 
-/* A disk that is an old copy may note the very same again. */
-static bool is_same(const struct given *a, const struct given *b)
+/* Returns true for identical assignments. A node restored from an old backup may log the
+ * same one again. */
+static bool is_same(const struct range *a, const struct range *b)
 {
     return a->first == b->first && a->last == b->last &&
            id_equal(&a->until.stream, &b->until.stream) &&
            a->until.number == b->until.number;
 }
 
-static bool holds(const struct member *m, const struct given *given)
+static bool holds_range(const struct member *m, const struct range *range)
 {
-    return held_has(m->cluster->archive, &m->ledger.held, given->block);
+    return held_has(m->cluster->archive, &m->ledger.held, range->block);
 }
 
-/* Before an epoch begins because etcd has lost the last one, a node waits for all that are in its tally.conf. It waits for no other,
- * and takes no blocks of it, nor does it wait for both of a machine and its clone, which have one key. So it may not have heard what
- * such a node has said. */
-static bool is_unheard(const struct numbers *n, const struct given *given)
+/* Returns true if the acting node may legitimately be unaware of this range. Before
+ * starting an epoch after etcd lost its data, a node waits for all peers in its
+ * tally.conf. It neither waits for unlisted nodes nor accepts their blocks, and it waits
+ * for only one of a machine and its clone, because they share a key. */
+static bool may_be_unaware(const struct numbers *n, const struct range *range)
 {
     const struct cluster *c = n->cluster;
-    unsigned maker = archive_stream(c->archive, given->block->stream)->node;
+    unsigned writer = archive_stream(c->archive, range->block->stream)->node;
 
     return sim_etcd_was_lost(n->cluster->etcd) && c->acting != NULL &&
-           (n->left_out[maker] || (!holds(c->acting, given) &&
-                                   (c->copied[maker] || !c->acting->listed[maker])));
+           (n->unlisted[writer] || (!holds_range(c->acting, range) &&
+                                    (c->copied[writer] || !c->acting->listed[writer])));
 }
 
-/* True if the node holds the note. One that only a clone has left over goes on in a cluster of its own, which has another name
- * in etcd. */
-static bool knows(const struct member *m, const struct given *given, uint32_t name)
+/* Returns true if `m` holds the range's assignment, and either the assignment or `m`
+ * belongs to the cluster `cluster_name`. A node left with only a clone may continue as a
+ * separate cluster, under another name in etcd. */
+static bool knows_range(const struct member *m, const struct range *range,
+                        uint32_t cluster_name)
 {
-    return holds(m, given) &&
-           (given->name == name ||
-            (member_runs(m) && (uint32_t)core_epoch(node_core(m->process)) == name));
+    return holds_range(m, range) &&
+           (range->cluster_name == cluster_name ||
+            (member_runs(m) &&
+             (uint32_t)core_epoch(node_core(m->process)) == cluster_name));
 }
 
-/* A clone has its machine's key. Once its disk is lost, too, it may begin a cluster with the others as if it were the machine, which goes
- * on in the old one. */
-static bool is_of_original(const struct cluster *c, const struct given *given,
-                           uint32_t name)
+/* Returns true if the range was assigned in another cluster by a node that has a clone. A
+ * clone that loses its disk may use the shared key to found a new cluster with the other
+ * nodes, while the original machine continues in the old one. */
+static bool is_from_cloned_node(const struct cluster *c, const struct range *range,
+                                uint32_t cluster_name)
 {
-    return given->name != name &&
-           c->copied[archive_stream(c->archive, given->block->stream)->node];
+    return range->cluster_name != cluster_name &&
+           c->copied[archive_stream(c->archive, range->block->stream)->node];
 }
 
-/* True if nobody can know of the note: etcd was lost, and every disk with its block. If all disks were lost, the cluster
- * has begun anew, under another name in etcd. */
-static bool is_forgotten(const struct numbers *n, const struct given *given,
-                         uint32_t name)
+/* Returns true if the range's numbers may be issued again because no node can know of its
+ * assignment: etcd and every disk with that block were lost. If all disks were lost, the
+ * cluster has restarted under another name in etcd, and etcd need not be lost. */
+static bool is_forgotten(const struct numbers *n, const struct range *range,
+                         uint32_t cluster_name)
 {
     const struct cluster *c = n->cluster;
 
-    if (is_unheard(n, given) || is_of_original(c, given, name))
+    if (may_be_unaware(n, range) || is_from_cloned_node(c, range, cluster_name))
         return true;
     for (size_t i = 0; i < MEMBERS_MAX; i++)
-        if (c->member[i] != NULL && knows(c->member[i], given, name))
+        if (c->member[i] != NULL && knows_range(c->member[i], range, cluster_name))
             return false;
-    return sim_etcd_was_lost(n->cluster->etcd) || given->name != name;
+    return sim_etcd_was_lost(n->cluster->etcd) || range->cluster_name != cluster_name;
 }
 
-/* Then two lives of a node may hold a count, and neither knows what the other does with it. */
+/* Returns true if any node was cloned, restored or wiped. Two incarnations of a node may
+ * then hold the same count, each unaware of what the other does with it. */
 static bool is_any_copied(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
@@ -162,69 +172,76 @@ static bool is_any_copied(const struct cluster *c)
     return false;
 }
 
-/* One count of a request always stays. */
-static void check_taken_back(struct numbers *n, const struct op *op)
+/* Checks an OP_REPEATED, which undoes a duplicate count: at least one count of each
+ * request must remain. */
+static void check_undo(struct numbers *n, const struct op *op)
 {
     const struct archive *a = n->cluster->archive;
-    int64_t times = idmap_get(&n->taken_back, &op->id) + 1, counts = 0;
+    int64_t times = idmap_get(&n->undone, &op->id) + 1, counts = 0;
 
     if (op->value == 0 || is_any_copied(n->cluster))
         return;
-    times += times == 0; /* There was none before. */
+    times += times == 0; /* idmap_get() returns -1 for the first undo. */
     for (int64_t i = archive_counted(a, &op->id); i >= 0;
          i = archive_count_at(a, i)->before)
         counts++;
     if (times >= counts)
         broken("a request that counted %" PRId64 " times is taken back %" PRId64 " times",
                counts, times);
-    idmap_set(&n->taken_back, &op->id, (uint64_t)times);
+    idmap_set(&n->undone, &op->id, (uint64_t)times);
 }
 
-/* Who heard one of its numbers may ask for it again. */
-static void forget(struct numbers *n, uint32_t counter, size_t at)
+/* Moves a range to the forgotten list. It is kept because a caller that got one of its
+ * numbers may still retry. */
+static void forget_range(struct numbers *n, uint32_t counter, size_t at)
 {
-    struct given *list = n->given[counter];
+    struct range *list = n->ranges[counter];
 
-    if (n->forgotten_count == n->forgotten_size) {
-        n->forgotten_size = 2 * n->forgotten_size + 64;
-        n->forgotten = realloc(n->forgotten, n->forgotten_size * sizeof *n->forgotten);
-        n->forgotten_of =
-            realloc(n->forgotten_of, n->forgotten_size * sizeof *n->forgotten_of);
-        if (n->forgotten == NULL || n->forgotten_of == NULL)
+    if (n->forgotten_count == n->forgotten_capacity) {
+        n->forgotten_capacity = 2 * n->forgotten_capacity + 64;
+        n->forgotten =
+            realloc(n->forgotten, n->forgotten_capacity * sizeof *n->forgotten);
+        n->forgotten_counter = realloc(
+            n->forgotten_counter, n->forgotten_capacity * sizeof *n->forgotten_counter);
+        if (n->forgotten == NULL || n->forgotten_counter == NULL)
             abort();
     }
-    n->forgotten_of[n->forgotten_count] = counter;
+    n->forgotten_counter[n->forgotten_count] = counter;
     n->forgotten[n->forgotten_count++] = list[at];
     memmove(&list[at], &list[at + 1], (--n->count[counter] - at) * sizeof *list);
 }
 
-/* The note that gives the number, or gave it; NULL: none does. */
-static const struct given *note_of(const struct numbers *n, uint32_t counter,
-                                   int64_t number)
+/* Returns the current or forgotten range that contains the number, or NULL if there is
+ * none. */
+static const struct range *find_range(const struct numbers *n, uint32_t counter,
+                                      int64_t number)
 {
-    size_t at = place_of(n, counter, number);
+    size_t at = lower_bound(n, counter, number);
 
-    if (at < n->count[counter] && n->given[counter][at].first <= number)
-        return &n->given[counter][at];
+    if (at < n->count[counter] && n->ranges[counter][at].first <= number)
+        return &n->ranges[counter][at];
     for (size_t i = n->forgotten_count; i-- > 0;)
-        if (n->forgotten_of[i] == counter && n->forgotten[i].first <= number &&
+        if (n->forgotten_counter[i] == counter && n->forgotten[i].first <= number &&
             number <= n->forgotten[i].last)
             return &n->forgotten[i];
     return NULL;
 }
 
-/* True if the number was given anew: then an answer does not tell by which note. */
-static bool is_given_twice(const struct numbers *n, uint32_t counter, int64_t number)
+/* Returns true if the number was issued again after its assignment was lost. A response
+ * with that number could then stem from either assignment. */
+static bool was_reissued(const struct numbers *n, uint32_t counter, int64_t number)
 {
     for (size_t i = 0; i < n->forgotten_count; i++)
-        if (n->forgotten_of[i] == counter && n->forgotten[i].first <= number &&
+        if (n->forgotten_counter[i] == counter && n->forgotten[i].first <= number &&
             number <= n->forgotten[i].last)
             return true;
     return false;
 }
 
-/* A node that is taken out must not go on counting, say the pages. Here it does. */
-static void look_for_left_out(struct numbers *n, uint64_t epoch)
+/* At the start of an epoch, records the nodes that are missing from another node's
+ * tally.conf. Operators must stop such a node, but in the simulation it keeps
+ * counting. */
+static void record_unlisted_nodes(struct numbers *n, uint64_t epoch)
 {
     const struct cluster *c = n->cluster;
 
@@ -234,53 +251,60 @@ static void look_for_left_out(struct numbers *n, uint64_t epoch)
     for (unsigned i = 0; i < MEMBERS_MAX; i++)
         for (unsigned j = 0; j < c->plan.nodes && c->member[i] != NULL; j++)
             if (j != c->member[i]->node && !c->member[i]->listed[j])
-                n->left_out[j] = true;
+                n->unlisted[j] = true;
 }
 
-/* No other note gives its numbers. */
-static void on_note(void *arg, const struct archived *block, uint32_t counter,
-                    const struct op *op)
+/* Handles an OP_NUMBERED or OP_REPEATED that has become durable. Checks that a new
+ * assignment overlaps no other, and records its range. */
+static void on_assignment(void *arg, const struct archived *block, uint32_t counter,
+                          const struct op *op)
 {
     struct numbers *n = arg;
-    struct given *list = n->given[counter], new;
-    struct assignment note;
+    struct range *list = n->ranges[counter], new;
+    struct assignment assignment;
     size_t at;
 
     if (op->kind == OP_REPEATED) {
-        check_taken_back(n, op);
+        check_undo(n, op);
         return;
     }
-    if (assignment_read(&op->id, op->value, op->text, op->text_len, &note) != ERR_OK)
+    if (assignment_read(&op->id, op->value, op->text, op->text_len, &assignment) !=
+        ERR_OK)
         broken("a note is written that cannot be read");
-    trace(TRACE_NUMBERED, (uint64_t)note.amount, (uint64_t)note.last);
-    look_for_left_out(n, op->epoch);
-    if (note.amount <= 0)
-        return; /* A claim of nothing. */
-    new = (struct given){note.last - note.amount + 1, note.last,  note.until, block,
-                         (uint32_t)op->epoch,         ++n->serial};
-    at = place_of(n, counter, new.first);
+    trace(TRACE_NUMBERED, (uint64_t)assignment.amount, (uint64_t)assignment.last);
+    record_unlisted_nodes(n, op->epoch);
+    if (assignment.amount <= 0)
+        return; /* The claim issued no numbers. */
+    new = (struct range){assignment.last - assignment.amount + 1,
+                         assignment.last,
+                         assignment.until,
+                         block,
+                         (uint32_t)op->epoch,
+                         ++n->serial};
+    at = lower_bound(n, counter, new.first);
     if (at < n->count[counter] && is_same(&list[at], &new))
         return;
     while (at < n->count[counter] && list[at].first <= new.last &&
-           is_forgotten(n, &list[at], new.name))
-        forget(n, counter, at);
+           is_forgotten(n, &list[at], new.cluster_name))
+        forget_range(n, counter, at);
     if (at < n->count[counter] && list[at].first <= new.last)
         broken("numbers %" PRId64 " to %" PRId64 " of counter %u are given, and %" PRId64
                " to %" PRId64 " were before",
                new.first, new.last, counter, list[at].first, list[at].last);
-    if (n->count[counter] == n->size[counter]) {
-        n->size[counter] = 2 * n->size[counter] + 64;
-        list = realloc(list, n->size[counter] * sizeof *list);
+    if (n->count[counter] == n->capacity[counter]) {
+        n->capacity[counter] = 2 * n->capacity[counter] + 64;
+        list = realloc(list, n->capacity[counter] * sizeof *list);
         if (list == NULL)
             abort();
-        n->given[counter] = list;
+        n->ranges[counter] = list;
     }
     memmove(&list[at + 1], &list[at], (n->count[counter]++ - at) * sizeof *list);
     list[at] = new;
-    n->cluster->figures->numbers += (uint64_t)note.amount;
+    n->cluster->figures->numbers += (uint64_t)assignment.amount;
 }
 
-/* True if etcd may have forgotten the request, and this node has not read a block that counts it. */
+/* Returns true if `m` may legitimately treat the request as new: etcd may have lost its
+ * id, and `m` has not read another node's block that counts it. */
 static bool may_be_new(const struct numbers *n, const struct member *m,
                        const struct msg_request *request)
 {
@@ -301,91 +325,97 @@ static bool may_be_new(const struct numbers *n, const struct member *m,
     return true;
 }
 
-/* Wherever it is asked, it was counted once. */
+/* Checks that a shared request gets the same number from every node that it reaches. */
 static void check_shared(struct numbers *n, const struct member *m,
                          const struct msg_request *request, int64_t number,
-                         uint32_t given, uint32_t name)
+                         uint32_t assigned_in, uint32_t returned_in)
 {
     const struct cluster *c = n->cluster;
-    int64_t at = idmap_get(&n->heard, &request->id);
+    int64_t at = idmap_get(&n->shared_index, &request->id);
     size_t counts = archive_counts(c->archive) + archive_ballots(c->archive)->count;
 
     if (at >= 0) {
         const struct shared_number *before = &n->shared[at];
 
-        /* A node tells etcd only of what it remembers. Nodes that do not have each other in their configurations, or have lost all
-         * disks, are clusters of their own. */
+        /* Two cases are exempt. A node reports to etcd only the request ids that it still
+         * remembers. And nodes that do not list each other, or that have lost all disks,
+         * form separate clusters. */
         if (before->number != number && !may_be_new(n, m, request) &&
-            before->name == name && before->given == given &&
+            before->returned_in == returned_in && before->assigned_in == assigned_in &&
             counts - before->counts < c->plan.requests)
             broken("a request that reached several nodes got number %" PRId64
                    ", and before %" PRId64,
                    number, before->number);
         return;
     }
-    if (n->shared_count == n->shared_size) {
-        n->shared_size = 2 * n->shared_size + 64;
-        n->shared = realloc(n->shared, n->shared_size * sizeof *n->shared);
+    if (n->shared_count == n->shared_capacity) {
+        n->shared_capacity = 2 * n->shared_capacity + 64;
+        n->shared = realloc(n->shared, n->shared_capacity * sizeof *n->shared);
         if (n->shared == NULL)
             abort();
     }
-    idmap_set(&n->heard, &request->id, n->shared_count);
-    n->shared[n->shared_count++] = (struct shared_number){number, counts, given, name};
+    idmap_set(&n->shared_index, &request->id, n->shared_count);
+    n->shared[n->shared_count++] =
+        (struct shared_number){number, counts, assigned_in, returned_in};
 }
 
 void numbers_said(const struct member *m, uint32_t counter,
                   const struct msg_request *request, int64_t number)
 {
     struct numbers *n = m->cluster->numbers;
-    const uint32_t name = (uint32_t)core_epoch(node_core(m->process));
-    const struct given *note = note_of(n, counter, number);
+    const uint32_t cluster_name = (uint32_t)core_epoch(node_core(m->process));
+    const struct range *range = find_range(n, counter, number);
     struct id key = {{0}};
-    uint64_t who;
-    int64_t heard;
+    uint64_t requester;
+    int64_t earlier;
 
     if (request->shared)
-        check_shared(n, m, request, number, note != NULL ? note->name : name, name);
-    /* The node that counted it first may never note that: etcd tells. */
-    if (note == NULL && request->shared)
+        check_shared(n, m, request, number,
+                     range != NULL ? range->cluster_name : cluster_name, cluster_name);
+    /* A shared request can get its number from etcd even if the node that counted it
+     * first never logs the assignment. */
+    if (range == NULL && request->shared)
         return;
-    if (note == NULL)
+    if (range == NULL)
         broken("number %" PRId64
                " of counter %u is said to be FINAL, and no note says so",
                number, counter);
-    if (is_given_twice(n, counter, number))
+    if (was_reissued(n, counter, number))
         return;
     memcpy(key.byte, &number, sizeof number);
-    memcpy(key.byte + sizeof number, &note->serial, sizeof(uint32_t));
+    memcpy(key.byte + sizeof number, &range->serial, sizeof(uint32_t));
     key.byte[ID_BYTES - 1] = (uint8_t)(counter + 1);
-    memcpy(&who, request->id.byte, sizeof who);
-    who >>= 2;
-    heard = idmap_get(&n->said, &key);
-    if (heard >= 0 && (uint64_t)heard != who)
+    memcpy(&requester, request->id.byte, sizeof requester);
+    requester >>= 2;
+    earlier = idmap_get(&n->recipients, &key);
+    if (earlier >= 0 && (uint64_t)earlier != requester)
         broken("number %" PRId64 " of counter %u is said to two callers", number,
                counter);
-    idmap_set(&n->said, &key, who);
+    idmap_set(&n->recipients, &key, requester);
 }
 
 void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
                    const struct msg_response *response)
 {
     struct numbers *n = m->cluster->numbers;
-    const uint32_t name = (uint32_t)core_epoch(node_core(m->process));
-    const uint64_t who = ((uint64_t)person + 1) << 8;
+    const uint32_t cluster_name = (uint32_t)core_epoch(node_core(m->process));
+    const uint64_t requester = ((uint64_t)person + 1) << 8;
     struct msg_request request = {.verb = VERB_COUNT, .shared = true};
 
-    memcpy(request.id.byte, &who, sizeof who);
-    /* A node that has not heard yet that the vote is forgotten may count him again. */
+    memcpy(request.id.byte, &requester, sizeof requester);
+    /* Once the vote is forgotten, a node that has not yet learned of that may count the
+     * voter again. */
     if (ballots_forgotten(archive_ballots(m->cluster->archive), m->cluster->archive,
                           NULL))
         return;
     if (response->repeat)
-        check_shared(n, m, &request, response->number, name, name);
+        check_shared(n, m, &request, response->number, cluster_name, cluster_name);
     else
         numbers_said(m, counter, &request, response->number);
 }
 
-/* True if a node holds less than others for good: people have to help, and until then no epoch can begin. */
+/* A stuck node permanently lacks blocks that others hold, and no epoch can start until an
+ * operator repairs it. */
 bool numbers_may_lack(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
@@ -399,12 +429,12 @@ bool numbers_complete(const struct cluster *c)
     if (c->numbers == NULL || numbers_may_lack(c))
         return true;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
-        struct core_stats figures;
+        struct core_stats stats;
 
         if (!member_runs(c->member[i]))
             return false;
-        core_stats(node_core(c->member[i]->process), &figures);
-        if (figures.unnumbered > 0 || figures.giver != GIVER_ETCD)
+        core_stats(node_core(c->member[i]->process), &stats);
+        if (stats.unnumbered > 0 || stats.giver != GIVER_ETCD)
             return false;
     }
     return true;

@@ -1,4 +1,5 @@
-/* tests/simulation/models/final_numbers.h: what may be said of the numbers that etcd (etcd_faults.h) gives: none is given twice. */
+/* tests/simulation/models/final_numbers.h: Checks the FINAL numbers that a cluster gets
+ * from etcd (etcd_faults.h): no number may be issued twice. */
 #ifndef SIMULATION_MODELS_FINAL_NUMBERS_H
 #define SIMULATION_MODELS_FINAL_NUMBERS_H
 #include <stdbool.h>
@@ -11,19 +12,22 @@ struct member;
 struct store;
 struct numbers;
 
-/* NULL: the history has no etcd. */
+/* Returns NULL if the history has no etcd. */
 struct numbers *numbers_new(struct cluster *c);
 void numbers_free(struct numbers *n);
 
-/* The node says a FINAL number in a cluster: a durable note gives it, and nobody else has heard it. */
+/* Checks a FINAL number that a node returns to a caller: a durable assignment must cover
+ * it, and no other caller may have received it. */
 void numbers_said(const struct member *m, uint32_t counter,
                   const struct msg_request *request, int64_t number);
-/* The same for a voter, who may have been counted before, for another counter. */
+/* Checks the FINAL number returned to a voter, who may already have been counted for a
+ * different counter. */
 void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
                    const struct msg_response *response);
-/* True if a node waits for people. Then the others may wait for it, and give no FINAL number. */
+/* Returns true if some node is stuck until an operator intervenes. The other nodes may
+ * then be waiting for it, and issue no FINAL numbers. */
 bool numbers_may_lack(const struct cluster *c);
-/* True if every durable count that can have a number has it. */
+/* Returns true if every durable count that can get a FINAL number has one. */
 bool numbers_complete(const struct cluster *c);
 
 #endif

@@ -6,7 +6,8 @@
 #include "tests/simulation/cluster/standalone.h"
 #include "tests/simulation/trace.h"
 
-/* Few of them, so that nodes often mean the same. */
+/* Returns a random word from a short list, so that nodes often use the same key or
+ * value. */
 static struct msg_text draw_word(struct rng *rng)
 {
     static const char *const words[] = {"a", "b", "c", "ab", "long-one"};
@@ -15,13 +16,12 @@ static struct msg_text draw_word(struct rng *rng)
     return (struct msg_text){word, (uint8_t)strlen(word)};
 }
 
-static bool offers(const struct verb_spec *verb, enum verb_option option)
+static bool accepts(const struct verb_spec *verb, enum verb_option option)
 {
     return verb_accepts(verb, VERB_ANYWHERE, option);
 }
 
-static struct msg_request draw_question(const struct component *component,
-                                        struct rng *rng)
+static struct msg_request draw_request(const struct component *component, struct rng *rng)
 {
     const struct msg_text name = draw_word(rng);
     const struct verb_spec *verb;
@@ -36,15 +36,15 @@ static struct msg_request draw_question(const struct component *component,
     rng_bytes(rng, &request.id, sizeof request.id);
     if (verb->has_value)
         request.text = draw_word(rng);
-    if (offers(verb, VERB_OPTION_OF))
+    if (accepts(verb, VERB_OPTION_OF))
         request.of = draw_word(rng);
-    if (offers(verb, VERB_OPTION_BY))
+    if (accepts(verb, VERB_OPTION_BY))
         request.amount = (int32_t)rng_wide(rng, 1, 5);
-    if (offers(verb, VERB_OPTION_MAX))
+    if (accepts(verb, VERB_OPTION_MAX))
         request.max = (int64_t)rng_wide(rng, 1, 100);
-    if (offers(verb, VERB_OPTION_FOR) && rng_chance(rng, 1, 2))
+    if (accepts(verb, VERB_OPTION_FOR) && rng_chance(rng, 1, 2))
         request.for_ms = rng_wide(rng, 1000, UINT64_C(60) * 1000);
-    request.compares = offers(verb, VERB_OPTION_IF) && rng_chance(rng, 1, 2);
+    request.compares = accepts(verb, VERB_OPTION_IF) && rng_chance(rng, 1, 2);
     if (request.compares)
         request.old = draw_word(rng);
     return request;
@@ -65,10 +65,11 @@ void sim_further_answered(struct member *m, const struct msg_request *request,
     m->cluster->figures->further += status_has_number(response->status);
 }
 
-static void call(struct cluster *c, const struct component *component, struct rng *rng)
+static void call_component(struct cluster *c, const struct component *component,
+                           struct rng *rng)
 {
     struct member *m = c->member[rng_below(rng, c->plan.nodes)];
-    const struct msg_request request = draw_question(component, rng);
+    const struct msg_request request = draw_request(component, rng);
     struct msg_response response;
 
     if (m->node == c->plan.witness || alone_is_unknown(m))
@@ -87,5 +88,5 @@ void sim_further_call(struct cluster *c, struct rng *rng)
 {
     for (unsigned i = 1; i < COMPONENT_END; i++)
         if (sim_further_component((uint8_t)i) && components[i]->verbs[0] != NULL)
-            call(c, components[i], rng);
+            call_component(c, components[i], rng);
 }

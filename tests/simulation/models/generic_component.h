@@ -1,18 +1,22 @@
-/* tests/simulation/models/generic_component.h: callers for components that have no model in the simulator, in histories of `sim --notes`. They ask
- * each verb of such a component, with the options that its row offers. What is checked of all state then holds for it, too: a node's
- * state is what its blocks say, after crashes and checkpoints and in whichever order they came. */
+/* tests/simulation/models/generic_component.h: Generates requests, in `sim --notes`, for
+ * components that have no model of their own in the simulator. It uses each of a
+ * component's verbs, with the options that its verb_spec accepts. The general checks then
+ * cover that component too: a node's state must follow from its blocks, across crashes
+ * and checkpoints, in whatever order the blocks arrived. */
 #ifndef SIMULATION_MODELS_GENERIC_COMPONENT_H
 #define SIMULATION_MODELS_GENERIC_COMPONENT_H
 #include "tests/simulation/cluster/cluster.h"
 
-/* True if the simulator has no model of the component with this number, or of the one with this verb. */
+/* Return true if the component with this number, or with this verb, has no model of its
+ * own in the simulator. */
 static inline bool sim_further_component(uint8_t number)
 {
     return number > COMPONENT_NOTES;
 }
 bool sim_further_verb(uint8_t verb);
 
-/* Somebody asks each of them something. Without such a component it draws no number. */
+/* Sends one random request to each component without a model. Consumes no random numbers
+ * if there is no such component. */
 void sim_further_call(struct cluster *c, struct rng *rng);
 void sim_further_answered(struct member *m, const struct msg_request *request,
                           const struct msg_response *response);

@@ -11,54 +11,58 @@
 #include "tests/simulation/trace.h"
 
 enum {
-    LIMITS = 2, /* "trunk", and "trunk" of a customer */
+    LIMITS = 2, /* "trunk", and "trunk" with of=customer */
     CALLS_MAX = 4096,
-    TURN_MS = 200,
+    TICK_MS = 200,
     QUOTA_MS = 20 * 1000,
-    /* A node notices silence after 5 s, and its messages may be on their way for some more. */
+    /* Time after which a dead node's slots must be free. Beyond the lease TTL, it allows
+     * 5 s to detect the silence, and more for messages still in flight. */
     SILENT_MS = LEASE_TTL_MS + 20 * 1000,
-    FREED_MS = 60 * 1000, /* after the last fault */
-    MORE = 3,             /* callers beyond the places, in the last check */
+    FREED_MS = 60 * 1000, /* time limit for freeing all slots after the faults */
+    EXCESS_CALLERS = 3,   /* callers in excess of the slots, in the final check */
 };
 
 enum quota { SMALL, ENDLESS, TIMED, QUOTAS };
 
-/* A call, or a count of a quota. Its questions have its index as their number. */
+/* A call that needs a slot, or one count against a quota. Its requests carry its array
+ * index as their correlation_id. */
 struct call {
     struct id id;
-    unsigned node, limit; /* limit: or enum quota */
-    int32_t amount;       /* 0: it wants a place */
-    enum { ASKS, HAS, FREES, OVER } state;
-    bool final, again;    /* again: it has a place, and asks for that once more */
-    struct archived *put; /* the block with its last entry */
-    uint64_t ends_ms, keep_ms;
+    unsigned node, limit; /* `limit` is a limit's index, or an enum quota for a count */
+    int32_t amount;       /* amount to count; 0 for a call that needs a slot */
+    enum { ACQUIRING, HOLDING, RELEASING, ENDED } state;
+    /* reacquiring: the call holds a slot and has requested it again */
+    bool final, reacquiring;
+    struct archived *put; /* block with the call's latest OP_PUT */
+    uint64_t ends_ms, renew_ms;
 };
 
-/* What a quota without an end must have, at least and at most. */
+/* Bounds on the total of a quota that never expires, and the sum of its FINAL counts. */
 struct bounds {
-    int64_t least, most, final;
+    int64_t lower, upper, final;
 };
 
-enum stage { GOES_ON, EMPTIES, CROWDS, LEAVES, THROUGH };
+enum stage { RUNNING, DRAINING, OVERLOADED, HANGING_UP, DONE };
 
 struct sim_limits {
     struct cluster *cluster;
     struct rng rng;
     int64_t max, quota_max;
-    uint64_t call_ms; /* how long a call lasts, about */
+    uint64_t call_ms; /* typical duration of a call */
     struct call call[CALLS_MAX];
-    size_t calls, crowd; /* crowd: the first call of the last check */
+    size_t calls, first_overload; /* calls so far; first call of the final check */
     struct bounds bounds[QUOTAS];
-    uint64_t runs_ms[NODES_MAX], down_ms[NODES_MAX],
-        run[NODES_MAX]; /* since when it runs without a pause, or does not run */
+    /* Per node: since when it has been responsive, since when it has been down, and the
+     * id of the process run that was last seen. */
+    uint64_t up_since_ms[NODES_MAX], down_since_ms[NODES_MAX], run[NODES_MAX];
     enum stage stage;
     uint64_t stage_ms;
 };
 
-/* ---- questions ---- */
+/* ---- requests ---- */
 
-static struct msg_request question(const struct sim_limits *l, enum verb verb,
-                                   unsigned limit)
+static struct msg_request make_request(const struct sim_limits *l, enum verb verb,
+                                       unsigned limit)
 {
     static const char *const keys[QUOTAS] = {"small", "endless", "timed"};
     const bool counts = verb == VERB_COUNT || verb == VERB_GET;
@@ -76,10 +80,11 @@ static struct msg_request question(const struct sim_limits *l, enum verb verb,
     return request;
 }
 
-static void ask(struct sim_limits *l, const struct call *call, enum verb verb, bool all)
+static void send_request(struct sim_limits *l, const struct call *call, enum verb verb,
+                         bool all)
 {
     struct member *m = l->cluster->member[call->node];
-    struct msg_request request = question(l, verb, call->limit);
+    struct msg_request request = make_request(l, verb, call->limit);
 
     request.id = call->id;
     request.correlation_id = (uint64_t)(call - l->call);
@@ -90,21 +95,21 @@ static void ask(struct sim_limits *l, const struct call *call, enum verb verb, b
     load_ask(m, &request);
 }
 
-static void ask_for_place(struct sim_limits *l, const struct call *call)
+static void request_slot(struct sim_limits *l, const struct call *call)
 {
-    ask(l, call, VERB_LIMIT, false);
+    send_request(l, call, VERB_LIMIT, false);
 }
 
-static bool answers(const struct member *m)
+static bool is_responsive(const struct member *m)
 {
     return member_runs(m) && m->paused_until_ms <= m->cluster->now_ms;
 }
 
-/* The places in use, or what a quota has. */
-static int64_t taken_at(const struct sim_limits *l, struct member *m, enum verb verb,
+/* Returns the node's view of a limit's slots in use, or of a quota's total. */
+static int64_t usage_at(const struct sim_limits *l, struct member *m, enum verb verb,
                         unsigned limit)
 {
-    struct msg_request request = question(l, verb, limit);
+    struct msg_request request = make_request(l, verb, limit);
     struct msg_response response;
 
     core_set_wall(node_core(m->process), member_time(m).wall_ms);
@@ -112,7 +117,7 @@ static int64_t taken_at(const struct sim_limits *l, struct member *m, enum verb 
     return response.total;
 }
 
-/* ---- what holds ---- */
+/* ---- invariants ---- */
 
 static void on_entry(void *arg, struct archived *block, const struct op *op,
                      const struct held *seen, uint64_t stamp_ms)
@@ -137,7 +142,8 @@ static bool has_lost_a_disk(const struct cluster *c)
     return false;
 }
 
-/* False if each disk that had the call's place is lost. */
+/* Returns true if `m` is expected to know of the call's lease. After a disk loss, that is
+ * so only if `m` holds the block with the lease. */
 static bool is_known(const struct member *m, const struct call *call)
 {
     return !has_lost_a_disk(m->cluster) ||
@@ -150,15 +156,15 @@ static void check_final(const struct sim_limits *l, const struct member *m,
     int64_t final = 0;
 
     for (const struct call *call = l->call; call < l->call + l->calls; call++)
-        final += call->amount == 0 && call->limit == limit && call->state == HAS &&
+        final += call->amount == 0 && call->limit == limit && call->state == HOLDING &&
                  call->final && is_known(m, call);
     if (final > l->max)
         broken("%" PRId64 " calls were told FINAL, and there are %" PRId64 " places",
                final, l->max);
 }
 
-static void check_silent(const struct sim_limits *l, const struct member *m,
-                         unsigned dead)
+static void check_dead_node_has_no_slots(const struct sim_limits *l,
+                                         const struct member *m, unsigned dead)
 {
     struct listed_key at = {.key = "", .key_len = 0};
     char name[16];
@@ -168,7 +174,7 @@ static void check_silent(const struct sim_limits *l, const struct member *m,
         if (!at.hidden && at.amount == 0 && at.node.len == len &&
             memcmp(at.node.bytes, name, (size_t)len) == 0)
             broken("node %u is dead since %" PRIu64 " s, and has a place", dead,
-                   (l->cluster->now_ms - l->down_ms[dead]) / 1000);
+                   (l->cluster->now_ms - l->down_since_ms[dead]) / 1000);
 }
 
 static void watch_nodes(struct sim_limits *l)
@@ -178,60 +184,61 @@ static void watch_nodes(struct sim_limits *l)
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         const struct member *m = c->member[i];
 
-        if (!answers(m) || l->run[i] != m->run)
-            l->runs_ms[i] = c->now_ms;
+        if (!is_responsive(m) || l->run[i] != m->run)
+            l->up_since_ms[i] = c->now_ms;
         if (m->process != NULL || l->run[i] != m->run)
-            l->down_ms[i] = c->now_ms;
+            l->down_since_ms[i] = c->now_ms;
         l->run[i] = m->run;
     }
     for (unsigned i = 0; i < c->plan.nodes; i++)
         for (unsigned dead = 0; dead < c->plan.nodes; dead++)
-            if (c->now_ms - l->runs_ms[i] > SILENT_MS &&
-                c->now_ms - l->down_ms[dead] > SILENT_MS)
-                check_silent(l, c->member[i], dead);
+            if (c->now_ms - l->up_since_ms[i] > SILENT_MS &&
+                c->now_ms - l->down_since_ms[dead] > SILENT_MS)
+                check_dead_node_has_no_slots(l, c->member[i], dead);
 }
 
-/* ---- answers ---- */
+/* ---- responses ---- */
 
-static void counted(struct sim_limits *l, struct member *m, struct call *call,
-                    const struct msg_request *request,
-                    const struct msg_response *response)
+static void on_count_response(struct sim_limits *l, struct member *m, struct call *call,
+                              const struct msg_request *request,
+                              const struct msg_response *response)
 {
     struct bounds *b = &l->bounds[call->limit];
 
-    call->state = OVER;
+    call->state = ENDED;
     if (response->status == STATUS_UNAVAILABLE && !request->resent)
-        b->most -= call->amount;
+        b->upper -= call->amount;
     if (!status_has_number(response->status))
         return;
-    b->least += call->amount;
+    b->lower += call->amount;
     b->final += response->status == STATUS_FINAL ? call->amount : 0;
     if (call->limit == SMALL && b->final > l->quota_max && !has_lost_a_disk(m->cluster))
         broken("%" PRId64 " were counted with FINAL, and the quota is %" PRId64, b->final,
                l->quota_max);
 }
 
-static void placed(struct sim_limits *l, struct member *m, struct call *call,
-                   const struct msg_request *request, const struct msg_response *response)
+static void on_slot_response(struct sim_limits *l, struct member *m, struct call *call,
+                             const struct msg_request *request,
+                             const struct msg_response *response)
 {
-    const bool again = call->again;
+    const bool reacquiring = call->reacquiring;
 
-    call->again = false;
-    if (again && !request->resent && !has_lost_a_disk(m->cluster) &&
+    call->reacquiring = false;
+    if (reacquiring && !request->resent && !has_lost_a_disk(m->cluster) &&
         (response->status == STATUS_DENIED ||
          (status_has_number(response->status) && !response->repeat)))
         broken("a call that has its place asks again, and is taken for another one");
     if (response->status == STATUS_DENIED) {
-        call->state = OVER;
+        call->state = ENDED;
         m->cluster->figures->refused_places++;
     } else if (status_has_number(response->status)) {
-        call->state = HAS;
+        call->state = HOLDING;
         call->final = response->status == STATUS_FINAL ||
-                      (again && call->final && response->repeat);
+                      (reacquiring && call->final && response->repeat);
         m->cluster->figures->places++;
         m->cluster->figures->final_places += response->status == STATUS_FINAL;
-    } else if (!again) { /* It goes on without a place, and its connection ends. */
-        call->ends_ms = 0;
+    } else if (!reacquiring) {
+        call->ends_ms = 0; /* The call got no slot, so it hangs up at the next tick. */
     }
     if (response->status == STATUS_FINAL)
         check_final(l, m, call->limit);
@@ -248,21 +255,22 @@ void sim_limits_answered(struct member *m, const struct msg_request *request,
     if (response->status == STATUS_ERROR)
         broken("a good question about a limit is refused");
     if (request->verb == VERB_COUNT) {
-        /* It may be counted once more each time, after its id is forgotten. */
-        l->bounds[call->limit].most += request->resent ? 8 * call->amount : 0;
-        counted(l, m, call, request, response);
-    } else if (request->verb == VERB_LIMIT && call->state != OVER) {
-        placed(l, m, call, request, response);
-    } else if (call->state == FREES) {
-        call->state = ASKS;
+        /* Each resend may be counted again once the node has forgotten the request id. */
+        l->bounds[call->limit].upper += request->resent ? 8 * call->amount : 0;
+        on_count_response(l, m, call, request, response);
+    } else if (request->verb == VERB_LIMIT && call->state != ENDED) {
+        on_slot_response(l, m, call, request, response);
+    } else if (call->state == RELEASING) {
+        call->state = ACQUIRING;
         call->final = false;
-        ask_for_place(l, call);
+        request_slot(l, call);
     }
 }
 
 /* ---- callers ---- */
 
-/* NULL: that node takes no calls, or there were enough. */
+/* Creates a call on a random node. Returns NULL if that node is the witness, which takes
+ * no calls, or if the maximum number of calls is reached. */
 static struct call *new_call(struct sim_limits *l, unsigned limit)
 {
     struct cluster *c = l->cluster;
@@ -275,69 +283,71 @@ static struct call *new_call(struct sim_limits *l, unsigned limit)
     l->calls++;
     *call = (struct call){.node = node,
                           .limit = limit,
-                          .keep_ms = c->now_ms + LEASE_RENEW_MS,
+                          .renew_ms = c->now_ms + LEASE_RENEW_MS,
                           .ends_ms = c->now_ms + rng_wide(&l->rng, 1, 8 * l->call_ms)};
     rng_bytes(&l->rng, &call->id, sizeof call->id);
     return call;
 }
 
-static void count(struct sim_limits *l, enum quota quota)
+static void count_quota(struct sim_limits *l, enum quota quota)
 {
     struct call *call = new_call(l, quota);
 
     if (call == NULL)
         return;
     call->amount = (int32_t)rng_between(&l->rng, 1, 3);
-    l->bounds[quota].most += call->amount;
-    ask(l, call, VERB_COUNT, false);
+    l->bounds[quota].upper += call->amount;
+    send_request(l, call, VERB_COUNT, false);
 }
 
 static void hang_up(struct sim_limits *l, struct call *call)
 {
-    call->state = OVER;
-    ask(l, call, VERB_FREE, true);
+    call->state = ENDED;
+    send_request(l, call, VERB_FREE, true);
 }
 
-static void keep(struct sim_limits *l, struct call *call)
+static void renew_lease(struct sim_limits *l, struct call *call)
 {
     struct member *m = l->cluster->member[call->node];
     struct msg_response response;
 
-    /* A process that stands still finds the question when it goes on. */
-    if (member_runs(m) && !answers(m))
+    /* A paused process would receive the renewal when it resumes, so retry until then. */
+    if (member_runs(m) && !is_responsive(m))
         return;
-    call->keep_ms = l->cluster->now_ms + LEASE_RENEW_MS;
-    if (answers(m))
+    call->renew_ms = l->cluster->now_ms + LEASE_RENEW_MS;
+    if (is_responsive(m))
         node_get(m->process, &(struct msg_request){.verb = VERB_RENEW, .id = call->id},
                  &response);
 }
 
-/* Its caller goes round a menu. */
-static void go_round(struct sim_limits *l, struct call *call)
+/* Simulates a caller who loops through a menu: the call requests its slot again, with or
+ * without releasing it first. */
+static void repeat_request(struct sim_limits *l, struct call *call)
 {
-    call->again = rng_chance(&l->rng, 1, 2);
-    if (!call->again)
-        call->state = FREES;
-    ask(l, call, call->again ? VERB_LIMIT : VERB_FREE, false);
+    call->reacquiring = rng_chance(&l->rng, 1, 2);
+    if (!call->reacquiring)
+        call->state = RELEASING;
+    send_request(l, call, call->reacquiring ? VERB_LIMIT : VERB_FREE, false);
 }
 
-static void go_on(struct sim_limits *l, struct call *call, unsigned killed)
+static void step_call(struct sim_limits *l, struct call *call, unsigned killed)
 {
     const struct cluster *c = l->cluster;
 
     if (call->node == killed)
-        call->state = OVER;
-    else if (call->ends_ms <= c->now_ms || (c->calm && l->stage <= EMPTIES))
+        call->state = ENDED;
+    else if (call->ends_ms <= c->now_ms || (c->calm && l->stage <= DRAINING))
         hang_up(l, call);
-    else if (call->keep_ms <= c->now_ms)
-        keep(l, call);
-    else if (call->state == HAS && !call->again && !c->calm &&
+    else if (call->renew_ms <= c->now_ms)
+        renew_lease(l, call);
+    else if (call->state == HOLDING && !call->reacquiring && !c->calm &&
              rng_chance(&l->rng, 1, 100))
-        go_round(l, call);
+        repeat_request(l, call);
 }
 
-/* Now and then many want the same at the same moment. */
-static void arrive(struct sim_limits *l)
+/* Starts one new call or count, or occasionally five at once for the same limit or
+ * quota. */
+static void start_calls(struct sim_limits *l)
 {
     const unsigned limit = (unsigned)rng_below(&l->rng, LIMITS);
     const enum quota quota = (enum quota)rng_below(&l->rng, QUOTAS);
@@ -347,9 +357,9 @@ static void arrive(struct sim_limits *l)
         struct call *call = counts ? NULL : new_call(l, limit);
 
         if (counts)
-            count(l, quota);
+            count_quota(l, quota);
         else if (call != NULL)
-            ask_for_place(l, call);
+            request_slot(l, call);
     }
 }
 
@@ -362,7 +372,7 @@ void sim_limits_started(const struct member *m)
                       EVENT_LIMITS, m->node + 1, NULL);
 }
 
-static void arrive_at(struct sim_limits *l, unsigned node)
+static void start_calls_at(struct sim_limits *l, unsigned node)
 {
     for (unsigned limit = 0; limit < LIMITS && node != l->cluster->plan.witness;
          limit++) {
@@ -371,12 +381,13 @@ static void arrive_at(struct sim_limits *l, unsigned node)
         if (call == NULL)
             continue;
         call->node = node;
-        ask_for_place(l, call);
+        request_slot(l, call);
     }
 }
 
-/* Longer than other faults of these kinds, and than a place is kept. */
-static void stall(struct sim_limits *l)
+/* May keep a random node down or paused for longer than a lease lasts, which is longer
+ * than ordinary crashes and pauses. */
+static void stall_node(struct sim_limits *l)
 {
     struct cluster *c = l->cluster;
     struct member *m = c->member[rng_below(&l->rng, c->plan.nodes)];
@@ -384,77 +395,78 @@ static void stall(struct sim_limits *l)
 
     if (m->process == NULL) {
         m->off_until_ms = c->now_ms + ms;
-    } else if (answers(m) && cluster_has(c, CLUSTER_pause) &&
+    } else if (is_responsive(m) && cluster_has(c, CLUSTER_pause) &&
                rng_chance(&l->rng, 1, 30)) {
         m->paused_until_ms = c->now_ms + ms;
         m->held_up_ms += ms;
     }
 }
 
-static void turn(struct cluster *c)
+static void tick(struct cluster *c)
 {
     struct sim_limits *l = c->limits;
-    /* A worker of this node dies, and tells nobody. */
+    /* The node, if any, whose worker dies in this tick without releasing its slots. */
     const unsigned killed = !c->calm && rng_chance(&l->rng, 1, 300)
                                 ? (unsigned)rng_below(&l->rng, c->plan.nodes)
                                 : NODES_MAX;
 
     for (struct call *call = l->call; call < l->call + l->calls; call++)
-        if (call->amount == 0 && call->state != OVER)
-            go_on(l, call, killed);
+        if (call->amount == 0 && call->state != ENDED)
+            step_call(l, call, killed);
     watch_nodes(l);
     if (!c->calm && rng_chance(&l->rng, 1, 40))
-        stall(l);
+        stall_node(l);
     if (!c->calm && rng_chance(&l->rng, 2, 3))
-        arrive(l);
-    if (l->stage != THROUGH)
-        cluster_event(c, rng_between(&l->rng, 1, 2 * (uint64_t)TURN_MS), EVENT_LIMITS, 0,
+        start_calls(l);
+    if (l->stage != DONE)
+        cluster_event(c, rng_between(&l->rng, 1, 2 * (uint64_t)TICK_MS), EVENT_LIMITS, 0,
                       NULL);
 }
 
 void sim_limits_turn(struct cluster *c, uint64_t number)
 {
     if (number == 0)
-        turn(c);
+        tick(c);
     else if (!c->calm)
-        arrive_at(c->limits, (unsigned)number - 1);
+        start_calls_at(c->limits, (unsigned)number - 1);
 }
 
-/* ---- when faults have ceased ---- */
+/* ---- final checks ---- */
 
-static void check_taken(const struct sim_limits *l, enum verb verb, unsigned limit,
-                        int64_t least, int64_t most)
+static void check_usage(const struct sim_limits *l, enum verb verb, unsigned limit,
+                        int64_t lower, int64_t upper)
 {
     for (unsigned i = 0; i < l->cluster->plan.nodes; i++) {
-        const int64_t taken = taken_at(l, l->cluster->member[i], verb, limit);
+        const int64_t usage = usage_at(l, l->cluster->member[i], verb, limit);
 
-        if (taken < least || taken > most)
+        if (usage < lower || usage > upper)
             broken("node %u says that %" PRId64
                    " of %s %u are taken, and it must be %" PRId64 " to %" PRId64,
-                   i, taken, verb == VERB_GET ? "quota" : "limit", limit, least, most);
+                   i, usage, verb == VERB_GET ? "quota" : "limit", limit, lower, upper);
     }
 }
 
-static void check_emptied(const struct sim_limits *l)
+static void check_drained(const struct sim_limits *l)
 {
     const struct cluster *c = l->cluster;
 
     for (unsigned limit = 0; limit < LIMITS; limit++)
-        check_taken(l, VERB_LIMIT, limit, 0, 0);
+        check_usage(l, VERB_LIMIT, limit, 0, 0);
     for (unsigned quota = SMALL; quota <= ENDLESS && !has_lost_a_disk(c); quota++)
-        check_taken(l, VERB_GET, quota, l->bounds[quota].least, l->bounds[quota].most);
+        check_usage(l, VERB_GET, quota, l->bounds[quota].lower, l->bounds[quota].upper);
     if (!c->plan.has[CLUSTER_clock])
-        check_taken(l, VERB_GET, TIMED, 0, 0);
+        check_usage(l, VERB_GET, TIMED, 0, 0);
 }
 
 static void count_timed(struct sim_limits *l)
 {
     for (const size_t before = l->calls; l->calls == before;)
-        count(l, TIMED);
+        count_quota(l, TIMED);
 }
 
-/* More callers than places at the same moment, and one who hangs up before his answer. */
-static void crowd(struct sim_limits *l)
+/* Sends more simultaneous callers than limit 0 has slots. Also sends a caller to limit 1
+ * who hangs up before the response. */
+static void start_overload(struct sim_limits *l)
 {
     struct call *call;
 
@@ -462,40 +474,44 @@ static void crowd(struct sim_limits *l)
     do
         call = new_call(l, 1);
     while (call == NULL);
-    ask_for_place(l, call);
+    request_slot(l, call);
     hang_up(l, call);
-    for (l->crowd = l->calls; l->calls < l->crowd + (size_t)l->max + MORE;) {
+    for (l->first_overload = l->calls;
+         l->calls < l->first_overload + (size_t)l->max + EXCESS_CALLERS;) {
         call = new_call(l, 0);
         if (call == NULL)
             continue;
         call->ends_ms = UINT64_MAX;
-        ask_for_place(l, call);
+        request_slot(l, call);
     }
 }
 
-static void check_crowd(struct sim_limits *l)
+static void check_overload(struct sim_limits *l)
 {
-    int64_t placed = 0, final = 0, refused = 0;
+    int64_t granted = 0, final = 0, refused = 0;
 
-    for (struct call *call = l->call + l->crowd; call < l->call + l->calls; call++) {
-        placed += call->state == HAS;
-        final += call->state == HAS && call->final;
-        refused += call->state == OVER && call->ends_ms > 0;
+    for (struct call *call = l->call + l->first_overload; call < l->call + l->calls;
+         call++) {
+        granted += call->state == HOLDING;
+        final += call->state == HOLDING && call->final;
+        refused += call->state == ENDED && call->ends_ms > 0;
     }
-    if (placed + refused == l->max + MORE &&
-        (placed < l->max || (final == placed && placed != l->max)))
-        broken("%" PRId64 " callers get a place, and %" PRId64 " are free", placed,
+    if (granted + refused == l->max + EXCESS_CALLERS &&
+        (granted < l->max || (final == granted && granted != l->max)))
+        broken("%" PRId64 " callers get a place, and %" PRId64 " are free", granted,
                l->max);
-    check_taken(l, VERB_LIMIT, 0, placed, placed);
-    check_taken(l, VERB_LIMIT, 1, 0, 0);
-    for (struct call *call = l->call + l->crowd; call < l->call + l->calls; call++)
-        if (call->state != OVER)
+    check_usage(l, VERB_LIMIT, 0, granted, granted);
+    check_usage(l, VERB_LIMIT, 1, 0, 0);
+    for (struct call *call = l->call + l->first_overload; call < l->call + l->calls;
+         call++)
+        if (call->state != ENDED)
             hang_up(l, call);
     count_timed(l);
 }
 
-/* The two counts of the last check came a moment after each other. */
-static void check_same_end(const struct sim_limits *l)
+/* Checks that the two TIMED counts of the final check expire together. They were made
+ * moments apart, so they belong to the same quota period. */
+static void check_same_expiry(const struct sim_limits *l)
 {
     const struct member *m = l->cluster->member[0];
     struct listed_key at = {.key = "", .key_len = 0};
@@ -516,26 +532,27 @@ bool sim_limits_finish(struct cluster *c)
 {
     struct sim_limits *l = c->limits;
 
-    /* A node that is stuck hears nothing of what the others free. */
-    if (l == NULL || l->stage == THROUGH || numbers_may_lack(c))
+    /* Skip the checks if a node is stuck, because it never learns of the slots that the
+     * others release. */
+    if (l == NULL || l->stage == DONE || numbers_may_lack(c))
         return true;
-    if (l->stage == EMPTIES && c->now_ms - l->stage_ms < FREED_MS)
+    if (l->stage == DRAINING && c->now_ms - l->stage_ms < FREED_MS)
         return false;
-    if (l->stage == EMPTIES) {
-        check_emptied(l);
-        crowd(l);
-    } else if (l->stage == CROWDS) {
-        check_crowd(l);
-    } else if (l->stage == LEAVES) {
-        check_taken(l, VERB_LIMIT, 0, 0, 0);
-        check_same_end(l);
+    if (l->stage == DRAINING) {
+        check_drained(l);
+        start_overload(l);
+    } else if (l->stage == OVERLOADED) {
+        check_overload(l);
+    } else if (l->stage == HANGING_UP) {
+        check_usage(l, VERB_LIMIT, 0, 0, 0);
+        check_same_expiry(l);
     }
     l->stage++;
     l->stage_ms = c->now_ms;
     return false;
 }
 
-/* ---- begin and end ---- */
+/* ---- setup and teardown ---- */
 
 struct sim_limits *sim_limits_new(struct cluster *c)
 {

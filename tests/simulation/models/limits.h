@@ -1,35 +1,41 @@
-/* tests/simulation/models/limits.h: callers who take places and count against quotas, in histories of `sim --limits`, and what they are
- * promised:
- *   - of calls that were told FINAL, never more go on than the limit has places; nor does FINAL pass a quota;
- *   - the places of a dead worker or a silent node become free, and no others;
- *   - when faults have ceased, exactly the free places can be taken, and a quota has what was counted. */
+/* tests/simulation/models/limits.h: Simulates callers that acquire slots of limits and
+ * count against quotas (`sim --limits`), and checks these guarantees:
+ *   - Active calls that got FINAL never outnumber a limit's slots, and FINAL counts never
+ *     exceed a quota.
+ *   - The slots of a dead worker or a silent node are released, and no others.
+ *   - After the fault phase, exactly the free slots can be acquired, and each quota's
+ *     total matches what was counted. */
 #ifndef SIMULATION_MODELS_LIMITS_H
 #define SIMULATION_MODELS_LIMITS_H
 #include "tests/simulation/cluster/cluster.h"
 
-/* A node knows a count of a quota by its id for so long: short, so that histories come to sums. */
+/* How long a node remembers the request id of a quota count. It is short, so that counts
+ * get merged into sums within one history. */
 enum { SIM_QUOTA_IDS_MS = 15 * 1000 };
 
 struct sim_limits;
 
-/* NULL: it is another kind of history. */
+/* Returns NULL unless the history is of `sim --limits`. */
 struct sim_limits *sim_limits_new(struct cluster *c);
 void sim_limits_free(struct sim_limits *l);
-/* EVENT_LIMITS: workers name their calls, callers come and go. With a number, callers only come to the node that is 1 less. */
+/* Handles EVENT_LIMITS. If `number` is 0, runs one tick: workers renew leases, and
+ * callers arrive and hang up. Otherwise only sends new callers to node `number` - 1. */
 void sim_limits_turn(struct cluster *c, uint64_t number);
-/* A process has begun: callers come before it has met its peers. */
+/* Call when a state process starts. Schedules callers that arrive before it has contacted
+ * its peers. */
 void sim_limits_started(const struct member *m);
 
-/* True if one of these callers has asked it. */
+/* Returns true if the request came from one of this model's callers. */
 static inline bool sim_limits_asked(const struct msg_request *request)
 {
     return request->verb == VERB_LIMIT || request->verb == VERB_FREE ||
            (request->verb == VERB_COUNT && request->of.len > 0);
 }
-/* The answer has reached its worker. */
+/* Checks a response that has reached its worker, and updates the state of the call. */
 void sim_limits_answered(struct member *m, const struct msg_request *request,
                          const struct msg_response *response);
-/* Faults have ceased, and all nodes are equal: one more step of the last checks. Returns true when they are through. */
+/* Runs the next stage of the final checks. Call after the fault phase, while all nodes
+ * have the same state. Returns true when all stages are done. */
 bool sim_limits_finish(struct cluster *c);
 
 #endif

@@ -12,43 +12,44 @@
 #include "tests/simulation/must_alloc.h"
 #include "tests/simulation/trace.h"
 
-/* Keys below PLAIN are written again and again. Each of the others is a voucher: the first caller who asks for it gets it. */
+/* Keys below PLAIN are overwritten repeatedly. Every other key is a voucher, which only
+ * the first caller to claim it may get. */
 enum {
     PLAIN = 5,
     VOUCHERS = 400,
     KEYS = PLAIN + VOUCHERS,
-    VOUCHER_MS = 20 * 1000, /* a new one comes about as often */
+    VOUCHER_MS = 20 * 1000, /* interval at which a new voucher comes into use */
     VALUE_MAX = 24,
     AGREE_MS = 500,
-    SETTLED_MS = 10 * 1000, /* after so long, a write that has lost is dropped */
+    SETTLED_MS = 10 * 1000, /* age at which a write that lost a race is dropped */
 };
 
-/* A block that drops an entry. */
-struct dropping {
+/* An OP_DROP of an entry, in a list of all drops of that entry. */
+struct drop {
     struct archived *block;
-    bool blind; /* its node did not hold all that others had written under the key */
-    struct dropping *next;
+    bool blind; /* the dropping node had not seen all writes to the key */
+    struct drop *next;
 };
 
 struct put {
     struct archived *block;
     struct id id;
-    uint64_t when_ms, ends_ms, stamp_ms;
-    uint64_t saw_ms; /* the highest rank that its node saw */
-    bool claims;
+    uint64_t rank, ends_ms, stamp_ms;
+    uint64_t seen_rank; /* highest rank under the key that the writing node had seen */
+    bool is_claim;
     uint8_t len;
     char value[VALUE_MAX];
-    uint32_t passed; /* nodes that held it while another one stood above it: bits */
-    struct dropping *drops;
+    uint32_t outranked_at; /* bit mask of members that saw this entry outranked */
+    struct drop *drops;
 };
 
 struct key {
     struct put *puts;
-    size_t count, size;
-    int64_t winner; /* of a voucher, the put of who heard FINAL; -1 */
+    size_t count, capacity;
+    int64_t winner; /* for a voucher, index of the put that got FINAL; -1 if none */
 };
 
-/* A value that is on its way: questions point to it. */
+/* Storage for a value that requests point to. It is kept until the history ends. */
 struct value {
     struct value *next;
     uint8_t len;
@@ -63,7 +64,7 @@ struct sim_notes {
     unsigned written;
 };
 
-/* ---- what is written ---- */
+/* ---- record of writes ---- */
 
 static unsigned key_number(const char *key, size_t len)
 {
@@ -76,8 +77,8 @@ static unsigned key_number(const char *key, size_t len)
     return number;
 }
 
-static struct put *find(struct key *key, const struct id *id, const struct id *stream,
-                        const struct archive *a, uint64_t number)
+static struct put *find_put(struct key *key, const struct id *id, const struct id *stream,
+                            const struct archive *a, uint64_t number)
 {
     for (size_t i = key->count; i > 0; i--) {
         struct put *put = &key->puts[i - 1];
@@ -94,27 +95,28 @@ static struct put *find(struct key *key, const struct id *id, const struct id *s
 static void add_drop(struct key *key, const struct archive *a, struct archived *block,
                      const struct op *op, const struct held *seen)
 {
-    struct dropping *drop = must(malloc(sizeof *drop));
+    struct drop *drop = must(malloc(sizeof *drop));
     struct id stream;
     struct put *put;
 
     memcpy(stream.byte, op->text, ID_BYTES);
-    put = find(key, &op->id, &stream, a, (uint64_t)op->value);
+    put = find_put(key, &op->id, &stream, a, (uint64_t)op->value);
     if (put == NULL)
         broken("a note is written over that nobody wrote");
-    *drop = (struct dropping){.block = block, .next = put->drops};
+    *drop = (struct drop){.block = block, .next = put->drops};
     for (size_t i = 0; i < key->count; i++)
         drop->blind = drop->blind || !held_has(a, seen, key->puts[i].block);
     put->drops = drop;
 }
 
-/* True if the entry is part of what such a node holds. */
-static bool is_there(const struct archive *a, const struct held *held,
-                     const struct put *put)
+/* Returns true if `held` contains the block that put the entry, and no block that drops
+ * it. */
+static bool is_live(const struct archive *a, const struct held *held,
+                    const struct put *put)
 {
     if (!held_has(a, held, put->block))
         return false;
-    for (const struct dropping *d = put->drops; d != NULL; d = d->next)
+    for (const struct drop *d = put->drops; d != NULL; d = d->next)
         if (held_has(a, held, d->block))
             return false;
     return true;
@@ -124,25 +126,25 @@ static void add_put(struct key *key, const struct archive *a, struct archived *b
                     const struct op *op, const struct held *seen, uint64_t stamp_ms)
 {
     struct put *put;
-    uint64_t saw_ms = 0;
+    uint64_t seen_rank = 0;
 
     for (size_t i = 0; i < key->count; i++)
-        if (is_there(a, seen, &key->puts[i]) && key->puts[i].when_ms > saw_ms)
-            saw_ms = key->puts[i].when_ms;
-    if (saw_ms >= (uint64_t)op->before)
+        if (is_live(a, seen, &key->puts[i]) && key->puts[i].rank > seen_rank)
+            seen_rank = key->puts[i].rank;
+    if (seen_rank >= (uint64_t)op->before)
         broken("a note does not rank above all that its node saw");
-    if (key->count == key->size) {
-        key->size = key->size == 0 ? 8 : 2 * key->size;
-        key->puts = must(realloc(key->puts, key->size * sizeof *key->puts));
+    if (key->count == key->capacity) {
+        key->capacity = key->capacity == 0 ? 8 : 2 * key->capacity;
+        key->puts = must(realloc(key->puts, key->capacity * sizeof *key->puts));
     }
     put = &key->puts[key->count++];
     *put = (struct put){.block = block,
                         .id = op->id,
-                        .when_ms = (uint64_t)op->before,
+                        .rank = (uint64_t)op->before,
                         .ends_ms = (uint64_t)op->value,
                         .stamp_ms = stamp_ms,
-                        .saw_ms = saw_ms,
-                        .claims = op->kind == OP_CLAIM,
+                        .seen_rank = seen_rank,
+                        .is_claim = op->kind == OP_CLAIM,
                         .len = op->text_len};
     memcpy(put->value, op->text, op->text_len);
 }
@@ -160,24 +162,24 @@ static void on_entry(void *arg, struct archived *block, const struct op *op,
         add_put(key, a, block, op, seen, stamp_ms);
 }
 
-/* ---- what holds ---- */
+/* ---- expected values ---- */
 
-static int order(uint64_t a, uint64_t b)
+static int compare_u64(uint64_t a, uint64_t b)
 {
     return (a > b) - (a < b);
 }
 
-/* Above 0 if x holds where both are. */
-static int compare(const struct archive *a, const struct put *x, const struct put *y)
+/* Orders two entries of one key. Returns a positive value if `x` wins over `y`. */
+static int compare_puts(const struct archive *a, const struct put *x, const struct put *y)
 {
     const int by[] = {
-        order(x->when_ms, y->when_ms),
-        order(!x->claims, !y->claims),
-        x->claims && y->claims ? order(y->stamp_ms, x->stamp_ms) : 0,
+        compare_u64(x->rank, y->rank),
+        compare_u64(!x->is_claim, !y->is_claim),
+        x->is_claim && y->is_claim ? compare_u64(y->stamp_ms, x->stamp_ms) : 0,
         memcmp(x->id.byte, y->id.byte, ID_BYTES),
         memcmp(archive_stream(a, x->block->stream)->id.byte,
                archive_stream(a, y->block->stream)->id.byte, ID_BYTES),
-        order(x->block->number, y->block->number),
+        compare_u64(x->block->number, y->block->number),
     };
 
     for (size_t i = 0; i < sizeof by / sizeof *by; i++)
@@ -186,50 +188,53 @@ static int compare(const struct archive *a, const struct put *x, const struct pu
     return 0;
 }
 
-static struct put *holder(const struct archive *a, const struct held *held,
-                          struct key *key)
+static struct put *current_put(const struct archive *a, const struct held *held,
+                               struct key *key)
 {
     struct put *first = NULL;
 
     for (size_t i = 0; i < key->count; i++)
-        if (is_there(a, held, &key->puts[i]) &&
-            (first == NULL || compare(a, &key->puts[i], first) > 0))
+        if (is_live(a, held, &key->puts[i]) &&
+            (first == NULL || compare_puts(a, &key->puts[i], first) > 0))
             first = &key->puts[i];
     return first;
 }
 
-/* Did a node end what stood above the entry, and did not know of that? */
+/* Returns true if `put` was uncovered: an entry that outranked it was dropped by a node
+ * that had not seen all writes to the key. */
 static bool was_uncovered(const struct member *m, const struct key *key,
                           const struct put *put)
 {
     const struct archive *a = m->cluster->archive;
 
     for (size_t i = 0; i < key->count; i++)
-        for (const struct dropping *d = key->puts[i].drops; d != NULL; d = d->next)
+        for (const struct drop *d = key->puts[i].drops; d != NULL; d = d->next)
             if (d->blind && held_has(a, &m->ledger.seen, d->block) &&
-                compare(a, &key->puts[i], put) > 0)
+                compare_puts(a, &key->puts[i], put) > 0)
                 return true;
     return false;
 }
 
-/* What was written over does not come back: what did not hold while others did never holds later. */
-static void check_past(const struct member *m, struct key *key, const struct put *holds)
+/* Checks that an overwritten value does not reappear: an entry that `m` has once seen
+ * outranked must never become the current one there. */
+static void check_no_resurrection(const struct member *m, struct key *key,
+                                  const struct put *current)
 {
     const struct archive *a = m->cluster->archive;
     const uint32_t bit = UINT32_C(1) << m->index;
 
-    if (holds != NULL && (holds->passed & bit) != 0 && !m->amnesia &&
-        !was_uncovered(m, key, holds))
+    if (current != NULL && (current->outranked_at & bit) != 0 && !m->amnesia &&
+        !was_uncovered(m, key, current))
         broken("a note that was written over has come back");
     for (size_t i = 0; i < key->count; i++)
-        if (&key->puts[i] != holds && is_there(a, &m->ledger.seen, &key->puts[i]))
-            key->puts[i].passed |= bit;
+        if (&key->puts[i] != current && is_live(a, &m->ledger.seen, &key->puts[i]))
+            key->puts[i].outranked_at |= bit;
 }
 
 static void check_read(struct member *m, unsigned number, const struct msg_text *text)
 {
     struct key *key = &m->cluster->notes->key[number];
-    const struct put *put = holder(m->cluster->archive, &m->ledger.seen, key);
+    const struct put *put = current_put(m->cluster->archive, &m->ledger.seen, key);
     const bool is_empty =
         put == NULL || (put->ends_ms != 0 && put->ends_ms <= member_time(m).wall_ms);
     const size_t len = is_empty ? 0 : put->len;
@@ -237,13 +242,14 @@ static void check_read(struct member *m, unsigned number, const struct msg_text 
     if (text->len != len || (len > 0 && memcmp(text->bytes, put->value, len) != 0))
         broken("note %u is read as \"%.*s\", and \"%.*s\" was written last", number,
                text->len, text->bytes, (int)len, len > 0 ? put->value : "");
-    check_past(m, key, put);
+    check_no_resurrection(m, key, put);
 }
 
-/* ---- what is said ---- */
+/* ---- response checks ---- */
 
-/* Every node that the member knows of has held it. */
-static void check_held(const struct member *m, const struct key *key, const struct id *id)
+/* Checks that the write with this id has been durable on every peer that `m` lists. */
+static void check_stored_on_all(const struct member *m, const struct key *key,
+                                const struct id *id)
 {
     const struct cluster *c = m->cluster;
 
@@ -258,7 +264,8 @@ static void check_held(const struct member *m, const struct key *key, const stru
     }
 }
 
-/* True if no disk has it any more. A clone of this machine does not count: the two never hear of each other. */
+/* Returns true if no disk has the entry any more. A clone of `m` is ignored, because a
+ * machine and its clone never exchange blocks. */
 static bool is_lost(const struct member *m, const struct put *put)
 {
     const struct cluster *c = m->cluster;
@@ -271,7 +278,8 @@ static bool is_lost(const struct member *m, const struct put *put)
     return true;
 }
 
-/* Of two machines with one key, one may agree, and the other one not know of it. */
+/* Returns true if any node was cloned or resumed from a snapshot. One of two machines
+ * with the same key may then acknowledge a write that the other never sees. */
 static bool is_any_copied(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
@@ -282,20 +290,21 @@ static bool is_any_copied(const struct cluster *c)
 
 static bool was_dropped_by(const struct put *put, const struct archived *block)
 {
-    for (const struct dropping *d = put->drops; d != NULL; d = d->next)
+    for (const struct drop *d = put->drops; d != NULL; d = d->next)
         if (d->block == block)
             return true;
     return false;
 }
 
-/* Who hears FINAL, and reads his own value, has written what all nodes read, or have written over. */
-static void check_everywhere(const struct member *m, struct key *key,
-                             const struct put *mine)
+/* Checks a FINAL write that is the current value on its own node: every peer that has the
+ * entry must also read it, or read a value that overwrote it. */
+static void check_peers_agree(const struct member *m, struct key *key,
+                              const struct put *mine)
 {
     const struct cluster *c = m->cluster;
-    const struct put *holds = holder(c->archive, &m->ledger.seen, key);
+    const struct put *current = current_put(c->archive, &m->ledger.seen, key);
 
-    if (m->amnesia || holds == NULL || holds != mine || is_any_copied(c))
+    if (m->amnesia || current == NULL || current != mine || is_any_copied(c))
         return;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         const struct member *other = c->member[i];
@@ -303,44 +312,47 @@ static void check_everywhere(const struct member *m, struct key *key,
 
         if (!member_runs(other) || other->amnesia || !m->listed[i])
             continue;
-        read = holder(c->archive, &other->ledger.seen, key);
-        /* By clocks that differ, what is over may seem to be newer. */
+        read = current_put(c->archive, &other->ledger.seen, key);
+        /* With clock skew, an entry that was already dropped elsewhere may outrank a
+         * newer one. */
         if (read != NULL && read->drops != NULL && c->plan.has[CLUSTER_clock])
             continue;
         if (read != NULL && read != mine &&
-            is_there(c->archive, &other->ledger.seen, mine) &&
+            is_live(c->archive, &other->ledger.seen, mine) &&
             !was_dropped_by(mine, read->block))
             broken("a note is said to be FINAL, and node %u reads another", i);
     }
 }
 
-static void check_winner(struct member *m, struct key *key,
-                         const struct msg_request *request)
+static void check_single_winner(struct member *m, struct key *key,
+                                const struct msg_request *request)
 {
-    const struct put *mine = find(key, &request->id, NULL, NULL, 0),
+    const struct put *mine = find_put(key, &request->id, NULL, NULL, 0),
                      *winner = key->winner >= 0 ? &key->puts[key->winner] : NULL;
 
+    /* A node that lost its disk may give out a voucher again. */
     if (winner != NULL && !id_equal(&winner->id, &request->id) && !is_lost(m, winner) &&
-        !m->amnesia && /* A node that has lost its disk may give it once more. */
-        !is_any_copied(m->cluster))
+        !m->amnesia && !is_any_copied(m->cluster))
         broken("two have the same voucher, and both heard FINAL");
     key->winner = mine - key->puts;
 }
 
-/* Who wrote over a certain value has not written over one that came after it. */
-static void check_compared(const struct member *m, const struct key *key,
-                           const struct put *mine)
+/* Checks that a conditional write did not win despite an unconditional write that is
+ * newer than the value it expected. */
+static void check_conditional_write(const struct member *m, const struct key *key,
+                                    const struct put *mine)
 {
     for (size_t i = 0; i < key->count; i++) {
         const struct put *put = &key->puts[i];
 
-        if (put != mine && !put->claims && put->when_ms > mine->saw_ms &&
-            is_there(m->cluster->archive, &m->ledger.seen, put))
+        if (put != mine && !put->is_claim && put->rank > mine->seen_rank &&
+            is_live(m->cluster->archive, &m->ledger.seen, put))
             broken("a note takes the place of one that its writer did not mean");
     }
 }
 
-/* A loser is dropped before he is answered if the clock jumps, or if his node stands still for long. */
+/* Returns true if a losing write may have been dropped before its response. That happens
+ * if the clock jumps, or if the node is paused for a long time. */
 static bool may_be_dropped(const struct member *m, const struct put *mine)
 {
     return m->cluster->plan.has[CLUSTER_clock] ||
@@ -353,7 +365,7 @@ void sim_notes_answered(struct member *m, const struct msg_request *request,
     struct cluster *c = m->cluster;
     const unsigned number = key_number(request->name, request->name_len);
     struct key *key = &c->notes->key[number];
-    const struct put *mine = find(key, &request->id, NULL, NULL, 0);
+    const struct put *mine = find_put(key, &request->id, NULL, NULL, 0);
 
     if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
@@ -362,7 +374,7 @@ void sim_notes_answered(struct member *m, const struct msg_request *request,
     if (status_has_number(response->status) || response->status == STATUS_DENIED)
         check_read(m, number, &response->text);
     if (response->status == STATUS_DENIED && number >= PLAIN && mine != NULL &&
-        holder(c->archive, &m->ledger.seen, key) == mine)
+        current_put(c->archive, &m->ledger.seen, key) == mine)
         broken("a voucher is refused to the caller who has it");
     if (response->status == STATUS_UNKNOWN && number >= PLAIN && c->plan.copies <= 1 &&
         !may_be_dropped(m, mine))
@@ -370,12 +382,12 @@ void sim_notes_answered(struct member *m, const struct msg_request *request,
     if (response->status != STATUS_FINAL || mine == NULL)
         return;
     c->figures->notes_final++;
-    check_held(m, key, &request->id);
-    check_everywhere(m, key, mine);
-    if (request->compares && mine->saw_ms > 0)
-        check_compared(m, key, mine);
+    check_stored_on_all(m, key, &request->id);
+    check_peers_agree(m, key, mine);
+    if (request->compares && mine->seen_rank > 0)
+        check_conditional_write(m, key, mine);
     if (number >= PLAIN)
-        check_winner(m, key, request);
+        check_single_winner(m, key, request);
 }
 
 uint64_t sim_notes_wait_ms(void)
@@ -385,7 +397,7 @@ uint64_t sim_notes_wait_ms(void)
 
 /* ---- callers ---- */
 
-/* Of vouchers, one of those that came last. */
+/* Returns a random key: a plain one, or one of the two newest vouchers. */
 static unsigned draw_key(struct sim_notes *n)
 {
     const uint64_t newest = n->cluster->now_ms / VOUCHER_MS;
@@ -405,7 +417,7 @@ static struct msg_text new_value(struct sim_notes *n)
     return (struct msg_text){value->text, value->len};
 }
 
-static struct msg_text keep(struct sim_notes *n, const struct msg_text *text)
+static struct msg_text copy_value(struct sim_notes *n, const struct msg_text *text)
 {
     struct value *value = must(calloc(1, sizeof *value));
 
@@ -416,8 +428,8 @@ static struct msg_text keep(struct sim_notes *n, const struct msg_text *text)
     return (struct msg_text){value->text, value->len};
 }
 
-static void draw_write(struct sim_notes *n, unsigned number, const struct msg_text *now,
-                       struct msg_request *request)
+static void draw_write(struct sim_notes *n, unsigned number,
+                       const struct msg_text *current, struct msg_request *request)
 {
     request->verb = VERB_REMEMBER;
     request->text = new_value(n);
@@ -429,13 +441,13 @@ static void draw_write(struct sim_notes *n, unsigned number, const struct msg_te
         request->verb = VERB_FORGET;
     else if (rng_chance(&n->rng, 1, 3))
         request->for_ms = rng_wide(&n->rng, 1000, UINT64_C(120) * 1000);
-    if (now != NULL && request->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
+    if (current != NULL && request->verb == VERB_REMEMBER && rng_chance(&n->rng, 1, 4)) {
         request->compares = true;
-        request->old = keep(n, now);
+        request->old = copy_value(n, current);
     }
 }
 
-static void call(struct sim_notes *n, unsigned number)
+static void read_and_write(struct sim_notes *n, unsigned number)
 {
     struct cluster *c = n->cluster;
     struct member *m = c->member[rng_below(&n->rng, c->plan.nodes)];
@@ -470,34 +482,35 @@ void sim_notes_draw_max(struct cluster *c, struct msg_request *count)
         count->max = (int64_t)rng_wide(&c->notes->rng, 1, 10000);
 }
 
-/* Now and then many want the same at the same moment. */
 void sim_notes_call(struct cluster *c)
 {
     struct sim_notes *n = c->notes;
     const unsigned number = draw_key(n);
 
     for (uint64_t i = rng_chance(&n->rng, 1, 4) ? 5 : 1; i > 0; i--)
-        call(n, number);
+        read_and_write(n, number);
     sim_further_call(c, &n->rng);
 }
 
-/* ---- begin and end ---- */
+/* ---- setup and teardown ---- */
 
 void sim_notes_plan(struct cluster *c)
 {
-    /* With lists of peers that differ, nobody knows who "all" are. Of a stream that forks, a drop may wait for ever (entries.h). Bursts
-     * of counts take time that notes need. */
-    static const enum cluster_fault others[] = {
+    /* Faults to disable. If peer lists differ, "all nodes" is undefined. If a stream
+     * forks, a drop may stay pending forever (entries.h). Bursts of counts would use up
+     * time that is better spent on notes. */
+    static const enum cluster_fault excluded[] = {
         CLUSTER_reload, CLUSTER_alone, CLUSTER_resume, CLUSTER_burst, CLUSTER_crowd};
     struct cluster_plan *p = &c->plan;
 
     p->notes = c->options->kind == &kind_notes;
     if (!p->notes && c->options->kind != &kind_limits)
         return;
-    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
-        p->has[others[i]] = false;
+    for (size_t i = 0; i < sizeof excluded / sizeof *excluded; i++)
+        p->has[excluded[i]] = false;
     p->unlisted = false;
-    /* A copy of a machine frees the places of calls that only the machine itself has. */
+    /* No clones with limits: a clone would release the slots of calls that exist only on
+     * the original machine. */
     p->has[CLUSTER_clone] = p->has[CLUSTER_clone] && p->notes;
 }
 
@@ -520,7 +533,7 @@ static void key_clear(struct key *key)
 {
     for (size_t i = 0; i < key->count; i++) {
         while (key->puts[i].drops != NULL) {
-            struct dropping *next = key->puts[i].drops->next;
+            struct drop *next = key->puts[i].drops->next;
 
             free(key->puts[i].drops);
             key->puts[i].drops = next;

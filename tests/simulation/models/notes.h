@@ -1,26 +1,32 @@
-/* tests/simulation/models/notes.h: callers who write and read notes, in histories of `sim --notes`, and what they are promised:
- *   - each node reads what follows from the blocks that it holds, and from nothing else;
- *   - who hears FINAL has written what every node holds;
- *   - of those who write over the same value, at most one hears FINAL;
- *   - what was written over does not come back. */
+/* tests/simulation/models/notes.h: Simulates callers that write and read notes (`sim
+ * --notes`), and checks these guarantees:
+ *   - What a node reads depends only on the blocks that it holds.
+ *   - A write that gets FINAL is stored on every node.
+ *   - Of several conditional writes that expect the same old value, at most one gets
+ *     FINAL.
+ *   - An overwritten value never reappears. */
 #ifndef SIMULATION_MODELS_NOTES_H
 #define SIMULATION_MODELS_NOTES_H
 #include "tests/simulation/cluster/cluster.h"
 
 struct sim_notes;
 
-/* NULL: it is another kind of history. */
+/* Returns NULL unless the history is of `sim --notes`. */
 struct sim_notes *sim_notes_new(struct cluster *c);
 void sim_notes_free(struct sim_notes *n);
-/* What these histories, and those with limits, draw otherwise. */
+/* For `sim --notes` and `sim --limits`, removes from the plan the faults that their
+ * checks cannot handle. */
 void sim_notes_plan(struct cluster *c);
-/* Some who count name the most that the counter may have. */
+/* In `sim --notes`, gives half of the ordinary count requests a random maximum for their
+ * counter. */
 void sim_notes_draw_max(struct cluster *c, struct msg_request *count);
-/* EVENT_NOTE: somebody writes, or reads. */
+/* Handles EVENT_NOTE: one caller, or occasionally five at once, reads a note and may
+ * write it. */
 void sim_notes_call(struct cluster *c);
 void sim_notes_answered(struct member *m, const struct msg_request *request,
                         const struct msg_response *response);
-/* How long an answer may take, beyond copies. */
+/* Returns how long a response may take, not counting the wait for copies on other
+ * nodes. */
 uint64_t sim_notes_wait_ms(void);
 
 #endif

@@ -1,3 +1,5 @@
+/* tests/simulation/models/voter_purge.c: Checks that the nodes delete the voters of a
+ * forgotten vote from etcd. */
 #include <string.h>
 
 #include "replica/core/final.h"
@@ -8,11 +10,13 @@
 #include "tests/simulation/etcd/store.h"
 #include "tests/simulation/models/votes.h"
 
-/* What etcd is told of later has a lease. */
-static const uint64_t leases_end_ms = UINT64_C(26) * 3600 * 1000;
+/* Time after which all etcd leases have expired. A voter key that is written after the
+ * vote was forgotten has a lease, so it disappears without a purge. */
+static const uint64_t leases_expired_ms = UINT64_C(26) * 3600 * 1000;
 
-/* Nodes that wait for people may ask etcd for nothing, or not know that the vote is forgotten. */
-static bool all_know(const struct cluster *c)
+/* Returns true if no node is stuck and all know that the vote is forgotten. A node that
+ * is stuck until an operator intervenes may send no etcd requests at all. */
+static bool all_know_vote_is_forgotten(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
         if (check_stuck(c->member[i]) != NODE_GOES_ON ||
@@ -26,7 +30,7 @@ void forgotten_check(struct cluster *c)
 {
     const struct id voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, "", 0);
     const uint8_t *vote = voter.byte + ID_BYTES - ID_VOTE_BYTES;
-    struct registers_prefix place;
+    struct registers_prefix cluster_prefix;
     char prefix[REGISTER_ID_KEY_MAX];
     struct writer w = writer_of(prefix, sizeof prefix);
     struct kv_op get = {.kind = KV_GET_PREFIX};
@@ -34,14 +38,14 @@ void forgotten_check(struct cluster *c)
     const struct kv_result *found;
     struct store *later;
 
-    if (c->etcd == NULL || !all_know(c))
+    if (c->etcd == NULL || !all_know_vote_is_forgotten(c))
         return;
-    place = registers_prefix("/tally",
-                             (uint32_t)core_epoch(node_core(c->member[0]->process)));
-    registers_id_key(&place, NULL, &w);
+    cluster_prefix = registers_prefix(
+        "/tally", (uint32_t)core_epoch(node_core(c->member[0]->process)));
+    registers_id_key(&cluster_prefix, NULL, &w);
     get.key = (struct kv_bytes){prefix, w.len};
     later = store_copy(sim_etcd_store(c->etcd));
-    store_set_time(later, c->now_ms + leases_end_ms);
+    store_set_time(later, c->now_ms + leases_expired_ms);
     found = store_ask(later, &request)->results;
     for (size_t i = 0; i < found->count; i++) {
         const struct kv_bytes *key = &found->pairs[i].key;

@@ -8,34 +8,35 @@
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/archive.h"
 
-/* A history asks in turns about two sets of each node, so ballots_void() keeps this many answers. */
-enum { VOIDS_KEPT = 32 };
+/* Number of results that sim_votes_void_amount() caches. The checks alternate between two
+ * sets of blocks per node. */
+enum { VOID_CACHE_SIZE = 32 };
 
 static void free_verdicts(struct ballot *ballot)
 {
     while (ballot->verdicts != NULL) {
-        struct verdict *before = ballot->verdicts->before;
+        struct verdict *prev = ballot->verdicts->before;
 
         free(ballot->verdicts);
-        ballot->verdicts = before;
+        ballot->verdicts = prev;
     }
 }
 
 void ballots_clear(struct ballots *b)
 {
     while (b->endings != NULL) {
-        struct ending *before = b->endings->before;
+        struct ending *prev = b->endings->before;
 
         free(b->endings);
-        b->endings = before;
+        b->endings = prev;
     }
     for (size_t i = 0; i < PERSONS; i++)
         while (b->last[i] != NULL) {
-            struct ballot *before = b->last[i]->before;
+            struct ballot *prev = b->last[i]->before;
 
             free_verdicts(b->last[i]);
             free(b->last[i]);
-            b->last[i] = before;
+            b->last[i] = prev;
         }
     idmap_clear(&b->persons);
     free(b->voids);
@@ -56,30 +57,33 @@ unsigned ballots_person(const char *tag, size_t len)
     return sscanf(text, "person %u", &person) == 1 && person < PERSONS ? person : PERSONS;
 }
 
-static bool has_seen(const struct ballots_op *of, const struct ballot *ballot)
+static bool has_seen(const struct ballots_op *logged, const struct ballot *ballot)
 {
-    return ballot->block == of->block || held_has(of->archive, of->seen, ballot->block);
+    return ballot->block == logged->block ||
+           held_has(logged->archive, logged->seen, ballot->block);
 }
 
-/* NULL: the node has seen no vote of his in the stream. */
-static struct ballot *find(struct ballots *b, const struct id *voter, uint64_t origin,
-                           const struct ballots_op *of)
+/* Returns the voter's ballot in the stream `origin`, or NULL if the node that wrote `logged`
+ * has seen none. */
+static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
+                                  uint64_t origin, const struct ballots_op *logged)
 {
     const int64_t person = idmap_get(&b->persons, voter);
 
     for (struct ballot *at = person < 0 ? NULL : b->last[person]; at != NULL;
          at = at->before)
-        if (id_equal(&at->voter, voter) && at->origin == origin && has_seen(of, at))
+        if (id_equal(&at->voter, voter) && at->origin == origin && has_seen(logged, at))
             return at;
     return NULL;
 }
 
-/* True if the process that writes this stream has counted the person there already, by whatever spelling of the number. */
+/* Returns true if the stream `origin` already has a ballot of this person, under any
+ * spelling of their phone number. */
 static bool is_counted(const struct ballots *b, unsigned person, uint64_t origin,
-                       const struct ballots_op *of)
+                       const struct ballots_op *logged)
 {
     for (const struct ballot *at = b->last[person]; at != NULL; at = at->before)
-        if (at->origin == origin && has_seen(of, at))
+        if (at->origin == origin && has_seen(logged, at))
             return true;
     return false;
 }
@@ -93,7 +97,8 @@ void ballots_hide(struct ballots *b, const struct id *secret)
         b->secrets[b->secret_count++] = *secret;
 }
 
-/* Each secret gives a person one id, however his number is written. Else nobody could tell that two votes at once are his. */
+/* Checks that a person has at most one voter id per secret, however their phone number is
+ * spelled. Otherwise two concurrent votes could not be traced to the same person. */
 static void check_ids(const struct ballots *b, unsigned person)
 {
     size_t ids = 0;
@@ -105,9 +110,9 @@ static void check_ids(const struct ballots *b, unsigned person)
                ids, b->secret_count);
 }
 
-/* The last ballot under this id; NULL: there is none. */
-static struct ballot *last_of(const struct ballots *b, unsigned person,
-                              const struct id *voter)
+/* Returns the person's newest ballot with this voter id, or NULL if there is none. */
+static struct ballot *newest_ballot(const struct ballots *b, unsigned person,
+                                    const struct id *voter)
 {
     struct ballot *at = b->last[person];
 
@@ -116,10 +121,10 @@ static struct ballot *last_of(const struct ballots *b, unsigned person,
     return at;
 }
 
-void ballots_add(struct ballots *b, const struct ballots_op *of, const struct id *stream,
-                 uint64_t stamp_ms)
+void ballots_add(struct ballots *b, const struct ballots_op *logged,
+                 const struct id *stream, uint64_t stamp_ms)
 {
-    const struct op *op = of->op;
+    const struct op *op = logged->op;
     struct ballot *new = malloc(sizeof *new);
     unsigned person = ballots_person(op->text, op->text_len);
 
@@ -127,21 +132,22 @@ void ballots_add(struct ballots *b, const struct ballots_op *of, const struct id
         abort();
     if (person == PERSONS)
         broken("a vote stands in a block that nobody asked for");
-    if (is_counted(b, person, vote_origin(stream), of))
+    if (is_counted(b, person, vote_origin(stream), logged))
         broken("a node counts person %u twice", person);
     *new = (struct ballot){.voter = op->id,
-                           .block = of->block,
+                           .block = logged->block,
                            .before = b->last[person],
-                           .same = last_of(b, person, &op->id),
+                           .same = newest_ballot(b, person, &op->id),
                            .last = true,
                            .value = op->value,
                            .number = op->before + op->value,
                            .stamp_ms = stamp_ms,
                            .origin = vote_origin(stream),
-                           .counter = of->counter};
+                           .counter = logged->counter};
     if (new->same != NULL)
         new->same->last = false;
-    if (b->voids == NULL && (b->voids = calloc(VOIDS_KEPT, sizeof *b->voids)) == NULL)
+    if (b->voids == NULL &&
+        (b->voids = calloc(VOID_CACHE_SIZE, sizeof *b->voids)) == NULL)
         abort();
     b->last[person] = new;
     idmap_set(&b->persons, &op->id, person);
@@ -149,44 +155,45 @@ void ballots_add(struct ballots *b, const struct ballots_op *of, const struct id
     check_ids(b, person);
 }
 
-void ballots_judge(struct ballots *b, const struct ballots_op *of)
+void ballots_judge(struct ballots *b, const struct ballots_op *logged)
 {
-    const struct op *op = of->op;
+    const struct op *op = logged->op;
     struct verdict *new;
     struct vote_text text;
     struct ballot *ballot;
 
     if (vote_text_read(op->text, op->text_len, &text) != ERR_OK)
         broken("what is said of a vote cannot be read");
-    ballot = find(b, &op->id, text.origin, of);
+    ballot = find_ballot(b, &op->id, text.origin, logged);
     if (ballot == NULL)
         broken("a vote that nobody made is numbered, or does not hold");
-    /* Of a vote that a copy of the same machine has told etcd of, nothing changes. */
+    /* A value of 0 means that a clone of the machine reported this very vote to etcd, so
+     * the vote stays valid. */
     if (op->kind == OP_OUTVOTED && op->value == 0)
         return;
     new = malloc(sizeof *new);
     if (new == NULL)
         abort();
-    *new = (struct verdict){ballot->verdicts, of->block, op->kind == OP_OUTVOTED};
+    *new = (struct verdict){ballot->verdicts, logged->block, op->kind == OP_OUTVOTED};
     ballot->verdicts = new;
 }
 
-void ballots_end(struct ballots *b, const struct ballots_op *of)
+void ballots_end(struct ballots *b, const struct ballots_op *logged)
 {
-    const struct op *op = of->op;
+    const struct op *op = logged->op;
     struct ending *new;
 
     if (op->kind == OP_VOID) {
         if (b->endings == NULL || !id_equal(&b->endings->id, &op->id))
             broken("votes are taken off by a request that ended none");
-        b->endings->voids[of->counter] += op->value;
+        b->endings->voids[logged->counter] += op->value;
         return;
     }
     new = calloc(1, sizeof *new);
     if (new == NULL)
         abort();
     new->before = b->endings;
-    new->block = of->block;
+    new->block = logged->block;
     new->id = op->id;
     new->forgets = op->value != 0;
     b->endings = new;
@@ -201,9 +208,11 @@ bool ballots_over(const struct ballots *b, const struct archive *a,
     return false;
 }
 
-/* The one that holds of those that forgot who had voted; NULL: none did. */
-static const struct ending *forgotten(const struct ballots *b, const struct archive *a,
-                                      const struct held *held)
+/* Returns the authoritative one (lowest id) of the closures in `held` that forget the
+ * voters, or NULL if there is none. */
+static const struct ending *find_forgetting_closure(const struct ballots *b,
+                                                    const struct archive *a,
+                                                    const struct held *held)
 {
     const struct ending *first = NULL;
 
@@ -218,49 +227,51 @@ static const struct ending *forgotten(const struct ballots *b, const struct arch
 bool ballots_forgotten(const struct ballots *b, const struct archive *a,
                        const struct held *held)
 {
-    return forgotten(b, a, held) != NULL;
+    return find_forgetting_closure(b, a, held) != NULL;
 }
 
-static bool is_judged(const struct ballot *ballot, bool out, const struct archive *a,
-                      const struct held *held)
+static bool has_verdict(const struct ballot *ballot, bool outvoted,
+                        const struct archive *a, const struct held *held)
 {
     for (const struct verdict *at = ballot->verdicts; at != NULL; at = at->before)
-        if (at->out == out && held_has(a, held, at->block))
+        if (at->out == outvoted && held_has(a, held, at->block))
             return true;
     return false;
 }
 
-/* The one that etcd knows, else the first. */
-static bool is_before(const struct ballot *a, const struct ballot *b,
+/* Returns true if ballot `a` wins over `b`. A ballot that etcd has numbered wins;
+ * otherwise the earlier one does. */
+static bool wins_over(const struct ballot *a, const struct ballot *b,
                       const struct archive *archive, const struct held *held)
 {
-    const bool a_final = is_judged(a, false, archive, held);
+    const bool a_final = has_verdict(a, false, archive, held);
 
-    if (a_final != is_judged(b, false, archive, held))
+    if (a_final != has_verdict(b, false, archive, held))
         return a_final;
     return a->stamp_ms != b->stamp_ms ? a->stamp_ms < b->stamp_ms : a->origin < b->origin;
 }
 
-/* Of the votes under one id, of which this is the last, one holds. Nodes that had never met hide one person behind two
- * secrets, and then each of his ids has a vote. */
+/* Adds to `voids` every held ballot with the voter id of `last`, except the winning one.
+ * Nodes that have never been in contact hash one person with different secrets; each of
+ * the resulting ids then keeps one valid ballot. */
 static void add_voids(const struct ballot *last, const struct archive *a,
                       const struct held *held, int64_t voids[BALLOT_COUNTERS])
 {
-    const struct ballot *holds = NULL;
+    const struct ballot *winner = NULL;
 
     for (const struct ballot *at = last; at != NULL; at = at->same)
-        if (held_has(a, held, at->block) && !is_judged(at, true, a, held) &&
-            (holds == NULL || is_before(at, holds, a, held)))
-            holds = at;
+        if (held_has(a, held, at->block) && !has_verdict(at, true, a, held) &&
+            (winner == NULL || wins_over(at, winner, a, held)))
+            winner = at;
     for (const struct ballot *at = last; at != NULL; at = at->same)
-        if (at != holds && held_has(a, held, at->block))
+        if (at != winner && held_has(a, held, at->block))
             voids[at->counter] += at->value;
 }
 
 static void find_voids(const struct ballots *b, const struct archive *a,
                        const struct held *held, int64_t voids[BALLOT_COUNTERS])
 {
-    const struct ending *end = forgotten(b, a, held);
+    const struct ending *end = find_forgetting_closure(b, a, held);
 
     if (end != NULL) {
         memcpy(voids, end->voids, sizeof end->voids);
@@ -276,16 +287,16 @@ static void find_voids(const struct ballots *b, const struct archive *a,
 int64_t ballots_void(const struct ballots *b, const struct archive *a,
                      const struct held *held, uint32_t counter)
 {
-    struct voids *kept;
+    struct voids *cached;
 
     if (b->voids == NULL || held->version == 0)
         return 0;
-    kept = &b->voids[held->version % VOIDS_KEPT];
-    if (kept->version != held->version) {
-        kept->version = held->version;
-        find_voids(b, a, held, kept->of);
+    cached = &b->voids[held->version % VOID_CACHE_SIZE];
+    if (cached->version != held->version) {
+        cached->version = held->version;
+        find_voids(b, a, held, cached->of);
     }
-    return kept->of[counter];
+    return cached->of[counter];
 }
 
 bool ballots_hidden_twice(const struct ballots *b, unsigned person)

@@ -1,5 +1,7 @@
-/* tests/simulation/models/votes.h: the voters of a cluster, as its blocks say it, and which of several votes of one person holds
- * where only some of these blocks are held. A vote's tag names the person, since the log has only a keyed hash. */
+/* tests/simulation/models/votes.h: Reference model of voting. Records every ballot in the
+ * cluster's blocks, and computes which of a person's ballots is the valid one for a node
+ * that holds only some of the blocks. Each ballot's tag names the person, because the log
+ * otherwise has only a keyed hash. */
 #ifndef SIMULATION_MODELS_VOTES_H
 #define SIMULATION_MODELS_VOTES_H
 #include <stdbool.h>
@@ -17,7 +19,8 @@ struct archive;
 struct archived;
 struct held;
 
-/* A block that says of a vote that etcd has numbered it, or that it does not hold. */
+/* A log record about a ballot: etcd has numbered it (OP_VOTED), or it is void
+ * (OP_OUTVOTED). */
 struct verdict {
     struct verdict *before;
     const struct archived *block;
@@ -27,16 +30,17 @@ struct verdict {
 struct ballot {
     struct id voter;
     const struct archived *block;
-    struct ballot *before;    /* of the same person */
-    struct ballot *same;      /* the one before it under the same id; NULL: none */
-    bool last;                /* under this id */
-    struct verdict *verdicts; /* NULL: none */
+    struct ballot *before;    /* previous ballot of the same person */
+    struct ballot *same;      /* previous ballot with this voter id, or NULL */
+    bool last;                /* this is the newest ballot with its voter id */
+    struct verdict *verdicts; /* newest first; NULL if none */
     int64_t value, number;
     uint64_t stamp_ms, origin;
     uint32_t counter;
 };
 
-/* The vote is closed; or forgotten, too, and so much is taken off the counters. */
+/* An OP_CLOSE, which closes the vote. If it also forgets the voters, `voids` has the
+ * amount that duplicate votes had added to each counter. */
 struct ending {
     struct ending *before;
     const struct archived *block;
@@ -45,56 +49,62 @@ struct ending {
     int64_t voids[BALLOT_COUNTERS];
 };
 
-/* What ballots_void() found for one set of blocks. */
+/* A cached result of sim_votes_void_amount() for one set of blocks. */
 struct voids {
-    uint64_t version; /* of the set */
+    uint64_t version; /* held.version of that set */
     int64_t of[BALLOT_COUNTERS];
 };
 
-/* Zero-initialised: nobody has. */
+/* All ballots of a history. A zero-initialised struct has none. */
 struct ballots {
     struct ending *endings;
-    struct ballot *last[PERSONS]; /* NULL: none */
-    struct idmap persons;         /* from the ids of voters */
-    struct voids *voids;          /* NULL: there are no ballots */
+    struct ballot *last[PERSONS]; /* each person's newest ballot; NULL if none */
+    struct idmap persons;         /* maps a voter id to its person */
+    struct voids *voids;          /* NULL until the first ballot is added */
     size_t count;
-    /* That hide persons; ids of more than BALLOT_SECRETS are not kept. */
+    /* Ids of the secrets with which voter ids are hashed. Only the first BALLOT_SECRETS
+     * are kept. */
     struct id secrets[BALLOT_SECRETS];
     size_t secret_count;
 };
 
 void ballots_clear(struct ballots *b);
-/* The tag of a person's vote, and back; PERSONS: it is none. */
+/* Convert a person to the tag of their vote, and back. sim_votes_person() returns PERSONS
+ * if the tag names no person. */
 uint8_t ballots_tag(unsigned person, char tag[TAG_MAX_BYTES]);
 unsigned ballots_person(const char *tag, size_t len);
-/* An op about votes, in a block that nobody wrote before, by a node that had seen these. */
+/* A voting op in a newly written block. `seen` is the set of blocks that the writing node
+ * had applied. */
 struct ballots_op {
     const struct op *op;
     const struct archived *block;
     const struct archive *archive;
     const struct held *seen;
-    uint32_t counter; /* of the op's key; with OP_CLOSE of no meaning */
+    uint32_t counter; /* counter that the op's key names; unused for OP_CLOSE */
 };
-/* A block has a copy of this secret. */
+/* Records that a block contains a copy of the secret with this id. */
 void ballots_hide(struct ballots *b, const struct id *secret);
-void ballots_add(struct ballots *b, const struct ballots_op *op, const struct id *stream,
-                 uint64_t stamp_ms);
-/* An OP_VOTED or OP_OUTVOTED. */
-void ballots_judge(struct ballots *b, const struct ballots_op *op);
-/* An OP_CLOSE, or an OP_VOID behind it. */
-void ballots_end(struct ballots *b, const struct ballots_op *op);
-/* True if a block that is held closes the vote. */
+void ballots_add(struct ballots *b, const struct ballots_op *logged,
+                 const struct id *stream, uint64_t stamp_ms);
+/* Records an OP_VOTED or OP_OUTVOTED. */
+void ballots_judge(struct ballots *b, const struct ballots_op *logged);
+/* Records an OP_CLOSE, or one of the OP_VOIDs that follow it. */
+void ballots_end(struct ballots *b, const struct ballots_op *logged);
+/* Returns true if a block in `held` closes the vote. */
 bool ballots_over(const struct ballots *b, const struct archive *a,
                   const struct held *held);
-/* True if a block that is held forgets who has voted; held NULL: any block. */
+/* Returns true if a block in `held` forgets the vote's voters. If `held` is NULL,
+ * considers all blocks. */
 bool ballots_forgotten(const struct ballots *b, const struct archive *a,
                        const struct held *held);
-/* What votes that do not hold have added to a counter, as far as they are held. */
+/* Returns the amount that the void (duplicate) ballots in `held` have added to the
+ * counter. */
 int64_t ballots_void(const struct ballots *b, const struct archive *a,
                      const struct held *held, uint32_t counter);
-/* True if the person has votes under several ids: then he may hear the numbers of several. */
+/* Returns true if the person has ballots under several voter ids, and so may legitimately
+ * get several numbers. */
 bool ballots_hidden_twice(const struct ballots *b, unsigned person);
-/* True if a block that is held gave the person this number. */
+/* Returns true if a block in `held` gave the person this number. */
 bool ballots_gave(const struct ballots *b, const struct archive *a,
                   const struct held *held, unsigned person, int64_t number);
 
