@@ -63,8 +63,8 @@ static bool has_seen(const struct ballots_op *logged, const struct ballot *ballo
            held_has(logged->archive, logged->seen, ballot->block);
 }
 
-/* Returns the voter's ballot in the stream `origin`, or NULL if the node that wrote `logged`
- * has seen none. */
+/* Returns the voter's ballot in the stream `origin`, or NULL if the node that wrote
+ * `logged` has seen none. */
 static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
                                   uint64_t origin, const struct ballots_op *logged)
 {
