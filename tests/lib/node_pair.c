@@ -98,7 +98,7 @@ bool send_etcd_request(struct node *node)
         deliver_etcd_response(
             node, &(struct kv_response){.outcome = KV_OK, .term = STORE_FIRST_TERM});
     else
-        deliver_etcd_response(node, store_ask(store, &request));
+        deliver_etcd_response(node, store_execute(store, &request));
     /* Member list requests are incidental to the tests, so they do not count as the one
      * request to send. */
     return request.kind != KV_MEMBERS || send_etcd_request(node);
@@ -116,7 +116,7 @@ void claim_and_lose_response(struct node *node)
 
     cr_assert(core_etcd_request(node->core, &request));
     cr_assert_gt(request.txn.compare_count, 0);
-    cr_assert(store_ask(store, &request)->succeeded);
+    cr_assert(store_execute(store, &request)->succeeded);
     time_out_etcd_request(node);
 }
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 /* Returns `memory`, a result of malloc(), calloc() or realloc(). Aborts if it is NULL. */
-static inline void *must(void *memory)
+static inline void *must_alloc(void *memory)
 {
     if (memory == NULL)
         abort();

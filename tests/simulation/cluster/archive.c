@@ -86,7 +86,7 @@ void archive_free(struct archive *a)
     }
     idmap_clear(&a->stream_ids);
     idmap_clear(&a->ids);
-    ballots_clear(&a->ballots);
+    sim_votes_clear(&a->ballots);
     free(a->streams);
     free(a->counts);
     free(a);
@@ -228,7 +228,7 @@ static void push_op(struct archive *a, struct archived *block, const struct bloc
 {
     uint32_t counter = history_counter(op->key, op->key_len);
     int64_t before = idmap_get(&a->ids, &op->id), own;
-    const struct ballots_op about = {op, block, a, seen, counter};
+    const struct sim_votes_op about = {op, block, a, seen, counter};
 
     if (counter >= ARCHIVE_COUNTERS)
         broken("a counter stands in a block that nobody asked for");
@@ -240,11 +240,11 @@ static void push_op(struct archive *a, struct archived *block, const struct bloc
                counter, op->before, held_total(a, seen, counter) + own);
     block->total[counter] += op_amount(op);
     if (op->kind == OP_VOTE)
-        ballots_add(&a->ballots, &about, &b->stream, b->stamp_ms);
+        sim_votes_add_ballot(&a->ballots, &about, &b->stream, b->stamp_ms);
     if (op->kind == OP_VOTED || op->kind == OP_OUTVOTED)
-        ballots_judge(&a->ballots, &about);
+        sim_votes_add_verdict(&a->ballots, &about);
     if (op->kind == OP_VOID)
-        ballots_end(&a->ballots, &about);
+        sim_votes_add_closure(&a->ballots, &about);
     if (!op_is_count(op) || op->kind == OP_VOTE)
         return;
     a->counts = room(a->counts, a->count_count, &a->count_size, sizeof *a->counts);
@@ -265,7 +265,7 @@ static void push_ops(struct archive *a, struct archived *block, const struct blo
     while (block_next_op(&cursor, &op)) {
         block->votes = block->votes || op_has_voter_id(&op) || op.kind == OP_CLOSE;
         if (op.kind == OP_SECRET)
-            ballots_hide(&a->ballots, &op.id);
+            sim_votes_add_secret(&a->ballots, &op.id);
     }
     cursor = block_ops(b);
     while (block_next_op(&cursor, &op))
@@ -273,7 +273,8 @@ static void push_ops(struct archive *a, struct archived *block, const struct blo
             a->entry != NULL)
             a->entry(a->entry_arg, block, &op, seen, b->stamp_ms);
         else if (op.kind == OP_CLOSE)
-            ballots_end(&a->ballots, &(struct ballots_op){&op, block, a, seen, 0});
+            sim_votes_add_closure(&a->ballots,
+                                  &(struct sim_votes_op){&op, block, a, seen, 0});
         else if (op.kind != OP_SECRET && op_format(&op) < FORMAT_ENTRIES)
             push_op(a, block, b, &op, seen);
 }
@@ -460,7 +461,7 @@ void held_add(struct held *h, const struct held *more)
 
 int64_t held_total(const struct archive *a, const struct held *h, uint32_t counter)
 {
-    int64_t total = -ballots_void(&a->ballots, a, h, counter);
+    int64_t total = -sim_votes_void_amount(&a->ballots, a, h, counter);
 
     for (size_t i = 0; i < h->size; i++)
         if (h->end[i] != NULL)

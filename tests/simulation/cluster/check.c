@@ -209,7 +209,8 @@ static void check_said(struct member *m, const struct msg_request *req,
     if (numbered && m->cluster->numbers == NULL)
         broken("a number is said to be FINAL, and there is no etcd");
     if (numbered)
-        numbers_said(m, history_counter(req->name, req->name_len), req, rep->number);
+        sim_final_numbers_check(m, history_counter(req->name, req->name_len), req,
+                                rep->number);
 
     for (int64_t i = archive_counted(a, &req->id); i >= 0; i = counted->before) {
         counted = archive_count_at(a, i);
@@ -252,7 +253,7 @@ static void check_unknown(const struct member *m, const struct msg_request *req)
     if (req->shared)
         return; /* It was counted elsewhere, and etcd no longer tells its number. */
     if (!m->amnesia && !c->copied[m->node] && c->plan.copies == 1 &&
-        !patience_late_fails(m, req) &&
+        !sim_deadlines_fails_on_timeout(m, req) &&
         archive_counts(c->archive) + archive_ballots(c->archive)->count + m->taken.count <
             c->plan.requests)
         broken("UNKNOWN is answered, and nothing was ever forgotten");
@@ -260,7 +261,7 @@ static void check_unknown(const struct member *m, const struct msg_request *req)
 
 static void check_unavailable(struct member *m)
 {
-    absent_refused(m);
+    long_outage_check_refusal(m);
     if (core_is_open(node_core(m->process)) &&
         core_copies_available(node_core(m->process)) &&
         wal_room(node_wal(m->process)) >= BLOCK_MAX)
@@ -272,18 +273,20 @@ static void check_vote(struct member *m, const struct msg_request *req,
                        const struct msg_response *rep)
 {
     const struct archive *a = m->cluster->archive;
-    unsigned person = ballots_person(req->tag, req->tag_len);
+    unsigned person = sim_votes_person(req->tag, req->tag_len);
 
     if (rep->status == STATUS_FINAL && core_epoch(node_core(m->process)) > 0) {
-        if (!ballots_hidden_twice(archive_ballots(a), person))
-            numbers_voted(m, history_counter(req->name, req->name_len), person, rep);
+        if (!sim_votes_has_several_ids(archive_ballots(a), person))
+            sim_final_numbers_check_vote(m, history_counter(req->name, req->name_len),
+                                         person, rep);
     } else if (status_has_number(rep->status) &&
-               !ballots_gave(archive_ballots(a), a, &m->ledger.held, person, rep->number))
+               !sim_votes_gave_number(archive_ballots(a), a, &m->ledger.held, person,
+                                      rep->number))
         broken("person %u hears number %" PRId64 ", which no vote of his got", person,
                rep->number);
     if (rep->status == STATUS_ERROR ||
         (rep->status == STATUS_DENIED &&
-         !ballots_over(archive_ballots(a), a, &m->ledger.held)))
+         !sim_votes_is_closed(archive_ballots(a), a, &m->ledger.held)))
         broken("a good vote is refused with status %d", (int)rep->status);
 }
 
@@ -415,7 +418,7 @@ static void check_heir(const struct member *m, struct core *core)
 
     crypto_sign_seed_keypair(key.public.byte, key.secret, seed);
     heir = replayed(m, &key);
-    heir_check(core, heir, &m->cluster->keys[m->node]);
+    key_replacement_check(core, heir, &m->cluster->keys[m->node]);
     core_free(heir);
 }
 

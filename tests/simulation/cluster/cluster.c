@@ -97,7 +97,7 @@ static void calm(struct cluster *c)
     trace(TRACE_CALM, 0, 0);
     c->calm = true;
     c->calm_ms = c->now_ms;
-    alone_calm(c);
+    standalone_calm(c);
     faults_cease(c);
     sim_etcd_calm(c->etcd);
     for (unsigned i = 0; i < c->plan.nodes; i++)
@@ -118,7 +118,7 @@ static void tidy(struct cluster *c)
         node_want_checkpoint(m->process);
         member_turn_soon(m);
     }
-    patience_begin(c, 0);
+    sim_deadlines_schedule_probes(c, 0);
     cluster_event(c, TIDY_MS, EVENT_LOOK, 0, NULL);
 }
 
@@ -174,10 +174,10 @@ static bool look(struct cluster *c)
         return true;
     if (c->rest_from_ms > 0) {
         check_rest(c, c->now_ms - c->rest_from_ms);
-        forgotten_check(c);
+        voter_purge_check(c);
         return true;
     }
-    if (!check_equal(c) || !numbers_complete(c)) {
+    if (!check_equal(c) || !sim_final_numbers_complete(c)) {
         if (c->now_ms - c->calm_ms > EQUAL_MS)
             never_equal(c);
         cluster_event(c, LOOK_MS, EVENT_LOOK, 0, NULL);
@@ -275,19 +275,19 @@ static bool handle(struct cluster *c, const struct event *e)
         sim_etcd_fault(c->etcd);
         break;
     case EVENT_ALONE:
-        alone_event(c, (unsigned)e->number);
+        standalone_event(c, (unsigned)e->number);
         break;
     case EVENT_ABSENT:
-        absent_event(c, (unsigned)e->number);
+        long_outage_event(c, (unsigned)e->number);
         break;
     case EVENT_TRIAL:
-        patience_try(c);
+        sim_deadlines_probe(c);
         break;
     case EVENT_NOTE:
         happens(c, EVENT_NOTE);
         break;
     case EVENT_LIMITS:
-        sim_limits_turn(c, e->number);
+        sim_limits_event(c, e->number);
         break;
     case EVENT_CALM:
         calm(c);
@@ -345,7 +345,7 @@ static void begin(struct cluster *c)
     about(c, c->plan.fault_ms, EVENT_FAULT);
     about(c, 3000, EVENT_INJECT);
     c->etcd = sim_etcd_new(c);
-    c->numbers = numbers_new(c);
+    c->numbers = sim_final_numbers_new(c);
     c->notes = sim_notes_new(c);
     if (c->notes != NULL)
         about(c, NOTE_MS, EVENT_NOTE);
@@ -355,8 +355,8 @@ static void begin(struct cluster *c)
     if (c->etcd != NULL)
         cluster_event(c, 1000, EVENT_ETCD, 0, NULL);
     cluster_event(c, c->options->length_ms, EVENT_CALM, 0, NULL);
-    alone_begin(c);
-    absent_begin(c);
+    standalone_begin(c);
+    long_outage_begin(c);
 }
 
 static void figures_take(struct cluster *c)
@@ -383,7 +383,7 @@ static void end(struct cluster *c)
     schedule_clear(&c->schedule);
     net_end(c);
     sim_etcd_free(c->etcd);
-    numbers_free(c->numbers);
+    sim_final_numbers_free(c->numbers);
     sim_notes_free(c->notes);
     sim_limits_free(c->limits);
     held_clear(&c->reference);
@@ -412,7 +412,7 @@ static void run(const struct sim_options *options, struct sim_result *result)
     trace(TRACE_END, archive_blocks(c.archive), archive_counts(c.archive));
     figures_take(&c);
     if (c.plan.has[CLUSTER_alone]) {
-        alone_last(&c);
+        standalone_keep_one_node(&c);
         go_on(&c);
     }
     *result = (struct sim_result){.hash = trace_hash(), .simulated_ms = c.now_ms};

@@ -372,7 +372,7 @@ void spy_sent(struct member *m, unsigned to, const uint8_t *bytes, size_t len);
 uint8_t spy_arrives(struct member *m, const struct packet *p);
 
 /* voter_purge.c: nodes have had time to remove from etcd the voters of a vote that is forgotten. */
-void forgotten_check(struct cluster *c);
+void voter_purge_check(struct cluster *c);
 
 /* check.c */
 void check_joins(struct member *m); /* after each commit */

@@ -162,7 +162,7 @@ static void on_send(void *arg, size_t peer, const uint8_t *bytes, size_t len)
 
     if (to->node == NULL)
         return;
-    message = must(malloc(sizeof *message + len));
+    message = must_alloc(malloc(sizeof *message + len));
     message->next = NULL;
     message->len = len;
     memcpy(message->bytes, bytes, len);
@@ -182,7 +182,7 @@ static void open_peers(struct machine *m)
     struct peer_config list[MACHINES];
     size_t count = 0, bad;
 
-    m->peers = must(peers_new(&config));
+    m->peers = must_alloc(peers_new(&config));
     for (unsigned i = 0; i < MACHINES; i++) {
         if (i == m->index)
             continue;

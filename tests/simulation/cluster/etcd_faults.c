@@ -67,7 +67,8 @@ static bool is_reachable(void *arg, uint64_t client)
     const struct sim_etcd *e = arg;
     const struct member *m = member_of_run(e->cluster, client);
 
-    return m == NULL || etcd_members_reached(&e->members, m->index, e->cluster->now_ms);
+    return m == NULL ||
+           etcd_members_is_reachable(&e->members, m->index, e->cluster->now_ms);
 }
 
 static const struct revisions *client_revisions(void *arg, uint64_t client)
@@ -82,15 +83,15 @@ static void draw_rates(struct sim_etcd *e)
     struct store_net_rates *rates = store_net_rates(e->net);
     bool faulty = rng_chance(&e->rng, 2, 3);
 
-    *rates = (struct store_net_rates){.way_ms = rng_wide(&e->rng, 1, 100)};
+    *rates = (struct store_net_rates){.latency_ms = rng_wide(&e->rng, 1, 100)};
     if (!faulty)
         return;
     rates->late_ms = rng_wide(&e->rng, 100, 20000);
     rates->late = (unsigned)rng_wide(&e->rng, 1, 100);
     rates->unsent = (unsigned)rng_wide(&e->rng, 1, 100);
     rates->request_lost = (unsigned)rng_wide(&e->rng, 1, 200);
-    rates->answer_lost = (unsigned)rng_wide(&e->rng, 1, 300);
-    rates->twice = (unsigned)rng_wide(&e->rng, 1, 200);
+    rates->response_lost = (unsigned)rng_wide(&e->rng, 1, 300);
+    rates->duplicated = (unsigned)rng_wide(&e->rng, 1, 200);
     rates->broken = (unsigned)rng_wide(&e->rng, 1, 100);
 }
 
@@ -111,14 +112,14 @@ struct sim_etcd *sim_etcd_new(struct cluster *c)
                                        .schedule = &c->schedule,
                                        .event = EVENT_STORE,
                                        .now_ms = &c->now_ms,
-                                       .answer = on_response,
-                                       .reaches = is_reachable,
-                                       .member = client_revisions,
+                                       .on_response = on_response,
+                                       .is_reachable = is_reachable,
+                                       .member_revisions = client_revisions,
                                        .arg = e};
     rng_seed(&config.rng, c->options->seed, 18);
     rng_seed(&e->replacement_rng, c->options->seed, 23);
     e->net = store_net_new(&config);
-    etcd_members_begin(&e->members);
+    etcd_members_init(&e->members);
     draw_rates(e);
     return e;
 }
@@ -157,7 +158,7 @@ void sim_etcd_configure(struct member *m)
                          m->cluster->plan.late_fails);
 }
 
-uint64_t sim_etcd_ask(struct member *m)
+uint64_t sim_etcd_send_request(struct member *m)
 {
     struct sim_etcd *e = m->cluster->etcd;
     struct node_time now = member_time(m);
@@ -171,7 +172,7 @@ uint64_t sim_etcd_ask(struct member *m)
         core_stats(node_core(m->process), &stats);
         trace(TRACE_ASKS, request.txn.compare_count, stats.epoch);
         etcd_members_choose(&e->members, m->index, e->cluster->now_ms);
-        store_net_ask(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
+        store_net_send(e->net, m->run, ++m->asked, &request, TIMEOUT_MS);
     }
     due = core_etcd_request_due(node_core(m->process));
     return due <= now.mono_ms ? now.mono_ms + 10 : due;
@@ -200,7 +201,7 @@ static void delete_epoch_key(struct sim_etcd *e)
     static const char all[] = "/tally/";
     const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     struct kv_request request = {.kind = KV_TXN, .txn = {.then = &get, .then_count = 1}};
-    const struct kv_response *response = store_ask(e->store, &request);
+    const struct kv_response *response = store_execute(e->store, &request);
     char key[REGISTER_KEY_MAX];
     struct kv_op remove = {.kind = KV_DELETE_PREFIX};
 
@@ -218,7 +219,7 @@ static void delete_epoch_key(struct sim_etcd *e)
     if (remove.key.len == 0)
         return;
     request.txn.then = &remove;
-    store_ask(e->store, &request);
+    store_execute(e->store, &request);
 }
 
 /* Returns true if the plan has no fault that can isolate a node from its peers. An
@@ -236,14 +237,14 @@ static void lose_data(struct sim_etcd *e)
     uint64_t cluster = rng_chance(&e->rng, 1, 2) ? 1 : rng_next(&e->rng);
 
     e->lost_data = true;
-    etcd_members_replace(&e->members);
+    etcd_members_replace_diverged(&e->members);
     trace(TRACE_ETCD_LOST, copy != NULL ? store_revision(copy) : 0,
           store_revision(e->store));
     store_net_reset(e->net);
     if (copy != NULL)
         store_restore(e->store, copy, cluster);
     else
-        store_empty(e->store, cluster);
+        store_reset(e->store, cluster);
     if (!is_connected(&e->cluster->plan) || rng_chance(&e->rng, 1, 2))
         delete_epoch_key(e);
 }
@@ -256,7 +257,7 @@ static void write_unrelated_keys(struct store *store, uint64_t revision)
     const struct kv_request request = {.txn = {.then = &put, .then_count = 1}};
 
     while (store_revision(store) < revision)
-        store_ask(store, &request);
+        store_execute(store, &request);
 }
 
 /* Restarts etcd from one old member with --force-new-cluster, as etcd's documentation
@@ -273,11 +274,11 @@ static void force_new_cluster(struct sim_etcd *e)
     if (copy == NULL)
         return;
     e->lost_data = true;
-    etcd_members_replace(&e->members);
+    etcd_members_replace_diverged(&e->members);
     e->cluster->figures->faults[CLUSTER_forced]++;
     trace(TRACE_ETCD_FORCED, store_revision(copy), store_revision(e->store));
     store_net_reset(e->net);
-    store_force(e->store, copy);
+    store_force_new_cluster(e->store, copy);
     if (grows)
         write_unrelated_keys(e->store, revision + 1);
 }
@@ -295,7 +296,7 @@ static void run_operator(struct sim_etcd *e)
         return;
     core_stats(node_core(m->process), &stats);
     distrusts = giver_row(stats.giver)->needs_new_epoch;
-    if (distrusts && !e->lost_data && !e->members.differed)
+    if (distrusts && !e->lost_data && !e->members.ever_diverged)
         broken("%s doubts an etcd that has lost nothing (%s)", m->name,
                giver_row(stats.giver)->name);
     if (!distrusts && (e->calm || stats.epoch == 0 || !rng_chance(&e->rng, 1, 20)))
@@ -362,7 +363,7 @@ static void restore_quorum(struct sim_etcd *e)
         e->stale_store = NULL;
     }
     store_net_set_quorum(e->net, true);
-    etcd_members_back(&e->members, e->cluster->now_ms);
+    etcd_members_on_quorum(&e->members, e->cluster->now_ms);
     e->quorum_ms = 0;
     e->will_lose_data = e->will_force = false;
 }
@@ -391,11 +392,11 @@ static void inject_member_fault(struct sim_etcd *e, uint64_t kind)
 
     e->cluster->figures->faults[CLUSTER_falls] += kind < 60;
     if (kind < 60)
-        etcd_members_fall(&e->members, e->store, &e->rng, now_ms);
+        etcd_members_diverge(&e->members, e->store, &e->rng, now_ms);
     else if (kind < 70)
         etcd_members_stop(&e->members, &e->rng, now_ms);
     else if (kind < 73)
-        etcd_members_replace(&e->members);
+        etcd_members_replace_diverged(&e->members);
 }
 
 /* Returns true if every node is running and gets its numbers from etcd. The operator
@@ -434,8 +435,8 @@ void sim_etcd_fault(struct sim_etcd *e)
     if (cluster_has(e->cluster, CLUSTER_falls) && kind >= 50)
         inject_member_fault(e, kind);
     if (!e->calm && e->quorum_ms == 0 && replaces_members(e->cluster))
-        etcd_members_renew(&e->members, e->store, &e->replacement_rng,
-                           all_nodes_use_etcd(e->cluster), e->cluster->now_ms);
+        etcd_members_rotate(&e->members, e->store, &e->replacement_rng,
+                            all_nodes_use_etcd(e->cluster), e->cluster->now_ms);
     if (!e->calm) {
         if (kind < 10 && e->quorum_ms == 0)
             start_outage(e, kind);
@@ -456,7 +457,7 @@ void sim_etcd_calm(struct sim_etcd *e)
     e->calm = true;
     restore_quorum(e);
     etcd_members_calm(&e->members, e->store);
-    *store_net_rates(e->net) = (struct store_net_rates){.way_ms = 5};
+    *store_net_rates(e->net) = (struct store_net_rates){.latency_ms = 5};
 }
 
 bool sim_etcd_was_lost(const struct sim_etcd *e)

@@ -26,7 +26,7 @@ struct store *sim_etcd_store(const struct sim_etcd *e);
 void sim_etcd_configure(struct member *m);
 /* Sends the node's next etcd request, if it has one. Returns when to call again, on the
  * node's monotonic clock, or UINT64_MAX if no request is due. */
-uint64_t sim_etcd_ask(struct member *m);
+uint64_t sim_etcd_send_request(struct member *m);
 /* Handles EVENT_STORE: delivers a request to etcd, or a response to a node. */
 void sim_etcd_event(struct sim_etcd *e, const struct event *event);
 /* Handles EVENT_ETCD: may inject or end a fault, and lets the operator check on etcd. */

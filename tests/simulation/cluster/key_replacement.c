@@ -15,7 +15,7 @@ static bool may_vote(struct core *core, unsigned person, bool respelled)
         .amount = 1, .votes = true, .name_len = 4, .name = "heir"};
     char key[TAG_MAX_BYTES];
     struct msg_response response;
-    uint8_t len = ballots_tag(person, key);
+    uint8_t len = sim_votes_tag(person, key);
 
     request.id.byte[0] = (uint8_t)person;
     request.id.byte[1] = (uint8_t)(person >> 8);
@@ -29,7 +29,8 @@ static bool may_vote(struct core *core, unsigned person, bool respelled)
     return core_count(core, &request, 0, BLOCK_MAX, &response) != CORE_RESPONDED;
 }
 
-void heir_check(struct core *core, struct core *successor, const struct key_pair *old_key)
+void key_replacement_check(struct core *core, struct core *successor,
+                           const struct key_pair *old_key)
 {
     core_inherit_voters(successor, old_key);
     for (unsigned person = 0; person < PERSONS; person++) {

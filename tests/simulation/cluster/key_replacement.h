@@ -8,7 +8,7 @@
  * `successor`. Both must hold the same blocks; `old_key` is the key of `core`. Also
  * checks that `core` rejects a voter whom an earlier version recorded under an older
  * spelling of their phone number. */
-void heir_check(struct core *core, struct core *successor,
-                const struct key_pair *old_key);
+void key_replacement_check(struct core *core, struct core *successor,
+                           const struct key_pair *old_key);
 
 #endif

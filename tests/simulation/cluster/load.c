@@ -94,7 +94,7 @@ static void name_voter(unsigned person, struct msg_request *req)
     enum { TRUNKS = 3 };
     const unsigned trunk = person % 2 * (req->id.byte[0] % TRUNKS);
     char key[TAG_MAX_BYTES];
-    const uint8_t len = ballots_tag(person, key);
+    const uint8_t len = sim_votes_tag(person, key);
 
     req->voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, key, len);
     for (unsigned i = 0; i < TRUNKS && person % 2 == 1; i++) {
@@ -116,7 +116,7 @@ static void may_vote(struct cluster *c, struct msg_request *req)
     req->shared = false; /* He may ask anywhere, whatever the id. */
     name_voter(c->person, req);
     req->amount = 1;
-    req->tag_len = ballots_tag(c->person, req->tag);
+    req->tag_len = sim_votes_tag(c->person, req->tag);
 }
 
 static void ask_for(struct member *m, unsigned tag_max)
@@ -145,7 +145,7 @@ static void ask_for(struct member *m, unsigned tag_max)
                 1 - ask->req.amount; /* A correction downwards lets numbers come again. */
         ask->req.tag_len = (uint8_t)tag_max;
         memset(ask->req.tag, 't', ask->req.tag_len);
-        patience_draw(c, &ask->req);
+        sim_deadlines_draw(c, &ask->req);
         may_vote(c, &ask->req);
         sim_notes_draw_max(c, &ask->req);
         may_ask_elsewhere(c, &ask->req);
@@ -197,7 +197,7 @@ static struct member *any(struct cluster *c)
 
     if (clone != NULL && clone->node == m->node && rng_chance(&c->load, 1, 2))
         m = clone;
-    return m->node == c->plan.witness || alone_is_unknown(m) ? NULL : m;
+    return m->node == c->plan.witness || standalone_is_unjoined(m) ? NULL : m;
 }
 
 static void get(struct member *m)
@@ -257,12 +257,12 @@ enum err load_take(struct member *m, size_t most)
             break;
         take_out(&m->queue, ask);
         push(&m->taken, ask);
-        patience_taken(m, ask);
+        sim_deadlines_on_request(m, ask);
         /* replica/state/workers.c does so with all that are asked for the first time. Here the others may have waited at a worker since
          * the node's last life. */
         if (ask->tries++ == 0)
             ask->req.heard = ask->patient ? node_position(m->process) : m->position;
-        if (sim_limits_asked(&ask->req))
+        if (sim_limits_owns_request(&ask->req))
             ask->req.resent = ask->tries > 1;
         m->cluster->figures->asked++;
         err = node_count(m->process, &ask->req, (uint64_t)(uintptr_t)ask, member_time(m));
@@ -295,8 +295,8 @@ enum err load_end_vote(struct member *m)
     bool changed;
     enum err err;
 
-    if (!c->plan.votes || c->calm || m->node == c->plan.witness || alone_is_unknown(m) ||
-        !rng_chance(&c->vote, 1, 2000))
+    if (!c->plan.votes || c->calm || m->node == c->plan.witness ||
+        standalone_is_unjoined(m) || !rng_chance(&c->vote, 1, 2000))
         return ERR_OK;
     rng_bytes(&c->vote, &wanted.id, sizeof wanted.id);
     wanted.forget = rng_chance(&c->vote, 1, 2);
@@ -383,8 +383,8 @@ void load_answered(struct member *m, struct ask *ask, const struct msg_response 
         return;
     }
     m->position = node_position(m->process);
-    if (sim_limits_asked(&ask->req)) {
-        sim_limits_answered(m, &ask->req, rep);
+    if (sim_limits_owns_request(&ask->req)) {
+        sim_limits_on_response(m, &ask->req, rep);
         free(ask);
         return;
     }

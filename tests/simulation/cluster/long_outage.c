@@ -12,7 +12,7 @@ enum {
     MAX_REFUSAL_MS = 15 * 1000,
 };
 
-void absent_draw(struct cluster *c)
+void long_outage_plan(struct cluster *c)
 {
     static const enum cluster_fault kept_faults[] = {CLUSTER_loss, CLUSTER_twice,
                                                      CLUSTER_kill};
@@ -39,7 +39,7 @@ void absent_draw(struct cluster *c)
     p->keep_bytes = UINT64_MAX;
 }
 
-void absent_begin(struct cluster *c)
+void long_outage_begin(struct cluster *c)
 {
     if (!c->plan.has[CLUSTER_absent])
         return;
@@ -49,7 +49,7 @@ void absent_begin(struct cluster *c)
                   rng_below(&c->alone, c->plan.nodes), NULL);
 }
 
-void absent_event(struct cluster *c, unsigned node)
+void long_outage_event(struct cluster *c, unsigned node)
 {
     struct member *m = c->member[node];
 
@@ -62,7 +62,7 @@ void absent_event(struct cluster *c, unsigned node)
         member_bury(m, false);
 }
 
-void absent_refused(struct member *m)
+void long_outage_check_refusal(struct member *m)
 {
     const struct cluster *c = m->cluster;
 

@@ -6,12 +6,12 @@
 #include "tests/simulation/cluster/cluster.h"
 
 /* Decides whether this history has a long outage. If so, disables most other faults. */
-void absent_draw(struct cluster *c);
-void absent_begin(struct cluster *c);
+void long_outage_plan(struct cluster *c);
+void long_outage_begin(struct cluster *c);
 /* Handles EVENT_ABSENT: takes this node down until the fault phase ends. */
-void absent_event(struct cluster *c, unsigned node);
+void long_outage_event(struct cluster *c, unsigned node);
 /* Call when a node refuses a count because it is out of space or not ready. Fails the
  * simulation if it stays out of space for too long. */
-void absent_refused(struct member *m);
+void long_outage_check_refusal(struct member *m);
 
 #endif

@@ -171,15 +171,15 @@ static void on_reply(void *arg, uint64_t ticket, const struct msg_response *rep)
     if (!simdisk_act(m->disk))
         return; /* It died before it could say so. */
     trace(TRACE_ANSWER, rep->status, (uint64_t)rep->number);
-    patience_answered(m, ask, rep);
-    if (sim_limits_asked(&ask->req))
+    sim_deadlines_on_response(m, ask, rep);
+    if (sim_limits_owns_request(&ask->req))
         trace(TRACE_GET, (uint64_t)rep->total, ask->req.correlation_id);
     else if (ask->req.verb == VERB_COUNT)
         check_number(m, ask, rep);
-    else if (sim_further_verb(ask->req.verb))
-        sim_further_answered(m, &ask->req, rep);
+    else if (sim_generic_covers_verb(ask->req.verb))
+        sim_generic_on_response(m, &ask->req, rep);
     else
-        sim_notes_answered(m, &ask->req, rep);
+        sim_notes_on_response(m, &ask->req, rep);
     load_answered(m, ask, rep);
 }
 
@@ -367,7 +367,7 @@ void member_start(struct member *m)
     core_set_copies(node_core(m->process), c->plan.copies, c->plan.copies_wait_ms);
     sim_etcd_configure(m);
     load_connected(m);
-    sim_limits_started(m);
+    sim_limits_on_start(m);
     member_turn_soon(m);
 }
 
@@ -546,7 +546,7 @@ static void settle(struct member *m)
     if (rng_chance(&m->cluster->rng, 1, 32))
         check_member(m);
     due_at(m, peers_ms < node_ms ? peers_ms : node_ms);
-    due_at(m, sim_etcd_ask(m));
+    due_at(m, sim_etcd_send_request(m));
     if ((m->packet_count > 0 || m->queue.count > 0) && !node_short(m->process))
         member_turn_soon(m);
 }

@@ -138,6 +138,6 @@ void plan_draw(struct cluster *c)
     if (c->plan.etcd)
         draw_etcd(c);
     draw_standalone(c);
-    absent_draw(c);
+    long_outage_plan(c);
     sim_notes_plan(c);
 }

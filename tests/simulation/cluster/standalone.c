@@ -20,7 +20,7 @@ static void set_peer_list(struct member *m, bool list_peers)
         m->listed[i] = list_peers;
 }
 
-void alone_begin(struct cluster *c)
+void standalone_begin(struct cluster *c)
 {
     uint64_t join_ms = rng_below(&c->alone, c->options->length_ms / 2 + 1);
 
@@ -37,7 +37,7 @@ void alone_begin(struct cluster *c)
             EVENT_ALONE, c->plan.nodes, NULL);
 }
 
-bool alone_is_unknown(const struct member *m)
+bool standalone_is_unjoined(const struct member *m)
 {
     return m->cluster->plan.has[CLUSTER_alone] && m->node != 0 && !m->ledger.peered &&
            !m->listed[0];
@@ -73,7 +73,7 @@ static struct member *pick_survivor(struct cluster *c)
     return ledger_tells_of_peers(&m->ledger) ? m : NULL;
 }
 
-void alone_event(struct cluster *c, unsigned node)
+void standalone_event(struct cluster *c, unsigned node)
 {
     struct member *m = node < c->plan.nodes ? c->member[node] : pick_survivor(c);
 
@@ -90,7 +90,7 @@ void alone_event(struct cluster *c, unsigned node)
     member_reload(m);
 }
 
-void alone_calm(struct cluster *c)
+void standalone_calm(struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         c->member[i]->without_etcd = false;
@@ -98,7 +98,7 @@ void alone_calm(struct cluster *c)
     }
 }
 
-void alone_last(struct cluster *c)
+void standalone_keep_one_node(struct cluster *c)
 {
     struct member *last = c->member[rng_below(&c->alone, c->plan.nodes)];
 
@@ -110,6 +110,6 @@ void alone_last(struct cluster *c)
     core_set_copies(node_core(last->process), 1, c->plan.copies_wait_ms);
     member_reload(last);
     c->last = last;
-    patience_begin(c, SETTLE_MS);
+    sim_deadlines_schedule_probes(c, SETTLE_MS);
     cluster_event(c, UINT64_C(2) * SETTLE_MS, EVENT_LOOK, 0, NULL);
 }

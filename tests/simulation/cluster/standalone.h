@@ -9,17 +9,17 @@
 
 /* Starts the scenario. All nodes run, but no tally.conf lists a peer, and only node 0
  * gets calls. */
-void alone_begin(struct cluster *c);
+void standalone_begin(struct cluster *c);
 /* Handles EVENT_ALONE: adds all peers to this node's tally.conf. If `node` is plan.nodes,
  * instead stops all nodes but a random one for a while. */
-void alone_event(struct cluster *c, unsigned node);
+void standalone_event(struct cluster *c, unsigned node);
 /* Returns true if this node has not joined the cluster yet, and so must get no calls. */
-bool alone_is_unknown(const struct member *m);
+bool standalone_is_unjoined(const struct member *m);
 /* Ends the scenario's faults: every node may start, and has etcd in its tally.conf. */
-void alone_calm(struct cluster *c);
+void standalone_calm(struct cluster *c);
 
 /* Runs after the final checks: permanently stops all nodes but one, which must keep
  * serving its callers. */
-void alone_last(struct cluster *c);
+void standalone_keep_one_node(struct cluster *c);
 
 #endif

@@ -76,7 +76,7 @@ void kv_request_copy(struct kv_request *to, const struct kv_request *from, void 
 
 /* ---- responses ---- */
 
-size_t kv_answer_size(const struct kv_response *response)
+size_t kv_response_size(const struct kv_response *response)
 {
     size_t size = response->result_count * sizeof *response->results +
                   response->member_count * sizeof *response->members;
@@ -91,7 +91,8 @@ size_t kv_answer_size(const struct kv_response *response)
     return size;
 }
 
-void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *buffer)
+void kv_response_copy(struct kv_response *to, const struct kv_response *from,
+                      void *buffer)
 {
     uint8_t *cursor = buffer;
     struct kv_result *results =

@@ -8,11 +8,12 @@
 
 /* Return the buffer size, in bytes, that a deep copy of the request or response needs. */
 size_t kv_request_size(const struct kv_request *request);
-size_t kv_answer_size(const struct kv_response *response);
+size_t kv_response_size(const struct kv_response *response);
 
 /* Deep-copy *from to *to. `buffer` must have the size given by kv_request_size() or
  * kv_response_size(), be aligned as by malloc(), and outlive the copy. */
 void kv_request_copy(struct kv_request *to, const struct kv_request *from, void *buffer);
-void kv_answer_copy(struct kv_response *to, const struct kv_response *from, void *buffer);
+void kv_response_copy(struct kv_response *to, const struct kv_response *from,
+                      void *buffer);
 
 #endif

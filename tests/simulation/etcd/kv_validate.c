@@ -2,10 +2,10 @@
 
 #include "tests/simulation/etcd/mvcc.h"
 
-bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix)
+bool kv_has_prefix(struct kv_bytes bytes, struct kv_bytes prefix)
 {
     return bytes.len >= prefix.len &&
-           bytes_equal((struct kv_bytes){bytes.bytes, prefix.len}, prefix);
+           mvcc_bytes_equal((struct kv_bytes){bytes.bytes, prefix.len}, prefix);
 }
 
 static size_t txn_bytes(const struct kv_txn *txn)
@@ -34,9 +34,9 @@ static bool conflicts(const struct kv_op *put, const struct kv_op *ops, size_t c
     for (size_t i = 0; i < count; i++) {
         if (&ops[i] == put)
             continue;
-        if (ops[i].kind == KV_PUT && bytes_equal(ops[i].key, put->key))
+        if (ops[i].kind == KV_PUT && mvcc_bytes_equal(ops[i].key, put->key))
             return true;
-        if (ops[i].kind == KV_DELETE_PREFIX && kv_begins_with(put->key, ops[i].key))
+        if (ops[i].kind == KV_DELETE_PREFIX && kv_has_prefix(put->key, ops[i].key))
             return true;
     }
     return false;
@@ -53,7 +53,7 @@ static bool ops_are_valid(const struct kv_op *ops, size_t count)
     return true;
 }
 
-enum kv_outcome kv_check_form(const struct kv_txn *txn)
+enum kv_outcome kv_validate_txn(const struct kv_txn *txn)
 {
     if (txn->compare_count > KV_OPS_MAX || txn->then_count > KV_OPS_MAX ||
         txn->otherwise_count > KV_OPS_MAX || txn_bytes(txn) > KV_BYTES_MAX)

@@ -6,11 +6,11 @@
 
 #include "replica/core/kv.h"
 
-bool kv_begins_with(struct kv_bytes bytes, struct kv_bytes prefix);
+bool kv_has_prefix(struct kv_bytes bytes, struct kv_bytes prefix);
 /* Returns KV_OK if the comparisons and both branches of the transaction are valid.
  * Errors: KV_TOO_LARGE  too many comparisons, ops or bytes
  *         KV_REFUSED    an empty key, or a branch that puts a key twice, or both puts and
  *                       deletes it */
-enum kv_outcome kv_check_form(const struct kv_txn *txn);
+enum kv_outcome kv_validate_txn(const struct kv_txn *txn);
 
 #endif

@@ -2,29 +2,29 @@
 
 #include <assert.h>
 
-void revisions_fall(struct revisions *r, uint64_t now, uint64_t lost)
+void revisions_add_crash(struct revisions *r, uint64_t now, uint64_t lost)
 {
-    uint64_t offset = r->count > 0 ? r->step[r->count - 1].lower : 0;
+    uint64_t offset = r->count > 0 ? r->step[r->count - 1].offset : 0;
 
     assert(r->count < REVISIONS_STEPS);
     r->step[r->count].after = now;
-    r->step[r->count++].lower = offset + lost;
+    r->step[r->count++].offset = offset + lost;
 }
 
-uint64_t revisions_of_member(const struct revisions *r, uint64_t revision)
+uint64_t revisions_to_member(const struct revisions *r, uint64_t revision)
 {
     for (size_t i = r != NULL ? r->count : 0; i-- > 0;)
         if (revision >= r->step[i].after)
-            return revision - r->step[i].lower;
+            return revision - r->step[i].offset;
     return revision;
 }
 
 /* The revision with which the member restarted covers all the changes that it forgot, so
  * it maps to the last of them. */
-uint64_t revisions_of_store(const struct revisions *r, uint64_t revision)
+uint64_t revisions_to_store(const struct revisions *r, uint64_t revision)
 {
     for (size_t i = r != NULL ? r->count : 0; i-- > 0;)
-        if (revision + r->step[i].lower >= r->step[i].after)
-            return revision + r->step[i].lower;
+        if (revision + r->step[i].offset >= r->step[i].after)
+            return revision + r->step[i].offset;
     return revision;
 }

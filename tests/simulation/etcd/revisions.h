@@ -13,18 +13,18 @@ enum { REVISIONS_STEPS = 16 };
 /* One member's revision offsets. If zero-initialised, it has the store's revisions. */
 struct revisions {
     struct {
-        uint64_t after; /* store revision at which the member crashed */
-        uint64_t lower; /* how much lower the member's revisions are from then on */
+        uint64_t after;  /* store revision at which the member crashed */
+        uint64_t offset; /* how much lower the member's revisions are from then on */
     } step[REVISIONS_STEPS];
     size_t count;
 };
 
 /* Records a crash at store revision `now`, in which the member forgot the last `lost`
  * changes, all of them deletions. At most REVISIONS_STEPS crashes can be recorded. */
-void revisions_fall(struct revisions *r, uint64_t now, uint64_t lost);
+void revisions_add_crash(struct revisions *r, uint64_t now, uint64_t lost);
 /* Convert a store revision to the member's numbering, and back. If `r` is NULL, the
  * revision is returned unchanged. */
-uint64_t revisions_of_member(const struct revisions *r, uint64_t revision);
-uint64_t revisions_of_store(const struct revisions *r, uint64_t revision);
+uint64_t revisions_to_member(const struct revisions *r, uint64_t revision);
+uint64_t revisions_to_store(const struct revisions *r, uint64_t revision);
 
 #endif

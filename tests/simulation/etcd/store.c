@@ -18,7 +18,7 @@ struct lease {
 struct store {
     uint64_t cluster, revision, term, now_ms;
     uint64_t compacted; /* the oldest revision that can be read */
-    struct versions keys;
+    struct mvcc keys;
     struct lease *leases;
     size_t lease_count, lease_capacity;
     /* last lease id issued; ids are not reused, even after a restore */
@@ -39,13 +39,13 @@ struct store {
 
 /* Returns the first key at or after `key` that has the prefix and exists at `revision`,
  * or NULL if there is none. */
-static const struct key *next_live_key(const struct key *key, struct kv_bytes prefix,
-                                       uint64_t revision)
+static const struct mvcc_key *next_live_key(const struct mvcc_key *key,
+                                            struct kv_bytes prefix, uint64_t revision)
 {
-    while (key != NULL && kv_begins_with(key->name, prefix)) {
-        if (versions_at(key, revision) != NULL)
+    while (key != NULL && kv_has_prefix(key->name, prefix)) {
+        if (mvcc_at(key, revision) != NULL)
             return key;
-        key = versions_next(key);
+        key = mvcc_next(key);
     }
     return NULL;
 }
@@ -73,9 +73,9 @@ static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
         if ((ops[i].kind != KV_GET && ops[i].kind != KV_GET_PREFIX) ||
             ops[i].revision == 0)
             continue;
-        if (revisions_of_store(s->numbering, ops[i].revision) > s->revision)
+        if (revisions_to_store(s->numbering, ops[i].revision) > s->revision)
             return KV_REFUSED;
-        if (revisions_of_store(s->numbering, ops[i].revision) < s->compacted)
+        if (revisions_to_store(s->numbering, ops[i].revision) < s->compacted)
             return KV_COMPACTED;
     }
     return KV_OK;
@@ -85,36 +85,37 @@ static enum kv_outcome check_ops(const struct store *s, const struct kv_op *ops,
 
 static bool comparison_succeeds(struct store *s, const struct kv_compare *compare)
 {
-    const struct version *current = versions_find(&s->keys, compare->key, UINT64_MAX);
+    const struct mvcc_version *current = mvcc_find(&s->keys, compare->key, UINT64_MAX);
 
     if (compare->test == KV_VALUE_IS)
-        return current != NULL && bytes_equal(current->value, compare->value);
+        return current != NULL && mvcc_bytes_equal(current->value, compare->value);
     return (current != NULL ? current->number : 0) == compare->version;
 }
 
-static void add_pair(struct store *s, struct kv_bytes key, const struct version *version)
+static void add_pair(struct store *s, struct kv_bytes key,
+                     const struct mvcc_version *version)
 {
     if (s->pair_count == s->pair_capacity) {
         s->pair_capacity = s->pair_capacity == 0 ? 16 : 2 * s->pair_capacity;
-        s->pairs = must(realloc(s->pairs, s->pair_capacity * sizeof *s->pairs));
+        s->pairs = must_alloc(realloc(s->pairs, s->pair_capacity * sizeof *s->pairs));
     }
     s->pairs[s->pair_count++] = (struct kv_pair){
         .key = key,
         .value = version->value,
-        .create_revision = revisions_of_member(s->numbering, version->created),
-        .mod_revision = revisions_of_member(s->numbering, version->changed),
+        .create_revision = revisions_to_member(s->numbering, version->create_revision),
+        .mod_revision = revisions_to_member(s->numbering, version->mod_revision),
         .version = version->number};
 }
 
 static void get(struct store *s, const struct kv_op *op, uint64_t revision,
                 struct kv_result *result)
 {
-    const struct key *key = versions_first(&s->keys, op->key);
-    const struct version *version;
+    const struct mvcc_key *key = mvcc_first(&s->keys, op->key);
+    const struct mvcc_version *version;
 
-    if (key == NULL || !bytes_equal(key->name, op->key))
+    if (key == NULL || !mvcc_bytes_equal(key->name, op->key))
         return;
-    version = versions_at(key, revision);
+    version = mvcc_at(key, revision);
     if (version == NULL)
         return;
     add_pair(s, key->name, version);
@@ -124,18 +125,18 @@ static void get(struct store *s, const struct kv_op *op, uint64_t revision,
 static void get_prefix(struct store *s, const struct kv_op *op, uint64_t revision,
                        struct kv_result *result)
 {
-    bool begins_later = bytes_order(op->after, op->key) >= 0 && op->after.len > 0;
-    const struct key *key = versions_first(&s->keys, begins_later ? op->after : op->key);
+    bool begins_later = mvcc_bytes_compare(op->after, op->key) >= 0 && op->after.len > 0;
+    const struct mvcc_key *key = mvcc_first(&s->keys, begins_later ? op->after : op->key);
 
-    if (begins_later && key != NULL && bytes_equal(key->name, op->after))
-        key = versions_next(key);
+    if (begins_later && key != NULL && mvcc_bytes_equal(key->name, op->after))
+        key = mvcc_next(key);
     for (key = next_live_key(key, op->key, revision); key != NULL;
-         key = next_live_key(versions_next(key), op->key, revision)) {
+         key = next_live_key(mvcc_next(key), op->key, revision)) {
         if (op->limit > 0 && result->count == op->limit) {
             result->more = true;
             return;
         }
-        add_pair(s, key->name, versions_at(key, revision));
+        add_pair(s, key->name, mvcc_at(key, revision));
         result->count++;
     }
 }
@@ -143,12 +144,12 @@ static void get_prefix(struct store *s, const struct kv_op *op, uint64_t revisio
 /* Deletes all keys with the prefix. Returns true if there were any. */
 static bool delete_prefix(struct store *s, struct kv_bytes prefix, uint64_t revision)
 {
-    const struct key *key =
-        next_live_key(versions_first(&s->keys, prefix), prefix, UINT64_MAX);
+    const struct mvcc_key *key =
+        next_live_key(mvcc_first(&s->keys, prefix), prefix, UINT64_MAX);
     bool any = key != NULL;
 
-    for (; key != NULL; key = next_live_key(versions_next(key), prefix, UINT64_MAX))
-        versions_delete(key, revision);
+    for (; key != NULL; key = next_live_key(mvcc_next(key), prefix, UINT64_MAX))
+        mvcc_delete(key, revision);
     return any;
 }
 
@@ -156,12 +157,12 @@ static bool delete_prefix(struct store *s, struct kv_bytes prefix, uint64_t revi
 static bool execute_op(struct store *s, const struct kv_op *op, struct kv_result *result)
 {
     uint64_t as_of =
-        op->revision != 0 ? revisions_of_store(s->numbering, op->revision) : UINT64_MAX;
+        op->revision != 0 ? revisions_to_store(s->numbering, op->revision) : UINT64_MAX;
 
     *result = (struct kv_result){0};
     switch (op->kind) {
     case KV_PUT:
-        versions_put(&s->keys, op->key, op->value, op->lease, s->revision + 1);
+        mvcc_put(&s->keys, op->key, op->value, op->lease, s->revision + 1);
         return true;
     case KV_DELETE_PREFIX:
         return delete_prefix(s, op->key, s->revision + 1);
@@ -196,7 +197,7 @@ static void execute_ops(struct store *s, const struct kv_op *ops, size_t count)
 
 static enum kv_outcome transact(struct store *s, const struct kv_txn *txn)
 {
-    enum kv_outcome outcome = kv_check_form(txn);
+    enum kv_outcome outcome = kv_validate_txn(txn);
     bool succeeded = true;
     const struct kv_op *ops;
     size_t count;
@@ -225,7 +226,7 @@ static enum kv_outcome grant(struct store *s, uint64_t ttl_s)
         ttl_s = STORE_TTL_MIN_S;
     if (s->lease_count == s->lease_capacity) {
         s->lease_capacity = s->lease_capacity == 0 ? 4 : 2 * s->lease_capacity;
-        s->leases = must(realloc(s->leases, s->lease_capacity * sizeof *s->leases));
+        s->leases = must_alloc(realloc(s->leases, s->lease_capacity * sizeof *s->leases));
     }
     s->response.lease = ++s->last_lease;
     s->leases[s->lease_count++] = (struct lease){.id = s->last_lease,
@@ -257,12 +258,12 @@ static void expire_lease(struct store *s, struct lease *lease)
     const struct kv_bytes all = {0};
     bool any = false;
 
-    for (const struct key *key =
-             next_live_key(versions_first(&s->keys, all), all, UINT64_MAX);
-         key != NULL; key = next_live_key(versions_next(key), all, UINT64_MAX)) {
-        if (versions_at(key, UINT64_MAX)->lease != lease->id)
+    for (const struct mvcc_key *key =
+             next_live_key(mvcc_first(&s->keys, all), all, UINT64_MAX);
+         key != NULL; key = next_live_key(mvcc_next(key), all, UINT64_MAX)) {
+        if (mvcc_at(key, UINT64_MAX)->lease != lease->id)
             continue;
-        versions_delete(key, s->revision + 1);
+        mvcc_delete(key, s->revision + 1);
         any = true;
     }
     s->revision += any;
@@ -313,7 +314,7 @@ void store_add_member(struct store *s)
     s->members[s->member_count++] = ++s->last_member;
 }
 
-size_t store_members(const struct store *s)
+size_t store_member_count(const struct store *s)
 {
     return s->member_count;
 }
@@ -335,12 +336,12 @@ static enum kv_outcome dispatch(struct store *s, const struct kv_request *reques
     return KV_OK;
 }
 
-const struct kv_response *store_ask(struct store *s, const struct kv_request *request)
+const struct kv_response *store_execute(struct store *s, const struct kv_request *request)
 {
-    return store_ask_member(s, NULL, request);
+    return store_execute_as(s, NULL, request);
 }
 
-const struct kv_response *store_ask_member(struct store *s,
+const struct kv_response *store_execute_as(struct store *s,
                                            const struct revisions *numbering,
                                            const struct kv_request *request)
 {
@@ -353,7 +354,7 @@ const struct kv_response *store_ask_member(struct store *s,
     if (outcome == KV_OK) {
         s->response.cluster_id = s->cluster;
         s->response.revision =
-            request->kind == KV_MEMBERS ? 0 : revisions_of_member(numbering, s->revision);
+            request->kind == KV_MEMBERS ? 0 : revisions_to_member(numbering, s->revision);
         s->response.term = s->term;
     }
     return &s->response;
@@ -364,11 +365,11 @@ bool store_compact(struct store *s, uint64_t revision)
     if (revision <= s->compacted || revision > s->revision)
         return false;
     s->compacted = revision;
-    versions_compact(&s->keys, revision);
+    mvcc_compact(&s->keys, revision);
     return true;
 }
 
-void store_lose(struct store *s, uint64_t changes)
+void store_delete_and_compact(struct store *s, uint64_t changes)
 {
     s->revision += changes;
     store_compact(s, s->revision);
@@ -384,16 +385,16 @@ void store_next_term(struct store *s, uint64_t now_ms)
 
 struct store *store_new(uint64_t cluster)
 {
-    struct store *s = must(calloc(1, sizeof *s));
+    struct store *s = must_alloc(calloc(1, sizeof *s));
 
     s->member_count = STORE_MEMBERS;
-    store_empty(s, cluster);
+    store_reset(s, cluster);
     return s;
 }
 
-void store_empty(struct store *s, uint64_t cluster)
+void store_reset(struct store *s, uint64_t cluster)
 {
-    versions_clear(&s->keys);
+    mvcc_clear(&s->keys);
     s->lease_count = 0;
     s->cluster = cluster;
     s->revision = STORE_FIRST_REVISION;
@@ -404,12 +405,12 @@ void store_empty(struct store *s, uint64_t cluster)
 
 void store_restore(struct store *s, const struct store *copy, uint64_t cluster)
 {
-    store_empty(s, cluster);
-    versions_copy(&s->keys, &copy->keys);
+    store_reset(s, cluster);
+    mvcc_copy(&s->keys, &copy->keys);
     s->revision = copy->revision;
     s->compacted = copy->compacted;
     if (copy->lease_count > 0) {
-        s->leases = must(realloc(s->leases, copy->lease_count * sizeof *s->leases));
+        s->leases = must_alloc(realloc(s->leases, copy->lease_count * sizeof *s->leases));
         memcpy(s->leases, copy->leases, copy->lease_count * sizeof *s->leases);
         s->lease_capacity = s->lease_count = copy->lease_count;
     }
@@ -418,7 +419,7 @@ void store_restore(struct store *s, const struct store *copy, uint64_t cluster)
     renew_leases(s);
 }
 
-void store_force(struct store *s, const struct store *copy)
+void store_force_new_cluster(struct store *s, const struct store *copy)
 {
     const uint64_t member = s->members[0], term = s->term;
 
@@ -440,7 +441,7 @@ void store_free(struct store *s)
 {
     if (s == NULL)
         return;
-    versions_clear(&s->keys);
+    mvcc_clear(&s->keys);
     free(s->leases);
     free(s->pairs);
     free(s);

@@ -30,10 +30,11 @@ struct store *store_new(uint64_t cluster);
 void store_free(struct store *s);
 
 /* Executes the request. The response is valid until the next call on this store. */
-const struct kv_response *store_ask(struct store *s, const struct kv_request *request);
+const struct kv_response *store_execute(struct store *s,
+                                        const struct kv_request *request);
 /* Like store_execute(), on a member with diverged revisions. Revisions in both the
  * request and the response use that member's numbering. */
-const struct kv_response *store_ask_member(struct store *s,
+const struct kv_response *store_execute_as(struct store *s,
                                            const struct revisions *numbering,
                                            const struct kv_request *request);
 
@@ -47,7 +48,7 @@ bool store_compact(struct store *s, uint64_t revision);
 
 /* Simulates another application that deletes `changes` keys of its own, one revision
  * each, followed by a compaction up to the new revision. */
-void store_lose(struct store *s, uint64_t changes);
+void store_delete_and_compact(struct store *s, uint64_t changes);
 
 /* Elects a new leader at now_ms. No lease expires during the time without a leader, and
  * every lease restarts with its full TTL. */
@@ -62,7 +63,7 @@ struct store *store_copy(const struct store *s);
 void store_restore(struct store *s, const struct store *copy, uint64_t cluster);
 /* Replaces the store with a new, empty cluster with the same number of members, all with
  * new ids. */
-void store_empty(struct store *s, uint64_t cluster);
+void store_reset(struct store *s, uint64_t cluster);
 
 /* Sets the member list to 1 to STORE_MEMBERS_MAX ids, as after a membership change or
  * --force-new-cluster. A new store has the ids 1 to STORE_MEMBERS. Members created later
@@ -72,11 +73,11 @@ void store_set_members(struct store *s, const uint64_t *ids, size_t count);
 /* Remove a member, which must not be the only one, or add one with an unused id. */
 void store_remove_member(struct store *s, size_t index);
 void store_add_member(struct store *s);
-size_t store_members(const struct store *s);
+size_t store_member_count(const struct store *s);
 
 /* Simulates a restart with --force-new-cluster of the first member, whose data is `copy`.
  * The cluster id and that member's id are kept, and the term increases. */
-void store_force(struct store *s, const struct store *copy);
+void store_force_new_cluster(struct store *s, const struct store *copy);
 
 uint64_t store_revision(const struct store *s);
 

@@ -54,7 +54,7 @@ static bool handle_line(struct store *store, struct kv_lines *lines, char *line)
         set_members(store, number);
         puts("done");
     } else if (kv_lines_read(lines, line)) {
-        kv_lines_write(lines, store_ask(store, &lines->request), stdout);
+        kv_lines_write(lines, store_execute(store, &lines->request), stdout);
     } else {
         return false;
     }

@@ -42,7 +42,7 @@ struct store_net {
 
 struct store_net *store_net_new(const struct store_net_config *config)
 {
-    struct store_net *n = must(calloc(1, sizeof *n));
+    struct store_net *n = must_alloc(calloc(1, sizeof *n));
 
     n->config = *config;
     return n;
@@ -73,7 +73,8 @@ static bool happens(struct store_net *n, unsigned rate)
 
 static uint64_t draw_latency_ms(struct store_net *n)
 {
-    uint64_t longest_ms = happens(n, n->rates.late) ? n->rates.late_ms : n->rates.way_ms;
+    uint64_t longest_ms =
+        happens(n, n->rates.late) ? n->rates.late_ms : n->rates.latency_ms;
 
     return rng_between(&n->config.rng, 1, longest_ms > 0 ? longest_ms : 1);
 }
@@ -86,12 +87,14 @@ static void schedule_message(struct store_net *n, uint64_t in_ms, struct message
 static void send_request(struct store_net *n, uint64_t completion_id, uint64_t client,
                          const struct kv_request *request)
 {
-    struct message *p = must(malloc(sizeof *p + kv_request_size(request)));
+    struct message *p = must_alloc(malloc(sizeof *p + kv_request_size(request)));
 
     p->kind = REQUEST;
     p->completion_id = completion_id;
     p->client = client;
-    p->member = n->config.member != NULL ? n->config.member(n->config.arg, client) : NULL;
+    p->member = n->config.member_revisions != NULL
+                    ? n->config.member_revisions(n->config.arg, client)
+                    : NULL;
     kv_request_copy(&p->request, request, p->buffer);
     schedule_message(n, draw_latency_ms(n), p);
 }
@@ -99,19 +102,19 @@ static void send_request(struct store_net *n, uint64_t completion_id, uint64_t c
 static void send_response(struct store_net *n, const struct message *request,
                           const struct kv_response *response)
 {
-    struct message *p = must(malloc(sizeof *p + kv_answer_size(response)));
+    struct message *p = must_alloc(malloc(sizeof *p + kv_response_size(response)));
 
     p->kind = RESPONSE;
     p->completion_id = request->completion_id;
     p->client = request->client;
-    kv_answer_copy(&p->response, response, p->buffer);
+    kv_response_copy(&p->response, response, p->buffer);
     schedule_message(n, draw_latency_ms(n), p);
 }
 
 static void set_timeout(struct store_net *n, uint64_t completion_id, uint64_t client,
                         uint64_t in_ms, enum kv_outcome outcome)
 {
-    struct message *p = must(malloc(sizeof *p));
+    struct message *p = must_alloc(malloc(sizeof *p));
 
     *p = (struct message){.kind = TIMEOUT,
                           .completion_id = completion_id,
@@ -124,20 +127,22 @@ static void set_timeout(struct store_net *n, uint64_t completion_id, uint64_t cl
 
 static bool is_reachable(const struct store_net *n, uint64_t client)
 {
-    return n->config.reaches == NULL || n->config.reaches(n->config.arg, client);
+    return n->config.is_reachable == NULL ||
+           n->config.is_reachable(n->config.arg, client);
 }
 
 static void add_pending(struct store_net *n, const struct pending *pending)
 {
     if (n->pending_count == n->pending_capacity) {
         n->pending_capacity = n->pending_capacity == 0 ? 16 : 2 * n->pending_capacity;
-        n->pending = must(realloc(n->pending, n->pending_capacity * sizeof *n->pending));
+        n->pending =
+            must_alloc(realloc(n->pending, n->pending_capacity * sizeof *n->pending));
     }
     n->pending[n->pending_count++] = *pending;
 }
 
-void store_net_ask(struct store_net *n, uint64_t client, uint64_t number,
-                   const struct kv_request *request, uint64_t timeout_ms)
+void store_net_send(struct store_net *n, uint64_t client, uint64_t number,
+                    const struct kv_request *request, uint64_t timeout_ms)
 {
     const uint64_t completion_id = ++n->last_id;
     bool sent = !happens(n, n->rates.unsent) &&
@@ -152,7 +157,7 @@ void store_net_ask(struct store_net *n, uint64_t client, uint64_t number,
     if (!sent || happens(n, n->rates.request_lost))
         return;
     send_request(n, completion_id, client, request);
-    if (happens(n, n->rates.twice))
+    if (happens(n, n->rates.duplicated))
         send_request(n, completion_id, client, request);
 }
 
@@ -165,8 +170,8 @@ static void deliver_to_client(struct store_net *n, struct message *p)
     while (i < n->pending_count && n->pending[i].completion_id != p->completion_id)
         i++;
     if (i < n->pending_count) {
-        retry_ms = n->config.answer(n->config.arg, p->client, n->pending[i].number,
-                                    &p->response);
+        retry_ms = n->config.on_response(n->config.arg, p->client, n->pending[i].number,
+                                         &p->response);
         if (retry_ms == 0)
             n->pending[i] = n->pending[--n->pending_count];
     }
@@ -182,7 +187,7 @@ static void hold(struct store_net *n, struct message *p)
 {
     if (n->held_count == n->held_capacity) {
         n->held_capacity = n->held_capacity == 0 ? 16 : 2 * n->held_capacity;
-        n->held = must(realloc(n->held, n->held_capacity * sizeof(void *)));
+        n->held = must_alloc(realloc(n->held, n->held_capacity * sizeof(void *)));
     }
     n->held[n->held_count++] = p;
 }
@@ -196,8 +201,8 @@ static void deliver_to_store(struct store_net *n, struct message *p)
         return;
     }
     store_set_time(n->config.store, *n->config.now_ms);
-    response = store_ask_member(n->config.store, p->member, &p->request);
-    if (!happens(n, n->rates.answer_lost))
+    response = store_execute_as(n->config.store, p->member, &p->request);
+    if (!happens(n, n->rates.response_lost))
         send_response(n, p, response);
     free(p);
 }

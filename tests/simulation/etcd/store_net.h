@@ -14,21 +14,21 @@
 
 /* Latencies and fault rates. If all are zero, nothing fails and a message takes 1 ms. */
 struct store_net_rates {
-    uint64_t way_ms;  /* maximum one-way latency of an ordinary message */
-    uint64_t late_ms; /* maximum latency of a late message; may exceed the timeout */
-    unsigned late;    /* messages per 1000 that are late */
-    unsigned unsent;  /* requests per 1000 that find no connection and get KV_REFUSED */
-    unsigned request_lost; /* requests per 1000 that never reach the store */
-    unsigned answer_lost;  /* responses per 1000 that never reach the client */
-    unsigned twice;        /* requests per 1000 that reach the store twice */
+    uint64_t latency_ms; /* maximum one-way latency of an ordinary message */
+    uint64_t late_ms;    /* maximum latency of a late message; may exceed the timeout */
+    unsigned late;       /* messages per 1000 that are late */
+    unsigned unsent; /* requests per 1000 that find no connection and get KV_REFUSED */
+    unsigned request_lost;  /* requests per 1000 that never reach the store */
+    unsigned response_lost; /* responses per 1000 that never reach the client */
+    unsigned duplicated;    /* requests per 1000 that reach the store twice */
     unsigned broken; /* requests per 1000 that get KV_UNKNOWN before their timeout */
 };
 
 /* Delivers the response to the client's request `number`. The response is valid only
  * during the call. Returns 0 if the client accepted it or has exited. If the client is
  * paused, returns the delay in ms after which to deliver it again. */
-typedef uint64_t store_net_answer_fn(void *arg, uint64_t client, uint64_t number,
-                                     const struct kv_response *response);
+typedef uint64_t store_net_response_fn(void *arg, uint64_t client, uint64_t number,
+                                       const struct kv_response *response);
 
 struct store_net_config {
     struct store *store;
@@ -37,14 +37,14 @@ struct store_net_config {
     int event; /* event kind to schedule them with */
     const uint64_t *now_ms;
     struct rng rng; /* must already be seeded */
-    store_net_answer_fn *answer;
+    store_net_response_fn *on_response;
     /* Returns false while the client is cut off from the store in both directions; it is
      * also called for clients that have exited. Half of the requests made meanwhile get
      * KV_REFUSED, as if they needed a new connection. If NULL, no client is cut off. */
-    bool (*reaches)(void *arg, uint64_t client);
+    bool (*is_reachable)(void *arg, uint64_t client);
     /* Returns the revision numbering of the member that the client currently uses, which
      * must stay valid as long as the network. If NULL, the store's numbering is used. */
-    const struct revisions *(*member)(void *arg, uint64_t client);
+    const struct revisions *(*member_revisions)(void *arg, uint64_t client);
     void *arg;
 };
 
@@ -61,8 +61,8 @@ struct store_net_rates *store_net_rates(struct store_net *n);
  * before this function returns. `client` must be unique to one run of one process, so
  * that a restarted process gets none of the old responses. The request stays in flight
  * even if the client exits. */
-void store_net_ask(struct store_net *n, uint64_t client, uint64_t number,
-                   const struct kv_request *request, uint64_t timeout_ms);
+void store_net_send(struct store_net *n, uint64_t client, uint64_t number,
+                    const struct kv_request *request, uint64_t timeout_ms);
 /* Handles an event of kind config.event. Takes ownership of event->of. */
 void store_net_event(struct store_net *n, const struct event *event);
 

@@ -38,8 +38,8 @@ static void on_response(void *arg, const uint8_t *bytes, size_t len)
         c->reply.message = message;
 }
 
-struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
-                               const char *host, const struct writer *request)
+struct joins_reply joins_connect(struct machine *to, const struct key_pair *key,
+                                 const char *host, const struct writer *request)
 {
     uint8_t bytes[LINK_OVERHEAD + JOIN_REQUEST_MAX];
     struct connection c = {.world = to->world};
@@ -53,7 +53,7 @@ struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
 
     trace_actor(to->actor);
     rng_bytes(&to->world->rng, ids, sizeof ids);
-    c.link = must(link_new(&crypto_fast, key, &to->key.public, &ids[0], &ids[1]));
+    c.link = must_alloc(link_new(&crypto_fast, key, &to->key.public, &ids[0], &ids[1]));
     for (int i = 0; i < CONNECT_ROUNDS && c.reply.message.type == 0; i++) {
         if (link_wants_hello(c.link))
             incoming.len = link_seal_hello(c.link, bytes);
@@ -62,10 +62,10 @@ struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
                 link_seal(c.link, LINK_JOIN, request->start, request->len, bytes);
         else
             break;
-        non_members_receive(&to->guests, &incoming);
+        non_members_receive(&to->non_members, &incoming);
     }
     link_free(c.link);
-    joins_follow(to);
+    joins_refresh(to);
     return c.reply;
 }
 
@@ -73,12 +73,12 @@ struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
 
 static bool may_invite(const struct machine *m)
 {
-    return joins_is_node(m) || (m->runs && m->number == 0 && m->roster_len == 0);
+    return joins_is_node(m) || (m->running && m->number == 0 && m->roster_len == 0);
 }
 
 static bool is_new(const struct machine *m)
 {
-    return m->runs && m->number != 0 && m->roster_len == 0;
+    return m->running && m->number != 0 && m->roster_len == 0;
 }
 
 /* Returns a random machine among those that satisfy `fits`, or NULL if there is none. */
@@ -105,20 +105,20 @@ static struct joins_invitation *invite(struct joins *w, struct machine *m)
 
     if (m == NULL || w->invitation_count == JOINS_INVITATIONS)
         return NULL;
-    *i = (struct joins_invitation){.inviter = m, .made_s = joins_time(m).wall_s};
+    *i = (struct joins_invitation){.inviter = m, .created_s = joins_time(m).wall_s};
     rng_bytes(&w->rng, &i->key, sizeof i->key);
-    err = membership_invite(&m->council, &i->key.public, 1, m->address, i->made_s);
+    err = membership_invite(&m->membership, &i->key.public, 1, m->address, i->created_s);
     trace_actor(m->actor);
     trace(TRACE_INVITES, w->invitation_count, err);
     joins_check_invitations(m);
-    joins_follow(m);
+    joins_refresh(m);
     w->invitation_count += err == ERR_OK;
     return err == ERR_OK ? i : NULL;
 }
 
 /* Sends a join request to the inviter and checks the response. Returns false if there was
  * no response. */
-static bool send_join_request(const struct joins_try *attempt,
+static bool send_join_request(const struct joins_attempt *attempt,
                               const struct key_pair *signer,
                               struct join_response *admission)
 {
@@ -130,8 +130,8 @@ static bool send_join_request(const struct joins_try *attempt,
 
     if (attempt->cheat == CHEAT_STRANGER)
         rng_bytes(&inviter->world->rng, &key, sizeof key);
-    join_msg_write_request(&attempt->application, &crypto_fast, signer, &key.public, &w);
-    reply = joins_visit(inviter, &key, attempt->from->host, &w);
+    join_msg_write_request(&attempt->request, &crypto_fast, signer, &key.public, &w);
+    reply = joins_connect(inviter, &key, attempt->from->host, &w);
     joins_check_invitations(inviter);
     if (attempt->cheat == CHEAT_STRANGER && reply.any)
         broken("machine %u answers a stranger", inviter->number);
@@ -164,39 +164,37 @@ static void request_join(struct machine *m, struct joins_invitation *invitation,
     struct joins *w = m->world;
     struct machine *inviter = invitation->inviter;
     struct key_pair signer = *draw_key(m, cheat);
-    struct joins_try attempt = {
+    struct joins_attempt attempt = {
         .invitation = invitation,
-        .application = {.key = signer.public, .port = ROSTER_PORT},
+        .request = {.key = signer.public, .port = ROSTER_PORT},
         .cheat = cheat,
         .from = m};
     struct join_response admission;
     unsigned verdict;
 
-    if (!joins_reach(m, inviter))
+    if (!joins_can_reach(m, inviter))
         return;
-    snprintf(attempt.application.name, sizeof attempt.application.name, "%s", m->name);
-    memcpy(attempt.application.inviter_address, inviter->address,
-           sizeof inviter->address);
+    snprintf(attempt.request.name, sizeof attempt.request.name, "%s", m->name);
+    memcpy(attempt.request.inviter_address, inviter->address, sizeof inviter->address);
     if (cheat == CHEAT_FOREIGN || rng_chance(&w->rng, 1, 4))
-        attempt.application.cluster =
-            cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
+        attempt.request.cluster = cheat == CHEAT_FOREIGN ? other_cluster : own_cluster;
     if (cheat == CHEAT_FORGED)
         rng_bytes(&w->rng, &signer, sizeof signer);
     trace_actor(m->actor);
     trace(TRACE_APPLIES, (uint64_t)(invitation - w->invitation), cheat);
     verdict = send_join_request(&attempt, &signer, &admission) ? admission.verdict : 0;
     trace(TRACE_JUDGES, verdict, 0);
-    w->figure[JOINS_VERDICTS + verdict]++;
+    w->stats[JOINS_VERDICTS + verdict]++;
     if (verdict != ADMISSION_GRANTED || cheat != CHEAT_NONE)
         return;
     m->admitted = true;
-    if (joins_strikes(w, JOINS_break_off, 3))
+    if (joins_inject(w, JOINS_break_off, 3))
         return;
     if (m->roster_len == 0) {
-        joins_enter(m, &admission.roster);
+        joins_install_roster(m, &admission.roster);
     } else {
-        (void)membership_merge(&m->council, &admission.roster, joins_time(m).mono_ms);
-        joins_follow(m);
+        (void)membership_merge(&m->membership, &admission.roster, joins_time(m).mono_ms);
+        joins_refresh(m);
     }
 }
 
@@ -209,7 +207,7 @@ static void invite_and_join(struct joins *w, struct machine *inviter)
 
     if (invitation == NULL)
         return;
-    if (joins_strikes(w, JOINS_cheat, 3))
+    if (joins_inject(w, JOINS_cheat, 3))
         request_join(m, invitation,
                      (enum joins_cheat)rng_between(&w->rng, CHEAT_COPY, CHEAT_STRANGER));
     if (rng_chance(&w->rng, 4, 5))
@@ -243,9 +241,9 @@ static void remove_set(struct machine *m, unsigned set)
         return;
     trace_actor(m->actor);
     trace(TRACE_REMOVES, set & ~m->bit, 0);
-    err = membership_remove(&m->council, keys, count, joins_time(m).mono_ms);
+    err = membership_remove(&m->membership, keys, count, joins_time(m).mono_ms);
     joins_check_invitations(m);
-    joins_follow(m);
+    joins_refresh(m);
     if (err == ERR_OK && (m->live & set & ~m->bit) != 0)
         broken("machine %u has removed a node, and still lists it", m->number);
 }
@@ -264,11 +262,11 @@ static void remove_some(struct joins *w)
     remove_set(m, set);
 }
 
-void joins_people_turn(struct joins *w)
+void joins_admin_tick(struct joins *w)
 {
     /* Add the first three nodes quickly, so that etcd has three members for most of the
      * history. */
-    if (rng_chance(&w->rng, 1, w->figure[JOINS_ENTRIES] < 2 ? 6 : 70)) {
+    if (rng_chance(&w->rng, 1, w->stats[JOINS_COMPLETED] < 2 ? 6 : 70)) {
         struct machine *inviter = pick_machine(w, may_invite);
 
         invite_and_join(w, inviter);
@@ -276,9 +274,9 @@ void joins_people_turn(struct joins *w)
             invite_and_join(w, rng_chance(&w->rng, 1, 3) ? inviter
                                                          : pick_machine(w, may_invite));
     }
-    if (w->invitation_count > 0 && joins_strikes(w, JOINS_reuse, 25))
+    if (w->invitation_count > 0 && joins_inject(w, JOINS_reuse, 25))
         reuse_invitation(w);
-    if (!joins_strikes(w, JOINS_remove, 100))
+    if (!joins_inject(w, JOINS_remove, 100))
         return;
     remove_some(w);
     if (rng_chance(&w->rng, 1, 2))
@@ -289,7 +287,7 @@ void joins_people_turn(struct joins *w)
 
 /* A node that has removed `m` is not removed in turn, because the protocol must inform
  * `m` without the operator's help. */
-void joins_people_tidy(struct joins *w)
+void joins_admin_remove_silent(struct joins *w)
 {
     for (struct machine *m = w->machine; m < joins_end(w); m++) {
         unsigned silent = 0;

@@ -7,9 +7,9 @@
 
 /* ---- rosters ---- */
 
-void joins_check_next(struct machine *m, const struct roster *next)
+void joins_check_next_roster(struct machine *m, const struct roster *next)
 {
-    const struct roster *current = &m->council.roster;
+    const struct roster *current = &m->membership.roster;
 
     if (next->era < current->era)
         broken("machine %u goes back to an earlier era", m->number);
@@ -30,7 +30,7 @@ void joins_check_next(struct machine *m, const struct roster *next)
 
 static void check_names(const struct machine *m)
 {
-    const struct roster *roster = &m->council.roster;
+    const struct roster *roster = &m->membership.roster;
     char names[JOINS_MACHINES][ROSTER_NAME_SIZE];
     size_t count = 0;
 
@@ -55,8 +55,8 @@ void joins_check_roster(const struct machine *m)
     char text[ROSTER_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
 
-    if (m->council.roster.count > 0)
-        roster_write(&m->council.roster, &m->key.public, &w);
+    if (m->membership.roster.count > 0)
+        roster_write(&m->membership.roster, &m->key.public, &w);
     if (!is_saved(&w, m->roster_text, m->roster_len))
         broken("machine %u uses another list of nodes than its disk has", m->number);
     check_names(m);
@@ -67,8 +67,8 @@ void joins_check_invitations(const struct machine *m)
     char text[INVITATIONS_TEXT_MAX];
     struct writer w = writer_of(text, sizeof text);
 
-    if (m->council.invitations.count > 0)
-        invitations_write(&m->council.invitations, &w);
+    if (m->membership.invitations.count > 0)
+        invitations_write(&m->membership.invitations, &w);
     if (!is_saved(&w, m->invitations_text, m->invitations_len))
         broken("machine %u uses other invitations than its disk has", m->number);
 }
@@ -77,14 +77,15 @@ void joins_check_invitations(const struct machine *m)
 
 static bool is_expired(const struct joins_invitation *i)
 {
-    return joins_time(i->inviter).wall_s >= i->made_s + INVITATION_LIFETIME_S;
+    return joins_time(i->inviter).wall_s >= i->created_s + INVITATION_LIFETIME_S;
 }
 
-static void check_granted(const struct joins_try *attempt, const struct roster *roster)
+static void check_granted(const struct joins_attempt *attempt,
+                          const struct roster *roster)
 {
     struct joins_invitation *i = attempt->invitation;
-    const struct public_key *key = &attempt->application.key;
-    const struct roster_node *known = roster_find(&i->inviter->council.roster, key);
+    const struct public_key *key = &attempt->request.key;
+    const struct roster_node *known = roster_find(&i->inviter->membership.roster, key);
     const unsigned number = i->inviter->number;
 
     if (attempt->cheat == CHEAT_FOREIGN)
@@ -105,7 +106,7 @@ static void check_granted(const struct joins_try *attempt, const struct roster *
     i->user = *key;
 }
 
-void joins_check_admission(const struct joins_try *attempt,
+void joins_check_admission(const struct joins_attempt *attempt,
                            const struct join_response *admission)
 {
     const struct joins_invitation *i = attempt->invitation;
@@ -117,7 +118,7 @@ void joins_check_admission(const struct joins_try *attempt,
         check_granted(attempt, &admission->roster);
     if ((verdict == ADMISSION_USED && !i->used) ||
         (verdict == ADMISSION_EXPIRED && !i->used && !is_expired(i) &&
-         !membership_is_removed(&i->inviter->council)) ||
+         !membership_is_removed(&i->inviter->membership)) ||
         (verdict == ADMISSION_FOREIGN && attempt->cheat != CHEAT_FOREIGN) ||
         (verdict == ADMISSION_FAILED &&
          i->inviter->disk_fails_ms <= i->inviter->world->now_ms) ||
@@ -132,9 +133,10 @@ void joins_check_admission(const struct joins_try *attempt,
  * works, and `m` is eligible to be a member of that etcd. */
 static bool is_known_to_work(const struct machine *m, const struct machine *other)
 {
-    return other->works_ms != 0 && other->data != NULL &&
-           m->world->now_ms - other->works_ms > JOINS_LATE_MS + MEMBERSHIP_TIMEOUT_MS &&
-           other->data->era == m->council.roster.era && !other->data->full &&
+    return other->quorum_since_ms != 0 && other->data != NULL &&
+           m->world->now_ms - other->quorum_since_ms >
+               JOINS_LATE_MS + MEMBERSHIP_TIMEOUT_MS &&
+           other->data->era == m->membership.roster.era && !other->data->full &&
            other->data->version <= m->version;
 }
 
@@ -144,7 +146,7 @@ void joins_check_era(const struct machine *m)
         broken("machine %u is removed, and begins an era", m->number);
     for (struct machine *other = m->world->machine; other < joins_end(m->world);
          other++) {
-        const uint64_t received_ms = m->heard_ms[other->number];
+        const uint64_t received_ms = m->received_ms[other->number];
 
         if ((m->live & other->bit) == 0)
             continue;
@@ -167,7 +169,7 @@ static bool have_same_roster(const struct machine *a, const struct machine *b)
     const char *self = strstr(a->roster_text, "self ");
     const size_t from = (size_t)(strchr(self, '\n') - a->roster_text);
 
-    return a->council.roster.era == b->council.roster.era &&
+    return a->membership.roster.era == b->membership.roster.era &&
            a->roster_len == b->roster_len &&
            memcmp(a->roster_text + from, b->roster_text + from, a->roster_len - from) ==
                0;
@@ -175,20 +177,21 @@ static bool have_same_roster(const struct machine *a, const struct machine *b)
 
 static const char *find_problem(const struct machine *m, const struct machine *other)
 {
-    if (other->runs && (other->removed & m->bit) != 0)
+    if (other->running && (other->removed & m->bit) != 0)
         return "does not know that it is removed";
     if (!joins_is_node(other))
         return "lists a node that is gone";
     if (!have_same_roster(m, other))
         return "has another list than one of its nodes";
-    if ((m->wanted & other->bit) != 0 && (other->works_ms == 0 || other->data->full))
+    if ((m->wanted & other->bit) != 0 &&
+        (other->quorum_since_ms == 0 || other->data->full))
         return "wants a member of etcd that does not work";
     return NULL;
 }
 
 /* Nodes that remove each other during a partition can split the cluster permanently. So
  * each node is compared only with the nodes that its own roster lists as live. */
-const char *joins_unsettled(const struct joins *w, unsigned *number)
+const char *joins_find_problem(const struct joins *w, unsigned *number)
 {
     for (*number = 0; *number < JOINS_MACHINES; ++*number) {
         const struct machine *m = &w->machine[*number];

@@ -15,9 +15,9 @@ static unsigned set_size(unsigned set)
  * the root certificates of the live nodes in its roster. */
 static bool can_communicate(const struct machine *a, const struct machine *b)
 {
-    return joins_reach(a, b) && joins_is_node(a) && joins_is_node(b) &&
+    return joins_can_reach(a, b) && joins_is_node(a) && joins_is_node(b) &&
            (a->live & b->bit) != 0 && (b->live & a->bit) != 0 &&
-           a->council.roster.era == b->council.roster.era;
+           a->membership.roster.era == b->membership.roster.era;
 }
 
 static bool has_quorum(const struct machine *m)
@@ -54,9 +54,9 @@ static void bootstrap(struct machine *m)
     if (w->etcd_count == JOINS_ETCDS)
         broken("etcd has begun anew %d times", JOINS_ETCDS);
     m->data = &w->etcd[w->etcd_count++];
-    *m->data = (struct joins_etcd){.era = m->founds, .version = m->version};
+    *m->data = (struct joins_etcd){.era = m->bootstrap_era, .version = m->version};
     set_voters(m, m->bit);
-    m->founds = 0;
+    m->bootstrap_era = 0;
 }
 
 /* Acts as the warden of a member with quorum: removes obsolete voters, and updates the
@@ -84,7 +84,7 @@ static void try_to_join(struct machine *m)
 
     for (struct machine *other = m->world->machine; other < joins_end(m->world); other++)
         if (other != m && can_communicate(m, other) && has_quorum(other) &&
-            other->data->era == m->council.roster.era)
+            other->data->era == m->membership.roster.era)
             leader = other;
     if (leader == NULL)
         return;
@@ -100,36 +100,36 @@ static void try_to_join(struct machine *m)
     }
 }
 
-struct node_report joins_etcd_turn(struct machine *m)
+struct node_report joins_etcd_tick(struct machine *m)
 {
     struct joins *w = m->world;
-    struct node_report report = {.era = m->council.roster.era, .version = m->version};
+    struct node_report report = {.era = m->membership.roster.era, .version = m->version};
     const bool acts = rng_chance(&w->rng, 1, 3);
 
     if (m->data != NULL && (m->data->era != report.era || !joins_is_node(m))) {
         m->data = NULL;
-        m->works_ms = 0;
+        m->quorum_since_ms = 0;
     }
-    if (m->founds != 0 && m->founds == report.era && joins_is_node(m))
+    if (m->bootstrap_era != 0 && m->bootstrap_era == report.era && joins_is_node(m))
         bootstrap(m);
     if (acts && has_quorum(m))
         maintain_voters(m);
     else if (acts)
         try_to_join(m);
     if (has_quorum(m)) {
-        m->works_ms = m->works_ms != 0 ? m->works_ms : w->now_ms;
+        m->quorum_since_ms = m->quorum_since_ms != 0 ? m->quorum_since_ms : w->now_ms;
         m->voters = (uint8_t)set_size(m->data->voters);
         report.state = m->data->full ? ETCD_FULL : ETCD_WORKS;
         report.min_version = m->data->full ? 0 : m->data->version;
     } else {
-        m->works_ms = 0;
+        m->quorum_since_ms = 0;
         report.state = m->data != NULL ? ETCD_STARTS : ETCD_WAITS;
     }
     report.voters = m->data != NULL ? m->voters : 0;
     return report;
 }
 
-bool joins_etcd_misleads(const struct joins *w)
+bool joins_etcd_has_stale_voters(const struct joins *w)
 {
     for (const struct machine *m = w->machine; m < joins_end(w); m++)
         if (joins_is_node(m) && m->data != NULL &&

@@ -26,7 +26,7 @@ enum {
     STABLE_MS = JOINS_LATE_MS + 1000, /* how long the cluster must then stay converged */
 };
 static_assert((int)SETTLE_MS < (int)ETCD_BOOTSTRAP_OUTAGE_MS, "see above");
-static_assert(JOINS_STRUCK + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
+static_assert(JOINS_INJECTED + (int)JOINS_FAULT_COUNT <= FIGURES_MAX, "each has a place");
 
 #define JOINS_FAULT_NAME(name, text) {#name, text},
 static const struct fault_name fault_names[] = {JOINS_FAULTS(JOINS_FAULT_NAME)};
@@ -36,11 +36,11 @@ static struct rng secrets;
 
 /* ---- queries ---- */
 
-bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t one_in)
+bool joins_inject(struct joins *w, enum joins_fault fault, uint64_t one_in)
 {
     const bool injected = w->has[fault] && rng_chance(&w->rng, 1, one_in);
 
-    w->figure[JOINS_STRUCK + fault] += injected;
+    w->stats[JOINS_INJECTED + fault] += injected;
     return injected;
 }
 
@@ -58,14 +58,14 @@ static bool route_is_open(const struct machine *from, const struct machine *to)
     return from->cut_ms[to->number] <= from->world->now_ms;
 }
 
-bool joins_reach(const struct machine *a, const struct machine *b)
+bool joins_can_reach(const struct machine *a, const struct machine *b)
 {
-    return a->runs && b->runs && route_is_open(a, b) && route_is_open(b, a);
+    return a->running && b->running && route_is_open(a, b) && route_is_open(b, a);
 }
 
 bool joins_is_node(const struct machine *m)
 {
-    return m->runs && (m->live & m->bit) != 0;
+    return m->running && (m->live & m->bit) != 0;
 }
 
 struct machine *joins_find(struct joins *w, const struct public_key *key)
@@ -94,7 +94,7 @@ static void write_roster(struct machine *m, const struct roster *roster)
 
 static enum err save_roster(void *arg, const struct roster *roster)
 {
-    joins_check_next(arg, roster);
+    joins_check_next_roster(arg, roster);
     if (disk_fails(arg))
         return ERR_FULL;
     write_roster(arg, roster);
@@ -120,8 +120,8 @@ static enum err save_founder(void *arg, uint64_t era)
     joins_check_era(m);
     if (disk_fails(m))
         return ERR_FULL;
-    m->founds = era;
-    m->world->figure[JOINS_ERAS]++;
+    m->bootstrap_era = era;
+    m->world->stats[JOINS_ERAS]++;
     return ERR_OK;
 }
 
@@ -132,17 +132,17 @@ static void send_roster(void *arg, const struct public_key *key, const uint8_t *
     struct joins *w = m->world;
     struct machine *to = joins_find(w, key);
 
-    if (!to->runs || !route_is_open(m, to) || joins_strikes(w, JOINS_lose, 5))
+    if (!to->running || !route_is_open(m, to) || joins_inject(w, JOINS_lose, 5))
         return;
-    for (int copies = 1 + joins_strikes(w, JOINS_repeat, 10);
-         copies > 0 && w->flight_count < JOINS_FLIGHTS; copies--) {
-        const bool late = copies > 1 || joins_strikes(w, JOINS_late, 5);
+    for (int copies = 1 + joins_inject(w, JOINS_repeat, 10);
+         copies > 0 && w->in_flight_count < JOINS_IN_FLIGHT_MAX; copies--) {
+        const bool late = copies > 1 || joins_inject(w, JOINS_late, 5);
 
-        w->flight[w->flight_count++] = (struct joins_flight){
+        w->in_flight[w->in_flight_count++] = (struct joins_message){
             .from = m,
             .to = to,
             .due_ms = w->now_ms + (late ? rng_wide(&w->rng, TICK_MS, JOINS_LATE_MS) : 0),
-            .bytes = memcpy(must(malloc(len)), bytes, len),
+            .bytes = memcpy(must_alloc(malloc(len)), bytes, len),
             .len = len};
     }
 }
@@ -156,28 +156,28 @@ static void draw_secret(void *to, size_t len)
 
 static void compute_sets(struct machine *m)
 {
-    const struct roster *roster = &m->council.roster;
+    const struct roster *roster = &m->membership.roster;
     const struct roster_node *members[ROSTER_ETCD_MEMBERS];
     struct conf_peer peers[CONF_MEMBERS_MAX];
     struct public_key key;
 
-    m->followed = m->council.generation;
+    m->sets_generation = m->membership.generation;
     m->live = m->removed = m->peers = m->wanted = 0;
     for (const struct roster_node *n = roster->node; n < roster->node + roster->count;
          n++)
         *(n->removed ? &m->removed : &m->live) |= joins_find(m->world, &n->key)->bit;
     for (size_t i = roster_etcd_members(roster, members); i > 0; i--)
         m->wanted |= joins_find(m->world, &members[i - 1]->key)->bit;
-    for (size_t i = membership_peers(&m->council, peers); i > 0; i--) {
+    for (size_t i = membership_peers(&m->membership, peers); i > 0; i--) {
         memcpy(key.byte, peers[i - 1].key, sizeof key.byte);
         if (!peers[i - 1].gone)
             m->peers |= joins_find(m->world, &key)->bit;
     }
 }
 
-void joins_follow(struct machine *m)
+void joins_refresh(struct machine *m)
 {
-    if (m->followed == m->council.generation)
+    if (m->sets_generation == m->membership.generation)
         return;
     joins_check_roster(m);
     compute_sets(m);
@@ -185,13 +185,13 @@ void joins_follow(struct machine *m)
 
 static void start(struct machine *m)
 {
-    struct membership *c = &m->council;
+    struct membership *c = &m->membership;
 
     trace_actor(m->actor);
     trace(TRACE_BOOTS, 0, 0);
-    non_members_clear(&m->guests);
+    non_members_clear(&m->non_members);
     memset(c, 0, sizeof *c);
-    memset(m->heard_ms, 0, sizeof m->heard_ms);
+    memset(m->received_ms, 0, sizeof m->received_ms);
     c->config = (struct membership_config){.own_key = m->key.public,
                                            .save_roster = save_roster,
                                            .save_invitations = save_invitations,
@@ -200,7 +200,7 @@ static void start(struct machine *m)
                                            .random = draw_secret,
                                            .arg = m};
     snprintf(c->config.name, sizeof c->config.name, "%s", m->name);
-    m->guests =
+    m->non_members =
         (struct non_members){.membership = c, .crypto = &crypto_fast, .key = &m->key};
     if ((m->roster_len > 0 &&
          roster_read(m->roster_text, m->roster_len, &c->roster, NULL) != ERR_OK) ||
@@ -208,27 +208,27 @@ static void start(struct machine *m)
          invitations_read(m->invitations_text, m->invitations_len, &c->invitations) !=
              ERR_OK))
         broken("machine %u cannot read what it has saved", m->number);
-    m->runs = true;
+    m->running = true;
     m->boot_ms = m->world->now_ms;
     joins_check_roster(m);
     joins_check_invitations(m);
     compute_sets(m);
 }
 
-void joins_enter(struct machine *m, const struct roster *roster)
+void joins_install_roster(struct machine *m, const struct roster *roster)
 {
     trace_actor(m->actor);
-    joins_check_next(m, roster);
+    joins_check_next_roster(m, roster);
     write_roster(m, roster);
-    m->world->figure[JOINS_ENTRIES]++;
+    m->world->stats[JOINS_COMPLETED]++;
     start(m);
 }
 
 static void stop(struct machine *m, uint64_t for_ms)
 {
     trace(TRACE_HALTS, m->dead ? 0 : for_ms, m->dead);
-    m->runs = false;
-    m->works_ms = 0;
+    m->running = false;
+    m->quorum_since_ms = 0;
     m->start_ms = m->world->now_ms + for_ms;
 }
 
@@ -236,25 +236,25 @@ static void tick_machine(struct machine *m)
 {
     struct node_report report;
 
-    if (!m->runs && !m->dead && m->start_ms <= m->world->now_ms)
+    if (!m->running && !m->dead && m->start_ms <= m->world->now_ms)
         start(m);
-    if (!m->runs || m->council.roster.count == 0)
+    if (!m->running || m->membership.roster.count == 0)
         return;
     trace_actor(m->actor);
-    report = joins_etcd_turn(m);
-    membership_tick(&m->council, &report, joins_time(m).mono_ms);
+    report = joins_etcd_tick(m);
+    membership_tick(&m->membership, &report, joins_time(m).mono_ms);
     /* A disk error can be ignored: the next tick retries. */
-    (void)etcd_bootstrap_tick(&m->council, joins_time(m).mono_ms);
-    joins_follow(m);
+    (void)etcd_bootstrap_tick(&m->membership, joins_time(m).mono_ms);
+    joins_refresh(m);
 }
 
 /* ---- network ---- */
 
 static bool is_lingering(const struct machine *m, const struct machine *other)
 {
-    for (size_t i = 0; i < m->council.report_count; i++)
-        if (roster_same_key(&m->council.reports[i].key, &other->key.public))
-            return m->council.reports[i].linger_until_ms != 0;
+    for (size_t i = 0; i < m->membership.report_count; i++)
+        if (roster_same_key(&m->membership.reports[i].key, &other->key.public))
+            return m->membership.reports[i].linger_until_ms != 0;
     return false;
 }
 
@@ -272,7 +272,7 @@ static bool lists_as_removed(const uint8_t *bytes, size_t len, const struct mach
 static void receive_roster(struct machine *m, const struct machine *from,
                            const uint8_t *bytes, size_t len)
 {
-    const uint64_t generation = m->council.generation;
+    const uint64_t generation = m->membership.generation;
     /* If two nodes remove each other at once, the one with the greater key accepts its
      * removal. */
     const bool accepts =
@@ -283,17 +283,18 @@ static void receive_roster(struct machine *m, const struct machine *from,
     enum err err;
 
     trace_actor(m->actor);
-    err = membership_receive(&m->council, &from->key.public, bytes, len,
+    err = membership_receive(&m->membership, &from->key.public, bytes, len,
                              joins_time(m).mono_ms);
     if (err != ERR_OK && !disk_fails(m))
         broken("machine %u cannot take the list of machine %u", m->number, from->number);
-    if (must_leave && !membership_is_removed(&m->council))
+    if (must_leave && !membership_is_removed(&m->membership))
         broken("machine %u hears that it is removed, and goes on", m->number);
-    if ((m->live & from->bit) == 0 && !must_leave && m->council.generation != generation)
+    if ((m->live & from->bit) == 0 && !must_leave &&
+        m->membership.generation != generation)
         broken("machine %u is removed, and has changed the list of machine %u",
                from->number, m->number);
-    m->heard_ms[from->number] = m->world->now_ms;
-    joins_follow(m);
+    m->received_ms[from->number] = m->world->now_ms;
+    joins_refresh(m);
 }
 
 /* Connects `from` to a machine that does not regard it as a peer. `from` gets no further
@@ -301,14 +302,14 @@ static void receive_roster(struct machine *m, const struct machine *from,
 static void connect_as_non_member(struct machine *from, struct machine *to)
 {
     const bool known = ((to->live | to->removed) & from->bit) != 0;
-    const struct joins_reply reply = joins_visit(to, &from->key, from->host, NULL);
+    const struct joins_reply reply = joins_connect(to, &from->key, from->host, NULL);
 
     if (reply.any && !known)
         broken("machine %u answers machine %u, which is not in its list", to->number,
                from->number);
-    if (reply.message.type != LINK_NODES || joins_strikes(to->world, JOINS_lose, 5))
+    if (reply.message.type != LINK_NODES || joins_inject(to->world, JOINS_lose, 5))
         return;
-    to->world->figure[JOINS_FAREWELLS]++;
+    to->world->stats[JOINS_REMOVAL_NOTICES]++;
     receive_roster(from, to, reply.message.payload, reply.message.len);
 }
 
@@ -317,19 +318,20 @@ static void deliver(struct joins *w)
     size_t kept = 0;
 
     /* The array can be compacted in place: only membership_tick() adds messages to it. */
-    for (const struct joins_flight *f = w->flight; f < w->flight + w->flight_count; f++) {
+    for (const struct joins_message *f = w->in_flight;
+         f < w->in_flight + w->in_flight_count; f++) {
         if (f->due_ms > w->now_ms) {
-            w->flight[kept++] = *f;
+            w->in_flight[kept++] = *f;
             continue;
         }
-        w->figure[JOINS_MESSAGES]++;
-        if (f->to->runs && (f->to->peers & f->from->bit) != 0)
+        w->stats[JOINS_MESSAGES]++;
+        if (f->to->running && (f->to->peers & f->from->bit) != 0)
             receive_roster(f->to, f->from, f->bytes, f->len);
-        else if (joins_reach(f->from, f->to) && (f->from->peers & f->to->bit) != 0)
+        else if (joins_can_reach(f->from, f->to) && (f->from->peers & f->to->bit) != 0)
             connect_as_non_member(f->from, f->to);
         free(f->bytes);
     }
-    w->flight_count = kept;
+    w->in_flight_count = kept;
 }
 
 /* ---- faults ---- */
@@ -366,27 +368,27 @@ static void inject_faults(struct joins *w)
     struct machine *m = &w->machine[rng_below(&w->rng, JOINS_MACHINES)];
     const uint64_t for_ms = rng_wide(&w->rng, TICK_MS, 40000);
 
-    if (!m->runs || !m->admitted)
+    if (!m->running || !m->admitted)
         return;
     trace_actor(m->actor);
-    if (joins_strikes(w, JOINS_cut, 40))
+    if (joins_inject(w, JOINS_cut, 40))
         cut_routes(m, for_ms);
-    if (joins_strikes(w, JOINS_clock, 80))
+    if (joins_inject(w, JOINS_clock, 80))
         move_clock(m);
-    if (joins_strikes(w, JOINS_disk, 50)) {
+    if (joins_inject(w, JOINS_disk, 50)) {
         trace(TRACE_FULL, for_ms, 0);
         m->disk_fails_ms = w->now_ms + for_ms;
     }
-    if (m->data != NULL && joins_strikes(w, JOINS_full, 200))
+    if (m->data != NULL && joins_inject(w, JOINS_full, 200))
         m->data->full = true;
-    if (m->data != NULL && joins_strikes(w, JOINS_wipe, 60)) {
+    if (m->data != NULL && joins_inject(w, JOINS_wipe, 60)) {
         trace(TRACE_MEMBER_WIPED, 0, 0);
         m->data = NULL;
     }
-    if (joins_strikes(w, JOINS_upgrade, 100))
+    if (joins_inject(w, JOINS_upgrade, 100))
         m->version = 305;
-    m->dead = m->live != 0 && joins_strikes(w, JOINS_die, 250);
-    if (m->dead || joins_strikes(w, JOINS_crash, 40))
+    m->dead = m->live != 0 && joins_inject(w, JOINS_die, 250);
+    if (m->dead || joins_inject(w, JOINS_crash, 40))
         stop(m, for_ms);
 }
 
@@ -439,7 +441,7 @@ static void log_states(const struct joins *w)
         if (joins_is_node(m))
             log_info("era %" PRIu64
                      ", live %#x, wanted %#x; etcd %u, voters %#x, it knows of %u",
-                     m->council.roster.era, m->live, m->wanted, m->version,
+                     m->membership.roster.era, m->live, m->wanted, m->version,
                      m->data != NULL ? m->data->voters : 0, m->voters);
     }
 }
@@ -455,9 +457,9 @@ static void settle(struct joins *w)
 
         tick(w);
         if ((w->now_ms - calm_ms) % ADMIN_CHECK_MS == 0)
-            joins_people_tidy(w);
-        problem = joins_unsettled(w, &number);
-        if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_misleads(w))
+            joins_admin_remove_silent(w);
+        problem = joins_find_problem(w, &number);
+        if (w->now_ms - calm_ms == SETTLE_MS && joins_etcd_has_stale_voters(w))
             limit_ms += ETCD_BOOTSTRAP_OUTAGE_MS;
         if (problem != NULL && w->now_ms - calm_ms > limit_ms) {
             log_states(w);
@@ -466,17 +468,17 @@ static void settle(struct joins *w)
         if (problem != NULL)
             last_problem_ms = w->now_ms;
     }
-    w->figure[JOINS_SETTLE_MS] = last_problem_ms - calm_ms;
-    w->figure[JOINS_HISTORIES] = 1;
+    w->stats[JOINS_SETTLE_MS] = last_problem_ms - calm_ms;
+    w->stats[JOINS_HISTORIES] = 1;
     trace(TRACE_EQUAL, last_problem_ms - calm_ms, 0);
 }
 
 static void run(const struct sim_options *options, struct sim_result *result)
 {
-    struct joins *w = must(calloc(1, sizeof *w));
+    struct joins *w = must_alloc(calloc(1, sizeof *w));
 
     memset(result, 0, sizeof *result);
-    w->figure = result->figure;
+    w->stats = result->figure;
     mutants_set(options->mutant);
     trace_begin(options->seed, &w->now_ms, options->verbose);
     rng_seed(&w->rng, options->seed, 0);
@@ -487,17 +489,17 @@ static void run(const struct sim_options *options, struct sim_result *result)
         make_machine(w, i);
     while (w->now_ms < options->length_ms) {
         tick(w);
-        joins_people_turn(w);
+        joins_admin_tick(w);
         inject_faults(w);
     }
     end_faults(w);
     settle(w);
     result->hash = trace_hash();
     result->simulated_ms = w->now_ms;
-    for (size_t i = 0; i < w->flight_count; i++)
-        free(w->flight[i].bytes);
+    for (size_t i = 0; i < w->in_flight_count; i++)
+        free(w->in_flight[i].bytes);
     for (struct machine *m = w->machine; m < joins_end(w); m++)
-        non_members_clear(&m->guests);
+        non_members_clear(&m->non_members);
     free(w);
 }
 
@@ -510,14 +512,15 @@ static void print(const struct sim_result *sum)
 
     printf("nodes        %" PRIu64 " entered, %" PRIu64 " farewells, %" PRIu64
            " eras, %" PRIu64 " lists sent\n",
-           f[JOINS_ENTRIES], f[JOINS_FAREWELLS], f[JOINS_ERAS], f[JOINS_MESSAGES]);
+           f[JOINS_COMPLETED], f[JOINS_REMOVAL_NOTICES], f[JOINS_ERAS],
+           f[JOINS_MESSAGES]);
     printf("applications");
     for (unsigned i = 0; i <= ADMISSION_FAILED; i++)
         printf("%s %s %" PRIu64, i > 0 ? "," : "", verdicts[i], f[JOINS_VERDICTS + i]);
     printf("\nfaults      ");
     for (unsigned i = 0; i < JOINS_FAULT_COUNT; i++)
         printf("%s %s %" PRIu64, i > 0 ? "," : "", fault_names[i].name,
-               f[JOINS_STRUCK + i]);
+               f[JOINS_INJECTED + i]);
     printf("\nsettled      %" PRIu64 " ms after the last fault, on average\n",
            f[JOINS_HISTORIES] > 0 ? f[JOINS_SETTLE_MS] / f[JOINS_HISTORIES] : 0);
 }

@@ -31,24 +31,24 @@
 enum joins_fault { JOINS_FAULTS(JOINS_FAULT) JOINS_FAULT_COUNT };
 
 /* Indexes of this simulation's statistics in sim_result.figure. */
-enum joins_figure {
+enum joins_stat {
     JOINS_MESSAGES,
-    JOINS_ENTRIES,
-    JOINS_FAREWELLS,
+    JOINS_COMPLETED,
+    JOINS_REMOVAL_NOTICES,
     JOINS_ERAS,
     JOINS_HISTORIES,
     JOINS_SETTLE_MS,
     /* first of one counter per enum admission_verdict; verdict 0 means no response */
     JOINS_VERDICTS,
     /* first of one counter per enum joins_fault */
-    JOINS_STRUCK = JOINS_VERDICTS + ADMISSION_FAILED + 1,
+    JOINS_INJECTED = JOINS_VERDICTS + ADMISSION_FAILED + 1,
 };
 
 enum {
     JOINS_MACHINES = 8, /* machines in one history, including dead and removed ones */
     JOINS_INVITATIONS = 48,
     JOINS_ETCDS = 256,
-    JOINS_FLIGHTS = 1024,
+    JOINS_IN_FLIGHT_MAX = 1024,
     JOINS_LATE_MS = 8000, /* maximum delay of a message */
 };
 
@@ -61,7 +61,7 @@ struct machine {
     const char *name; /* node name that it asks for; need not be unique */
     struct key_pair key;
     bool admitted; /* it founded the cluster, or a node has granted its join request */
-    bool runs, dead;
+    bool running, dead;
     uint64_t boot_ms, start_ms; /* times of its last start and of its next one */
     uint64_t behind_s;          /* how far its wall clock is behind */
     uint64_t disk_fails_ms;     /* disk writes fail until this time */
@@ -69,12 +69,12 @@ struct machine {
     uint64_t cut_ms[JOINS_MACHINES];
     /* When a roster last arrived from each machine; 0 if none has since the last
      * start. */
-    uint64_t heard_ms[JOINS_MACHINES];
+    uint64_t received_ms[JOINS_MACHINES];
 
-    struct membership council;
-    struct non_members guests;
+    struct membership membership;
+    struct non_members non_members;
     /* membership.generation when live, removed, peers and wanted were computed */
-    uint64_t followed;
+    uint64_t sets_generation;
     /* Sets of machines according to this machine's roster. `wanted` are those that should
      * be etcd members. */
     unsigned live, removed, peers, wanted;
@@ -82,13 +82,13 @@ struct machine {
     /* The files on its disk. A length of 0 means that the file does not exist. */
     size_t roster_len, invitations_len;
     char roster_text[ROSTER_TEXT_MAX], invitations_text[INVITATIONS_TEXT_MAX];
-    uint64_t founds; /* era whose etcd this machine is to bootstrap; 0 if none */
+    uint64_t bootstrap_era; /* era whose etcd this machine is to bootstrap; 0 if none */
 
     /* The machine's etcd member. `version` is the installed etcd release, 305 for 3.5. */
     uint16_t version;
-    struct joins_etcd *data; /* etcd cluster whose data the member has; NULL if none */
-    uint8_t voters;          /* number of voters, as last known to the member */
-    uint64_t works_ms;       /* since when the member has had quorum; 0 if it has none */
+    struct joins_etcd *data;  /* etcd cluster whose data the member has; NULL if none */
+    uint8_t voters;           /* number of voters, as last known to the member */
+    uint64_t quorum_since_ms; /* since when the member has had quorum; 0 if it has none */
 };
 
 struct joins_etcd {
@@ -102,12 +102,12 @@ struct joins_etcd {
 struct joins_invitation {
     struct key_pair key;
     struct machine *inviter;
-    uint64_t made_s; /* creation time, on the inviter's wall clock */
+    uint64_t created_s; /* creation time, on the inviter's wall clock */
     bool used;
     struct public_key user;
 };
 
-struct joins_flight {
+struct joins_message {
     struct machine *from, *to;
     uint64_t due_ms;
     uint8_t *bytes;
@@ -117,13 +117,13 @@ struct joins_flight {
 struct joins {
     struct rng rng;
     uint64_t now_ms, skipped_s;
-    uint64_t *figure;
+    uint64_t *stats;
     bool has[JOINS_FAULT_COUNT]; /* enabled faults; all false after the fault phase */
     struct machine machine[JOINS_MACHINES];
-    size_t invitation_count, etcd_count, flight_count;
+    size_t invitation_count, etcd_count, in_flight_count;
     struct joins_invitation invitation[JOINS_INVITATIONS];
     struct joins_etcd etcd[JOINS_ETCDS];
-    struct joins_flight flight[JOINS_FLIGHTS];
+    struct joins_message in_flight[JOINS_IN_FLIGHT_MAX];
 };
 
 /* Returns a pointer just past the last machine. */
@@ -136,19 +136,19 @@ static inline const struct machine *joins_end(const struct joins *w)
 
 /* Decides whether to inject a fault: returns true with probability 1/one_in if the fault
  * is enabled, and then counts it in the statistics. */
-bool joins_strikes(struct joins *w, enum joins_fault fault, uint64_t one_in);
+bool joins_inject(struct joins *w, enum joins_fault fault, uint64_t one_in);
 struct membership_time joins_time(const struct machine *m);
 /* Returns true if both machines are running and neither direction between them is cut. */
-bool joins_reach(const struct machine *a, const struct machine *b);
+bool joins_can_reach(const struct machine *a, const struct machine *b);
 /* Returns true if the machine is running and its own roster lists it as a live node. */
 bool joins_is_node(const struct machine *m);
 /* Returns NULL if no machine has this key. */
 struct machine *joins_find(struct joins *w, const struct public_key *key);
 /* If the machine's roster has changed, checks it and recomputes the sets derived from it.
  * Call after anything that may have changed the roster. */
-void joins_follow(struct machine *m);
+void joins_refresh(struct machine *m);
 /* Completes a join: writes the roster to the machine's disk and restarts the machine. */
-void joins_enter(struct machine *m, const struct roster *roster);
+void joins_install_roster(struct machine *m, const struct roster *roster);
 
 /* ---- admin_actions.c ---- */
 
@@ -160,46 +160,46 @@ struct joins_reply {
 };
 /* Connects to `to` from `host` and performs the handshake with `key`. Then sends
  * `request` as a LINK_JOIN, unless it is NULL. */
-struct joins_reply joins_visit(struct machine *to, const struct key_pair *key,
-                               const char *host, const struct writer *request);
+struct joins_reply joins_connect(struct machine *to, const struct key_pair *key,
+                                 const char *host, const struct writer *request);
 /* Performs the operator's random joins and removals for one tick of the fault phase. */
-void joins_people_turn(struct joins *w);
+void joins_admin_tick(struct joins *w);
 /* Removes the nodes that will never report again, as `tallyctl status` advises. */
-void joins_people_tidy(struct joins *w);
+void joins_admin_remove_silent(struct joins *w);
 
 /* ---- etcd_model.c ---- */
 
 /* Advances the machine's etcd member by one tick. Returns the report that the node sends
  * to its peers. */
-struct node_report joins_etcd_turn(struct machine *m);
+struct node_report joins_etcd_tick(struct machine *m);
 /* Returns true if some node reports outdated information about etcd's voters. Then
  * etcd_bootstrap_tick() may see no reason to act until ETCD_BOOTSTRAP_OUTAGE_MS has
  * passed. */
-bool joins_etcd_misleads(const struct joins *w);
+bool joins_etcd_has_stale_voters(const struct joins *w);
 
 /* ---- check.c: a failed check ends the simulation ---- */
 
 enum joins_cheat { CHEAT_NONE, CHEAT_COPY, CHEAT_FOREIGN, CHEAT_FORGED, CHEAT_STRANGER };
 
-struct joins_try {
+struct joins_attempt {
     struct joins_invitation *invitation;
-    struct join_request application;
+    struct join_request request;
     enum joins_cheat cheat;
     const struct machine *from;
 };
 
 /* Checks that `next` is a valid successor of the machine's roster. Call before saving
  * it. */
-void joins_check_next(struct machine *m, const struct roster *next);
+void joins_check_next_roster(struct machine *m, const struct roster *next);
 void joins_check_roster(const struct machine *m);
 void joins_check_invitations(const struct machine *m);
 /* Checks that the inviter's response to a join request is justified. */
-void joins_check_admission(const struct joins_try *attempt,
+void joins_check_admission(const struct joins_attempt *attempt,
                            const struct join_response *admission);
 /* Checks that the machine is entitled to start a new era. Call before it does so. */
 void joins_check_era(const struct machine *m);
 /* Returns NULL if the cluster has converged to a healthy state. Otherwise returns a
  * description of a problem, and sets *number to the machine that has it. */
-const char *joins_unsettled(const struct joins *w, unsigned *number);
+const char *joins_find_problem(const struct joins *w, unsigned *number);
 
 #endif

@@ -15,7 +15,7 @@ enum {
     SLACK_MS = 5,          /* allows for node clocks that count whole milliseconds */
 };
 
-void patience_draw(struct cluster *c, struct msg_request *request)
+void sim_deadlines_draw(struct cluster *c, struct msg_request *request)
 {
     if (!cluster_has(c, CLUSTER_impatient) || rng_chance(&c->wait, 1, 3))
         return;
@@ -26,7 +26,8 @@ void patience_draw(struct cluster *c, struct msg_request *request)
     request->late_provisional = !request->late_fails && rng_chance(&c->wait, 1, 2);
 }
 
-bool patience_late_fails(const struct member *m, const struct msg_request *request)
+bool sim_deadlines_fails_on_timeout(const struct member *m,
+                                    const struct msg_request *request)
 {
     return request->late_fails ||
            (m->cluster->plan.late_fails && !request->late_provisional);
@@ -39,22 +40,22 @@ static uint64_t max_response_ms(const struct member *m, const struct msg_request
     const struct cluster_plan *plan = &m->cluster->plan;
     uint64_t ms = plan->copies > 1 ? plan->copies_wait_ms : 0;
 
-    if (request->verb != VERB_COUNT || sim_limits_asked(request))
+    if (request->verb != VERB_COUNT || sim_limits_owns_request(request))
         ms += sim_notes_wait_ms();
     else if (plan->etcd && !m->without_etcd)
         ms += request->waits ? request->wait_ms : plan->number_wait_ms;
     return ms * 10 / 9 + SLACK_MS;
 }
 
-void patience_taken(const struct member *m, struct ask *pending)
+void sim_deadlines_on_request(const struct member *m, struct ask *pending)
 {
     pending->taken_ms = m->cluster->now_ms;
     pending->held_up_ms = m->held_up_ms;
     pending->most_ms = max_response_ms(m, &pending->req);
 }
 
-void patience_answered(const struct member *m, const struct ask *pending,
-                       const struct msg_response *response)
+void sim_deadlines_on_response(const struct member *m, const struct ask *pending,
+                               const struct msg_response *response)
 {
     uint64_t waited_ms = m->cluster->now_ms - pending->taken_ms,
              held_up_ms = m->held_up_ms - pending->held_up_ms,
@@ -74,16 +75,16 @@ void patience_answered(const struct member *m, const struct ask *pending,
                pending->req.wait_ms, status_name(response->status));
 }
 
-void patience_begin(struct cluster *c, uint64_t in_ms)
+void sim_deadlines_schedule_probes(struct cluster *c, uint64_t in_ms)
 {
     for (unsigned i = 0; i < PROBES && c->plan.etcd; i++)
         cluster_event(c, in_ms + UINT64_C(1) * i * PROBE_INTERVAL_MS, EVENT_TRIAL, 0,
                       NULL);
 }
 
-void patience_try(struct cluster *c)
+void sim_deadlines_probe(struct cluster *c)
 {
-    if (numbers_may_lack(c))
+    if (sim_final_numbers_may_stall(c))
         return;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         struct member *m = c->member[i];

@@ -10,22 +10,23 @@
 #include "tests/simulation/cluster/cluster.h"
 
 /* Randomly sets the request's timeout, and what it asks to get if that expires. */
-void patience_draw(struct cluster *c, struct msg_request *request);
+void sim_deadlines_draw(struct cluster *c, struct msg_request *request);
 /* Returns true if the request gets UNKNOWN on timeout, rather than a PROVISIONAL
  * number. */
-bool patience_late_fails(const struct member *m, const struct msg_request *request);
+bool sim_deadlines_fails_on_timeout(const struct member *m,
+                                    const struct msg_request *request);
 
 /* Record when the state process accepts a request, and check that its response arrives in
  * time. */
-void patience_taken(const struct member *m, struct ask *pending);
-void patience_answered(const struct member *m, const struct ask *pending,
-                       const struct msg_response *response);
+void sim_deadlines_on_request(const struct member *m, struct ask *pending);
+void sim_deadlines_on_response(const struct member *m, const struct ask *pending,
+                               const struct msg_response *response);
 
 /* Probes a cluster that has converged after the fault phase: callers with long timeouts
  * must all get FINAL numbers, even alongside callers with very short ones.
  * sim_deadlines_schedule_probes() schedules several EVENT_TRIALs, and
  * sim_deadlines_probe() handles one. */
-void patience_begin(struct cluster *c, uint64_t in_ms);
-void patience_try(struct cluster *c);
+void sim_deadlines_schedule_probes(struct cluster *c, uint64_t in_ms);
+void sim_deadlines_probe(struct cluster *c);
 
 #endif

@@ -50,7 +50,7 @@ struct numbers {
 static void on_assignment(void *arg, const struct archived *block, uint32_t counter,
                           const struct op *op);
 
-struct numbers *numbers_new(struct cluster *c)
+struct numbers *sim_final_numbers_new(struct cluster *c)
 {
     struct numbers *n;
 
@@ -64,7 +64,7 @@ struct numbers *numbers_new(struct cluster *c)
     return n;
 }
 
-void numbers_free(struct numbers *n)
+void sim_final_numbers_free(struct numbers *n)
 {
     if (n == NULL)
         return;
@@ -359,8 +359,8 @@ static void check_shared(struct numbers *n, const struct member *m,
         (struct shared_number){number, counts, assigned_in, returned_in};
 }
 
-void numbers_said(const struct member *m, uint32_t counter,
-                  const struct msg_request *request, int64_t number)
+void sim_final_numbers_check(const struct member *m, uint32_t counter,
+                             const struct msg_request *request, int64_t number)
 {
     struct numbers *n = m->cluster->numbers;
     const uint32_t cluster_name = (uint32_t)core_epoch(node_core(m->process));
@@ -394,8 +394,8 @@ void numbers_said(const struct member *m, uint32_t counter,
     idmap_set(&n->recipients, &key, requester);
 }
 
-void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
-                   const struct msg_response *response)
+void sim_final_numbers_check_vote(const struct member *m, uint32_t counter,
+                                  unsigned person, const struct msg_response *response)
 {
     struct numbers *n = m->cluster->numbers;
     const uint32_t cluster_name = (uint32_t)core_epoch(node_core(m->process));
@@ -405,18 +405,18 @@ void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
     memcpy(request.id.byte, &requester, sizeof requester);
     /* Once the vote is forgotten, a node that has not yet learned of that may count the
      * voter again. */
-    if (ballots_forgotten(archive_ballots(m->cluster->archive), m->cluster->archive,
-                          NULL))
+    if (sim_votes_is_forgotten(archive_ballots(m->cluster->archive), m->cluster->archive,
+                               NULL))
         return;
     if (response->repeat)
         check_shared(n, m, &request, response->number, cluster_name, cluster_name);
     else
-        numbers_said(m, counter, &request, response->number);
+        sim_final_numbers_check(m, counter, &request, response->number);
 }
 
 /* A stuck node permanently lacks blocks that others hold, and no epoch can start until an
  * operator repairs it. */
-bool numbers_may_lack(const struct cluster *c)
+bool sim_final_numbers_may_stall(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
         if (member_runs(c->member[i]) && check_stuck(c->member[i]) != NODE_GOES_ON)
@@ -424,9 +424,9 @@ bool numbers_may_lack(const struct cluster *c)
     return false;
 }
 
-bool numbers_complete(const struct cluster *c)
+bool sim_final_numbers_complete(const struct cluster *c)
 {
-    if (c->numbers == NULL || numbers_may_lack(c))
+    if (c->numbers == NULL || sim_final_numbers_may_stall(c))
         return true;
     for (unsigned i = 0; i < c->plan.nodes; i++) {
         struct core_stats stats;

@@ -13,21 +13,21 @@ struct store;
 struct numbers;
 
 /* Returns NULL if the history has no etcd. */
-struct numbers *numbers_new(struct cluster *c);
-void numbers_free(struct numbers *n);
+struct numbers *sim_final_numbers_new(struct cluster *c);
+void sim_final_numbers_free(struct numbers *n);
 
 /* Checks a FINAL number that a node returns to a caller: a durable assignment must cover
  * it, and no other caller may have received it. */
-void numbers_said(const struct member *m, uint32_t counter,
-                  const struct msg_request *request, int64_t number);
+void sim_final_numbers_check(const struct member *m, uint32_t counter,
+                             const struct msg_request *request, int64_t number);
 /* Checks the FINAL number returned to a voter, who may already have been counted for a
  * different counter. */
-void numbers_voted(const struct member *m, uint32_t counter, unsigned person,
-                   const struct msg_response *response);
+void sim_final_numbers_check_vote(const struct member *m, uint32_t counter,
+                                  unsigned person, const struct msg_response *response);
 /* Returns true if some node is stuck until an operator intervenes. The other nodes may
  * then be waiting for it, and issue no FINAL numbers. */
-bool numbers_may_lack(const struct cluster *c);
+bool sim_final_numbers_may_stall(const struct cluster *c);
 /* Returns true if every durable count that can get a FINAL number has one. */
-bool numbers_complete(const struct cluster *c);
+bool sim_final_numbers_complete(const struct cluster *c);
 
 #endif

@@ -50,13 +50,13 @@ static struct msg_request draw_request(const struct component *component, struct
     return request;
 }
 
-bool sim_further_verb(uint8_t verb)
+bool sim_generic_covers_verb(uint8_t verb)
 {
-    return sim_further_component(verb / VERBS_OF(1));
+    return sim_generic_covers_component(verb / VERBS_OF(1));
 }
 
-void sim_further_answered(struct member *m, const struct msg_request *request,
-                          const struct msg_response *response)
+void sim_generic_on_response(struct member *m, const struct msg_request *request,
+                             const struct msg_response *response)
 {
     if (!id_equal(&response->id, &request->id))
         broken("an answer has another id than its question");
@@ -72,7 +72,7 @@ static void call_component(struct cluster *c, const struct component *component,
     const struct msg_request request = draw_request(component, rng);
     struct msg_response response;
 
-    if (m->node == c->plan.witness || alone_is_unknown(m))
+    if (m->node == c->plan.witness || standalone_is_unjoined(m))
         return;
     trace_actor(m->name);
     if (!core_is_read_only(request.verb)) {
@@ -80,13 +80,13 @@ static void call_component(struct cluster *c, const struct component *component,
     } else if (member_runs(m) && m->paused_until_ms <= c->now_ms) {
         core_set_wall(node_core(m->process), member_time(m).wall_ms);
         node_get(m->process, &request, &response);
-        sim_further_answered(m, &request, &response);
+        sim_generic_on_response(m, &request, &response);
     }
 }
 
-void sim_further_call(struct cluster *c, struct rng *rng)
+void sim_generic_call(struct cluster *c, struct rng *rng)
 {
     for (unsigned i = 1; i < COMPONENT_END; i++)
-        if (sim_further_component((uint8_t)i) && components[i]->verbs[0] != NULL)
+        if (sim_generic_covers_component((uint8_t)i) && components[i]->verbs[0] != NULL)
             call_component(c, components[i], rng);
 }

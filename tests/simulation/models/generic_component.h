@@ -9,16 +9,16 @@
 
 /* Return true if the component with this number, or with this verb, has no model of its
  * own in the simulator. */
-static inline bool sim_further_component(uint8_t number)
+static inline bool sim_generic_covers_component(uint8_t number)
 {
     return number > COMPONENT_NOTES;
 }
-bool sim_further_verb(uint8_t verb);
+bool sim_generic_covers_verb(uint8_t verb);
 
 /* Sends one random request to each component without a model. Consumes no random numbers
  * if there is no such component. */
-void sim_further_call(struct cluster *c, struct rng *rng);
-void sim_further_answered(struct member *m, const struct msg_request *request,
-                          const struct msg_response *response);
+void sim_generic_call(struct cluster *c, struct rng *rng);
+void sim_generic_on_response(struct member *m, const struct msg_request *request,
+                             const struct msg_response *response);
 
 #endif

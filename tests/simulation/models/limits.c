@@ -244,8 +244,8 @@ static void on_slot_response(struct sim_limits *l, struct member *m, struct call
         check_final(l, m, call->limit);
 }
 
-void sim_limits_answered(struct member *m, const struct msg_request *request,
-                         const struct msg_response *response)
+void sim_limits_on_response(struct member *m, const struct msg_request *request,
+                            const struct msg_response *response)
 {
     struct sim_limits *l = m->cluster->limits;
     struct call *call = &l->call[request->correlation_id];
@@ -363,7 +363,7 @@ static void start_calls(struct sim_limits *l)
     }
 }
 
-void sim_limits_started(const struct member *m)
+void sim_limits_on_start(const struct member *m)
 {
     struct cluster *c = m->cluster;
 
@@ -423,7 +423,7 @@ static void tick(struct cluster *c)
                       NULL);
 }
 
-void sim_limits_turn(struct cluster *c, uint64_t number)
+void sim_limits_event(struct cluster *c, uint64_t number)
 {
     if (number == 0)
         tick(c);
@@ -534,7 +534,7 @@ bool sim_limits_finish(struct cluster *c)
 
     /* Skip the checks if a node is stuck, because it never learns of the slots that the
      * others release. */
-    if (l == NULL || l->stage == DONE || numbers_may_lack(c))
+    if (l == NULL || l->stage == DONE || sim_final_numbers_may_stall(c))
         return true;
     if (l->stage == DRAINING && c->now_ms - l->stage_ms < FREED_MS)
         return false;
@@ -561,7 +561,7 @@ struct sim_limits *sim_limits_new(struct cluster *c)
 
     if (c->options->kind != &kind_limits)
         return NULL;
-    l = must(calloc(1, sizeof *l));
+    l = must_alloc(calloc(1, sizeof *l));
     l->cluster = c;
     rng_seed(&l->rng, c->options->seed, 25);
     l->max = maxima[rng_below(&l->rng, sizeof maxima / sizeof *maxima)];

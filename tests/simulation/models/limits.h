@@ -20,20 +20,20 @@ struct sim_limits *sim_limits_new(struct cluster *c);
 void sim_limits_free(struct sim_limits *l);
 /* Handles EVENT_LIMITS. If `number` is 0, runs one tick: workers renew leases, and
  * callers arrive and hang up. Otherwise only sends new callers to node `number` - 1. */
-void sim_limits_turn(struct cluster *c, uint64_t number);
+void sim_limits_event(struct cluster *c, uint64_t number);
 /* Call when a state process starts. Schedules callers that arrive before it has contacted
  * its peers. */
-void sim_limits_started(const struct member *m);
+void sim_limits_on_start(const struct member *m);
 
 /* Returns true if the request came from one of this model's callers. */
-static inline bool sim_limits_asked(const struct msg_request *request)
+static inline bool sim_limits_owns_request(const struct msg_request *request)
 {
     return request->verb == VERB_LIMIT || request->verb == VERB_FREE ||
            (request->verb == VERB_COUNT && request->of.len > 0);
 }
 /* Checks a response that has reached its worker, and updates the state of the call. */
-void sim_limits_answered(struct member *m, const struct msg_request *request,
-                         const struct msg_response *response);
+void sim_limits_on_response(struct member *m, const struct msg_request *request,
+                            const struct msg_response *response);
 /* Runs the next stage of the final checks. Call after the fault phase, while all nodes
  * have the same state. Returns true when all stages are done. */
 bool sim_limits_finish(struct cluster *c);

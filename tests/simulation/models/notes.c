@@ -95,7 +95,7 @@ static struct put *find_put(struct key *key, const struct id *id, const struct i
 static void add_drop(struct key *key, const struct archive *a, struct archived *block,
                      const struct op *op, const struct held *seen)
 {
-    struct drop *drop = must(malloc(sizeof *drop));
+    struct drop *drop = must_alloc(malloc(sizeof *drop));
     struct id stream;
     struct put *put;
 
@@ -135,7 +135,7 @@ static void add_put(struct key *key, const struct archive *a, struct archived *b
         broken("a note does not rank above all that its node saw");
     if (key->count == key->capacity) {
         key->capacity = key->capacity == 0 ? 8 : 2 * key->capacity;
-        key->puts = must(realloc(key->puts, key->capacity * sizeof *key->puts));
+        key->puts = must_alloc(realloc(key->puts, key->capacity * sizeof *key->puts));
     }
     put = &key->puts[key->count++];
     *put = (struct put){.block = block,
@@ -359,8 +359,8 @@ static bool may_be_dropped(const struct member *m, const struct put *mine)
            (mine != NULL && mine->stamp_ms + SETTLED_MS < member_time(m).wall_ms);
 }
 
-void sim_notes_answered(struct member *m, const struct msg_request *request,
-                        const struct msg_response *response)
+void sim_notes_on_response(struct member *m, const struct msg_request *request,
+                           const struct msg_response *response)
 {
     struct cluster *c = m->cluster;
     const unsigned number = key_number(request->name, request->name_len);
@@ -409,7 +409,7 @@ static unsigned draw_key(struct sim_notes *n)
 
 static struct msg_text new_value(struct sim_notes *n)
 {
-    struct value *value = must(calloc(1, sizeof *value));
+    struct value *value = must_alloc(calloc(1, sizeof *value));
 
     value->next = n->values;
     n->values = value;
@@ -419,7 +419,7 @@ static struct msg_text new_value(struct sim_notes *n)
 
 static struct msg_text copy_value(struct sim_notes *n, const struct msg_text *text)
 {
-    struct value *value = must(calloc(1, sizeof *value));
+    struct value *value = must_alloc(calloc(1, sizeof *value));
 
     value->next = n->values;
     n->values = value;
@@ -455,7 +455,7 @@ static void read_and_write(struct sim_notes *n, unsigned number)
     struct msg_response response = {.status = 0};
     char name[16];
 
-    if (m->node == c->plan.witness || alone_is_unknown(m))
+    if (m->node == c->plan.witness || standalone_is_unjoined(m))
         return;
     trace_actor(m->name);
     snprintf(name, sizeof name, "n%03u", number);
@@ -489,7 +489,7 @@ void sim_notes_call(struct cluster *c)
 
     for (uint64_t i = rng_chance(&n->rng, 1, 4) ? 5 : 1; i > 0; i--)
         read_and_write(n, number);
-    sim_further_call(c, &n->rng);
+    sim_generic_call(c, &n->rng);
 }
 
 /* ---- setup and teardown ---- */
@@ -520,7 +520,7 @@ struct sim_notes *sim_notes_new(struct cluster *c)
 
     if (!c->plan.notes)
         return NULL;
-    n = must(calloc(1, sizeof *n));
+    n = must_alloc(calloc(1, sizeof *n));
     n->cluster = c;
     rng_seed(&n->rng, c->options->seed, 24);
     for (size_t i = 0; i < KEYS; i++)

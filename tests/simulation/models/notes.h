@@ -23,8 +23,8 @@ void sim_notes_draw_max(struct cluster *c, struct msg_request *count);
 /* Handles EVENT_NOTE: one caller, or occasionally five at once, reads a note and may
  * write it. */
 void sim_notes_call(struct cluster *c);
-void sim_notes_answered(struct member *m, const struct msg_request *request,
-                        const struct msg_response *response);
+void sim_notes_on_response(struct member *m, const struct msg_request *request,
+                           const struct msg_response *response);
 /* Returns how long a response may take, not counting the wait for copies on other
  * nodes. */
 uint64_t sim_notes_wait_ms(void);

@@ -20,13 +20,13 @@ static bool all_know_vote_is_forgotten(const struct cluster *c)
 {
     for (unsigned i = 0; i < c->plan.nodes; i++)
         if (check_stuck(c->member[i]) != NODE_GOES_ON ||
-            !ballots_forgotten(archive_ballots(c->archive), c->archive,
-                               &c->member[i]->ledger.held))
+            !sim_votes_is_forgotten(archive_ballots(c->archive), c->archive,
+                                    &c->member[i]->ledger.held))
             return false;
     return true;
 }
 
-void forgotten_check(struct cluster *c)
+void voter_purge_check(struct cluster *c)
 {
     const struct id voter = id_of_voter(VOTE_NAME, sizeof VOTE_NAME - 1, "", 0);
     const uint8_t *vote = voter.byte + ID_BYTES - ID_VOTE_BYTES;
@@ -46,7 +46,7 @@ void forgotten_check(struct cluster *c)
     get.key = (struct kv_bytes){prefix, w.len};
     later = store_copy(sim_etcd_store(c->etcd));
     store_set_time(later, c->now_ms + leases_expired_ms);
-    found = store_ask(later, &request)->results;
+    found = store_execute(later, &request)->results;
     for (size_t i = 0; i < found->count; i++) {
         const struct kv_bytes *key = &found->pairs[i].key;
 

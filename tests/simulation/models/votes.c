@@ -15,39 +15,39 @@ enum { VOID_CACHE_SIZE = 32 };
 static void free_verdicts(struct ballot *ballot)
 {
     while (ballot->verdicts != NULL) {
-        struct verdict *prev = ballot->verdicts->before;
+        struct verdict *prev = ballot->verdicts->prev;
 
         free(ballot->verdicts);
         ballot->verdicts = prev;
     }
 }
 
-void ballots_clear(struct ballots *b)
+void sim_votes_clear(struct ballots *b)
 {
-    while (b->endings != NULL) {
-        struct ending *prev = b->endings->before;
+    while (b->closures != NULL) {
+        struct closure *prev = b->closures->prev;
 
-        free(b->endings);
-        b->endings = prev;
+        free(b->closures);
+        b->closures = prev;
     }
     for (size_t i = 0; i < PERSONS; i++)
         while (b->last[i] != NULL) {
-            struct ballot *prev = b->last[i]->before;
+            struct ballot *prev = b->last[i]->prev;
 
             free_verdicts(b->last[i]);
             free(b->last[i]);
             b->last[i] = prev;
         }
     idmap_clear(&b->persons);
-    free(b->voids);
+    free(b->void_cache);
 }
 
-uint8_t ballots_tag(unsigned person, char tag[TAG_MAX_BYTES])
+uint8_t sim_votes_tag(unsigned person, char tag[TAG_MAX_BYTES])
 {
     return (uint8_t)snprintf(tag, TAG_MAX_BYTES, "person %u", person);
 }
 
-unsigned ballots_person(const char *tag, size_t len)
+unsigned sim_votes_person(const char *tag, size_t len)
 {
     char text[TAG_MAX_BYTES + 1];
     unsigned person;
@@ -57,7 +57,7 @@ unsigned ballots_person(const char *tag, size_t len)
     return sscanf(text, "person %u", &person) == 1 && person < PERSONS ? person : PERSONS;
 }
 
-static bool has_seen(const struct ballots_op *logged, const struct ballot *ballot)
+static bool has_seen(const struct sim_votes_op *logged, const struct ballot *ballot)
 {
     return ballot->block == logged->block ||
            held_has(logged->archive, logged->seen, ballot->block);
@@ -66,12 +66,12 @@ static bool has_seen(const struct ballots_op *logged, const struct ballot *ballo
 /* Returns the voter's ballot in the stream `origin`, or NULL if the node that wrote
  * `logged` has seen none. */
 static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
-                                  uint64_t origin, const struct ballots_op *logged)
+                                  uint64_t origin, const struct sim_votes_op *logged)
 {
     const int64_t person = idmap_get(&b->persons, voter);
 
     for (struct ballot *at = person < 0 ? NULL : b->last[person]; at != NULL;
-         at = at->before)
+         at = at->prev)
         if (id_equal(&at->voter, voter) && at->origin == origin && has_seen(logged, at))
             return at;
     return NULL;
@@ -80,15 +80,15 @@ static struct ballot *find_ballot(struct ballots *b, const struct id *voter,
 /* Returns true if the stream `origin` already has a ballot of this person, under any
  * spelling of their phone number. */
 static bool is_counted(const struct ballots *b, unsigned person, uint64_t origin,
-                       const struct ballots_op *logged)
+                       const struct sim_votes_op *logged)
 {
-    for (const struct ballot *at = b->last[person]; at != NULL; at = at->before)
+    for (const struct ballot *at = b->last[person]; at != NULL; at = at->prev)
         if (at->origin == origin && has_seen(logged, at))
             return true;
     return false;
 }
 
-void ballots_hide(struct ballots *b, const struct id *secret)
+void sim_votes_add_secret(struct ballots *b, const struct id *secret)
 {
     for (size_t i = 0; i < b->secret_count; i++)
         if (id_equal(&b->secrets[i], secret))
@@ -103,8 +103,8 @@ static void check_ids(const struct ballots *b, unsigned person)
 {
     size_t ids = 0;
 
-    for (const struct ballot *at = b->last[person]; at != NULL; at = at->before)
-        ids += at->last;
+    for (const struct ballot *at = b->last[person]; at != NULL; at = at->prev)
+        ids += at->is_newest;
     if (ids > b->secret_count && b->secret_count < BALLOT_SECRETS)
         broken("person %u is counted under %zu ids, and there are %zu secrets", person,
                ids, b->secret_count);
@@ -117,16 +117,16 @@ static struct ballot *newest_ballot(const struct ballots *b, unsigned person,
     struct ballot *at = b->last[person];
 
     while (at != NULL && !id_equal(&at->voter, voter))
-        at = at->before;
+        at = at->prev;
     return at;
 }
 
-void ballots_add(struct ballots *b, const struct ballots_op *logged,
-                 const struct id *stream, uint64_t stamp_ms)
+void sim_votes_add_ballot(struct ballots *b, const struct sim_votes_op *logged,
+                          const struct id *stream, uint64_t stamp_ms)
 {
     const struct op *op = logged->op;
     struct ballot *new = malloc(sizeof *new);
-    unsigned person = ballots_person(op->text, op->text_len);
+    unsigned person = sim_votes_person(op->text, op->text_len);
 
     if (new == NULL)
         abort();
@@ -136,18 +136,18 @@ void ballots_add(struct ballots *b, const struct ballots_op *logged,
         broken("a node counts person %u twice", person);
     *new = (struct ballot){.voter = op->id,
                            .block = logged->block,
-                           .before = b->last[person],
-                           .same = newest_ballot(b, person, &op->id),
-                           .last = true,
+                           .prev = b->last[person],
+                           .prev_same_id = newest_ballot(b, person, &op->id),
+                           .is_newest = true,
                            .value = op->value,
                            .number = op->before + op->value,
                            .stamp_ms = stamp_ms,
                            .origin = vote_origin(stream),
                            .counter = logged->counter};
-    if (new->same != NULL)
-        new->same->last = false;
-    if (b->voids == NULL &&
-        (b->voids = calloc(VOID_CACHE_SIZE, sizeof *b->voids)) == NULL)
+    if (new->prev_same_id != NULL)
+        new->prev_same_id->is_newest = false;
+    if (b->void_cache == NULL &&
+        (b->void_cache = calloc(VOID_CACHE_SIZE, sizeof *b->void_cache)) == NULL)
         abort();
     b->last[person] = new;
     idmap_set(&b->persons, &op->id, person);
@@ -155,7 +155,7 @@ void ballots_add(struct ballots *b, const struct ballots_op *logged,
     check_ids(b, person);
 }
 
-void ballots_judge(struct ballots *b, const struct ballots_op *logged)
+void sim_votes_add_verdict(struct ballots *b, const struct sim_votes_op *logged)
 {
     const struct op *op = logged->op;
     struct verdict *new;
@@ -178,31 +178,31 @@ void ballots_judge(struct ballots *b, const struct ballots_op *logged)
     ballot->verdicts = new;
 }
 
-void ballots_end(struct ballots *b, const struct ballots_op *logged)
+void sim_votes_add_closure(struct ballots *b, const struct sim_votes_op *logged)
 {
     const struct op *op = logged->op;
-    struct ending *new;
+    struct closure *new;
 
     if (op->kind == OP_VOID) {
-        if (b->endings == NULL || !id_equal(&b->endings->id, &op->id))
+        if (b->closures == NULL || !id_equal(&b->closures->id, &op->id))
             broken("votes are taken off by a request that ended none");
-        b->endings->voids[logged->counter] += op->value;
+        b->closures->voids[logged->counter] += op->value;
         return;
     }
     new = calloc(1, sizeof *new);
     if (new == NULL)
         abort();
-    new->before = b->endings;
+    new->prev = b->closures;
     new->block = logged->block;
     new->id = op->id;
     new->forgets = op->value != 0;
-    b->endings = new;
+    b->closures = new;
 }
 
-bool ballots_over(const struct ballots *b, const struct archive *a,
-                  const struct held *held)
+bool sim_votes_is_closed(const struct ballots *b, const struct archive *a,
+                         const struct held *held)
 {
-    for (const struct ending *at = b->endings; at != NULL; at = at->before)
+    for (const struct closure *at = b->closures; at != NULL; at = at->prev)
         if (held_has(a, held, at->block))
             return true;
     return false;
@@ -210,13 +210,13 @@ bool ballots_over(const struct ballots *b, const struct archive *a,
 
 /* Returns the authoritative one (lowest id) of the closures in `held` that forget the
  * voters, or NULL if there is none. */
-static const struct ending *find_forgetting_closure(const struct ballots *b,
-                                                    const struct archive *a,
-                                                    const struct held *held)
+static const struct closure *find_forgetting_closure(const struct ballots *b,
+                                                     const struct archive *a,
+                                                     const struct held *held)
 {
-    const struct ending *first = NULL;
+    const struct closure *first = NULL;
 
-    for (const struct ending *at = b->endings; at != NULL; at = at->before)
+    for (const struct closure *at = b->closures; at != NULL; at = at->prev)
         if (at->forgets && (held == NULL || held_has(a, held, at->block)) &&
             (first == NULL ||
              memcmp(at->id.byte, first->id.byte, sizeof at->id.byte) < 0))
@@ -224,8 +224,8 @@ static const struct ending *find_forgetting_closure(const struct ballots *b,
     return first;
 }
 
-bool ballots_forgotten(const struct ballots *b, const struct archive *a,
-                       const struct held *held)
+bool sim_votes_is_forgotten(const struct ballots *b, const struct archive *a,
+                            const struct held *held)
 {
     return find_forgetting_closure(b, a, held) != NULL;
 }
@@ -233,8 +233,8 @@ bool ballots_forgotten(const struct ballots *b, const struct archive *a,
 static bool has_verdict(const struct ballot *ballot, bool outvoted,
                         const struct archive *a, const struct held *held)
 {
-    for (const struct verdict *at = ballot->verdicts; at != NULL; at = at->before)
-        if (at->out == outvoted && held_has(a, held, at->block))
+    for (const struct verdict *at = ballot->verdicts; at != NULL; at = at->prev)
+        if (at->outvoted == outvoted && held_has(a, held, at->block))
             return true;
     return false;
 }
@@ -259,11 +259,11 @@ static void add_voids(const struct ballot *last, const struct archive *a,
 {
     const struct ballot *winner = NULL;
 
-    for (const struct ballot *at = last; at != NULL; at = at->same)
+    for (const struct ballot *at = last; at != NULL; at = at->prev_same_id)
         if (held_has(a, held, at->block) && !has_verdict(at, true, a, held) &&
             (winner == NULL || wins_over(at, winner, a, held)))
             winner = at;
-    for (const struct ballot *at = last; at != NULL; at = at->same)
+    for (const struct ballot *at = last; at != NULL; at = at->prev_same_id)
         if (at != winner && held_has(a, held, at->block))
             voids[at->counter] += at->value;
 }
@@ -271,7 +271,7 @@ static void add_voids(const struct ballot *last, const struct archive *a,
 static void find_voids(const struct ballots *b, const struct archive *a,
                        const struct held *held, int64_t voids[BALLOT_COUNTERS])
 {
-    const struct ending *end = find_forgetting_closure(b, a, held);
+    const struct closure *end = find_forgetting_closure(b, a, held);
 
     if (end != NULL) {
         memcpy(voids, end->voids, sizeof end->voids);
@@ -279,38 +279,38 @@ static void find_voids(const struct ballots *b, const struct archive *a,
     }
     memset(voids, 0, sizeof end->voids);
     for (size_t i = 0; i < PERSONS; i++)
-        for (const struct ballot *at = b->last[i]; at != NULL; at = at->before)
-            if (at->last && (at->same != NULL || at->verdicts != NULL))
+        for (const struct ballot *at = b->last[i]; at != NULL; at = at->prev)
+            if (at->is_newest && (at->prev_same_id != NULL || at->verdicts != NULL))
                 add_voids(at, a, held, voids);
 }
 
-int64_t ballots_void(const struct ballots *b, const struct archive *a,
-                     const struct held *held, uint32_t counter)
+int64_t sim_votes_void_amount(const struct ballots *b, const struct archive *a,
+                              const struct held *held, uint32_t counter)
 {
-    struct voids *cached;
+    struct void_cache *cached;
 
-    if (b->voids == NULL || held->version == 0)
+    if (b->void_cache == NULL || held->version == 0)
         return 0;
-    cached = &b->voids[held->version % VOID_CACHE_SIZE];
+    cached = &b->void_cache[held->version % VOID_CACHE_SIZE];
     if (cached->version != held->version) {
         cached->version = held->version;
-        find_voids(b, a, held, cached->of);
+        find_voids(b, a, held, cached->amount);
     }
-    return cached->of[counter];
+    return cached->amount[counter];
 }
 
-bool ballots_hidden_twice(const struct ballots *b, unsigned person)
+bool sim_votes_has_several_ids(const struct ballots *b, unsigned person)
 {
-    for (const struct ballot *at = b->last[person]; at != NULL; at = at->before)
+    for (const struct ballot *at = b->last[person]; at != NULL; at = at->prev)
         if (!id_equal(&at->voter, &b->last[person]->voter))
             return true;
     return false;
 }
 
-bool ballots_gave(const struct ballots *b, const struct archive *a,
-                  const struct held *held, unsigned person, int64_t number)
+bool sim_votes_gave_number(const struct ballots *b, const struct archive *a,
+                           const struct held *held, unsigned person, int64_t number)
 {
-    for (const struct ballot *at = b->last[person]; at != NULL; at = at->before)
+    for (const struct ballot *at = b->last[person]; at != NULL; at = at->prev)
         if (at->number == number && held_has(a, held, at->block))
             return true;
     return false;

@@ -22,18 +22,18 @@ struct held;
 /* A log record about a ballot: etcd has numbered it (OP_VOTED), or it is void
  * (OP_OUTVOTED). */
 struct verdict {
-    struct verdict *before;
+    struct verdict *prev;
     const struct archived *block;
-    bool out;
+    bool outvoted;
 };
 
 struct ballot {
     struct id voter;
     const struct archived *block;
-    struct ballot *before;    /* previous ballot of the same person */
-    struct ballot *same;      /* previous ballot with this voter id, or NULL */
-    bool last;                /* this is the newest ballot with its voter id */
-    struct verdict *verdicts; /* newest first; NULL if none */
+    struct ballot *prev;         /* previous ballot of the same person */
+    struct ballot *prev_same_id; /* previous ballot with this voter id, or NULL */
+    bool is_newest;              /* this is the newest ballot with its voter id */
+    struct verdict *verdicts;    /* newest first; NULL if none */
     int64_t value, number;
     uint64_t stamp_ms, origin;
     uint32_t counter;
@@ -41,8 +41,8 @@ struct ballot {
 
 /* An OP_CLOSE, which closes the vote. If it also forgets the voters, `voids` has the
  * amount that duplicate votes had added to each counter. */
-struct ending {
-    struct ending *before;
+struct closure {
+    struct closure *prev;
     const struct archived *block;
     struct id id;
     bool forgets;
@@ -50,17 +50,17 @@ struct ending {
 };
 
 /* A cached result of sim_votes_void_amount() for one set of blocks. */
-struct voids {
+struct void_cache {
     uint64_t version; /* held.version of that set */
-    int64_t of[BALLOT_COUNTERS];
+    int64_t amount[BALLOT_COUNTERS];
 };
 
 /* All ballots of a history. A zero-initialised struct has none. */
 struct ballots {
-    struct ending *endings;
-    struct ballot *last[PERSONS]; /* each person's newest ballot; NULL if none */
-    struct idmap persons;         /* maps a voter id to its person */
-    struct voids *voids;          /* NULL until the first ballot is added */
+    struct closure *closures;
+    struct ballot *last[PERSONS];  /* each person's newest ballot; NULL if none */
+    struct idmap persons;          /* maps a voter id to its person */
+    struct void_cache *void_cache; /* NULL until the first ballot is added */
     size_t count;
     /* Ids of the secrets with which voter ids are hashed. Only the first BALLOT_SECRETS
      * are kept. */
@@ -68,14 +68,14 @@ struct ballots {
     size_t secret_count;
 };
 
-void ballots_clear(struct ballots *b);
+void sim_votes_clear(struct ballots *b);
 /* Convert a person to the tag of their vote, and back. sim_votes_person() returns PERSONS
  * if the tag names no person. */
-uint8_t ballots_tag(unsigned person, char tag[TAG_MAX_BYTES]);
-unsigned ballots_person(const char *tag, size_t len);
+uint8_t sim_votes_tag(unsigned person, char tag[TAG_MAX_BYTES]);
+unsigned sim_votes_person(const char *tag, size_t len);
 /* A voting op in a newly written block. `seen` is the set of blocks that the writing node
  * had applied. */
-struct ballots_op {
+struct sim_votes_op {
     const struct op *op;
     const struct archived *block;
     const struct archive *archive;
@@ -83,29 +83,29 @@ struct ballots_op {
     uint32_t counter; /* counter that the op's key names; unused for OP_CLOSE */
 };
 /* Records that a block contains a copy of the secret with this id. */
-void ballots_hide(struct ballots *b, const struct id *secret);
-void ballots_add(struct ballots *b, const struct ballots_op *logged,
-                 const struct id *stream, uint64_t stamp_ms);
+void sim_votes_add_secret(struct ballots *b, const struct id *secret);
+void sim_votes_add_ballot(struct ballots *b, const struct sim_votes_op *logged,
+                          const struct id *stream, uint64_t stamp_ms);
 /* Records an OP_VOTED or OP_OUTVOTED. */
-void ballots_judge(struct ballots *b, const struct ballots_op *logged);
+void sim_votes_add_verdict(struct ballots *b, const struct sim_votes_op *logged);
 /* Records an OP_CLOSE, or one of the OP_VOIDs that follow it. */
-void ballots_end(struct ballots *b, const struct ballots_op *logged);
+void sim_votes_add_closure(struct ballots *b, const struct sim_votes_op *logged);
 /* Returns true if a block in `held` closes the vote. */
-bool ballots_over(const struct ballots *b, const struct archive *a,
-                  const struct held *held);
+bool sim_votes_is_closed(const struct ballots *b, const struct archive *a,
+                         const struct held *held);
 /* Returns true if a block in `held` forgets the vote's voters. If `held` is NULL,
  * considers all blocks. */
-bool ballots_forgotten(const struct ballots *b, const struct archive *a,
-                       const struct held *held);
+bool sim_votes_is_forgotten(const struct ballots *b, const struct archive *a,
+                            const struct held *held);
 /* Returns the amount that the void (duplicate) ballots in `held` have added to the
  * counter. */
-int64_t ballots_void(const struct ballots *b, const struct archive *a,
-                     const struct held *held, uint32_t counter);
+int64_t sim_votes_void_amount(const struct ballots *b, const struct archive *a,
+                              const struct held *held, uint32_t counter);
 /* Returns true if the person has ballots under several voter ids, and so may legitimately
  * get several numbers. */
-bool ballots_hidden_twice(const struct ballots *b, unsigned person);
+bool sim_votes_has_several_ids(const struct ballots *b, unsigned person);
 /* Returns true if a block in `held` gave the person this number. */
-bool ballots_gave(const struct ballots *b, const struct archive *a,
-                  const struct held *held, unsigned person, int64_t number);
+bool sim_votes_gave_number(const struct ballots *b, const struct archive *a,
+                           const struct held *held, unsigned person, int64_t number);
 
 #endif

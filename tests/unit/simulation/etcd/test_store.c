@@ -60,7 +60,7 @@ static struct kv_op delete_prefix(const char *prefix)
 
 static const struct kv_response *execute(const struct kv_txn *txn)
 {
-    return store_ask(s, &(struct kv_request){.kind = KV_TXN, .txn = *txn});
+    return store_execute(s, &(struct kv_request){.kind = KV_TXN, .txn = *txn});
 }
 
 /* Executes the given ops as a transaction without comparisons. */
@@ -84,7 +84,7 @@ static const struct kv_response *compare(const struct kv_compare *compares, size
 static uint64_t grant(uint64_t ttl_s)
 {
     const struct kv_response *a =
-        store_ask(s, &(struct kv_request){.kind = KV_GRANT, .ttl_s = ttl_s});
+        store_execute(s, &(struct kv_request){.kind = KV_GRANT, .ttl_s = ttl_s});
 
     cr_assert_eq(a->outcome, KV_OK);
     return a->lease;
@@ -419,7 +419,8 @@ Test(store, a_new_leader_increments_the_term_and_restarts_lease_ttls)
 
 static bool is_member(uint64_t id)
 {
-    const struct kv_response *a = store_ask(s, &(struct kv_request){.kind = KV_MEMBERS});
+    const struct kv_response *a =
+        store_execute(s, &(struct kv_request){.kind = KV_MEMBERS});
 
     for (size_t i = 0; i < a->member_count; i++)
         if (a->members[i] == id)
@@ -444,7 +445,7 @@ Test(store, a_restored_or_reset_store_has_new_member_ids)
     for (uint64_t id = 1; id <= STORE_MEMBERS; id++)
         cr_assert_not(is_member(id));
     cr_assert(is_member(STORE_MEMBERS + 1));
-    store_empty(s, CLUSTER);
+    store_reset(s, CLUSTER);
     cr_assert_not(is_member(STORE_MEMBERS + 1));
 }
 
@@ -487,7 +488,7 @@ Test(store, a_restore_brings_back_leases_with_their_full_ttl)
 Test(store, a_reset_store_is_empty_and_at_revision_1)
 {
     DO(put("a", "1"));
-    store_empty(s, CLUSTER + 1);
+    store_reset(s, CLUSTER + 1);
     cr_assert_str_empty(pairs_of(DO(get("a")), 0));
     cr_assert_eq(DO(get("a"))->revision, 1u);
     cr_assert_eq(DO(get("a"))->cluster_id, (uint64_t)CLUSTER + 1);
@@ -505,30 +506,30 @@ Test(store, a_member_that_crashed_in_a_compaction_gives_later_changes_lower_revi
     const struct kv_response *a;
 
     DO(put("a", "1"));
-    store_lose(s, 5);
-    revisions_fall(&member, store_revision(s), 5);
+    store_delete_and_compact(s, 5);
+    revisions_add_crash(&member, store_revision(s), 5);
     DO(put("b", "1"));
     DO(put("b", "2"));
-    a = store_ask_member(s, &member, &now);
+    a = store_execute_as(s, &member, &now);
     cr_assert_eq(a->revision, 4u, "and the others say 9");
     cr_assert_eq(a->results[0].pairs[0].mod_revision, 2u);
     cr_assert_eq(a->results[1].pairs[0].mod_revision, 4u);
     cr_assert_eq(a->results[1].pairs[0].version, 2u, "on which all members agree");
-    cr_assert_str_eq(pairs_of(store_ask_member(s, &member, &then), 0), "b=1 ");
+    cr_assert_str_eq(pairs_of(store_execute_as(s, &member, &then), 0), "b=1 ");
 }
 
 Test(store, force_new_cluster_keeps_the_cluster_id_and_one_member_id)
 {
     const struct kv_request members = {.kind = KV_MEMBERS};
-    uint64_t first = store_ask(s, &members)->members[0];
+    uint64_t first = store_execute(s, &members)->members[0];
     struct store *copy = store_copy(s);
     const struct kv_response *a;
 
     DO(put("a", "1"));
-    store_force(s, copy);
+    store_force_new_cluster(s, copy);
     store_free(copy);
     cr_assert_str_empty(pairs_of(DO(get("a")), 0));
-    a = store_ask(s, &members);
+    a = store_execute(s, &members);
     cr_assert_eq(a->member_count, 1u);
     cr_assert_eq(a->members[0], first);
     cr_assert_eq(a->cluster_id, (uint64_t)CLUSTER);

@@ -47,8 +47,8 @@ static void set_up(void)
     struct store_net_config config = {.schedule = &schedule,
                                       .event = EVENT,
                                       .now_ms = &now_ms,
-                                      .answer = on_response,
-                                      .reaches = is_reachable};
+                                      .on_response = on_response,
+                                      .is_reachable = is_reachable};
 
     store = config.store = store_new(1);
     rng_seed(&config.rng, 1, 1);
@@ -71,7 +71,7 @@ static void send_put(uint64_t number, uint64_t timeout_ms)
     const struct kv_op op = {.kind = KV_PUT, .key = {key, sizeof key}};
     const struct kv_request request = {.txn = {.then = &op, .then_count = 1}};
 
-    store_net_ask(net, CLIENT, number, &request, timeout_ms);
+    store_net_send(net, CLIENT, number, &request, timeout_ms);
     memset(key, 0, sizeof key); /* The network must have copied the request. */
 }
 
@@ -111,7 +111,7 @@ Test(store_net, a_request_is_copied_when_it_is_sent)
     send_put(0, 1000);
     run_until(UINT64_MAX);
     cr_assert_eq(
-        store_ask(store, &(struct kv_request){.txn = {.then = &op, .then_count = 1}})
+        store_execute(store, &(struct kv_request){.txn = {.then = &op, .then_count = 1}})
             ->results[0]
             .count,
         1u);
@@ -128,7 +128,7 @@ Test(store_net, a_lost_request_gets_UNKNOWN_at_its_timeout)
 
 Test(store_net, a_request_is_executed_even_if_its_response_is_lost)
 {
-    store_net_rates(net)->answer_lost = 1000;
+    store_net_rates(net)->response_lost = 1000;
     send_put(0, 700);
     run_until(UINT64_MAX);
     assert_unknown_at(0, 700);
@@ -150,7 +150,7 @@ Test(store_net, a_late_request_is_executed_after_its_client_timed_out)
 
 Test(store_net, a_duplicated_request_gets_one_response)
 {
-    store_net_rates(net)->twice = 1000;
+    store_net_rates(net)->duplicated = 1000;
     send_put(0, 1000);
     run_until(UINT64_MAX);
     cr_assert_eq(store_revision(store), 3u);
@@ -159,7 +159,7 @@ Test(store_net, a_duplicated_request_gets_one_response)
 
 Test(store_net, a_broken_connection_is_reported_before_the_timeout)
 {
-    store_net_rates(net)->way_ms = 100000;
+    store_net_rates(net)->latency_ms = 100000;
     store_net_rates(net)->broken = 1000;
     send_put(0, 50000);
     run_until(UINT64_MAX);
@@ -171,7 +171,7 @@ Test(store_net, responses_can_be_reordered)
 {
     unsigned overtaken = 0;
 
-    store_net_rates(net)->way_ms = 100;
+    store_net_rates(net)->latency_ms = 100;
     for (uint64_t i = 0; i < 100; i++)
         send_put(i, 1000);
     run_until(UINT64_MAX);
@@ -242,13 +242,13 @@ Test(store_net, a_paused_client_gets_its_response_when_it_resumes)
 
 Test(store_net, every_request_gets_exactly_one_response_under_all_faults)
 {
-    *store_net_rates(net) = (struct store_net_rates){.way_ms = 50,
+    *store_net_rates(net) = (struct store_net_rates){.latency_ms = 50,
                                                      .late_ms = 10000,
                                                      .late = 100,
                                                      .unsent = 100,
                                                      .request_lost = 100,
-                                                     .answer_lost = 100,
-                                                     .twice = 100,
+                                                     .response_lost = 100,
+                                                     .duplicated = 100,
                                                      .broken = 100};
     for (uint64_t i = 0; i < REQUESTS_MAX; i++) {
         send_put(i, 2000);

@@ -181,7 +181,7 @@ Test(dedupe, a_count_that_a_clone_has_claimed_is_not_taken_back)
 /* Wipes etcd, and then starts a new epoch as the operator would. */
 static void lose_etcd(void)
 {
-    store_empty(store, ETCD_CLUSTER_ID + 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
     run_for(6000);
     cr_assert(giver_row(stats_of(&a).giver)->needs_new_epoch);
     core_new_epoch(a.core);
@@ -241,7 +241,7 @@ Test(dedupe, a_duplicate_is_taken_back_when_its_original_from_an_old_epoch_arriv
     drain_etcd_requests(&a);
     core_new_epoch(b.core);
     call_shared(&b, 3, "hits", 1);
-    store_empty(store, ETCD_CLUSTER_ID + 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
     run_for(3000);
     call_shared(&b, 3, "hits", 1);
     expect_response(3, STATUS_FINAL, 11);

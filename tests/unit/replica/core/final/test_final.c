@@ -158,7 +158,7 @@ Test(final, a_delayed_claim_that_arrives_after_its_retry_is_not_applied)
     late = delay_request(&a);
     run_for(1000);
     expect_response(3, STATUS_FINAL, 11);
-    cr_expect_not(store_ask(store, late)->succeeded);
+    cr_expect_not(store_execute(store, late)->succeeded);
     free(late);
 }
 
@@ -170,7 +170,7 @@ Test(final, a_delayed_claim_that_arrives_just_before_its_retry_is_applied_once)
     late = delay_request(&a);
     now_ms += 1000;
     cr_assert(send_etcd_request(&a), "it reads its register");
-    cr_expect(store_ask(store, late)->succeeded);
+    cr_expect(store_execute(store, late)->succeeded);
     drain_etcd_requests(&a);
     expect_response(3, STATUS_FINAL, 11);
     call(&b, 4, "hits", 1);
@@ -447,8 +447,9 @@ static void fail_member_requests(bool from_store)
     for (int i = 0; i < 20; i++, now_ms += 1000) {
         core_set_time(b.core, now_ms);
         if (core_etcd_request(b.core, &request))
-            deliver_etcd_response(
-                &b, request.kind == KV_MEMBERS ? &refused : store_ask(store, &request));
+            deliver_etcd_response(&b, request.kind == KV_MEMBERS
+                                          ? &refused
+                                          : store_execute(store, &request));
     }
 }
 
@@ -518,7 +519,7 @@ static void expect_recovery_in_new_epoch(int64_t next)
 
 Test(final, an_etcd_that_lost_the_epoch_gives_no_numbers_until_a_new_one_starts)
 {
-    store_empty(store, ETCD_CLUSTER_ID + 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
     call(&a, 3, "hits", 1);
     run_for(10000);
     expect_response(3, STATUS_PROVISIONAL, 11);
@@ -551,7 +552,7 @@ static void raise_revision(void)
     const struct kv_request request = {.txn = {.then = &put, .then_count = 1}};
 
     for (int i = 0; i < 100; i++)
-        store_ask(store, &request);
+        store_execute(store, &request);
 }
 
 /* Simulates etcd's --force-new-cluster. Only the member list reveals the data loss: node
@@ -641,7 +642,7 @@ static void corrupt_all_values(const char *value)
 {
     const struct kv_op all = {.kind = KV_GET_PREFIX};
     struct kv_request request = {.txn = {.then = &all, .then_count = 1}};
-    const struct kv_response *response = store_ask(store, &request);
+    const struct kv_response *response = store_execute(store, &request);
     size_t count = response->results[0].count;
     struct kv_op put[16];
     uint8_t keys[16][REGISTER_KEY_MAX];
@@ -655,7 +656,7 @@ static void corrupt_all_values(const char *value)
             .kind = KV_PUT, .key = {keys[i], key->len}, .value = {value, strlen(value)}};
     }
     request.txn = (struct kv_txn){.then = put, .then_count = count};
-    cr_assert_eq(store_ask(store, &request)->outcome, KV_OK);
+    cr_assert_eq(store_execute(store, &request)->outcome, KV_OK);
 }
 
 Test(final, corrupt_values_in_etcd_stop_final_numbers)
@@ -698,7 +699,7 @@ Test(final, a_new_epoch_continues_above_numbers_known_only_from_a_peers_assignme
     call(&b, 4, "hits", 1);
     drain_etcd_requests(&b);
     expect_response(4, STATUS_FINAL, 16);
-    store_empty(store, ETCD_CLUSTER_ID + 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
     run_for(1000);
     expect_recovery_in_new_epoch(17);
 }
@@ -714,7 +715,7 @@ Test(final, a_new_epoch_waits_for_blocks_that_were_lost_in_transit)
     expect_response(3, STATUS_FINAL, 15);
     later = b.log.count;
     restart_from_log(&b, 12);
-    store_empty(store, ETCD_CLUSTER_ID + 1);
+    store_reset(store, ETCD_CLUSTER_ID + 1);
     core_new_epoch(a.core);
     commit(&a);
     replicate(&a, &b);

@@ -261,7 +261,7 @@ static size_t ids_in_etcd(void)
     static const char all[] = "/tally/";
     const struct kv_op get = {.kind = KV_GET_PREFIX, .key = {all, strlen(all)}};
     const struct kv_request request = {.txn = {.then = &get, .then_count = 1}};
-    const struct kv_result *found = store_ask(store, &request)->results;
+    const struct kv_result *found = store_execute(store, &request)->results;
     size_t ids = 0;
 
     for (size_t i = 0; i < found->count; i++)
@@ -314,7 +314,7 @@ static void send_etcd_request_unless_claim(struct node *node)
     if (request.txn.compare_count > 0)
         time_out_etcd_request(node);
     else
-        deliver_etcd_response(node, store_ask(store, &request));
+        deliver_etcd_response(node, store_execute(store, &request));
 }
 
 /* By the time the claim reaches etcd, both nodes have finished their purge and do not
