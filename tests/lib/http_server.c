@@ -59,7 +59,7 @@ static char *format_response(unsigned status, const char *body)
     return text;
 }
 
-void http_reply(struct http_client *client, unsigned status, const char *body)
+void http_server_respond(struct http_client *client, unsigned status, const char *body)
 {
     char *text = format_response(status, body);
 
@@ -79,7 +79,8 @@ static void drip(uv_timer_t *timer)
         uv_timer_stop(timer);
 }
 
-void http_reply_slowly(struct http_client *client, unsigned status, const char *body)
+void http_server_respond_slowly(struct http_client *client, unsigned status,
+                                const char *body)
 {
     free(client->out);
     client->out = format_response(status, body);
@@ -96,7 +97,7 @@ static void flood(uv_write_t *write, int status)
         free(write);
 }
 
-void http_reply_endlessly(struct http_client *client)
+void http_server_respond_endlessly(struct http_client *client)
 {
     static char head[] = "HTTP/1.1 200 OK\r\n\r\n";
     uv_write_t *write = malloc(sizeof *write);
@@ -115,7 +116,7 @@ static void on_closed(uv_handle_t *handle)
     }
 }
 
-void http_hang_up(struct http_client *client)
+void http_server_hang_up(struct http_client *client)
 {
     if (uv_is_closing((uv_handle_t *)&client->tcp))
         return;
@@ -144,7 +145,7 @@ static size_t handle_request(struct http_client *client)
     saved = client->in[request_len];
     client->in[request_len] = '\0';
     client->server->requests++;
-    client->server->answer(client, &(struct http_request){client->in, end + 4});
+    client->server->handler(client, &(struct http_request){client->in, end + 4});
     client->in[request_len] = saved;
     return request_len;
 }
@@ -165,7 +166,7 @@ static void on_read(uv_stream_t *stream, ssize_t len, const uv_buf_t *buf)
 
     (void)buf;
     if (len < 0) {
-        http_hang_up(client);
+        http_server_hang_up(client);
         return;
     }
     client->in_len += (size_t)len;
@@ -193,7 +194,7 @@ static void on_connection(uv_stream_t *stream, int status)
     client->tcp.data = client;
     check_uv(uv_accept(stream, (uv_stream_t *)&client->tcp));
     check_uv(uv_fileno((uv_handle_t *)&client->tcp, &fd));
-    getsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &client->server->segment, &len);
+    getsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &client->server->mss, &len);
     uv_tcp_nodelay(&client->tcp, 1);
     check_uv(uv_read_start((uv_stream_t *)&client->tcp, on_alloc, on_read));
     /* An open connection must not keep the event loop running once the code under test is
@@ -201,13 +202,14 @@ static void on_connection(uv_stream_t *stream, int status)
     uv_unref((uv_handle_t *)&client->tcp);
 }
 
-void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *handler)
+void http_server_start(struct http_server *server, uv_loop_t *loop,
+                       http_server_handler *handler)
 {
     struct sockaddr_in address = {.sin_family = AF_INET,
                                   .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     int len = sizeof address;
 
-    *server = (struct http_server){.answer = handler};
+    *server = (struct http_server){.handler = handler};
     check_uv(uv_tcp_init(loop, &server->tcp));
     server->tcp.data = server;
     check_uv(uv_tcp_bind(&server->tcp, (struct sockaddr *)&address, 0));

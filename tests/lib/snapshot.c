@@ -5,7 +5,7 @@
 
 #include "replica/core/checkpoint.h"
 
-size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w)
+size_t snapshot_put_limited(struct core *core, size_t requests, struct writer *w)
 {
     struct core_snapshot *snapshot;
     size_t start = w->len, state_len;
@@ -23,5 +23,5 @@ size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w)
 
 size_t snapshot_put(struct core *core, struct writer *w)
 {
-    return snapshot_put_last(core, SIZE_MAX, w);
+    return snapshot_put_limited(core, SIZE_MAX, w);
 }

@@ -11,6 +11,6 @@
  * must be no pending ops, no unwritten blocks and no other snapshot in progress. */
 size_t snapshot_put(struct core *core, struct writer *w);
 /* Like snapshot_put(), but includes at most the newest `requests` requests. */
-size_t snapshot_put_last(struct core *core, size_t requests, struct writer *w);
+size_t snapshot_put_limited(struct core *core, size_t requests, struct writer *w);
 
 #endif

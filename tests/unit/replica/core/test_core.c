@@ -1031,7 +1031,7 @@ static enum err reload_saved(size_t saved, size_t requests)
     struct reader r;
     enum err err;
 
-    state = snapshot_put_last(core, saved, &w);
+    state = snapshot_put_limited(core, saved, &w);
     cr_assert_not(w.full);
     core_free(core);
     config.stream = history_id(next_stream++);

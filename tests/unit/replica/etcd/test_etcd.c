@@ -106,7 +106,8 @@ static void open_etcd(void)
 
 /* Starts one or two mock servers with the given handlers, and creates a client for them.
  * second_handler may be NULL. */
-static void start_servers(http_answer *first_handler, http_answer *second_handler)
+static void start_servers(http_server_handler *first_handler,
+                          http_server_handler *second_handler)
 {
     http_server_start(&first, &loop, first_handler);
     config.endpoints[config.endpoint_count++] = first.url;
@@ -142,20 +143,20 @@ static bool handle_version(struct http_client *client, const struct http_request
     bool matches = request_matches(request, "GET /version ");
 
     if (matches)
-        http_reply(client, 200, version);
+        http_server_respond(client, 200, version);
     return matches;
 }
 
 static void respond_ok(struct http_client *client, const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_reply(client, 200, SUCCESS_BODY);
+        http_server_respond(client, 200, SUCCESS_BODY);
 }
 
 static void respond_slowly(struct http_client *client, const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_reply_slowly(client, 200, SUCCESS_BODY);
+        http_server_respond_slowly(client, 200, SUCCESS_BODY);
 }
 
 static void never_respond(struct http_client *client, const struct http_request *request)
@@ -168,20 +169,20 @@ static void respond_endlessly(struct http_client *client,
                               const struct http_request *request)
 {
     (void)request;
-    http_reply_endlessly(client);
+    http_server_respond_endlessly(client);
 }
 
 static void hang_up(struct http_client *client, const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_hang_up(client);
+        http_server_hang_up(client);
 }
 
 static void respond_not_found(struct http_client *client,
                               const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_reply(client, 404, "404 page not found\n");
+        http_server_respond(client, 404, "404 page not found\n");
 }
 
 /* Issues a new token at each login, and accepts only the latest one. */
@@ -194,31 +195,32 @@ static void require_token(struct http_client *client, const struct http_request 
     if (request_matches(request, "POST /v3/auth/authenticate ")) {
         cr_assert_str_eq(request->body, "{\"name\":\"tally\",\"password\":\"secret\"}");
         snprintf(text, sizeof text, "{\"token\":\"t%u.\"}", ++logins);
-        http_reply(client, 200, text);
+        http_server_respond(client, 200, text);
         return;
     }
     snprintf(text, sizeof text, "Authorization: t%u.", logins);
     if (strstr(request->head, text) != NULL)
-        http_reply(client, 200, SUCCESS_BODY);
+        http_server_respond(client, 200, SUCCESS_BODY);
     else
-        http_reply(client, 401,
-                   "{\"message\":\"etcdserver: invalid auth token\",\"code\":16}");
+        http_server_respond(
+            client, 401, "{\"message\":\"etcdserver: invalid auth token\",\"code\":16}");
 }
 
 static void deny_permission(struct http_client *client,
                             const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_reply(client, 403,
-                   "{\"message\":\"etcdserver: permission denied\",\"code\":7}");
+        http_server_respond(client, 403,
+                            "{\"message\":\"etcdserver: permission denied\",\"code\":7}");
 }
 
 static void reject_password(struct http_client *client,
                             const struct http_request *request)
 {
     if (!handle_version(client, request))
-        http_reply(client, 400,
-                   "{\"message\":\"etcdserver: authentication failed\",\"code\":3}");
+        http_server_respond(
+            client, 400,
+            "{\"message\":\"etcdserver: authentication failed\",\"code\":3}");
 }
 
 /* ---- normal responses ---- */
@@ -247,7 +249,7 @@ Test(etcd, the_tcp_segment_size_is_clamped)
 {
     start_servers(respond_ok, NULL);
     expect_outcome(TIMEOUT_MS, KV_OK);
-    cr_expect_leq(first.segment, TCP_MSS_LIMIT);
+    cr_expect_leq(first.mss, TCP_MSS_LIMIT);
 }
 
 Test(etcd, several_requests_can_be_in_flight)
@@ -332,7 +334,7 @@ Test(etcd, a_request_is_not_resent_when_a_reused_connection_breaks)
 
     start_servers(respond_ok, NULL);
     expect_outcome(TIMEOUT_MS, KV_OK);
-    first.answer = hang_up;
+    first.handler = hang_up;
     before = first.requests;
     expect_outcome(TIMEOUT_MS, KV_UNKNOWN);
     cr_assert_eq(first.requests, before + 1);
@@ -394,7 +396,7 @@ Test(etcd, a_slow_dns_lookup_does_not_block_the_loop)
 
 /* ---- authentication ---- */
 
-static void start_auth_server(http_answer *handler)
+static void start_auth_server(http_server_handler *handler)
 {
     config.user = "tally";
     config.password = "secret";

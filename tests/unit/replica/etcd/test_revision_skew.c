@@ -112,7 +112,7 @@ static void reply_status(struct http_client *client, const struct member *member
              "{\"header\":{\"cluster_id\":\"1\",\"revision\":\"%" PRIu64
              "\"},\"leader\":\"1\",\"raftAppliedIndex\":\"%" PRIu64 "\"}",
              member->revision, member->index);
-    http_reply(client, 200, text);
+    http_server_respond(client, 200, text);
 }
 
 static void handle_request(struct member *member, struct http_client *client,
@@ -122,24 +122,24 @@ static void handle_request(struct member *member, struct http_client *client,
         "{\"message\":\"etcdserver: permission denied\",\"code\":7}";
 
     if (member->dead) {
-        http_hang_up(client);
+        http_server_hang_up(client);
         return;
     }
     if (strstr(request->head, "/v3/maintenance/status") != NULL) {
         if (member->denies)
-            http_reply(client, 403, refusal);
+            http_server_respond(client, 403, refusal);
         else if (!member->silent)
             reply_status(client, member);
     } else if (strstr(request->head, "/v3/kv/txn") != NULL) {
         member->transactions++;
-        http_reply(
+        http_server_respond(
             client, 200,
             "{\"header\":{\"cluster_id\":\"1\",\"revision\":\"7\"},\"succeeded\":true}");
     } else {
-        http_reply(client, 200, "{\"etcdserver\":\"3.4.23\"}");
+        http_server_respond(client, 200, "{\"etcdserver\":\"3.4.23\"}");
     }
     if (member->closes)
-        http_hang_up(client);
+        http_server_hang_up(client);
 }
 
 static void handle_member_0(struct http_client *client,
@@ -162,8 +162,8 @@ static void handle_member_2(struct http_client *client,
 
 static void set_up(void)
 {
-    static http_answer *const handlers[] = {handle_member_0, handle_member_1,
-                                            handle_member_2};
+    static http_server_handler *const handlers[] = {handle_member_0, handle_member_1,
+                                                    handle_member_2};
 
     log_init("test", LOG_LEVEL_NONE);
     uv_loop_init(&loop);
