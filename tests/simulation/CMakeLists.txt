@@ -13,7 +13,7 @@ target_link_libraries(tally_replica_mutants PUBLIC tally_common PkgConfig::SODIU
 file(GLOB sources CONFIGURE_DEPENDS etcd/*.c)
 list(FILTER sources EXCLUDE REGEX "/store_client\\.c$")
 add_library(sim_store STATIC ${sources} rng.c schedule.c)
-foreach(test test_final test_dedupe test_number_formats test_store test_store_net test_votes test_votes_golden)
+foreach(test test_final test_dedupe test_phone_spellings test_store test_store_net test_votes test_votes_golden)
     target_link_libraries(${test} PRIVATE sim_store)
 endforeach()
 

@@ -9,8 +9,8 @@
 
 #include "replica/core/peers.h"
 #include "tests/simulation/broken.h"
-#include "tests/simulation/cluster/etcd_faults.h"
 #include "tests/simulation/cluster/long_outage.h"
+#include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/cluster/standalone.h"
 #include "tests/simulation/fastcrypto.h"
 #include "tests/simulation/models/deadlines.h"

@@ -8,7 +8,7 @@
 #include "replica/core/peers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
-#include "tests/simulation/cluster/etcd_faults.h"
+#include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/models/deadlines.h"
 #include "tests/simulation/models/generic_component.h"
 #include "tests/simulation/models/limits.h"

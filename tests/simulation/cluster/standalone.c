@@ -1,7 +1,7 @@
 #include "tests/simulation/cluster/standalone.h"
 
 #include "replica/core/peers.h"
-#include "tests/simulation/cluster/etcd_faults.h"
+#include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/models/deadlines.h"
 #include "tests/simulation/trace.h"
 

@@ -1,5 +1,5 @@
 /* tests/simulation/models/final_numbers.h: Checks the FINAL numbers that a cluster gets
- * from etcd (etcd_faults.h): no number may be issued twice. */
+ * from etcd (sim_etcd.h): no number may be issued twice. */
 #ifndef SIMULATION_MODELS_FINAL_NUMBERS_H
 #define SIMULATION_MODELS_FINAL_NUMBERS_H
 #include <stdbool.h>

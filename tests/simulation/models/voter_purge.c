@@ -6,7 +6,7 @@
 #include "replica/core/final/registers.h"
 #include "tests/simulation/broken.h"
 #include "tests/simulation/cluster/cluster.h"
-#include "tests/simulation/cluster/etcd_faults.h"
+#include "tests/simulation/cluster/sim_etcd.h"
 #include "tests/simulation/etcd/store.h"
 #include "tests/simulation/models/votes.h"
 

@@ -1,4 +1,4 @@
-#include "tests/simulation/cluster/etcd_faults.h"
+#include "tests/simulation/cluster/sim_etcd.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
-/* tests/simulation/cluster/etcd_faults.h: The etcd of a simulated cluster: its faults,
+/* tests/simulation/cluster/sim_etcd.h: The etcd of a simulated cluster: its faults,
  * and the operator's repairs. It has three members. Each node sends its requests to one
  * member until a request fails, then moves to the next. Only histories with plan.etcd
  * have an etcd. */
-#ifndef SIMULATION_CLUSTER_ETCD_FAULTS_H
-#define SIMULATION_CLUSTER_ETCD_FAULTS_H
+#ifndef SIMULATION_CLUSTER_SIM_ETCD_H
+#define SIMULATION_CLUSTER_SIM_ETCD_H
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-/* tests/unit/replica/core/votes/test_number_formats.c: Tests that a voter is counted
+/* tests/unit/replica/core/votes/test_phone_spellings.c: Tests that a voter is counted
  * once, however their phone number is spelled and whichever version of Tally counted
  * them. Older versions identify a voter by the text as given, without normalizing it. */
 #include <criterion/criterion.h>
