@@ -1,39 +1,45 @@
-/* tests/lib/http_server.h: an HTTP server on loopback, in the loop of the test, that answers well or badly. */
+/* tests/lib/http_server.h: A mock HTTP server that listens on loopback and runs in the
+ * test's event loop. It can respond normally, slowly, endlessly or not at all. */
 #ifndef TESTS_LIB_HTTP_SERVER_H
 #define TESTS_LIB_HTTP_SERVER_H
 #include <uv.h>
 
 enum { HTTP_REQUEST_MAX = 64 * 1024 };
 
-/* One connection. */
+/* A client connection that the server has accepted. */
 struct http_client;
 
 struct http_request {
-    const char *head; /* the first line and the headers */
+    const char *head; /* request line and headers */
     const char *body;
 };
 
-/* Answers each request that has come whole, by the functions below, or later, or never. */
-typedef void http_answer(struct http_client *client, const struct http_request *request);
+/* Called for each complete request. The handler may respond at once, later or never,
+ * using the http_server_respond*() functions. */
+typedef void http_server_handler(struct http_client *client,
+                                 const struct http_request *request);
 
 struct http_server {
     uv_tcp_t tcp;
-    http_answer *answer;
+    http_server_handler *handler;
     char url[32]; /* "http://127.0.0.1:PORT" */
     unsigned connections, requests;
-    int segment; /* bytes that a packet to the last client carries, at most */
+    int mss; /* TCP maximum segment size of the latest connection, in bytes */
 };
 
-/* The caller keeps the server, until the loop has run once more after http_server_stop(). Ends the test if it cannot. */
-void http_server_start(struct http_server *server, uv_loop_t *loop, http_answer *answer);
+/* Starts listening on a free port, and aborts on failure. *server must stay valid until
+ * the loop has run once more after http_server_stop(). */
+void http_server_start(struct http_server *server, uv_loop_t *loop,
+                       http_server_handler *handler);
 void http_server_stop(struct http_server *server);
 
-/* A whole reply. */
-void http_reply(struct http_client *client, unsigned status, const char *body);
-/* The same, a few bytes every millisecond. */
-void http_reply_slowly(struct http_client *client, unsigned status, const char *body);
-/* A reply that never ends, as fast as it is taken. */
-void http_reply_endlessly(struct http_client *client);
-void http_hang_up(struct http_client *client);
+/* Sends a complete response at once. */
+void http_server_respond(struct http_client *client, unsigned status, const char *body);
+/* Sends a complete response, a few bytes every millisecond. */
+void http_server_respond_slowly(struct http_client *client, unsigned status,
+                                const char *body);
+/* Sends a response with an endless body, as fast as the client reads it. */
+void http_server_respond_endlessly(struct http_client *client);
+void http_server_hang_up(struct http_client *client);
 
 #endif
