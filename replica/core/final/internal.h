@@ -164,7 +164,6 @@ struct txn_counter {
     /* Revision of the counter's newest assignment in this epoch when the request was
      * sent; 0 if there was none. */
     uint64_t assigned_revision;
-    int64_t start;              /* unused: add_claim_ops() computes the start value */
     int64_t amount;             /* amount that the CLAIM adds */
     struct stream_end until;    /* last block that the CLAIM covers */
     int64_t sum;                /* the register's sum after the CLAIM */

@@ -50,8 +50,6 @@ struct watch {
     struct watched_note *notes;
     unsigned poll_count;
     bool reported_lost, alloc_ok;
-    uint64_t retry_at_ms; /* unused: retries are tracked per note */
-    unsigned backoff_ms;  /* unused: retries are tracked per note */
 };
 
 /* ---- polling ---- */
