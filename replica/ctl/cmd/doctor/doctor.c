@@ -55,12 +55,49 @@ static bool read_conf(struct ctl *ctl, const char *cwd, struct conf **conf)
     return true;
 }
 
+/* Checks that a running node serves calls and API clients. */
+static void check_serving(struct doctor *d)
+{
+    struct readiness_facts facts;
+    struct readiness readiness;
+
+    if (!d->ctl->node.running)
+        return;
+    if (d->status != NULL) {
+        readiness_read(d->status, &facts);
+        readiness_evaluate(&facts, &readiness);
+    } else {
+        ctl_node_diagnose(&readiness);
+    }
+    if (readiness.reason == READINESS_YES)
+        doctor_say(d, "serving", NULL, "callers and programs are served");
+    else
+        doctor_say(d, "serving", readiness.remedy, "%s", readiness.what);
+}
+
+/* Checks that a running node is below its limit on the number of counters. */
+static void check_counter_limit(struct doctor *d)
+{
+    json_int_t counters = json_get_number(d->status, "counters"),
+               max = json_get_number(json_object_get(d->status, "settings"), "counters");
+
+    if (max == 0)
+        return;
+    doctor_say(d, "counters",
+               counters >= max
+                   ? "raise counters in section [log] of tally.conf, and run: "
+                     "systemctl reload tally"
+                   : NULL,
+               "%" JSON_INTEGER_FORMAT " of at most %" JSON_INTEGER_FORMAT "%s", counters,
+               max, counters >= max ? ": calls for new names are refused" : "");
+}
+
 static void examine(struct doctor *d)
 {
     static void (*const checks[])(struct doctor * d) = {
-        doctor_served,   doctor_directory, doctor_key,         doctor_room,
-        doctor_sync,     doctor_clock,     doctor_descriptors, doctor_ports,
-        doctor_counters, doctor_etcd,      doctor_sounds};
+        check_serving,       doctor_directory, doctor_key,         doctor_room,
+        doctor_sync,         doctor_clock,     doctor_descriptors, doctor_ports,
+        check_counter_limit, doctor_etcd,      doctor_sounds};
 
     processes_look(&d->processes);
     if (d->ctl->node.running)

@@ -23,8 +23,6 @@ struct doctor {
 void doctor_say(struct doctor *d, const char *check, const char *remedy,
                 const char *format, ...) __attribute__((format(printf, 4, 5)));
 
-/* replica/ctl/cmd/doctor/readiness.c: whether callers and programs are served, if the node runs. */
-void doctor_served(struct doctor *d);
 /* replica/ctl/cmd/doctor/disk.c: the state directory and its disk. */
 void doctor_directory(struct doctor *d);
 void doctor_key(struct doctor *d);
@@ -34,8 +32,6 @@ void doctor_sync(struct doctor *d);
 void doctor_clock(struct doctor *d);
 void doctor_descriptors(struct doctor *d);
 void doctor_ports(struct doctor *d);
-/* replica/ctl/cmd/doctor/counters.c: the limit of counters, if the node runs. */
-void doctor_counters(struct doctor *d);
 /* replica/ctl/cmd/doctor/etcd.c: etcd, if the node runs and asks one. */
 void doctor_etcd(struct doctor *d);
 /* replica/ctl/cmd/doctor/sounds.c: the sounds that scripts play, if Asterisk is on this

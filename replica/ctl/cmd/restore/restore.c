@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "replica/block/streams.h"
-#include "replica/ctl/cmd/restore/former_key.h"
 #include "replica/ctl/cmd/restore/restored.h"
 #include "replica/ctl/lib/backup/copy.h"
 #include "replica/ctl/lib/backup/manifest.h"
@@ -178,7 +177,57 @@ static enum ctl_exit open_backup(struct restore *r)
 
 /* ---- who has voted ---- */
 
-/* The log hides voters by a secret that only nodes' keys open. With a new key, the one before is looked for. */
+static bool key_matches(const struct key_pair *key, const char *expected_hex)
+{
+    char hex[KEY_HEX_SIZE], fingerprint[KEY_FINGERPRINT_SIZE];
+
+    key_format(&key->public, hex, fingerprint);
+    return strcmp(hex, expected_hex) == 0;
+}
+
+/* Reads node.key in `dir`. Returns true if its public key, in hexadecimal, equals
+ * `expected_hex`. An unusable file is logged. The caller must wipe *key.
+ * Temporarily changes into `dir`, because key_read() reads from the working directory. */
+static bool read_former_key(const char *dir, const char *expected_hex,
+                            struct key_pair *key)
+{
+    int saved_cwd = open(".", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    bool found = false;
+
+    if (saved_cwd < 0)
+        return false;
+    if (chdir(dir) == 0) {
+        found = key_read(false, key) == ERR_OK && key_matches(key, expected_hex);
+        if (fchdir(saved_cwd) != 0) {
+            (void)err_errno("return to", "the working directory");
+            found = false;
+        }
+    }
+    close(saved_cwd);
+    return found;
+}
+
+/* Warns about the consequences of losing the previous key, and says what to do.
+ * `in_cluster` is true if other nodes may still know the voters. */
+static void warn_key_lost(const char *backup, bool in_cluster)
+{
+    if (in_cluster)
+        ctl_complain("only the lost key tells who has voted. So this node takes no votes "
+                     "before it has met a node that knows. If no other node has kept its "
+                     "key, everybody can vote again, and counts twice");
+    else
+        ctl_complain(
+            "only the lost key tells who has voted. So everybody can vote again, "
+            "and counts twice");
+    ctl_complain("if you find that key, save it as %s/" KEY_FILE
+                 ", and restore again. If not, end the votes that go on as soon as the "
+                 "node runs: tallyctl close VOTE",
+                 backup);
+}
+
+/* Looks for the node's previous key if the restore gives it a new one. Voter identities
+ * are hashed with a secret that only the nodes' keys can decrypt, so without the previous
+ * key the node cannot tell who has already voted. */
 static void find_former(struct restore *r)
 {
     const char *wanted = json_get_text(r->manifest, "key", "");
@@ -187,10 +236,10 @@ static void find_former(struct restore *r)
     if (r->key_path[0] != '\0' || !r->voted)
         return;
     snprintf(old, sizeof old, "%s.old", r->where.state_dir);
-    r->has_former = former_key_find(r->backup, wanted, &r->former) ||
-                    former_key_find(old, wanted, &r->former);
+    r->has_former = read_former_key(r->backup, wanted, &r->former) ||
+                    read_former_key(old, wanted, &r->former);
     if (!r->has_former)
-        former_key_warn_lost(r->backup, r->shared);
+        warn_key_lost(r->backup, r->shared);
 }
 
 static bool knows_voters(const struct restore *r)
