@@ -1,7 +1,6 @@
 #include "replica/cluster/join.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <sys/stat.h>
@@ -100,16 +99,6 @@ static enum err make_archive_dir(char dir[CLUSTER_JOIN_ARCHIVE_SIZE])
     return mkdir(dir, 0700) == 0 || errno == EEXIST ? ERR_OK : err_errno("make", dir);
 }
 
-static enum err sync_dir(const char *path)
-{
-    const int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const enum err err = fd >= 0 && fsync(fd) == 0 ? ERR_OK : err_errno("sync", path);
-
-    if (fd >= 0)
-        close(fd);
-    return err;
-}
-
 static enum err archive_log(bool add_totals)
 {
     char dir[CLUSTER_JOIN_ARCHIVE_SIZE], path[PATH_SIZE];
@@ -124,7 +113,7 @@ static enum err archive_log(bool add_totals)
         errno != EEXIST)
         err = err_errno("make", path);
     if (err == ERR_OK)
-        err = sync_dir(dir);
+        err = state_dir_sync(dir, dir);
     if (err == ERR_OK && rename("log", join_path(dir, "log", path)) != 0)
         err = err_errno("move the folder log to", path);
     if (err != ERR_OK)
@@ -132,7 +121,7 @@ static enum err archive_log(bool add_totals)
     log_info(
         "what this node has counted so far is set aside in %s of the state directory",
         dir);
-    return sync_dir(dir);
+    return state_dir_sync(dir, dir);
 }
 
 /* Replaces the log with an empty one, and removes the etcd directory and the marker of a
@@ -189,8 +178,8 @@ enum err cluster_join_finish(bool has_blocks)
     if (err == ERR_OK)
         err = switch_to_next_key(&self);
     if (err == ERR_OK)
-        err = sync_dir(".");
+        err = state_dir_sync(".", ".");
     if (err == ERR_OK && rename(stage_files[mode], ROSTER_FILE) != 0)
         err = err_errno("make", ROSTER_FILE);
-    return err == ERR_OK ? sync_dir(".") : err;
+    return err == ERR_OK ? state_dir_sync(".", ".") : err;
 }

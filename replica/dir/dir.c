@@ -23,40 +23,54 @@ enum {
         16, /* bytes in the lock file: always as many, so that a full disk cannot refuse them */
 };
 
-static enum err sync_folder(void)
+enum err state_dir_sync(const char *path, const char *label)
 {
-    int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     enum err err = ERR_OK;
 
     if (fd < 0 || fsync(fd) != 0)
-        err = err_errno("sync", "the state directory");
+        err = err_errno("sync", label);
     if (fd >= 0)
         close(fd);
     return err;
 }
 
-enum err state_dir_put(const char *name, const void *bytes, size_t len)
+enum err state_dir_replace(int dir, const char *name, const void *bytes, size_t len,
+                           uid_t owner, gid_t group)
 {
+    /* The service's system call filter forbids fchown(), even if it changes nothing. */
+    const bool sets_owner = owner != (uid_t)-1 || group != (gid_t)-1;
     char new[64];
     enum err err = ERR_OK;
+    ssize_t written;
     int fd;
 
     snprintf(new, sizeof new, "%s.new", name);
-    fd = open(new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
+    fd = openat(dir, new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (fd < 0)
         return err_errno("make", new);
-    if (write(fd, bytes, len) != (ssize_t)len)
+    written = write(fd, bytes, len);
+    if (written >= 0 && written != (ssize_t)len)
+        errno = ENOSPC; /* A short write does not set errno. */
+    if (written != (ssize_t)len)
         err = err_errno("write", new);
+    else if (sets_owner && fchown(fd, owner, group) != 0)
+        err = err_errno("own", new);
     else if (fsync(fd) != 0)
         err = err_errno("sync", new);
     close(fd);
-    if (err == ERR_OK && rename(new, name) != 0)
+    if (err == ERR_OK && renameat(dir, new, dir, name) != 0)
         err = err_errno("rename", new);
-    if (err != ERR_OK) {
-        unlink(new);
-        return err;
-    }
-    return sync_folder();
+    if (err != ERR_OK)
+        unlinkat(dir, new, 0);
+    return err;
+}
+
+enum err state_dir_put(const char *name, const void *bytes, size_t len)
+{
+    enum err err = state_dir_replace(AT_FDCWD, name, bytes, len, (uid_t)-1, (gid_t)-1);
+
+    return err == ERR_OK ? state_dir_sync(".", "the state directory") : err;
 }
 
 static enum err make_folder(const char *path)

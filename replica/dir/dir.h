@@ -42,9 +42,16 @@ enum err state_dir_enter(const struct conf *conf, int *lock_fd);
  * working directory. Returns 0 if that master has exited or is unknown. */
 pid_t state_dir_master(void);
 
-/* Atomically writes a file (0600) in the working directory: writes NAME.new, syncs it,
- * renames it, and syncs the directory.
+/* Atomically creates or replaces a file (0600) in directory descriptor `dir`: writes
+ * NAME.new, syncs it, and renames it. The caller must sync the directory. An `owner` and
+ * `group` of -1 leave the file to the calling user.
  * Errors: ERR_IO (logged), ERR_FULL (not logged) */
+enum err state_dir_replace(int dir, const char *name, const void *bytes, size_t len,
+                           uid_t owner, gid_t group);
+/* Syncs the directory at `path`, which error messages call `label`. */
+enum err state_dir_sync(const char *path, const char *label);
+/* Atomically writes a file (0600) in the working directory, and syncs that directory.
+ * Errors: as state_dir_replace() */
 enum err state_dir_put(const char *name, const void *bytes, size_t len);
 
 #endif

@@ -208,39 +208,12 @@ enum err place_open(struct place *p, const char *path, bool aside)
     return err;
 }
 
-static enum err write_file(const struct place *p, int fd, const char *name,
-                           const void *bytes, size_t len)
-{
-    ssize_t written = write(fd, bytes, len);
-
-    if (written >= 0 && written != (ssize_t)len)
-        errno = ENOSPC;
-    if (written != (ssize_t)len)
-        return err_errno("write", name);
-    if (fchown(fd, p->owner, p->group) != 0)
-        return err_errno("own", name);
-    return fsync(fd) == 0 ? ERR_OK : err_errno("sync", name);
-}
-
 enum err place_put(const struct place *p, const char *name, const void *bytes, size_t len)
 {
-    char new[NAME_SIZE];
-    enum err err;
-    int fd;
+    enum err err = state_dir_replace(p->folder, name, bytes, len, p->owner, p->group);
 
-    snprintf(new, sizeof new, "%s.new", name);
-    fd = openat(p->folder, new, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC | O_NOFOLLOW,
-                0600);
-    if (fd < 0)
-        return err_errno("make", new);
-    err = write_file(p, fd, name, bytes, len);
-    close(fd);
-    if (err == ERR_OK && renameat(p->folder, new, p->folder, name) != 0)
-        err = err_errno("rename", new);
     if (err == ERR_OK && fsync(p->folder) != 0)
         err = err_errno("sync", p->path);
-    if (err != ERR_OK)
-        unlinkat(p->folder, new, 0);
     return err;
 }
 
@@ -311,15 +284,9 @@ void place_close(struct place *p)
 
 enum err place_sync_parent(const char *path)
 {
-    char copy[PATH_MAX];
-    enum err err = ERR_OK;
-    int fd;
+    char copy[PATH_MAX], label[PATH_MAX + sizeof "the folder of "];
 
     snprintf(copy, sizeof copy, "%s", path);
-    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0 || fsync(fd) != 0)
-        err = err_errno("sync the folder of", path);
-    if (fd >= 0)
-        close(fd);
-    return err;
+    snprintf(label, sizeof label, "the folder of %s", path);
+    return state_dir_sync(dirname(copy), label);
 }
