@@ -93,11 +93,6 @@ static const char *request_name(const json_t *json)
     return json_string_value(json_object_get(json, "do"));
 }
 
-static json_t *invalid_response(const char *message)
-{
-    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", message);
-}
-
 static json_t *do_read(const struct control_view *view, const json_t *json)
 {
     const struct verb_spec *verb = component_verb_by_name(request_name(json));
@@ -109,9 +104,8 @@ static json_t *do_read(const struct control_view *view, const json_t *json)
 
     if (!is_allowed(view, CONF_NOTES_READ))
         return forbidden_response(CONF_NOTES_READ);
-    if (!control_options_read(json, verb, &options, error) ||
-        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
-        return invalid_response(error);
+    if (!control_options_parse(json, verb, &options, &request, error))
+        return control_invalid(error);
     core_set_wall(view->core, clock_wall_ms());
     core_read(view->core, &request, &response);
     json_response = json_pack("{s:s%}", "name", request.name, (size_t)request.name_len);
@@ -126,17 +120,14 @@ static json_t *do_write(const struct control_view *view, const json_t *json)
     struct control_options options;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
-    unsigned wait_ms;
 
     if (!is_allowed(view, CONF_NOTES_WRITE))
         return forbidden_response(CONF_NOTES_WRITE);
-    if (!control_options_read(json, verb, &options, error) ||
-        !control_options_read_wait(json, &wait_ms, error) ||
-        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
-        return invalid_response(error);
+    if (!control_options_parse(json, verb, &options, &request, error))
+        return control_invalid(error);
     if (node->run == NULL)
         return control_error("the node is not running: its files are left as they are");
-    node->run(node->arg, &request, wait_ms);
+    node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }
 

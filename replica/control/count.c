@@ -7,31 +7,6 @@
 #include "replica/control/options.h"
 #include "replica/control/request.h"
 
-/* ---- parsing ---- */
-
-static bool set_error(char error[VERB_ERROR_SIZE], const char *message)
-{
-    snprintf(error, VERB_ERROR_SIZE, "%s", message);
-    return false;
-}
-
-bool control_count_parse(const json_t *json, struct control_options *options,
-                         struct msg_request *request, unsigned *wait_ms,
-                         char error[VERB_ERROR_SIZE])
-{
-    if (!control_options_read(json, &verb_specs[VERB_COUNT], options, error) ||
-        !control_options_read_wait(json, wait_ms, error) ||
-        !verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_API, &options->given,
-                            request, error))
-        return false;
-    return options->given.option[VERB_OPTION_ID].at != NULL ||
-           set_error(
-               error,
-               "\"id\" is missing: without one, a request that is repeated would count "
-               "twice. Expected a text that no other count of this counter has, such as "
-               "an order's number or what uuidgen prints; repeats have the same");
-}
-
 /* ---- response ---- */
 
 static const char *failure_message(const struct msg_response *response)
@@ -74,24 +49,23 @@ size_t control_count_format_response(const struct msg_response *response,
 
 /* ---- handler ---- */
 
-static json_t *invalid_response(const char *message)
-{
-    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", message);
-}
-
 static json_t *do_count(const struct control_view *view, const json_t *json)
 {
     const struct control_ask *node = &view->about.ask;
     struct control_options options;
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
-    unsigned wait_ms;
 
-    if (!control_count_parse(json, &options, &request, &wait_ms, error))
-        return invalid_response(error);
+    if (!control_options_parse(json, &verb_specs[VERB_COUNT], &options, &request, error))
+        return control_invalid(error);
+    if (options.given.option[VERB_OPTION_ID].at == NULL)
+        return control_invalid(
+            "\"id\" is missing: without one, a request that is repeated would count "
+            "twice. Expected a text that no other count of this counter has, such as "
+            "an order's number or what uuidgen prints; repeats have the same");
     if (node->run == NULL)
         return control_error("the node is not running: only a running node counts");
-    node->run(node->arg, &request, wait_ms);
+    node->run(node->arg, &request, options.wait_ms);
     return NULL;
 }
 

@@ -1,8 +1,8 @@
-/* replica/control/count.h: Parses the "count" request (control.h) and formats its
- * response. No I/O. */
+/* replica/control/count.h: The timeout and response of the "count" request (control.h).
+ * No I/O. */
 #ifndef REPLICA_CONTROL_COUNT_H
 #define REPLICA_CONTROL_COUNT_H
-#include "replica/control/options.h"
+#include "common/request/msg.h"
 
 /* Limits on "wait", the time an API client waits for its number, in milliseconds. The
  * maximum is below the 60 s after which nng clients resend a request. The minimum is well
@@ -14,15 +14,6 @@ enum {
 };
 
 enum { CONTROL_COUNT_RESPONSE_SIZE = 256 }; /* bytes, including the NUL */
-
-struct json_t;
-
-/* Parses a "count" request into *request, except for request->heard, and *wait_ms.
- * Returns false if it is invalid; `error` then says what is wrong and what was
- * expected. */
-bool control_count_parse(const struct json_t *json, struct control_options *options,
-                         struct msg_request *request, unsigned *wait_ms,
-                         char error[VERB_ERROR_SIZE]);
 
 /* Formats the JSON response to a count, and returns its length. */
 size_t control_count_format_response(const struct msg_response *response,

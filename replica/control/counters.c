@@ -82,8 +82,7 @@ static json_t *get_quota(const struct control_view *view, const json_t *json)
     struct msg_request request;
     char error[VERB_ERROR_SIZE];
 
-    if (!control_options_read(json, verb, &options, error) ||
-        !verb_parse_request(verb, VERB_IN_API, &options.given, &request, error))
+    if (!control_options_parse(json, verb, &options, &request, error))
         return control_error(error);
     core_set_wall(view->core, clock_wall_ms());
     core_read(view->core, &request, &response);

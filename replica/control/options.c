@@ -37,8 +37,8 @@ static struct voter_text string_member(const json_t *json, const char *member)
                                .len = json_string_length(value)};
 }
 
-bool control_options_read(const json_t *json, const struct verb_spec *verb,
-                          struct control_options *options, char error[VERB_ERROR_SIZE])
+static bool read_options(const json_t *json, const struct verb_spec *verb,
+                         struct control_options *options, char error[VERB_ERROR_SIZE])
 {
     struct control_settings settings = {.country = 0};
 
@@ -64,8 +64,7 @@ bool control_options_read(const json_t *json, const struct verb_spec *verb,
     return true;
 }
 
-bool control_options_read_wait(const json_t *json, unsigned *wait_ms,
-                               char error[VERB_ERROR_SIZE])
+static bool read_wait(const json_t *json, unsigned *wait_ms, char error[VERB_ERROR_SIZE])
 {
     const json_t *value = json_object_get(json, "wait");
     json_int_t wait = value != NULL ? json_integer_value(value) : CONTROL_WAIT_MS;
@@ -77,4 +76,13 @@ bool control_options_read_wait(const json_t *json, unsigned *wait_ms,
     snprintf(error, VERB_ERROR_SIZE,
              "\"wait\": expected milliseconds, a whole number from 100 to 50000");
     return false;
+}
+
+bool control_options_parse(const json_t *json, const struct verb_spec *verb,
+                           struct control_options *options, struct msg_request *request,
+                           char error[VERB_ERROR_SIZE])
+{
+    return read_options(json, verb, options, error) &&
+           (!verb->writes || read_wait(json, &options->wait_ms, error)) &&
+           verb_parse_request(verb, VERB_IN_API, &options->given, request, error);
 }

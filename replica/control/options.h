@@ -10,17 +10,14 @@ struct control_options {
     /* its strings point into the JSON request or into `digits` */
     struct verb_args given;
     char digits[VERB_OPTIONS][24]; /* decimal text of the numeric options */
+    unsigned wait_ms;              /* the client's timeout; 0 if the verb only reads */
 };
 
-/* Extracts the verb's arguments and options from the JSON request. Returns false if an
- * option has the wrong type; `error` then says what was expected. */
-bool control_options_read(const struct json_t *json, const struct verb_spec *verb,
-                          struct control_options *options, char error[VERB_ERROR_SIZE]);
-
-/* Reads "wait", the time the client waits for its response; the default is
- * CONTROL_WAIT_MS. Returns false, with a message in `error`, if it is not an integer in
- * the allowed range. */
-bool control_options_read_wait(const struct json_t *json, unsigned *wait_ms,
-                               char error[VERB_ERROR_SIZE]);
+/* Parses a JSON request for `verb` into *request, except for request->heard. *request may
+ * point into `json` and *options. Returns false if the request is invalid; `error` then
+ * says what is wrong and what was expected. */
+bool control_options_parse(const struct json_t *json, const struct verb_spec *verb,
+                           struct control_options *options, struct msg_request *request,
+                           char error[VERB_ERROR_SIZE]);
 
 #endif

@@ -5,6 +5,11 @@ json_t *control_error(const char *text)
     return json_pack("{s:s}", "error", text);
 }
 
+json_t *control_invalid(const char *text)
+{
+    return json_pack("{s:s, s:s}", "status", status_name(STATUS_ERROR), "error", text);
+}
+
 json_t *control_json_u64(uint64_t v)
 {
     return json_integer((json_int_t)v);

@@ -28,6 +28,8 @@ struct control_request {
 
 /* Returns the response {"error": text}. */
 json_t *control_error(const char *text);
+/* Returns the response to an invalid request: {"status": "ERROR", "error": text}. */
+json_t *control_invalid(const char *text);
 /* Returns the error response for a change that the node refused, or whose outcome is
  * unknown. */
 json_t *control_refused(const struct control_view *view, enum status status);

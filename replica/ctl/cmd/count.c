@@ -7,66 +7,13 @@
 
 #include "common/base/id.h"
 #include "common/request/verb.h"
+#include "replica/ctl/lib/client/component.h"
 #include "replica/ctl/lib/ctl.h"
 
-/* How long the node may wait before it responds with status UNKNOWN. Shorter than
- * tallyctl's own timeout, so that this response still arrives. */
-enum { NODE_WAIT_MS = CTL_TIMEOUT_MS - 1000 };
-
 struct count_args {
-    struct verb_args given;
     const char *counter, *id;
     int32_t by;
-    int64_t max; /* upper limit for the counter's total; 0 or less if there is none */
 };
-
-/* The node validates requests too, but its error messages cannot name command-line
- * options such as --by. */
-static enum ctl_exit parse_args(const struct ctl_cmdline *cmdline,
-                                struct count_args *args)
-{
-    struct verb_args *given = &args->given;
-    char error[VERB_ERROR_SIZE];
-    struct msg_request request;
-
-    *args = (struct count_args){.counter = cmdline->arg[0],
-                                .id = cmdline->option[CTL_OPT_ID]};
-    given->name = (struct voter_text){.at = args->counter, .len = strlen(args->counter)};
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++) {
-        const char *text = ctl_cmdline_option(cmdline, verb_options[o].name);
-
-        if (text != NULL)
-            given->option[o] = (struct voter_text){
-                .at = text, .len = strlen(text), .from = VOTER_FROM_USER};
-    }
-    if (!verb_parse_request(&verb_specs[VERB_COUNT], VERB_IN_CTL, given, &request, error))
-        return ctl_usage_error("%s", error);
-    args->by = request.amount;
-    args->max = request.max;
-    return CTL_OK;
-}
-
-/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
-static json_t *make_request(const struct count_args *args)
-{
-    json_t *request =
-        json_pack("{s:s, s:s, s:s, s:i, s:i}", "do", "count", "counter", args->counter,
-                  "id", args->id, "by", (int)args->by, "wait", NODE_WAIT_MS);
-
-    if (args->max > 0)
-        json_object_set_new(request, "max", json_integer(args->max));
-    for (enum verb_option o = 0; o < VERB_OPTIONS && request != NULL; o++) {
-        const struct voter_text *text = &args->given.option[o];
-
-        if (text->at == NULL || verb_options[o].is_number ||
-            json_object_set_new(request, verb_options[o].name, json_string(text->at)) ==
-                0)
-            continue;
-        json_decref(request);
-        return NULL;
-    }
-    return request;
-}
 
 static void print_json(const struct count_args *args, const json_t *response,
                        const char *status)
@@ -128,9 +75,14 @@ static enum ctl_exit submit(struct ctl *ctl, const struct count_args *args,
 
 static enum ctl_exit count_run(struct ctl *ctl)
 {
+    const struct verb_spec *verb = &verb_specs[VERB_COUNT];
+    struct count_args args = {.counter = ctl->cmdline->arg[0],
+                              .id = ctl->cmdline->option[CTL_OPT_ID]};
+    struct verb_args given = {0};
+    struct msg_request parsed;
+    enum ctl_exit code =
+        ctl_component_parse_options(ctl, verb, args.counter, &given, &parsed);
     char random_id[ID_HEX + 1];
-    struct count_args args;
-    enum ctl_exit code = parse_args(ctl->cmdline, &args);
     json_t *request;
     struct id id;
 
@@ -144,8 +96,11 @@ static enum ctl_exit count_run(struct ctl *ctl)
         randombytes_buf(&id, sizeof id);
         id_format(&id, random_id);
         args.id = random_id;
+        given.option[VERB_OPTION_ID] =
+            (struct voter_text){.at = random_id, .len = ID_HEX};
     }
-    request = make_request(&args);
+    args.by = parsed.amount;
+    request = ctl_component_to_json(verb, &given);
     if (request == NULL)
         return ctl_usage_error("--id, --tag, --once: expected texts in UTF-8");
     return submit(ctl, &args, request);

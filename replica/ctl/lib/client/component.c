@@ -18,13 +18,29 @@ static struct voter_text text_of(const char *text)
 
 /* The node validates requests too, but its error messages cannot name command-line
  * options such as --of. */
+enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
+                                          const struct verb_spec *verb, const char *name,
+                                          struct verb_args *given,
+                                          struct msg_request *request)
+{
+    char error[VERB_ERROR_SIZE];
+
+    given->name = text_of(name);
+    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
+        if (verb_accepts(verb, VERB_IN_CTL, o))
+            given->option[o] =
+                text_of(ctl_cmdline_option(ctl->cmdline, verb_options[o].name));
+    return verb_parse_request(verb, VERB_IN_CTL, given, request, error)
+               ? CTL_OK
+               : ctl_usage_error("%s", error);
+}
+
 enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
                                   const char *arg, struct ctl_component_request *parsed)
 {
     const struct verb_spec *row = component_verb_by_name(verb);
     const char *equals = row->has_value ? strchr(arg, '=') : NULL;
     const int len = (int)(equals != NULL ? (size_t)(equals - arg) : strlen(arg));
-    char error[VERB_ERROR_SIZE];
     struct msg_request request;
 
     if (row->writes && !ctl->node.running) {
@@ -37,24 +53,16 @@ enum ctl_exit ctl_component_parse(const struct ctl *ctl, const char *verb,
     *parsed = (struct ctl_component_request){
         .given.value = text_of(equals != NULL ? equals + 1 : NULL)};
     snprintf(parsed->name, sizeof parsed->name, "%.*s", len, arg);
-    parsed->given.name = text_of(parsed->name);
-    for (enum verb_option o = 0; o < VERB_OPTIONS; o++)
-        if (verb_accepts(row, VERB_IN_CTL, o))
-            parsed->given.option[o] =
-                text_of(ctl_cmdline_option(ctl->cmdline, verb_options[o].name));
-    return verb_parse_request(row, VERB_IN_CTL, &parsed->given, &request, error)
-               ? CTL_OK
-               : ctl_usage_error("%s", error);
+    return ctl_component_parse_options(ctl, row, parsed->name, &parsed->given, &request);
 }
 
-/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
-static json_t *make_request(const struct verb_spec *row, const struct verb_args *given)
+json_t *ctl_component_to_json(const struct verb_spec *verb, const struct verb_args *given)
 {
     json_t *request =
-        json_pack("{s:s, s:s}", "do", row->name, row->name_member, given->name.at);
+        json_pack("{s:s, s:s}", "do", verb->name, verb->name_member, given->name.at);
     int failed = 0;
 
-    if (row->writes)
+    if (verb->writes)
         failed |= json_object_set_new(request, "wait", json_integer(NODE_WAIT_MS));
     if (given->value.at != NULL)
         failed |= json_object_set_new(request, "value", json_string(given->value.at));
@@ -77,7 +85,7 @@ enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
                                    const struct ctl_component_request *parsed,
                                    json_t **response)
 {
-    json_t *request = make_request(component_verb_by_name(verb), &parsed->given);
+    json_t *request = ctl_component_to_json(component_verb_by_name(verb), &parsed->given);
 
     *response = NULL;
     return request != NULL ? ctl_request(ctl, request, response)

@@ -25,4 +25,15 @@ enum ctl_exit ctl_component_submit(struct ctl *ctl, const char *verb,
                                    const struct ctl_component_request *parsed,
                                    json_t **response);
 
+/* Fills in *given from `name` and the command-line options that `verb` accepts, and
+ * validates it by parsing it into *request. given->value is left as the caller set it.
+ * Errors: CTL_USAGE */
+enum ctl_exit ctl_component_parse_options(const struct ctl *ctl,
+                                          const struct verb_spec *verb, const char *name,
+                                          struct verb_args *given,
+                                          struct msg_request *request);
+/* Builds the JSON request. Returns NULL if a string is not valid UTF-8. */
+json_t *ctl_component_to_json(const struct verb_spec *verb,
+                              const struct verb_args *given);
+
 #endif
