@@ -18,8 +18,7 @@ struct warden_status_shm *warden_status_map(void);
  * master while no warden is running. */
 void warden_status_publish(struct warden_status_shm *shm,
                            const struct warden_status *status);
-/* Copies the published status into *status. Leaves *status unchanged if a write is in
- * progress. */
+/* Copies the published status into *status, or zeroes it if there is none yet. */
 void warden_status_read(const struct warden_status_shm *shm,
                         struct warden_status *status);
 

@@ -2,31 +2,22 @@
 
 #include <fnmatch.h>
 #include <jansson.h>
-#include <stdatomic.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/statvfs.h>
 
 #include "common/base/log.h"
+#include "common/ipc/shmem.h"
 #include "replica/core/final.h"
 #include "replica/core/peers.h"
 
-/* The sequence is odd while the writer writes: a reader whose copy began with another one than it ended
- * with, or with an odd one, looks again. A writer that died in the middle leaves it odd, until gauges_clear(). */
 struct gauges {
-    _Atomic uint64_t sequence; /* 0: nothing was published */
-    struct gauges_view view;
+    SHMEM_BUFFER(sizeof(struct gauges_view)) view;
     struct gauges_times times;
 };
 
-enum { TRIES = 1000 };
-
 struct gauges *gauges_map(void)
 {
-    struct gauges *gauges = mmap(NULL, sizeof *gauges, PROT_READ | PROT_WRITE,
-                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-
-    return gauges != MAP_FAILED ? gauges : NULL;
+    return shmem_map(sizeof(struct gauges));
 }
 
 struct gauges_times *gauges_times(struct gauges *gauges)
@@ -95,25 +86,16 @@ static void view_of(struct node *node, const struct network *network,
     }
 }
 
-static void put(struct gauges *gauges, const struct gauges_view *view)
-{
-    uint64_t sequence = atomic_load_explicit(&gauges->sequence, memory_order_relaxed);
-
-    atomic_store_explicit(&gauges->sequence, sequence + 1, memory_order_relaxed);
-    atomic_thread_fence(memory_order_release);
-    gauges->view = *view;
-    atomic_store_explicit(&gauges->sequence, sequence + 2, memory_order_release);
-}
-
 void gauges_publish(struct gauges *gauges, struct node *node,
                     const struct network *network,
                     const struct final_numbers *final_numbers)
 {
-    struct gauges_view view;
+    struct gauges_view view, previous;
 
     view_of(node, network, final_numbers, &view);
-    view.totals = gauges->view.totals;
-    put(gauges, &view);
+    if (SHMEM_READ(gauges->view, &previous, sizeof previous))
+        view.totals = previous.totals;
+    SHMEM_PUBLISH(gauges->view, &view, sizeof view);
 }
 
 static void totals_of(struct node *node, const struct conf_web *metrics,
@@ -164,8 +146,9 @@ static void limits_of(const struct core *core, const struct conf_web *metrics,
 void gauges_publish_totals(struct gauges *gauges, struct node *node,
                            const struct conf_web *metrics)
 {
-    struct gauges_view view = gauges->view;
-    bool told = view.totals.left_out;
+    struct gauges_view view = {0};
+    const bool told =
+        SHMEM_READ(gauges->view, &view, sizeof view) && view.totals.left_out;
 
     totals_of(node, metrics, &view.totals);
     limits_of(node_core(node), metrics, &view.totals);
@@ -173,32 +156,21 @@ void gauges_publish_totals(struct gauges *gauges, struct node *node,
         log_warn("/metrics shows the first %d counters that counters= in [metrics] of "
                  "tally.conf lists: to see others, list fewer",
                  SHM_STATUS_COUNTERS_MAX);
-    put(gauges, &view);
+    SHMEM_PUBLISH(gauges->view, &view, sizeof view);
 }
 
 bool gauges_look(const struct gauges *gauges, struct gauges_view *view,
                  struct gauges_times *times)
 {
-    for (int i = 0; i < TRIES; i++) {
-        uint64_t begun = atomic_load_explicit(&gauges->sequence, memory_order_acquire);
-
-        *view = gauges->view;
-        atomic_thread_fence(memory_order_acquire);
-        if (begun == 0)
-            return false;
-        if (begun % 2 == 0 &&
-            begun == atomic_load_explicit(&gauges->sequence, memory_order_relaxed)) {
-            times_merge(&times->commits, &gauges->times.commits);
-            times_merge(&times->etcd, &gauges->times.etcd);
-            return true;
-        }
-    }
-    return false;
+    if (!SHMEM_READ(gauges->view, view, sizeof *view))
+        return false;
+    times_merge(&times->commits, &gauges->times.commits);
+    times_merge(&times->etcd, &gauges->times.etcd);
+    return true;
 }
 
 void gauges_clear(struct gauges *gauges)
 {
     /* The times stay: they are counted over all state processes. */
-    gauges->view = (struct gauges_view){0};
-    atomic_store_explicit(&gauges->sequence, 0, memory_order_release);
+    SHMEM_PUBLISH(gauges->view, NULL, 0);
 }

@@ -3,25 +3,17 @@
 #include <jansson.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/mman.h>
 
+#include "common/ipc/shmem.h"
 #include "replica/shm/status.h"
 
-/* Guarded by a seqlock: `sequence` is odd during a write. If the writer dies mid-write,
- * it stays odd until the next state process has published. */
 struct shm_pages {
-    _Atomic uint64_t sequence; /* 0 until the first publication */
-    struct shm_pages_totals totals;
+    SHMEM_BUFFER(sizeof(struct shm_pages_totals)) totals;
 };
-
-enum { READ_TRIES = 1000 };
 
 struct shm_pages *shm_pages_map(void)
 {
-    struct shm_pages *shm = mmap(NULL, sizeof *shm, PROT_READ | PROT_WRITE,
-                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-
-    return shm != MAP_FAILED ? shm : NULL;
+    return shmem_map(sizeof(struct shm_pages));
 }
 
 static size_t used_size(const struct shm_pages_totals *totals)
@@ -75,34 +67,17 @@ void shm_pages_publish(struct shm_pages *shm, struct node *node,
                        const struct conf_page_patterns *patterns, const struct tm *local)
 {
     static struct shm_pages_totals totals;
-    uint64_t writing = atomic_load_explicit(&shm->sequence, memory_order_relaxed) | 1;
 
     collect_totals(node, patterns, local, &totals);
-    atomic_store_explicit(&shm->sequence, writing, memory_order_relaxed);
-    atomic_thread_fence(memory_order_release);
-    memcpy(&shm->totals, &totals, used_size(&totals));
-    atomic_store_explicit(&shm->sequence, writing + 1, memory_order_release);
+    SHMEM_PUBLISH(shm->totals, &totals, used_size(&totals));
 }
 
 uint64_t shm_pages_version(const struct shm_pages *shm)
 {
-    return atomic_load_explicit(&shm->sequence, memory_order_acquire) / 2;
+    return atomic_load(&shm->totals.header.version);
 }
 
 bool shm_pages_read(const struct shm_pages *shm, struct shm_pages_totals *totals)
 {
-    for (int i = 0; i < READ_TRIES; i++) {
-        uint64_t sequence = atomic_load_explicit(&shm->sequence, memory_order_acquire);
-        size_t size = used_size(&shm->totals);
-
-        if (sequence == 0)
-            return false;
-        if (sequence % 2 != 0 || size > sizeof *totals)
-            continue;
-        memcpy(totals, &shm->totals, size);
-        atomic_thread_fence(memory_order_acquire);
-        if (sequence == atomic_load_explicit(&shm->sequence, memory_order_relaxed))
-            return true;
-    }
-    return false;
+    return SHMEM_READ(shm->totals, totals, sizeof *totals);
 }

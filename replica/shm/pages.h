@@ -46,8 +46,7 @@ void shm_pages_publish(struct shm_pages *shm, struct node *node,
 /* Returns a number that changes with every shm_pages_publish(). */
 uint64_t shm_pages_version(const struct shm_pages *shm);
 
-/* Copies the latest totals. Returns false if none have been published yet, or if a write
- * stays in progress for too long. */
+/* Copies the latest totals. Returns false if none have been published yet. */
 bool shm_pages_read(const struct shm_pages *shm, struct shm_pages_totals *totals);
 
 #endif

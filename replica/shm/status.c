@@ -4,26 +4,20 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/statvfs.h>
 
-/* Guarded by a seqlock, as in gauges.c: `sequence` is odd during a write. */
-struct shm_status {
-    _Atomic uint64_t sequence; /* 0 until the current state process has published */
-    _Atomic uint64_t heartbeat_ms;
-    struct readiness_facts facts;
-    size_t size; /* bytes in `text`, including the NUL; 0 if there is no document yet */
-    char text[SHM_STATUS_MAX];
-};
+#include "common/ipc/shmem.h"
 
-enum { READ_TRIES = 1000 };
+struct shm_status {
+    _Atomic uint64_t heartbeat_ms;
+    /* empty until the current state process has published */
+    SHMEM_BUFFER(sizeof(struct readiness_facts)) facts;
+    SHMEM_BUFFER(SHM_STATUS_MAX) document; /* JSON text, including the NUL */
+};
 
 struct shm_status *shm_status_map(void)
 {
-    struct shm_status *shm_status = mmap(NULL, sizeof *shm_status, PROT_READ | PROT_WRITE,
-                                         MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-
-    return shm_status != MAP_FAILED ? shm_status : NULL;
+    return shmem_map(sizeof(struct shm_status));
 }
 
 /* ---- counters ---- */
@@ -158,22 +152,6 @@ static char *build_document(const struct control_view *view, const struct conf_w
     return text;
 }
 
-/* Writes under the seqlock. If `text` is NULL, the previous document is kept. */
-static void write_snapshot(struct shm_status *shm_status,
-                           const struct readiness_facts *facts, const char *text)
-{
-    uint64_t sequence = atomic_load_explicit(&shm_status->sequence, memory_order_relaxed);
-
-    atomic_store_explicit(&shm_status->sequence, sequence + 1, memory_order_relaxed);
-    atomic_thread_fence(memory_order_release);
-    shm_status->facts = *facts;
-    if (text != NULL) {
-        shm_status->size = strlen(text) + 1;
-        memcpy(shm_status->text, text, shm_status->size);
-    }
-    atomic_store_explicit(&shm_status->sequence, sequence + 2, memory_order_release);
-}
-
 bool shm_status_publish(struct shm_status *shm_status, struct node *node,
                         const struct control_about *about, const struct conf_web *web)
 {
@@ -188,7 +166,9 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
     /* Out of memory: keep what was last published. */
     if (!json_is_true(json_object_get(status, "running"))) {
         json_decref(status);
-        readiness_evaluate(&shm_status->facts, &readiness);
+        if (!SHMEM_READ(shm_status->facts, &facts, sizeof facts))
+            return false;
+        readiness_evaluate(&facts, &readiness);
         return readiness.reason == READINESS_YES;
     }
     readiness_read(status, &facts);
@@ -196,8 +176,10 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
         text = build_document(&view, web, status);
     else
         json_decref(status);
-    write_snapshot(shm_status, &facts,
-                   text != NULL && strlen(text) < SHM_STATUS_MAX ? text : NULL);
+    /* Publish the document first: readers treat it as current once there are facts. */
+    if (text != NULL && strlen(text) < SHM_STATUS_MAX)
+        SHMEM_PUBLISH(shm_status->document, text, strlen(text) + 1);
+    SHMEM_PUBLISH(shm_status->facts, &facts, sizeof facts);
     free(text);
     readiness_evaluate(&facts, &readiness);
     return readiness.reason == READINESS_YES;
@@ -205,39 +187,15 @@ bool shm_status_publish(struct shm_status *shm_status, struct node *node,
 
 void shm_status_clear(struct shm_status *shm_status)
 {
-    atomic_store_explicit(&shm_status->sequence, 0, memory_order_release);
-}
-
-/* Copies the readiness facts, and the document unless `text` is NULL, retrying if a write
- * intervenes. Returns false if the current state process has not published them, or after
- * READ_TRIES attempts. */
-static bool read_snapshot(const struct shm_status *shm_status,
-                          struct readiness_facts *facts, char *text)
-{
-    for (int i = 0; i < READ_TRIES; i++) {
-        uint64_t sequence =
-            atomic_load_explicit(&shm_status->sequence, memory_order_acquire);
-        size_t size = shm_status->size;
-
-        if (sequence == 0)
-            return false;
-        if (sequence % 2 != 0 || size > SHM_STATUS_MAX)
-            continue;
-        *facts = shm_status->facts;
-        if (text != NULL)
-            memcpy(text, shm_status->text, size);
-        atomic_thread_fence(memory_order_acquire);
-        if (sequence == atomic_load_explicit(&shm_status->sequence, memory_order_relaxed))
-            return text == NULL || size > 0;
-    }
-    return false;
+    SHMEM_PUBLISH(shm_status->facts, NULL, 0);
 }
 
 bool shm_status_read(const struct shm_status *shm_status, char text[SHM_STATUS_MAX])
 {
     struct readiness_facts facts;
 
-    return read_snapshot(shm_status, &facts, text);
+    return SHMEM_READ(shm_status->facts, &facts, sizeof facts) &&
+           SHMEM_READ(shm_status->document, text, SHM_STATUS_MAX);
 }
 
 void shm_status_heartbeat(struct shm_status *shm_status, uint64_t now_ms)
@@ -252,7 +210,7 @@ void shm_status_readiness(const struct shm_status *shm_status, uint64_t now_ms,
         atomic_load_explicit(&shm_status->heartbeat_ms, memory_order_relaxed);
     struct readiness_facts facts;
 
-    if (!read_snapshot(shm_status, &facts, NULL))
+    if (!SHMEM_READ(shm_status->facts, &facts, sizeof facts))
         facts = (struct readiness_facts){.down = true};
     else
         facts.hung = now_ms >= heartbeat_ms + SHM_STATUS_HUNG_MS;

@@ -2,7 +2,8 @@
 
 #include <assert.h>
 #include <string.h>
-#include <sys/mman.h>
+
+#include "common/ipc/shmem.h"
 
 /* A cache line belongs to one writer. */
 union place {
@@ -13,9 +14,7 @@ union place {
 struct figures {
     unsigned places;
     struct figures_master master;
-    /* The master fills the copy that is not shown, and then shows it. */
-    struct control_old_workers old[2];
-    _Atomic uint64_t old_shown; /* how often */
+    SHMEM_BUFFER(sizeof(struct control_old_workers)) old;
     _Atomic uint64_t old_calls;
     _Alignas(64) union place place[];
 };
@@ -23,10 +22,9 @@ struct figures {
 struct figures *figures_map(unsigned places)
 {
     size_t bytes = sizeof(struct figures) + places * sizeof(union place);
-    struct figures *figures =
-        mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct figures *figures = shmem_map(bytes);
 
-    if (figures == MAP_FAILED)
+    if (figures == NULL)
         return NULL;
     figures->places = places;
     return figures;
@@ -75,26 +73,18 @@ void figures_forget_refused(struct figures_worker *worker)
 
 void figures_show_old(struct figures *figures, const struct control_old_workers *old)
 {
-    uint64_t next = atomic_load(&figures->old_shown) + 1, calls = 0;
+    uint64_t calls = 0;
 
     for (size_t i = 0; i < old->count; i++)
         calls += old->all[i].calls;
     figures_set(&figures->old_calls, calls);
-    atomic_thread_fence(memory_order_release);
-    figures->old[next % 2] = *old;
-    atomic_store(&figures->old_shown, next);
+    SHMEM_PUBLISH(figures->old, old, sizeof *old);
 }
 
-/* Once another copy is shown, the master may write to the one that was read. */
 void figures_look_at_old(const struct figures *figures, struct control_old_workers *old)
 {
-    uint64_t shown;
-
-    do {
-        shown = atomic_load(&figures->old_shown);
-        *old = figures->old[shown % 2];
-        atomic_thread_fence(memory_order_acquire);
-    } while (shown != atomic_load(&figures->old_shown));
+    if (!SHMEM_READ(figures->old, old, sizeof *old))
+        *old = (struct control_old_workers){0};
 }
 
 static void take_later_refusal(struct figures_worker *sum,

@@ -14,6 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/err.h"
 #include "common/base/log.h"
+#include "common/ipc/shmem.h"
 
 enum { WAIT_MS = 20 };
 
@@ -26,10 +27,9 @@ struct timezone_shm {
 
 struct timezone_shm *timezone_new(void)
 {
-    struct timezone_shm *zone = mmap(NULL, sizeof *zone, PROT_READ | PROT_WRITE,
-                                     MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct timezone_shm *zone = shmem_map(sizeof *zone);
 
-    if (zone == MAP_FAILED) {
+    if (zone == NULL) {
         err_errno("map", "memory for the time zone");
         return NULL;
     }

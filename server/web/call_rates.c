@@ -1,16 +1,15 @@
 #include "server/web/call_rates.h"
 
 #include <stddef.h>
-#include <sys/mman.h>
 
 #include "common/base/clock.h"
+#include "common/ipc/shmem.h"
 
 struct call_rates *call_rates_map(void)
 {
-    struct call_rates *rates = mmap(NULL, sizeof *rates, PROT_READ | PROT_WRITE,
-                                    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct call_rates *rates = shmem_map(sizeof *rates);
 
-    if (rates == MAP_FAILED)
+    if (rates == NULL)
         return NULL;
     call_rates_sample(rates, clock_mono_ms(), 0);
     return rates;
