@@ -1,17 +1,16 @@
 #include "server/metrics/metrics.h"
 
-#include <assert.h>
 #include <microhttpd.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "server/metrics/text.h"
+#include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
 
 enum {
@@ -85,57 +84,6 @@ __attribute__((format(printf, 2, 0))) static void on_error(void *arg, const char
     log_debug("%s", line);
 }
 
-/* ---- connections ---- */
-
-/* One connection. It carries one request, for on_request() answers before the library has looked for a body, and after
- * such an answer the library closes (0.9.75, MHD_queue_response()). */
-struct place {
-    uint64_t number; /* the first connection's is 1; 0: this place is free */
-    int fd;
-};
-
-/* The thread of libmicrohttpd is the only one that uses it. */
-struct places {
-    uint64_t came; /* connections so far */
-    struct place place[METRICS_CONNECTIONS];
-};
-
-/* Returns the connection's place. If it is the last one, the oldest connection has to end: a client that sends its
- * request at once has its answer long before, and one that sends a byte now and then would keep its place for ever. So
- * there is always room for a newcomer, whatever the others do. */
-static struct place *take_place(struct places *places, int fd)
-{
-    struct place *mine = NULL, *oldest = NULL;
-    bool full = true;
-
-    for (size_t i = 0; i < METRICS_CONNECTIONS; i++) {
-        struct place *place = &places->place[i];
-
-        if (place->number == 0 && mine == NULL)
-            mine = place;
-        else if (place->number == 0)
-            full = false;
-        else if (oldest == NULL || place->number < oldest->number)
-            oldest = place;
-    }
-    assert(mine != NULL); /* MHD_OPTION_CONNECTION_LIMIT */
-    *mine = (struct place){++places->came, fd};
-    if (full && oldest != NULL)
-        shutdown(oldest->fd, SHUT_RDWR); /* The library hears of it, and closes. */
-    return mine;
-}
-
-static void on_connection(void *arg, struct MHD_Connection *connection, void **place,
-                          enum MHD_ConnectionNotificationCode what)
-{
-    if (what == MHD_CONNECTION_NOTIFY_STARTED)
-        *place = take_place(
-            arg, MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-                     ->connect_fd);
-    else /* Its descriptor is still open. */
-        ((struct place *)*place)->number = 0;
-}
-
 /* ---- the process ---- */
 
 /* MHD_stop_daemon() alone would call shutdown() on the listening socket. The master and the next metrics process have
@@ -148,7 +96,11 @@ static void stop_serving(struct MHD_Daemon *daemon)
 
 int metrics_main(const struct metrics_start *start)
 {
-    struct places places = {0};
+    /* One connection is kept free for the next client. Evicting the oldest is harmless to
+     * clients that send at once: each connection carries one request, because the library
+     * closes it if on_request() responds before the body is read (0.9.75,
+     * MHD_queue_response()). */
+    struct http_connections connections = {.connections_max = METRICS_CONNECTIONS - 1};
     struct MHD_Daemon *daemon;
     sigset_t term;
     int number;
@@ -162,8 +114,8 @@ int metrics_main(const struct metrics_start *start)
         on_request, (void *)(uintptr_t)start, MHD_OPTION_EXTERNAL_LOGGER, on_error, NULL,
         MHD_OPTION_LISTEN_SOCKET, start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
         (unsigned)METRICS_CONNECTIONS, MHD_OPTION_CONNECTION_TIMEOUT,
-        (unsigned)METRICS_IDLE_S, MHD_OPTION_NOTIFY_CONNECTION, on_connection, &places,
-        MHD_OPTION_END);
+        (unsigned)METRICS_IDLE_S, MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify,
+        &connections, MHD_OPTION_END);
     if (daemon == NULL) {
         log_error("cannot serve figures on %s", start->conf->metrics.listen.text);
         return 1;

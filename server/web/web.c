@@ -15,8 +15,8 @@
 
 #include "common/base/clock.h"
 #include "common/base/log.h"
+#include "server/process/http_connections.h"
 #include "server/process/sandbox.h"
-#include "server/web/connections.h"
 #include "server/web/files.h"
 #include "server/web/overview_json.h"
 #include "server/web/pages.h"
@@ -29,6 +29,7 @@ enum {
     RESEND_MS = 10000,
     IDLE_S = 10, /* idle timeout for connections that are not streaming */
     CONNECTION_BYTES = 16 * 1024,  /* libmicrohttpd's memory limit per connection */
+    SEND_BYTES = 16 * 1024,        /* kernel send buffer per connection */
     DATA_BYTES = 64 * 1024 * 1024, /* generous bound on memory allocated after startup */
     FILES_MAX = 8,
     CLOSING_MAX =
@@ -41,7 +42,7 @@ struct web {
     const struct web_start *start;
     bool on_loopback;
     struct MHD_Daemon *daemon;
-    struct web_connections *connections;
+    struct http_connections connections;
     struct web_pages *pages;
     struct MHD_Response *file[FILES_MAX];
     /* cached response for /api/now; NULL until it is first built */
@@ -76,7 +77,7 @@ static enum MHD_Result respond_error(const struct web *w,
 static enum MHD_Result respond_stream(struct web *w, struct MHD_Connection *connection)
 {
     struct MHD_Response *response =
-        web_connections_open_stream(w->connections, connection);
+        http_connections_open_stream(&w->connections, connection);
     enum MHD_Result queued;
 
     if (response == NULL)
@@ -96,7 +97,7 @@ static enum MHD_Result respond_stream(struct web *w, struct MHD_Connection *conn
  * checked for a body, so responding at once avoids reading one. */
 static bool may_keep_alive(const struct web *w, struct MHD_Connection *connection)
 {
-    return !web_connections_near_limit(w->connections) &&
+    return !http_connections_near_limit(&w->connections) &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
                                        MHD_HTTP_HEADER_CONTENT_LENGTH) == NULL &&
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
@@ -179,7 +180,7 @@ static void send_event(struct web *w, uint64_t now_ms)
 
     if (len < 0)
         return;
-    web_connections_broadcast(w->connections, event, (size_t)len);
+    http_connections_broadcast(&w->connections, event, (size_t)len);
     free(event);
     w->sent_ms = now_ms;
 }
@@ -189,7 +190,7 @@ static void refresh_overview(struct web *w, uint64_t now_ms)
     char *text = render_overview(w, now_ms);
     struct MHD_Response *response;
 
-    web_connections_close_slow(w->connections, now_ms);
+    http_connections_close_slow(&w->connections, now_ms);
     if (text == NULL)
         return;
     if (w->overview_json != NULL && strcmp(text, w->overview_json) == 0) {
@@ -237,16 +238,18 @@ static bool open_files(struct web *w)
 
 static bool open_server(struct web *w)
 {
-    w->connections = web_connections_new(WEB_STREAMS_MAX, WEB_CONNECTIONS_MAX);
+    w->connections = (struct http_connections){.connections_max = WEB_CONNECTIONS_MAX,
+                                               .streams_max = WEB_STREAMS_MAX,
+                                               .send_bytes = SEND_BYTES};
     w->pages = web_pages_new(w->start->conf, w->start->shm_status, w->start->shm_pages);
-    if (w->connections == NULL || w->pages == NULL || !open_files(w))
+    if (w->pages == NULL || !open_files(w))
         return false;
     w->daemon = MHD_start_daemon(
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME, 0, NULL, NULL, on_request, w,
         MHD_OPTION_LISTEN_SOCKET, w->start->listen_fd, MHD_OPTION_CONNECTION_LIMIT,
         (unsigned)(WEB_CONNECTIONS_MAX + CLOSING_MAX), MHD_OPTION_CONNECTION_TIMEOUT,
         (unsigned)IDLE_S, MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_BYTES,
-        MHD_OPTION_NOTIFY_CONNECTION, web_connections_notify, w->connections,
+        MHD_OPTION_NOTIFY_CONNECTION, http_connections_notify, &w->connections,
         MHD_OPTION_END);
     return w->daemon != NULL;
 }

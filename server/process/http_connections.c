@@ -1,4 +1,4 @@
-#include "server/web/connections.h"
+#include "server/process/http_connections.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -8,45 +8,27 @@
 #include "common/base/err.h"
 
 /* An event is kept for as long as it is the newest or a stream refers to it. */
-struct event {
+struct http_event {
     unsigned refs;
     size_t len;
     char text[];
 };
 
-struct web_connection {
-    struct web_connections *owner;
-    struct web_connection *older, *newer;
+struct http_connection {
+    struct http_connections *owner;
+    struct http_connection *older, *newer;
     struct MHD_Connection *connection;
     int fd;
     bool closing; /* shutdown() has been called on the socket */
     bool streaming;
-    bool suspended;      /* libmicrohttpd has suspended the stream until the next event */
-    struct event *event; /* the event being sent, or last sent; NULL before the first */
+    bool suspended; /* libmicrohttpd has suspended the stream until the next event */
+    struct http_event
+        *event; /* the event being sent, or last sent; NULL before the first */
     size_t sent;
     uint64_t since_ms; /* when sending of `event` began */
 };
 
-struct web_connections {
-    struct web_connection *oldest, *newest;
-    /* number of connections, excluding those that are closing, and its limit */
-    unsigned connections, connections_max;
-    unsigned streams, streams_max;
-    struct event *event; /* the newest event; NULL before the first */
-};
-
-struct web_connections *web_connections_new(unsigned streams, unsigned connections)
-{
-    struct web_connections *conns = calloc(1, sizeof *conns);
-
-    if (conns == NULL)
-        return NULL;
-    conns->streams_max = streams;
-    conns->connections_max = connections;
-    return conns;
-}
-
-static void event_unref(struct event *event)
+static void event_unref(struct http_event *event)
 {
     if (event != NULL && --event->refs == 0)
         free(event);
@@ -56,7 +38,7 @@ static void event_unref(struct event *event)
 
 /* Shuts the socket down; libmicrohttpd then sees end of file and closes the
  * connection. */
-static void shut_down(struct web_connection *conn)
+static void shut_down(struct http_connection *conn)
 {
     if (conn->closing)
         return;
@@ -65,9 +47,9 @@ static void shut_down(struct web_connection *conn)
     shutdown(conn->fd, SHUT_RDWR);
 }
 
-static void evict_oldest(struct web_connections *conns)
+static void evict_oldest(struct http_connections *conns)
 {
-    struct web_connection *conn = conns->oldest;
+    struct http_connection *conn = conns->oldest;
 
     while (conn != NULL && (conn->streaming || conn->closing))
         conn = conn->newer;
@@ -75,17 +57,17 @@ static void evict_oldest(struct web_connections *conns)
         shut_down(conn);
 }
 
-static struct web_connection *add_connection(struct web_connections *conns,
-                                             struct MHD_Connection *connection)
+static struct http_connection *add_connection(struct http_connections *conns,
+                                              struct MHD_Connection *connection)
 {
-    const int bytes = WEB_CONNECTIONS_SEND_BYTES;
-    struct web_connection *conn = calloc(1, sizeof *conn);
+    const int bytes = conns->send_bytes;
+    struct http_connection *conn = calloc(1, sizeof *conn);
 
     if (conn == NULL)
         return NULL;
     if (++conns->connections > conns->connections_max)
         evict_oldest(conns);
-    *conn = (struct web_connection){
+    *conn = (struct http_connection){
         .owner = conns,
         .older = conns->newest,
         .connection = connection,
@@ -96,14 +78,15 @@ static struct web_connection *add_connection(struct web_connections *conns,
     else
         conns->oldest = conn;
     conns->newest = conn;
-    if (setsockopt(conn->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
+    if (bytes > 0 &&
+        setsockopt(conn->fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes) != 0)
         err_errno("bound", "what waits for a viewer");
     return conn;
 }
 
-static void remove_connection(struct web_connection *conn)
+static void remove_connection(struct http_connection *conn)
 {
-    struct web_connections *conns = conn->owner;
+    struct http_connections *conns = conn->owner;
 
     if (conn->older != NULL)
         conn->older->newer = conn->newer;
@@ -119,9 +102,9 @@ static void remove_connection(struct web_connection *conn)
     free(conn);
 }
 
-void web_connections_notify(void *arg, struct MHD_Connection *connection,
-                            void **socket_context,
-                            enum MHD_ConnectionNotificationCode what)
+void http_connections_notify(void *arg, struct MHD_Connection *connection,
+                             void **socket_context,
+                             enum MHD_ConnectionNotificationCode what)
 {
     if (what == MHD_CONNECTION_NOTIFY_STARTED)
         *socket_context = add_connection(arg, connection);
@@ -130,16 +113,16 @@ void web_connections_notify(void *arg, struct MHD_Connection *connection,
         remove_connection(*socket_context);
 }
 
-bool web_connections_near_limit(const struct web_connections *conns)
+bool http_connections_near_limit(const struct http_connections *conns)
 {
     return conns->connections > conns->connections_max / 10 * 9;
 }
 
 /* ---- event streams ---- */
 
-static bool start_newest_event(struct web_connection *conn)
+static bool start_newest_event(struct http_connection *conn)
 {
-    struct event *newest = conn->owner->event;
+    struct http_event *newest = conn->owner->event;
 
     if (newest == NULL || newest == conn->event)
         return false;
@@ -155,7 +138,7 @@ static bool start_newest_event(struct web_connection *conn)
  * suspends the connection if there is nothing to send. */
 static ssize_t read_stream(void *arg, uint64_t position, char *to, size_t max)
 {
-    struct web_connection *conn = arg;
+    struct http_connection *conn = arg;
     size_t left = conn->event != NULL ? conn->event->len - conn->sent : 0;
 
     (void)position;
@@ -172,13 +155,13 @@ static ssize_t read_stream(void *arg, uint64_t position, char *to, size_t max)
     return (ssize_t)left;
 }
 
-struct MHD_Response *web_connections_open_stream(struct web_connections *conns,
-                                                 struct MHD_Connection *connection)
+struct MHD_Response *http_connections_open_stream(struct http_connections *conns,
+                                                  struct MHD_Connection *connection)
 {
     enum { BLOCK = 4096 }; /* bytes that libmicrohttpd requests at a time */
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);
-    struct web_connection *conn = info->socket_context;
+    struct http_connection *conn = info->socket_context;
     struct MHD_Response *response;
 
     if (conn == NULL || conn->streaming || conns->streams == conns->streams_max)
@@ -192,18 +175,18 @@ struct MHD_Response *web_connections_open_stream(struct web_connections *conns,
     return response;
 }
 
-void web_connections_broadcast(struct web_connections *conns, const char *text,
-                               size_t len)
+void http_connections_broadcast(struct http_connections *conns, const char *text,
+                                size_t len)
 {
-    struct event *event = malloc(sizeof *event + len);
+    struct http_event *event = malloc(sizeof *event + len);
 
     if (event == NULL)
         return;
-    *event = (struct event){.refs = 1, .len = len};
+    *event = (struct http_event){.refs = 1, .len = len};
     memcpy(event->text, text, len);
     event_unref(conns->event);
     conns->event = event;
-    for (struct web_connection *conn = conns->oldest; conn != NULL; conn = conn->newer) {
+    for (struct http_connection *conn = conns->oldest; conn != NULL; conn = conn->newer) {
         if (!conn->suspended)
             continue;
         conn->suspended = false;
@@ -211,10 +194,10 @@ void web_connections_broadcast(struct web_connections *conns, const char *text,
     }
 }
 
-void web_connections_close_slow(struct web_connections *conns, uint64_t now_ms)
+void http_connections_close_slow(struct http_connections *conns, uint64_t now_ms)
 {
-    for (struct web_connection *conn = conns->oldest; conn != NULL; conn = conn->newer)
+    for (struct http_connection *conn = conns->oldest; conn != NULL; conn = conn->newer)
         if (conn->event != NULL && !conn->suspended &&
-            now_ms > conn->since_ms + WEB_CONNECTIONS_SLOW_MS)
+            now_ms > conn->since_ms + HTTP_CONNECTIONS_SLOW_MS)
             shut_down(conn);
 }
