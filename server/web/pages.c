@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "server/web/files.h"
-#include "server/web/overview_json.h"
 #include "server/web/page_json.h"
 #include "server/web/response.h"
+#include "server/web/security.h"
 
 enum {
     /* Maximum age of a cached response, so that its "fresh" member stays accurate. */

@@ -21,6 +21,7 @@
 #include "server/web/overview_json.h"
 #include "server/web/pages.h"
 #include "server/web/response.h"
+#include "server/web/security.h"
 
 enum {
     REFRESH_MS = 1000,

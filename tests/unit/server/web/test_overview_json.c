@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "server/web/overview_json.h"
+#include "server/web/security.h"
 
 static json_t *render(const char *status_json, bool running,
                       const struct call_rates *rates)
