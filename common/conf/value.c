@@ -428,7 +428,14 @@ void value_network_format(const struct conf_network *network,
         snprintf(out, VALUE_ADDRESS_SIZE, "any");
         return;
     }
-    inet_ntop(network->family, network->addr.s6_addr + (four ? 12 : 0), address,
-              sizeof address);
+    value_ip_format(&network->addr, address);
     snprintf(out, VALUE_ADDRESS_SIZE, "%s/%u", address, network->bits - (four ? 96 : 0));
+}
+
+void value_ip_format(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN])
+{
+    if (IN6_IS_ADDR_V4MAPPED(addr))
+        inet_ntop(AF_INET, &addr->s6_addr[12], out, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, addr, out, INET6_ADDRSTRLEN);
 }

@@ -81,4 +81,7 @@ enum err value_network_parse(const char *text, struct conf_network *network);
 void value_network_format(const struct conf_network *network,
                           char out[VALUE_ADDRESS_SIZE]);
 
+/* Formats an IP address without a port; an IPv4-mapped one is written as plain IPv4. */
+void value_ip_format(const struct in6_addr *addr, char out[INET6_ADDRSTRLEN]);
+
 #endif

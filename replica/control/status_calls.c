@@ -1,7 +1,6 @@
 #include "replica/control/status_calls.h"
 
-#include <arpa/inet.h>
-
+#include "common/conf/value.h"
 #include "replica/control/request.h"
 
 json_t *control_json_times(const struct times *times)
@@ -21,10 +20,7 @@ static json_t *json_address(const struct in6_addr *address)
 {
     char text[INET6_ADDRSTRLEN];
 
-    if (IN6_IS_ADDR_V4MAPPED(address))
-        inet_ntop(AF_INET, &address->s6_addr[12], text, sizeof text);
-    else
-        inet_ntop(AF_INET6, address, text, sizeof text);
+    value_ip_format(address, text);
     return json_string(text);
 }
 

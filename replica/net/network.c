@@ -1,6 +1,5 @@
 #include "replica/net/network.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <nng/nng.h>
 #include <nng/protocol/pipeline0/pull.h>
@@ -13,6 +12,7 @@
 #include "common/base/clock.h"
 #include "common/base/log.h"
 #include "common/base/minmax.h"
+#include "common/conf/value.h"
 #include "replica/net/route.h"
 #include "replica/net/sockets.h"
 
@@ -67,10 +67,8 @@ static uint16_t remote_host(nng_pipe pipe, char host[INET6_ADDRSTRLEN])
 
     if (!sockets_remote(pipe, &addr, &port))
         snprintf(host, INET6_ADDRSTRLEN, "an unknown address");
-    else if (IN6_IS_ADDR_V4MAPPED(&addr))
-        inet_ntop(AF_INET, addr.s6_addr + 12, host, INET6_ADDRSTRLEN);
     else
-        inet_ntop(AF_INET6, &addr, host, INET6_ADDRSTRLEN);
+        value_ip_format(&addr, host);
     return port;
 }
 

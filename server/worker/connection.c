@@ -17,6 +17,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/minmax.h"
+#include "common/conf/value.h"
 
 /* How a connection notices that Asterisk's machine has gone. */
 struct probing {
@@ -62,10 +63,7 @@ void worker_log_peer(struct log_limit *limit, const struct worker *w,
 
     if (level != LOG_LEVEL_DEBUG && !log_limit_pass(limit, w->now_ms, &more))
         return;
-    if (IN6_IS_ADDR_V4MAPPED(peer))
-        inet_ntop(AF_INET, &peer->s6_addr[12], address, sizeof address);
-    else
-        inet_ntop(AF_INET6, peer, address, sizeof address);
+    value_ip_format(peer, address);
     if (port != 0)
         snprintf(place, sizeof place, "%s port %u", address, port);
     if (more > 0)
