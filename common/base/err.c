@@ -11,7 +11,7 @@ const char *err_name(enum err err)
     case ERR_OK:
         return "no error";
     case ERR_AGAIN:
-        return "not complete";
+        return "incomplete";
     case ERR_TOO_LONG:
         return "too long";
     case ERR_MALFORMED:
@@ -21,7 +21,7 @@ const char *err_name(enum err err)
     case ERR_NOT_FOUND:
         return "not found";
     case ERR_EXISTS:
-        return "exists already";
+        return "already exists";
     case ERR_CORRUPT:
         return "corrupt";
     case ERR_VERSION:

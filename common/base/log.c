@@ -226,9 +226,9 @@ static bool tell_dropped(void)
 {
     uint64_t untold = atomic_exchange(&log_shared->untold, 0);
 
-    if (untold == 0 || warn_line("%" PRIu64 " lines are missing here: they could not be "
-                                 "written at once",
-                                 untold))
+    if (untold == 0 ||
+        warn_line("%" PRIu64 " log lines were dropped: writing them would have blocked",
+                  untold))
         return true;
     atomic_fetch_add(&log_shared->untold, untold);
     return false;

@@ -11,5 +11,5 @@ void tcp_mss_clamp(int fd)
     const int bytes = TCP_MSS_LIMIT;
 
     if (setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof bytes) != 0)
-        err_errno("limit the packets of", "a connection");
+        err_errno("limit the segment size of", "a connection");
 }

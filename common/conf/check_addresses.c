@@ -71,8 +71,8 @@ enum err conf_check_listen(const struct conf *conf, struct conf_error *error)
     if (at == NULL)
         return ERR_OK;
     conf_error_set(error, conf->path, at->line,
-                   "listen = %s: this machine has no such address, so tallyd can neither "
-                   "start here with this file nor reload it",
+                   "listen = %s: this machine has no such address, so tallyd cannot "
+                   "start or reload with this file",
                    at->text);
     return ERR_NOT_FOUND;
 }

@@ -50,10 +50,9 @@ static enum err refuse_port(struct conf_parse *p, const struct conf_listen *at,
 
     if (other->line != 0)
         snprintf(where, sizeof where, "on line %u", other->line);
-    return conf_refuse(
-        p, at->line, ERR_EXISTS,
-        "listen = %s: [%s] has this port already, %s: expected another one", at->text,
-        section, where);
+    return conf_refuse(p, at->line, ERR_EXISTS,
+                       "listen = %s: [%s] already uses this port %s: choose another",
+                       at->text, section, where);
 }
 
 /* Warns if peer-listen conflicts with `at`. This is not an error, because the node can
@@ -64,11 +63,10 @@ static void warn_if_peer_port_clashes(struct conf_parse *p, const char *section,
     const struct conf *conf = p->conf;
 
     if (conf_clashes_with_peers(conf->peer_listen, at))
-        conf_warn(
-            p, conf_line_of(conf, "node", "peer-listen"),
-            "peer-listen = %s: [%s] has this port already, so no other node reaches "
-            "this one: expected another one",
-            conf->peer_listen, section);
+        conf_warn(p, conf_line_of(conf, "node", "peer-listen"),
+                  "peer-listen = %s: [%s] already uses this port, so peers cannot reach "
+                  "this node: choose another",
+                  conf->peer_listen, section);
 }
 
 /* FastAGI, the web pages and the metrics are served by separate processes, so they cannot

@@ -37,8 +37,8 @@ enum err conf_find_user(const struct conf *conf, struct conf_error *error)
     if (conf->user[0] == '\0' || geteuid() != 0 || getpwnam(conf->user) != NULL)
         return ERR_OK;
     conf_error_set(error, conf->path, conf_line_of(conf, "node", "user"),
-                   "user = %s: there is no such user here, so tallyd cannot start with "
-                   "this file. Create it (adduser --system %s), or name another one",
+                   "user = %s: no such user, so tallyd cannot start with this file. "
+                   "Create it (adduser --system %s), or choose another",
                    conf->user, conf->user);
     return ERR_NOT_FOUND;
 }
@@ -54,8 +54,8 @@ enum err conf_check_user(const struct conf *conf, struct conf_error *error)
         if (files[i][0] == '\0' || !conf_is_closed_to(conf->user, files[i], O_RDONLY))
             continue;
         conf_error_set(error, conf->path, line,
-                       "user = %s: this user may not read %s: change the rights of the "
-                       "file or of the folders above it",
+                       "user = %s: this user cannot read %s: fix the permissions of "
+                       "the file or its parent directories",
                        conf->user, files[i]);
         err = ERR_IO;
     }
@@ -65,8 +65,8 @@ enum err conf_check_user(const struct conf *conf, struct conf_error *error)
         return err;
     conf_error_set(
         error, conf->path, line,
-        "user = %s: this user may not enter the folders above %s: change their "
-        "rights",
+        "user = %s: this user cannot enter the parent directories of %s: fix their "
+        "permissions",
         conf->user, conf->state_dir);
     return ERR_IO;
 }

@@ -35,10 +35,9 @@ static enum err check_all(struct conf_parse *p)
     if (conf->state_dir[0] == '\0' || p->bad_state_dir)
         return conf_refuse(
             p, 0, ERR_MALFORMED,
-            "expected state = FOLDER in [node]: where the counters are kept%s",
-            conf_is_for_tally_agi(conf)
-                ? ". Without it, this file is good for tally-agi alone"
-                : "");
+            "expected state = DIRECTORY in [node]: where the counters are stored%s",
+            conf_is_for_tally_agi(conf) ? ". Without it, only tally-agi can use this file"
+                                        : "");
     for (size_t i = 0; i < sizeof checks / sizeof checks[0] && conf_can_continue(p); i++)
         checks[i](p);
     return conf_can_continue(p) ? ERR_OK : p->err;
@@ -51,7 +50,7 @@ static enum err set_path(struct conf_parse *p)
 
     if (p->path[0] != '/') {
         if (getcwd(path, CONF_TEXT_SIZE - 1) == NULL)
-            return conf_refuse(p, 0, ERR_IO, "cannot tell the working directory: %s",
+            return conf_refuse(p, 0, ERR_IO, "cannot get the working directory: %s",
                                strerror(errno));
         len = strlen(path);
         path[len++] = '/';
@@ -164,9 +163,9 @@ static void warn_of_callers(struct conf *conf)
         return;
     conf_error_set(
         &conf->warning, conf->path, listen->line,
-        "listen = %s: calls of other machines, and calls to that address, are "
-        "refused, because allow has only 127.0.0.1 and ::1. Add the line allow "
-        "= ADDRESS for each Asterisk",
+        "listen = %s: calls from other machines, and calls to this address, are "
+        "refused because allow lists only 127.0.0.1 and ::1. Add allow = ADDRESS "
+        "for each Asterisk",
         listen->text);
 }
 

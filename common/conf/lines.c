@@ -12,11 +12,11 @@ static enum err begin_section(struct conf_parse *p, const char *line)
     const char *close = strchr(line, ']'), *rest;
 
     if (close == NULL)
-        return conf_refuse(p, p->line, ERR_MALFORMED, "a section without its ']'");
+        return conf_refuse(p, p->line, ERR_MALFORMED, "missing ']' in section header");
     rest = lenient_skip_spaces(close + 1);
     if (*rest != '\0' && *rest != ';' && *rest != '#')
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "something stands behind the section's ']'");
+                           "unexpected text after the section's ']'");
     lenient_name(line + 1, (size_t)(close - line - 1), section);
     return conf_begin_section(p, section);
 }
@@ -45,7 +45,7 @@ static enum err read_setting(struct conf_parse *p, const char *line)
     lenient_lower(normalized, name);
     if (p->section == NULL)
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "%s stands before the first [section]", name);
+                           "%s appears before the first [section]", name);
     if (*p->section == '\0') {
         p->bad_node_address |= strcmp(name, "node") == 0;
         return ERR_OK;
@@ -75,14 +75,14 @@ static enum err check_bytes(struct conf_parse *p, const char *line, size_t len)
         if (byte == '\r')
             return conf_refuse(
                 p, p->line, ERR_MALFORMED,
-                "a carriage return inside the line: save the file with the line "
-                "ends of Unix");
+                "carriage return inside the line: save the file with Unix line endings");
         if ((byte < 0x20 && byte != '\t') || byte == 0x7f)
-            return conf_refuse(p, p->line, ERR_MALFORMED, "a control byte, 0x%02x", byte);
+            return conf_refuse(p, p->line, ERR_MALFORMED,
+                               "invalid control character 0x%02x", byte);
     }
     if (len > CONF_LINE_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG,
-                           "a line of %zu bytes: expected at most %d", len,
+                           "line is %zu bytes long: expected at most %d", len,
                            CONF_LINE_MAX);
     return ERR_OK;
 }

@@ -66,14 +66,14 @@ void conf_warn(struct conf_parse *p, unsigned line, const char *format, ...)
 
 enum err conf_refuse_duplicate(struct conf_parse *p, const char *name, unsigned line)
 {
-    return conf_refuse(p, p->line, ERR_EXISTS,
-                       "%s is set a second time: line %u has it already", name, line);
+    return conf_refuse(p, p->line, ERR_EXISTS, "%s is already set on line %u", name,
+                       line);
 }
 
 enum err conf_refuse_duplicate_section(struct conf_parse *p, const char *name,
                                        unsigned line)
 {
-    return conf_refuse(p, p->line, ERR_EXISTS, "a second [%s %s]: line %u has it already",
+    return conf_refuse(p, p->line, ERR_EXISTS, "[%s %s] is already defined on line %u",
                        p->named->name, name, line);
 }
 

@@ -31,13 +31,13 @@ static enum err refuse(const struct password_reader *r, enum err err, const char
 static enum err refuse_errno(const struct password_reader *r, int error)
 {
     if (error == ENOENT)
-        return refuse(r, ERR_NOT_FOUND, "there is no such file",
-                      "write the password of etcd's user into it");
+        return refuse(r, ERR_NOT_FOUND, "no such file",
+                      "create it with the etcd user's password");
     if (error == EACCES)
-        return refuse(r, ERR_IO, "this process may not read it",
-                      "run chown, so that it belongs to the user of [node]; only that "
-                      "user and root can check it");
-    return refuse(r, ERR_IO, strerror(error), "it has to be readable");
+        return refuse(r, ERR_IO, "this process cannot read it",
+                      "chown it to the user set in [node]; only that user and root "
+                      "can check it");
+    return refuse(r, ERR_IO, strerror(error), "it must be readable");
 }
 
 static int open_file(const char *path)
@@ -54,10 +54,10 @@ static enum err check_reader(const struct password_reader *r)
 
     if (!conf_is_closed_to(r->etcd->reader, r->etcd->password_file, O_RDONLY))
         return ERR_OK;
-    snprintf(cause, sizeof cause, "user %s may not read it", r->etcd->reader);
+    snprintf(cause, sizeof cause, "user %s cannot read it", r->etcd->reader);
     return refuse(r, ERR_IO, cause,
-                  "run chown, so that it belongs to that user, and keep it in a folder "
-                  "that the user may enter");
+                  "chown it to that user, and keep it in a directory that the user "
+                  "can access");
 }
 
 static enum err check_file(const struct password_reader *r, int fd)
@@ -67,10 +67,10 @@ static enum err check_file(const struct password_reader *r, int fd)
     if (fstat(fd, &st) != 0)
         return refuse_errno(r, errno);
     if (!S_ISREG(st.st_mode))
-        return refuse(r, ERR_MALFORMED, "this is no file",
-                      "expected one whose first line is the password");
+        return refuse(r, ERR_MALFORMED, "not a regular file",
+                      "expected a file whose first line is the password");
     if ((st.st_mode & (S_IROTH | S_IWOTH)) != 0)
-        return refuse(r, ERR_REFUSED, "everybody on this machine may read or change it",
+        return refuse(r, ERR_REFUSED, "it is world-readable or world-writable",
                       "run chmod o= on it");
     return check_reader(r);
 }
@@ -102,13 +102,13 @@ static enum err read_password(const struct password_reader *r, int fd)
         len--;
     if (len == 0)
         err = refuse(r, ERR_MALFORMED, "its first line is empty",
-                     "write the password of etcd's user there");
+                     "put the etcd user's password there");
     else if (len > CONF_PASSWORD_MAX)
         err = refuse(r, ERR_TOO_LONG, "its first line is too long",
                      "expected a password of at most 255 bytes");
     else if (next < (size_t)got)
         err = refuse(r, ERR_MALFORMED, "it has several lines",
-                     "leave only the password of etcd's user in it");
+                     "it must contain only the etcd user's password");
     else
         memcpy(r->password, text, len);
     r->password[err == ERR_OK ? len : 0] = '\0';

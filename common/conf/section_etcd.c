@@ -14,14 +14,14 @@ static enum err check_endpoint(struct conf_parse *p, const struct conf_endpoint 
 
     if (strncmp(host, "0.0.0.0:", 8) == 0 || strncmp(host, "[::]:", 5) == 0)
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "endpoint = %s: this stands for all addresses of a machine: "
-                           "expected the one at which this node reaches etcd",
+                           "endpoint = %s: this is a wildcard address: expected the "
+                           "address at which this node reaches etcd",
                            word);
     for (const struct conf_endpoint *other = p->conf->etcd.endpoints; other < endpoint;
          other++)
         if (strcmp(other->url, endpoint->url) == 0)
             return conf_refuse(p, p->line, ERR_EXISTS,
-                               "endpoint = %s: line %u has it already", word,
+                               "endpoint = %s: already listed on line %u", word,
                                other->line);
     return ERR_OK;
 }
@@ -65,8 +65,9 @@ static const char *print_no_endpoint(const void *field)
 }
 
 static const struct conf_type type_endpoint = {
-    .expected = "where etcd is reached, such as http://10.0.0.1:2379 or "
-                "https://[2001:db8::1]:2379, at most 127 bytes",
+    .expected =
+        "an etcd URL such as http://10.0.0.1:2379 or https://[2001:db8::1]:2379, at "
+        "most 127 bytes",
     .list = CONF_LIST(struct conf_etcd, endpoints, endpoint_count),
     .may_be_empty = true,
     .print_empty = print_no_endpoint,
@@ -83,8 +84,9 @@ static enum err parse_prefix(struct conf_parse *p, void *field, const char *text
 }
 
 static const struct conf_type type_prefix = {
-    .expected = "at most 64 bytes such as /tally, with a slash first, none last, and no "
-                "blanks",
+    .expected =
+        "at most 64 bytes such as /tally, with a leading slash, no trailing slash "
+        "and no spaces",
     .parse = parse_prefix,
 };
 
@@ -144,7 +146,7 @@ static enum err check_pair(struct conf_parse *p, const char *one, const char *on
     if (has_one == has_other)
         return ERR_OK;
     return conf_refuse(p, conf_line_of(p->conf, "etcd", has_one ? one : other),
-                       ERR_MALFORMED, "%s needs %s, too", has_one ? one : other,
+                       ERR_MALFORMED, "%s requires %s", has_one ? one : other,
                        has_one ? other : one);
 }
 
@@ -161,8 +163,8 @@ static enum err check_tls(struct conf_parse *p)
         if (strncmp(etcd->endpoints[i].url, "http://", 7) == 0)
             return conf_refuse(
                 p, etcd->endpoints[i].line, ERR_MALFORMED,
-                "endpoint = %s is not encrypted, though %s is set on line %u: "
-                "write https://, or leave out %s",
+                "endpoint = %s is not encrypted, but %s is set on line %u: use "
+                "https://, or remove %s",
                 etcd->endpoints[i].url, name, conf_line_of(p->conf, "etcd", name), name);
     return ERR_OK;
 }
@@ -188,8 +190,8 @@ static enum err check_wait(struct conf_parse *p)
     if (answer_line != 0)
         snprintf(line, sizeof line, "line %u", answer_line);
     return conf_refuse(p, wait_line, ERR_RANGE,
-                       "wait = %s in [etcd] has to be shorter than answer-time = %s in "
-                       "[fastagi] (%s)",
+                       "wait = %s in [etcd] must be shorter than answer-time = %s "
+                       "in [fastagi] (%s)",
                        wait, answer, line);
 }
 
@@ -206,9 +208,9 @@ enum err conf_check_etcd(struct conf_parse *p)
                 p, etcd->line, ERR_MALFORMED,
                 "[etcd] has no endpoint: add endpoint = http://HOST:2379 for each "
                 "machine that runs etcd");
-        conf_warn(
-            p, etcd->line,
-            "[etcd] has no endpoint: it has no effect until tallyctl cluster has made a cluster");
+        conf_warn(p, etcd->line,
+                  "[etcd] has no endpoint: it has no effect until tallyctl cluster "
+                  "creates a cluster");
     }
     /* `wait` still matters: the node may join a cluster later. */
     if (!etcd->named)

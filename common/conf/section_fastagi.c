@@ -25,16 +25,16 @@ static enum err parse_listen(struct conf_parse *p, void *field, const char *text
         if (listen->len == other->len &&
             memcmp(&listen->addr, &other->addr, listen->len) == 0)
             return conf_refuse(p, p->line, ERR_EXISTS,
-                               "listen = %s: line %u has it already", text, other->line);
+                               "listen = %s: already listed on line %u", text,
+                               other->line);
     listen->line = p->line;
     conf->listen_count++;
     return ERR_OK;
 }
 
 static const struct conf_type type_listen = {
-    .expected =
-        "an address and a port from 1 to 65535, such as 127.0.0.1:4573 or [::1]:4573, or "
-        "a socket's path, such as /run/tally/agi",
+    .expected = "an address and a port from 1 to 65535, such as 127.0.0.1:4573 or "
+                "[::1]:4573, or a socket path, such as /run/tally/agi",
     .is_address = true,
     .list = CONF_LIST(struct conf, listen, listen_count),
     .parse = parse_listen,
@@ -77,9 +77,8 @@ static void print_allow(const void *field, char out[CONF_TEXT_SIZE])
 }
 
 static const struct conf_type type_allow = {
-    .expected =
-        "a network such as 10.0.0.0/8 or 2001:db8::/32 with no bits beyond its prefix, "
-        "an address, or any",
+    .expected = "a network such as 10.0.0.0/8 or 2001:db8::/32 with no host bits set, an "
+                "address, or any",
     .list = CONF_LIST(struct conf, allow, allow_count),
     .parse = parse_allow,
     .print = print_allow,
@@ -87,8 +86,8 @@ static const struct conf_type type_allow = {
 
 static const struct conf_type type_asterisk = {
     .expected =
-        "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no bits "
-        "beyond its prefix",
+        "an address such as 192.0.2.11, or a network such as 192.0.2.0/24 with no "
+        "host bits set",
     .list = CONF_LIST(struct conf, asterisks, asterisk_count),
     .may_be_empty = true,
     .parse = parse_asterisk,
@@ -239,7 +238,8 @@ static enum err listen_for_remote_clients(struct conf_parse *p, sa_family_t fami
     conf->listen_count = kept;
     if (kept == CONF_LISTEN_MAX)
         return conf_refuse(p, line, ERR_TOO_LONG,
-                           "asterisk needs a listen line more than %d", CONF_LISTEN_MAX);
+                           "asterisk needs another listen address, but the limit is %d",
+                           CONF_LISTEN_MAX);
     conf->listen[conf->listen_count++] = wildcard;
     return ERR_OK;
 }
@@ -277,7 +277,7 @@ static enum err parse_node(struct conf_parse *p, void *field, const char *text)
 }
 
 static const struct conf_type type_node = {
-    .expected = "where a node takes calls, such as 192.0.2.7, node-b.example.net:4573 or "
+    .expected = "a node's FastAGI address, such as 192.0.2.7, node-b.example.net:4573 or "
                 "/run/tally/agi",
     .is_address = true,
     .list = CONF_LIST(struct conf, nodes, node_count),

@@ -88,10 +88,9 @@ enum err conf_check_archive(struct conf_parse *p)
         at += len;
         archive += len;
     } while (len > 0);
-    conf_warn(
-        p, conf_line_of(p->conf, "log", "archive"),
-        "archive = %s: this is the folder of the log itself, which its old files never "
-        "leave: name another one",
-        p->conf->archive_dir);
+    conf_warn(p, conf_line_of(p->conf, "log", "archive"),
+              "archive = %s: this is the log directory itself, so old segments would "
+              "never leave it: choose another",
+              p->conf->archive_dir);
     return ERR_OK;
 }

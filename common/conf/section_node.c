@@ -55,8 +55,7 @@ static void print_country(const void *field, char out[CONF_TEXT_SIZE])
 
 static const struct conf_type type_country = {
     .expected =
-        "the digits with which telephone numbers of the country begin abroad, such "
-        "as 49 for Germany or 1 for the USA and Canada",
+        "a country calling code, such as 49 for Germany or 1 for the USA and Canada",
     .parse = parse_country,
     .print = print_country,
 };
@@ -92,8 +91,8 @@ enum err conf_check_node_name(struct conf_parse *p)
     if (len >= sizeof conf->node_name || !name_valid(host, len))
         return conf_refuse(
             p, 0, ERR_RANGE,
-            "the host's name, '%s', cannot be the node's: write name = NAME into "
-            "[node], 1 to 32 letters, digits and ._-",
+            "host name '%s' is not a valid node name: set name = NAME in [node], 1 "
+            "to 32 letters, digits and ._-",
             host);
     memcpy(conf->node_name, host, len + 1);
     memcpy(conf->own_name, host, len + 1);
@@ -117,8 +116,8 @@ enum err conf_check_copies(struct conf_parse *p)
     if (conf->copies > nodes && !conf_may_have_roster(conf))
         return conf_refuse(
             p, line, ERR_RANGE,
-            "copies = %u: expected at most %u, this node and every [peer NAME] "
-            "that is another and has an address",
+            "copies = %u: expected at most %u, counting this node and every other "
+            "[peer NAME] with an address",
             conf->copies, nodes);
     if (conf->copies_wait_ms < conf->answer_ms)
         return ERR_OK;
@@ -126,7 +125,7 @@ enum err conf_check_copies(struct conf_parse *p)
     value_number_format(conf->answer_ms, value_duration, answer);
     return conf_refuse(
         p, wait_line != 0 ? wait_line : line, ERR_RANGE,
-        "copies-wait = %s: expected less than answer-time, which is %s: callers "
-        "wait no longer",
+        "copies-wait = %s: expected less than answer-time (%s), after which calls "
+        "stop waiting",
         wait, answer);
 }

@@ -115,7 +115,7 @@ static const struct setting {
     [CONF_PAGE_NOTE] = {"note", "", .parse = parse_text},
     [CONF_PAGE_KIND] = {"kind", "", .keywords = "results number goal contest"},
     [CONF_PAGE_GOAL] = {"goal", "", .parse = parse_goal,
-                        .expected = "a whole number above 0, such as 15000"},
+                        .expected = "a positive integer, such as 15000"},
     [CONF_PAGE_REACHED] = {"reached", "", .parse = parse_text},
     [CONF_PAGE_UNIT] = {"unit", "", .parse = parse_text},
     [CONF_PAGE_HIDE] = {"hide", "", .keywords = "votes percent total leader title state",
@@ -159,7 +159,7 @@ static enum err refuse_value(struct conf_parse *p, const struct setting *s,
                              const char *text)
 {
     const char *hint =
-        strstr(text, " #") != NULL ? ". Here a comment begins with ; and not with #" : "";
+        strstr(text, " #") != NULL ? ". Comments here begin with ; instead of #" : "";
     char words[64] = "";
     const char *word, *list = s->keywords;
     size_t len, used = 0;
@@ -215,7 +215,7 @@ static enum err add_counter(struct conf_parse *p, struct conf_page *page,
 
     if (pages->counter_count == CONF_PAGE_COUNTERS_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG,
-                           "more than %d counters on all pages together",
+                           "more than %d counters across all pages",
                            CONF_PAGE_COUNTERS_MAX);
     counter = conf_grow(p, pages->counter, pages->counter_count, sizeof *counter);
     if (counter == NULL)
@@ -227,15 +227,15 @@ static enum err add_counter(struct conf_parse *p, struct conf_page *page,
     if (!pattern_valid(counter->pattern))
         return conf_refuse(
             p, p->line, ERR_MALFORMED,
-            "counter = %.*s: expected a counter's name of at most %d letters, digits "
-            "and ._-, in which %%Y %%m %%d %%H %%M stand for the time, or its "
-            "beginning and a *, and then perhaps a text",
+            "counter = %.*s: expected a counter name of at most %d letters, digits "
+            "and ._- (%%Y %%m %%d %%H %%M expand to the time), or a prefix and *, "
+            "then an optional label",
             (int)len, value, NAME_MAX_BYTES);
     for (size_t i = page->first; i < pages->counter_count; i++)
         if (strcmp(pages->counter[i].pattern, counter->pattern) == 0)
             return conf_refuse(p, p->line, ERR_EXISTS,
-                               "counter = %s: line %u has it already", counter->pattern,
-                               pages->counter[i].line);
+                               "counter = %s: already listed on line %u",
+                               counter->pattern, pages->counter[i].line);
     unquote(value + len, counter->label);
     counter->line = p->line;
     pages->counter_count++;
@@ -252,9 +252,9 @@ static enum err begin_page(struct conf_parse *p, const char *name)
     struct conf_page *page;
 
     if (strcasecmp(name, "api") == 0)
-        return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "[page %s]: /api/ is for programs: expected another name",
-                           name);
+        return conf_refuse(
+            p, p->line, ERR_MALFORMED,
+            "[page %s]: /api/ is reserved for the API: choose another name", name);
     if (other != NULL)
         return conf_refuse_duplicate_section(p, other->name, other->line);
     if (pages->count == CONF_PAGES_MAX)
@@ -369,25 +369,25 @@ static enum err check_page(struct conf_parse *p, const struct conf_page *page)
     if (page->count == 0)
         return conf_refuse(
             p, page->line, ERR_MALFORMED,
-            "[page %s] shows nothing: add counter = COUNTER for each counter that "
-            "it is to show",
+            "[page %s] shows nothing: add counter = COUNTER for each counter to display",
             page->name);
     if (needs_goal && goal[0] == '\0')
         return conf_refuse(p, value[CONF_PAGE_KIND].line, ERR_MALFORMED,
-                           "kind = %s: expected goal = NUMBER, too", kind);
+                           "kind = %s: requires goal = NUMBER", kind);
     if (goal[0] != '\0' && !needs_goal)
         return conf_refuse(
             p, value[CONF_PAGE_GOAL].line, ERR_MALFORMED,
-            "goal = %s: kind = %s on line %u shows none: expected kind = goal or contest",
+            "goal = %s: kind = %s on line %u shows no goal: expected kind = goal or "
+            "contest",
             goal, kind, value[CONF_PAGE_KIND].line);
     if (reached[0] != '\0' && goal[0] == '\0')
         return conf_refuse(p, value[CONF_PAGE_REACHED].line, ERR_MALFORMED,
-                           "reached = %s: expected goal = NUMBER, too", reached);
+                           "reached = %s: requires goal = NUMBER", reached);
     if (conf_page_has_word(page, CONF_PAGE_HIDE, "votes") && strcmp(kind, "results") != 0)
         return conf_refuse(
             p, value[CONF_PAGE_HIDE].line, ERR_MALFORMED,
-            "hide = %s: a page of kind = %s is about the number: votes can be "
-            "hidden with kind = results",
+            "hide = %s: kind = %s always shows the number: only kind = results can "
+            "hide votes",
             value[CONF_PAGE_HIDE].text, kind);
     return ERR_OK;
 }
@@ -403,12 +403,11 @@ enum err conf_check_pages(struct conf_parse *p)
             return p->err;
     }
     if (!conf->web_overview && pages->count == 0)
-        return conf_refuse(
-            p, conf_line_of(conf, "web", "overview"), ERR_MALFORMED,
-            "overview = no: expected a [page NAME], too, which / then leads to");
+        return conf_refuse(p, conf_line_of(conf, "web", "overview"), ERR_MALFORMED,
+                           "overview = no: requires a [page NAME] for / to lead to");
     if (pages->count > 0 && conf->web.listen.len == 0)
         conf_warn(p, pages->page[0].line,
-                  "[page %s] is served nowhere: expected listen = ADDRESS:PORT in [web]",
+                  "[page %s] is served on no address: set listen = ADDRESS:PORT in [web]",
                   pages->page[0].name);
     return ERR_OK;
 }

@@ -17,7 +17,7 @@ static enum err begin_peer(struct conf_parse *p, const char *name)
             return conf_refuse_duplicate_section(p, name, conf->peers[i].line);
     if (conf->peer_count == CONF_MEMBERS_MAX)
         return conf_refuse(p, p->line, ERR_TOO_LONG,
-                           "more than %d peers, those with address = none included",
+                           "more than %d peers, including those with address = none",
                            CONF_MEMBERS_MAX);
     peer = &conf->peers[conf->peer_count++];
     peer->line = p->line;
@@ -37,16 +37,16 @@ static enum err parse_key(struct conf_parse *p, struct conf_peer *peer, const ch
         bytes != CONF_KEY_BYTES)
         return conf_refuse(
             p, p->line, ERR_MALFORMED,
-            "key = %s: expected the 64 hexadecimal digits that tallyd -k tells "
-            "on that node",
+            "key = %s: expected the 64 hexadecimal digits that tallyd -k prints on "
+            "that node",
             text);
     if (crypto_core_ed25519_is_valid_point(peer->key) == 0)
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "key = %s: this is nobody's key: a digit is wrong", text);
+                           "key = %s: not a valid public key: a digit is wrong", text);
     for (const struct conf_peer *other = p->conf->peers; other < peer; other++)
         if (memcmp(other->key, peer->key, sizeof peer->key) == 0)
             return conf_refuse(p, p->line, ERR_EXISTS,
-                               "key = %s: peer %s has it already, on line %u", text,
+                               "key = %s: already used by peer %s on line %u", text,
                                other->name, other->key_line);
     return ERR_OK;
 }
@@ -66,18 +66,17 @@ static enum err parse_address(struct conf_parse *p, struct conf_peer *peer,
         return conf_refuse_address(
             p, err, "address", text,
             "a host and a port from 1 to 65535, such as 192.0.2.7:4574, "
-            "[2001:db8::7]:4574 or node-b.example.net:4574, or none for a node that is "
-            "no more");
+            "[2001:db8::7]:4574 or node-b.example.net:4574, or none for a removed node");
     if (strncmp(text, "0.0.0.0:", 8) == 0 || strncmp(text, "[::]:", 5) == 0)
         return conf_refuse(
             p, p->line, ERR_MALFORMED,
-            "address = %s: this is no address of peer %s's, but of whatever "
-            "machine says it: expected where others reach it",
+            "address = %s: this is a wildcard address: expected the address at "
+            "which other nodes reach peer %s",
             text, peer->name);
     for (const struct conf_peer *other = p->conf->peers; other < peer; other++)
         if (strcmp(other->address, text) == 0)
             return conf_refuse(p, p->line, ERR_EXISTS,
-                               "address = %s: peer %s has it already, on line %u", text,
+                               "address = %s: already used by peer %s on line %u", text,
                                other->name, other->address_line);
     memcpy(peer->address, text, strlen(text) + 1);
     return ERR_OK;
@@ -92,7 +91,7 @@ static enum err parse_line(struct conf_parse *p, const char *name, const char *t
 
     if (!is_key && strcmp(name, "address") != 0)
         return conf_refuse(p, p->line, ERR_MALFORMED,
-                           "[%s] has no setting named '%s': expected address and key",
+                           "[%s] has no setting named '%s': expected address or key",
                            p->section, name);
     if (*line != 0)
         return conf_refuse_duplicate(p, name, *line);
@@ -147,14 +146,14 @@ enum err conf_check_peers(struct conf_parse *p)
                                "[peer %s] has no address = HOST:PORT", peer->name);
         if (peer->key_line == 0 && !p->keyless)
             return conf_refuse(p, peer->line, ERR_MALFORMED,
-                               "[peer %s] has no key: tallyd -k tells it on that node",
+                               "[peer %s] has no key: tallyd -k prints it on that node",
                                peer->name);
     }
     if (conf->peer_count > 0 && conf->peer_listen[0] == '\0')
         return conf_refuse(
             p, conf->peers[0].line, ERR_MALFORMED,
             "[peer %s]: a node with peers needs peer-listen = ADDRESS:PORT in "
-            "[node], where they reach it",
+            "[node], for them to connect to",
             conf->peers[0].name);
     return ERR_OK;
 }

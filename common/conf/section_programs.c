@@ -7,7 +7,7 @@
 #include "common/conf/parse.h"
 
 static const struct conf_type type_socket = {
-    .expected = "a path of at most 107 bytes, as UNIX sockets have it",
+    .expected = "a UNIX socket path of at most 107 bytes",
     .parse = conf_parse_path,
 };
 
@@ -72,7 +72,7 @@ enum err conf_check_programs(struct conf_parse *p)
     if (programs->group[0] == '\0' && len > 0)
         return conf_refuse(
             p, line, ERR_MALFORMED,
-            "socket = %s: expected group = NAME, too: whose programs may count there",
+            "socket = %s: requires group = NAME, the group allowed to use the socket",
             programs->socket);
     if (programs->group[0] == '\0')
         return ERR_OK;
@@ -81,12 +81,12 @@ enum err conf_check_programs(struct conf_parse *p)
     if (programs->socket[0] == '\0')
         return conf_refuse(
             p, conf_line_of(p->conf, "programs", "group"), ERR_RANGE,
-            "expected socket = PATH, too: the state directory's name makes none "
-            "of at most %d bytes",
+            "set socket = PATH: cannot derive a path of at most %d bytes from the "
+            "state directory",
             CONF_SOCKET_MAX);
     if (len > 0 && programs->socket[len - 1] == '/')
         return conf_refuse(p, line, ERR_MALFORMED,
-                           "socket = %s: this is a folder: expected a name behind it",
+                           "socket = %s: this is a directory: append a file name",
                            programs->socket);
     return ERR_OK;
 }

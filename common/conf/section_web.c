@@ -23,8 +23,7 @@ static enum err parse_counters(struct conf_parse *p, void *field, const char *te
 }
 
 static const struct conf_type type_counters = {
-    .expected =
-        "counters' names, or their beginnings with a * behind them, such as song-*",
+    .expected = "counter names, or prefixes followed by *, such as song-*",
     .list = CONF_LIST(struct conf_web, counters, count),
     .may_be_empty = true,
     .parse = parse_counters,
@@ -38,7 +37,7 @@ static enum err parse_hosts(struct conf_parse *p, void *field, const char *text)
 }
 
 static const struct conf_type type_hosts = {
-    .expected = "names without https:// and port, such as votes.example.org",
+    .expected = "host names without https:// or a port, such as votes.example.org",
     .parse = parse_hosts,
 };
 

@@ -145,7 +145,7 @@ static enum err refuse_unknown_setting(struct conf_parse *p, const char *name)
                 near.best = s->name;
         } else if (strcmp(s->name, name) == 0) {
             return conf_refuse(p, p->line, ERR_MALFORMED,
-                               "%s belongs into [%s], not into [%s]", name, s->section,
+                               "%s belongs in [%s], not in [%s]", name, s->section,
                                p->section);
         }
     }

@@ -59,7 +59,7 @@ enum err conf_parse_path_with(struct conf_parse *p, void *field, const char *tex
         exists(field)) {
         conf_warn(
             p, p->line,
-            "%s = %s: used as it stands, because a file or folder of this name exists",
+            "%s = %s: used verbatim, because a file or directory of this name exists",
             name, literal);
         return ERR_OK;
     }

@@ -30,16 +30,15 @@ const char *note_check_name(const char *name, size_t len)
         "UNIQUEID",    "HANGUPCAUSE", "EPOCH",      "SYSTEMNAME", "ENTITYID"};
 
     if (!name_valid(name, len))
-        return "expected a note's name: 1 to 64 letters, digits and ._-";
+        return "expected a note name: 1 to 64 letters, digits and ._-";
     if (is_one_of(options, sizeof options / sizeof *options, name, len))
-        return "this is an option: expected a note's name";
+        return "this is an option: expected a note name";
     if (is_one_of(asterisk_variables,
                   sizeof asterisk_variables / sizeof *asterisk_variables, name, len) ||
         (begins_with(name, len, "AST") && begins_with(name + len - 3, 3, "DIR")))
-        return "Asterisk has a variable of this name, which keeps its value: expected "
-               "another name";
+        return "this is a read-only Asterisk variable: choose another name";
     if (begins_with(name, len, "TALLY_"))
-        return "Tally sets a variable of this name: expected another name";
+        return "this name is reserved for Tally's variables: choose another";
     return NULL;
 }
 
@@ -58,7 +57,6 @@ const char *note_parse_key(const struct voter_text *text, char key[VOTER_KEY_MAX
     if (text->len > VOTER_KEY_MAX || !note_text_valid(text->at, text->len))
         return "expected a key of at most 128 bytes, such as a caller's number";
     if (voter_parse_key(text, key, len) == VOTER_CONSTANT)
-        return "this is the same for everybody: expected a key, such as a caller's "
-               "number";
+        return "this is the same for all callers: expected a key, such as a caller's number";
     return NULL;
 }

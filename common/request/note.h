@@ -11,8 +11,7 @@
 /* Maximum lifetime of a note, in milliseconds: 100 years. */
 #define NOTE_FOR_MAX_MS (UINT64_C(36525) * 24 * 3600 * 1000)
 
-#define NOTE_EXPECTED_TEXT \
-    "expected a text of at most 255 bytes without control characters"
+#define NOTE_EXPECTED_TEXT "expected text of at most 255 bytes without control characters"
 
 /* Returns NULL if `name` is a valid note name, or else a static error message. A dialplan
  * reads a note from the channel variable of the same name, so the names of Asterisk's

@@ -15,33 +15,32 @@
 
 const struct verb_option_spec verb_options[VERB_OPTIONS] = {
     [VERB_OPTION_BY] =
-        {"by", "N", "count N, not 1",
-         "expected a number from 1 to 2147483647; tallyctl add takes counts back", true},
-    [VERB_OPTION_ID] = {"id", "TEXT", "once more with the same TEXT counts once",
-                        "expected a text that no other count of this counter has", false},
-    [VERB_OPTION_TAG] = {"tag", "TEXT", "TEXT goes into the log with the count",
-                         "expected a text of at most 64 bytes without control characters",
+        {"by", "N", "count N instead of 1",
+         "expected a number from 1 to 2147483647; use tallyctl add to subtract", true},
+    [VERB_OPTION_ID] = {"id", "TEXT", "a retry with the same TEXT counts only once",
+                        "expected an id that is unique within this counter", false},
+    [VERB_OPTION_TAG] = {"tag", "TEXT", "store TEXT in the log with the count",
+                         "expected text of at most 64 bytes without control characters",
                          false},
     [VERB_OPTION_WAIT] = {"wait", "DURATION", "how long to wait for a FINAL number",
                           "expected a duration, such as 500ms or 3s", false},
     [VERB_OPTION_LATE] = {"late", "fail",
-                          "what comes after that wait: provisional or fail",
+                          "result if the wait expires: provisional or fail",
                           "expected provisional or fail", false},
-    [VERB_OPTION_ONCE] = {"once", "KEY", "who is counted: once, however often he calls",
-                          "expected who is counted, such as a caller's number", false},
-    [VERB_OPTION_VOTE] = {"vote", "NAME", "with once: in this vote, not once a counter",
+    [VERB_OPTION_ONCE] = {"once", "KEY", "count each KEY, such as a caller, only once",
+                          "expected a caller identity, such as a phone number", false},
+    [VERB_OPTION_VOTE] = {"vote", "NAME", "apply once to this vote, not to each counter",
                           EXPECTED_NAME, false},
-    [VERB_OPTION_MAX] = {"max", "N", "count nothing if the total would pass N",
+    [VERB_OPTION_MAX] = {"max", "N", "count nothing if the total would exceed N",
                          "expected a number from 1 to 4611686018427387904", true},
-    [VERB_OPTION_OF] = {"of", "KEY", "one for each KEY, such as a caller's number",
+    [VERB_OPTION_OF] = {"of", "KEY", "separate for each KEY, such as a caller's number",
                         "expected a key of at most 128 bytes, such as a caller's number",
                         false},
     [VERB_OPTION_FOR] = {"for", "DURATION", "how long it lasts: 30m, 24h or 30d",
                          "expected a duration, such as 30m, 24h or 30d", false},
-    [VERB_OPTION_IF] = {"if", "OLD",
-                        "only if this is stored now; empty: only if nothing is",
+    [VERB_OPTION_IF] = {"if", "OLD", "only if the current value is OLD; empty: if unset",
                         NOTE_EXPECTED_TEXT, false},
-    [VERB_OPTION_DEFAULT] = {"default", "TEXT", "what is read if nothing is stored",
+    [VERB_OPTION_DEFAULT] = {"default", "TEXT", "value to return if nothing is stored",
                              NOTE_EXPECTED_TEXT, false},
 };
 
@@ -49,20 +48,21 @@ static const char *check_counter_name(const char *name, size_t len)
 {
     return name_valid(name, len)
                ? NULL
-               : "expected a counter's name: 1 to 64 letters, digits and ._-";
+               : "expected a counter name: 1 to 64 letters, digits and ._-";
 }
 
 static const char *check_limit_name(const char *name, size_t len)
 {
     if (!name_valid(name, len))
-        return "expected a limit's name: 1 to 64 letters, digits and ._-";
+        return "expected a limit name: 1 to 64 letters, digits and ._-";
     return verb_find_option(name, len) == VERB_OPTION_OF
-               ? "this is an option: expected a limit's name"
+               ? "this is an option: expected a limit name"
                : NULL;
 }
 
-static const char note_denied[] = "what is stored now is not what \"if\" says, or there "
-                                  "are too many notes of that name, as the log says";
+static const char note_denied[] =
+    "the current value does not match \"if\", or there are too many notes of "
+    "that name (see the log)";
 
 const struct verb_spec verb_specs[VERBS] = {
     [VERB_COUNT] = {.number = VERB_COUNT,
@@ -217,7 +217,7 @@ const char *verb_parse_slots(const char *text, size_t len, int64_t *max)
 {
     return parse_digits(text, len, INT32_MAX, max)
                ? NULL
-               : "expected how many calls there may be: a number from 0 to 2147483647";
+               : "expected the maximum number of calls, from 0 to 2147483647";
 }
 
 static bool parse_amount(const char *text, size_t len, int32_t *amount)
@@ -322,8 +322,8 @@ const char *verb_parse_option(enum verb_option option, const char *text, size_t 
 enum { QUOTED_MAX = 80 }; /* max. bytes of user input quoted in an error */
 
 const char verb_error_quota_option[] =
-    "a count with of or for takes by, id and max, and no other option";
-const char verb_error_needs_once[] = "this needs once, which says who is counted once";
+    "a count with of or for accepts only by, id and max";
+const char verb_error_needs_once[] = "requires once, which identifies the caller";
 
 void verb_format_error(enum verb_context context, enum verb_option option,
                        const struct voter_text *text, const char *expected,
@@ -359,8 +359,8 @@ static const char *parse_id(const struct voter_text *text, struct msg_request *r
         return verb_options[VERB_OPTION_ID].expected;
     if (voter_parse(VOTER_ID, request->name, request->name_len, text, &ids) !=
         VOTER_KNOWN)
-        return "this is the same for everybody, and all requests with it would be one: "
-               "expected a text that no other count of this counter has";
+        return "this is the same for all callers, so only one request would count: "
+               "expected an id that is unique within this counter";
     msg_set_request_ids(request, VOTER_ID, &ids);
     request->shared = true;
     return NULL;
@@ -377,11 +377,11 @@ static const char *parse_once(const struct voter_text *text,
         return verb_options[VERB_OPTION_ONCE].expected;
     switch (voter_parse(VOTER_ONCE, vote->at, (uint8_t)vote->len, text, &ids)) {
     case VOTER_ANONYMOUS:
-        return "this names nobody, as a hidden number does: expected who is counted, such "
-               "as a caller's number";
+        return "this is anonymous, like a withheld number: expected a caller identity, "
+               "such as a phone number";
     case VOTER_CONSTANT:
-        return "this is the same for everybody: expected who is counted, such as a "
-               "caller's number";
+        return "this is the same for all callers: expected a caller identity, such as a "
+               "phone number";
     case VOTER_KNOWN:
         break;
     }
@@ -400,7 +400,7 @@ static const char *parse_of(struct verb_args *args, struct msg_request *request)
 
     request->of.bytes = args->key;
     if (expected == NULL && request->of.len == 0)
-        return "this names nobody, as a hidden number does: expected a key, such as a "
+        return "this is anonymous, like a withheld number: expected a key, such as a "
                "caller's number";
     return expected;
 }

@@ -51,7 +51,7 @@ static enum err check_line(struct compiler *c, const struct conf_line *line,
     if (err == ERR_OK && draft->places > 0)
         err = compiler_refuse(
             c, ERR_MALFORMED,
-            "expected %s = VALUE, one word: \"...\" makes one of several", line->name);
+            "expected %s = VALUE, one word: quote a value that has spaces", line->name);
     return err;
 }
 
@@ -79,7 +79,7 @@ static enum err build_count_step(struct compiler *c, const struct conf_script *s
                             : snprintf(text + len, capacity, " %s=${arg.%s}", name, name);
         if (len > CONF_LINE_MAX)
             err = compiler_refuse(c, ERR_TOO_LONG,
-                                  "the lines of this count are too long together");
+                                  "the combined options of this count are too long");
     }
     return err;
 }
@@ -140,7 +140,8 @@ enum err declarative_expand(struct compiler *c, const struct conf_script *source
     if (has_steps)
         return compiler_refuse(
             c, ERR_MALFORMED,
-            "%s = beside steps: write it into the step, as in step = count %s=%s",
+            "%s = cannot be mixed with steps: move it into the step, as in step = "
+            "count %s=%s",
             first_option->name, first_option->name, first_option->value);
     err = build_count_step(c, source, draft, count);
     return err == ERR_OK ? build_steps(c, source, count, steps) : err;

@@ -19,7 +19,7 @@ enum err compiler_refuse(struct compiler *c, enum err err, const char *format, .
 
 enum err compiler_no_memory(struct compiler *c)
 {
-    return compiler_refuse(c, ERR_MEMORY, "no memory left to compile the scripts");
+    return compiler_refuse(c, ERR_MEMORY, "out of memory while compiling the scripts");
 }
 
 void draft_text(struct draft *d, const char *text, size_t len)

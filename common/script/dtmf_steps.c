@@ -17,15 +17,15 @@ static enum err compile_keys(struct compiler *c, struct step_draft *s, unsigned 
 
     if (s->option[0] == NULL)
         return compiler_refuse(c, ERR_MALFORMED,
-                               "into=NAME is missing: it takes the keys pressed");
+                               "into=NAME is missing: it receives the keys pressed");
     err = rule_text(c, s->option[0], "into=", name, sizeof name);
     if (err == ERR_OK && s->option[1] != NULL)
         err = rule_keys(c, s->option[1], "digits=", keys);
     if (err != ERR_OK)
         return err;
     if (variable_taken(name))
-        return compiler_refuse(c, ERR_EXISTS, "into=%s: ${%s} is something else already",
-                               name, name);
+        return compiler_refuse(c, ERR_EXISTS, "into=%s: ${%s} is already in use", name,
+                               name);
     if (name[0] == '\0' ||
         name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] != '\0')
         return compiler_refuse(
@@ -58,8 +58,7 @@ static enum err compile_timeout(struct compiler *c, struct step_draft *s, size_t
     if (s->place[position] != NULL)
         err = rule_duration(c, s->place[position], &s->step->ms);
     if (err == ERR_OK && (s->step->ms == 0 || s->step->ms > SCRIPT_KEY_MS_MAX))
-        err = compiler_refuse(c, ERR_RANGE,
-                              "the time to wait for a key: expected 1ms to 1h");
+        err = compiler_refuse(c, ERR_RANGE, "key timeout: expected 1ms to 1h");
     return err;
 }
 

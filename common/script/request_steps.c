@@ -12,7 +12,7 @@ static enum err compile_counter_name(struct compiler *c, struct step_draft *s)
 
     c->numbered = true;
     if (s->place[0] != NULL)
-        return rule_name(c, "a counter's name", &s->place[0]->draft, &s->step->text);
+        return rule_name(c, "a counter name", &s->place[0]->draft, &s->step->text);
     s->step->text = (struct script_text){&counter, 1};
     return ERR_OK;
 }
@@ -150,7 +150,7 @@ static enum err store_name(struct compiler *c, const struct verb_spec *verb,
     const char *text, *expected;
     uint16_t index;
     size_t len;
-    enum err err = rule_name(c, verb->calls_only ? "a limit's name" : "a note's name",
+    enum err err = rule_name(c, verb->calls_only ? "a limit name" : "a note name",
                              &word->draft, out);
 
     if (err != ERR_OK || !word_fixed(word, &text, &len) || memchr(text, '%', len) != NULL)
@@ -181,7 +181,7 @@ static enum err store_value(struct compiler *c, struct step_draft *s, struct wor
     if (word_fixed(value, &text, &len))
         err = variable_sent(c, "value", &value->draft);
     if (err == ERR_OK && word_fixed(value, &text, &len) && !note_text_valid(text, len))
-        err = compiler_refuse(c, ERR_TOO_LONG, "a note's value: %s", NOTE_EXPECTED_TEXT);
+        err = compiler_refuse(c, ERR_TOO_LONG, "note value: %s", NOTE_EXPECTED_TEXT);
     return err == ERR_OK ? draft_keep(c, &value->draft, &s->step->text) : err;
 }
 

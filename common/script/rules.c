@@ -12,10 +12,10 @@ enum err rule_text(struct compiler *c, const struct word *w, const char *what, c
     size_t len;
 
     if (!word_fixed(w, &text, &len))
-        return compiler_refuse(c, ERR_MALFORMED, "%s must be written out, without ${...}",
+        return compiler_refuse(c, ERR_MALFORMED, "%s must be a literal, without ${...}",
                                what);
     if (len >= size)
-        return compiler_refuse(c, ERR_TOO_LONG, "%s may have at most %zu bytes", what,
+        return compiler_refuse(c, ERR_TOO_LONG, "%s must be at most %zu bytes", what,
                                size - 1);
     memcpy(out, text, len);
     out[len] = '\0';
@@ -40,7 +40,7 @@ enum err rule_number(struct compiler *c, const struct word *w, const char *what,
 enum err rule_duration(struct compiler *c, const struct word *w, unsigned *ms)
 {
     char text[32];
-    enum err err = rule_text(c, w, "the time", text, sizeof text);
+    enum err err = rule_text(c, w, "the duration", text, sizeof text);
 
     if (err != ERR_OK)
         return err;
@@ -51,7 +51,8 @@ enum err rule_duration(struct compiler *c, const struct word *w, unsigned *ms)
     if (err != ERR_OK)
         return compiler_refuse(
             c, ERR_MALFORMED,
-            "\"%s\" is no duration: expected a number and ms, s, m or h, such as 500ms or 3s",
+            "\"%s\" is not a duration: expected a number and ms, s, m or h, such as "
+            "500ms or 3s",
             text);
     return ERR_OK;
 }
@@ -79,7 +80,7 @@ enum err rule_keys(struct compiler *c, const struct word *w, const char *what,
         if (!is_key(first) || !is_key(last) || first > last || last - first > 9)
             return compiler_refuse(
                 c, ERR_MALFORMED,
-                "%s \"%s\": expected keys out of 0123456789*#ABCD, or a range such as 1-9",
+                "%s \"%s\": expected keys from 0123456789*#ABCD, or a range such as 1-9",
                 what, text);
         for (char k = first; k <= last; k++) {
             if (is_key(k) && memchr(out, k, len) == NULL)
@@ -105,7 +106,8 @@ static enum err name_text(struct compiler *c, const char *what,
         } else if (!name_valid(&byte, 1)) {
             return compiler_refuse(
                 c, ERR_MALFORMED,
-                "%s holds letters, digits and ._- only (and %%Y %%m %%d %%H %%M, ${...})",
+                "%s may contain only letters, digits and ._- (and %%Y %%m %%d %%H "
+                "%%M, ${...})",
                 what);
         } else {
             draft_text(out, &byte, 1);
@@ -132,7 +134,7 @@ enum err rule_name(struct compiler *c, const char *what, const struct draft *wor
     if (name.count == 0)
         return compiler_refuse(c, ERR_MALFORMED, "%s cannot be empty", what);
     if (name.len > NAME_MAX_BYTES)
-        return compiler_refuse(c, ERR_TOO_LONG, "%s may have at most %d bytes", what,
+        return compiler_refuse(c, ERR_TOO_LONG, "%s must be at most %d bytes", what,
                                NAME_MAX_BYTES);
     return draft_keep(c, &name, out);
 }

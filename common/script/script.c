@@ -39,8 +39,9 @@ static enum err compile_steps(struct compiler *c, const struct conf_script *sour
         if (out->count > 0 && steps[out->count - 1].verb == SCRIPT_HANGUP)
             return compiler_refuse(c, ERR_MALFORMED, "nothing can follow hangup");
         if (out->count > 0 && steps[out->count - 1].verb == SCRIPT_DIALPLAN)
-            return compiler_refuse(c, ERR_MALFORMED,
-                                   "nothing can follow dialplan: the call is over then");
+            return compiler_refuse(
+                c, ERR_MALFORMED,
+                "nothing can follow dialplan: the call has ended by then");
         draft->step = &steps[out->count++];
         err = step_compile(c, source->lines[i].value, draft);
         if (err != ERR_OK)
@@ -69,8 +70,7 @@ static enum err compile_counter(struct compiler *c, const struct conf_script *so
             return compiler_refuse(c, ERR_EXISTS, "counter is given twice");
     }
     if (strlen(value) > CONF_LINE_MAX)
-        return compiler_refuse(c, ERR_TOO_LONG,
-                               "a counter's name may have at most %d bytes",
+        return compiler_refuse(c, ERR_TOO_LONG, "a counter name must be at most %d bytes",
                                NAME_MAX_BYTES);
     c->in_counter = true;
     err = words_lex(c, value, no_options, &draft->words);
@@ -79,7 +79,7 @@ static enum err compile_counter(struct compiler *c, const struct conf_script *so
         return err;
     if (draft->words.count != 1)
         return compiler_refuse(c, ERR_MALFORMED, "expected counter = NAME, one word");
-    return rule_name(c, "a counter's name", &draft->words.word[0].draft,
+    return rule_name(c, "a counter name", &draft->words.word[0].draft,
                      &c->script->counter);
 }
 
@@ -159,7 +159,7 @@ static enum err compile_all(struct script_table *table, const char *path,
         if (script_find(table, scripts[i].name, strlen(scripts[i].name)) != NULL) {
             if (replaceable)
                 continue; /* tally.conf has its own. */
-            err = compiler_refuse(&c, ERR_EXISTS, "there are two scripts %s",
+            err = compiler_refuse(&c, ERR_EXISTS, "script %s is defined twice",
                                   scripts[i].name);
             break;
         }
@@ -184,7 +184,7 @@ static enum err compile_ready_made(struct script_table *table, struct conf_error
     struct script_ready ready;
 
     if (script_ready(table, &ready) != ERR_OK) {
-        conf_error_set(error, path, 0, "no memory left to compile the scripts");
+        conf_error_set(error, path, 0, "out of memory while compiling the scripts");
         return ERR_MEMORY;
     }
     return compile_all(table, path, ready.script, ready.count, true, error);
@@ -218,7 +218,7 @@ enum err script_compile(const struct conf *conf, struct script_table **table,
     if (t != NULL && t->script != NULL)
         err = compile_all(t, conf->path, conf->scripts, conf->script_count, false, error);
     else
-        conf_error_set(error, conf->path, 0, "no memory left to compile the scripts");
+        conf_error_set(error, conf->path, 0, "out of memory while compiling the scripts");
     if (err == ERR_OK)
         err = compile_ready_made(t, error);
     if (err == ERR_OK &&

@@ -1,5 +1,5 @@
 /* common/script/script.h: call scripts, compiled once from tally.conf into tables of steps. No
- * I/O. deploy/SCRIPTS.md tells the language to those who write scripts. What binds here:
+ * I/O. deploy/docs/dialplan.md describes the language for users. Its rules:
  *
  * A [script NAME] has lines "step = VERB WORD...", "on-error = VERB WORD...", and at most
  * one "counter = WORD". Words are parted by blanks; `"` groups, `\` takes the next byte

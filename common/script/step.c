@@ -41,7 +41,8 @@ static enum err compile_dialplan(struct compiler *c, struct step_draft *s)
                ? ERR_OK
                : compiler_refuse(
                      c, ERR_MALFORMED,
-                     "dialplan keeps the places of a limit step before it; without one, the dialplan goes on when the script ends");
+                     "dialplan holds the slots of an earlier limit step; without "
+                     "one, the dialplan continues when the script ends");
 }
 
 static enum err compile_wait(struct compiler *c, struct step_draft *s)
@@ -85,7 +86,7 @@ static enum err compile_said(struct compiler *c, struct step_draft *s,
         return ERR_OK;
     }
     if (word_fixed(s->place[0], &text, &len) && !sayable(text, len))
-        return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\" cannot be said: expected %s",
+        return compiler_refuse(c, ERR_MALFORMED, "\"%.*s\" cannot be spoken: expected %s",
                                (int)len, text, expected);
     return draft_keep(c, &s->place[0]->draft, &s->step->text);
 }
@@ -116,8 +117,7 @@ static enum err compile_say_number(struct compiler *c, struct step_draft *s)
 
 static enum err compile_say_digits(struct compiler *c, struct step_draft *s)
 {
-    return compile_said(c, s, "digits, also * and # behind the first",
-                        agi_digits_sayable);
+    return compile_said(c, s, "a digit followed by digits, * or #", agi_digits_sayable);
 }
 
 static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
@@ -130,7 +130,7 @@ static enum err compile_set_variable(struct compiler *c, struct step_draft *s)
     if (name[0] == '\0' || name[strcspn(name, " \t\"\\")] != '\0')
         return compiler_refuse(
             c, ERR_MALFORMED,
-            "a channel variable's name is not empty and has no blanks, quotes or \\");
+            "a channel variable name cannot be empty or contain spaces, quotes or \\");
     draft_puts(&s->line, "SET VARIABLE");
     agi_line_add_word(&s->line, s->place[0]);
     agi_line_add_word(&s->line, s->place[1]);
@@ -162,7 +162,8 @@ static enum err compile_exec(struct compiler *c, struct step_draft *s)
     if (err != ERR_OK)
         return err;
     if (!name_valid(name, strlen(name)))
-        return compiler_refuse(c, ERR_MALFORMED, "\"%s\" is no application's name", name);
+        return compiler_refuse(c, ERR_MALFORMED, "\"%s\" is not a valid application name",
+                               name);
     s->step->ms = UINT_MAX; /* A call that Dial connects lasts as long as people talk. */
     s->step->dials = strcasecmp(name, "Dial") == 0;
     draft_puts(&s->line, "EXEC");
@@ -311,9 +312,9 @@ static enum err unknown_verb(struct compiler *c, const char *name, size_t len)
                                near.best);
     return compiler_refuse(
         c, ERR_MALFORMED,
-        "there is no step \"%s\": expected answer, wait, count, get, recall, remember, forget, "
-        "stream-file, say-number, say-digits, set-variable, get-data, wait-for-digit, verbose, "
-        "exec or hangup",
+        "there is no step \"%s\": expected answer, wait, count, get, recall, "
+        "remember, forget, limit, free, dialplan, stream-file, say-number, "
+        "say-digits, set-variable, get-data, wait-for-digit, verbose, exec or hangup",
         word);
 }
 
@@ -350,7 +351,7 @@ static enum err refuse_words(struct compiler *c, const struct step_row *row,
     return compiler_refuse(
         c, ERR_MALFORMED, "too %s words: expected %s%s",
         s->places < row->least ? "few" : "many", row->asks != 0 ? usage : row->usage,
-        has_comment(s) ? "; a comment behind a step begins with ;" : "");
+        has_comment(s) ? "; a comment after a step begins with ;" : "");
 }
 
 /* Sort the words behind the verb by place and option. */
@@ -383,10 +384,10 @@ enum err step_compile(struct compiler *c, const char *text, struct step_draft *s
     enum err err;
 
     if (strlen(text) > CONF_LINE_MAX)
-        return compiler_refuse(c, ERR_TOO_LONG, "a step may have at most %d bytes",
+        return compiler_refuse(c, ERR_TOO_LONG, "a step must be at most %d bytes",
                                CONF_LINE_MAX);
     if (strchr(text, '\n') != NULL)
-        return compiler_refuse(c, ERR_MALFORMED, "a step is one line");
+        return compiler_refuse(c, ERR_MALFORMED, "a step must be one line");
     if (row == NULL)
         return unknown_verb(c, text, len);
     list_options(row, options);

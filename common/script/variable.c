@@ -106,17 +106,18 @@ static enum err unknown_variable(struct compiler *c, const char *name)
         if (c->slot[i].kind == SCRIPT_SLOT_INTO)
             nearest_try(&near, c->slot[i].name);
     if (strncmp(name, "note.", 5) == 0)
-        return compiler_refuse(
-            c, ERR_MALFORMED, "${%s} is not known: no step before names this note", name);
+        return compiler_refuse(c, ERR_MALFORMED,
+                               "${%s} is not known: no earlier step names this note",
+                               name);
     if (near.best != NULL)
         return compiler_refuse(c, ERR_MALFORMED,
                                "there is no variable ${%s}; did you mean ${%s}?", name,
                                near.best);
     return compiler_refuse(
         c, ERR_MALFORMED,
-        "there is no variable ${%s}: expected counter, number, total, status, error, node, "
-        "counted-before, arg1 to arg127, arg.NAME, a name from the AGI environment such as "
-        "uniqueid, or a name that an earlier step has as into=",
+        "there is no variable ${%s}: expected counter, number, total, status, "
+        "error, node, counted-before, arg1 to arg127, arg.NAME, a name from the AGI "
+        "environment such as uniqueid, or the into= name of an earlier step",
         name);
 }
 
@@ -130,7 +131,7 @@ enum err variable_find(struct compiler *c, const char *name, struct script_piece
             continue;
         if (c->in_counter && !variables[i].in_counter)
             return compiler_refuse(c, ERR_MALFORMED,
-                                   "${%s} is not known yet where the counter is named",
+                                   "${%s} is not yet known when the counter is named",
                                    name);
         if (variables[i].numbered && !c->numbered)
             return compiler_refuse(c, ERR_MALFORMED,

@@ -48,8 +48,7 @@ static enum err lex_word(struct compiler *c, const char **at, struct draft *d)
         } else if (**at == '$' && (*at)[1] == '{') {
             err = lex_variable(c, at, d);
         } else if (**at == '\\' && (*at)[1] == '\0') {
-            return compiler_refuse(c, ERR_MALFORMED,
-                                   "a lone \\ at the end: write \\\\ for a \\");
+            return compiler_refuse(c, ERR_MALFORMED, "trailing \\: write \\\\ for a \\");
         } else {
             *at += **at == '\\';
             draft_text(d, (*at)++, 1);
@@ -58,8 +57,7 @@ static enum err lex_word(struct compiler *c, const char **at, struct draft *d)
             return err;
     }
     if (quoted)
-        return compiler_refuse(c, ERR_MALFORMED,
-                               "a \" without its end; write \\\" for a \"");
+        return compiler_refuse(c, ERR_MALFORMED, "unterminated \"; write \\\" for a \"");
     return ERR_OK;
 }
 
@@ -88,8 +86,8 @@ enum err words_lex(struct compiler *c, const char *at, const char *const *option
             return ERR_OK;
         if (words->count == WORDS_MAX)
             return compiler_refuse(c, ERR_MALFORMED,
-                                   "too many words; \"...\" makes one of several, and a "
-                                   "comment begins with ;");
+                                   "too many words; quote text that has spaces, and "
+                                   "begin a comment with ;");
         w->option = lex_option(&at, options);
         err = lex_word(c, &at, &w->draft);
         if (err != ERR_OK)

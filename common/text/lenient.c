@@ -4,7 +4,7 @@
 #include <string.h>
 
 const char lenient_not_utf8[] =
-    "this line is not UTF-8, but perhaps Latin-1: save the file as UTF-8";
+    "this line is not UTF-8 (perhaps Latin-1): save the file as UTF-8";
 
 /* ---- Characters ---- */
 
@@ -388,15 +388,15 @@ const char *lenient_check_path(const char *path)
     if (!lenient_is_utf8(path))
         return lenient_not_utf8;
     if (path[0] == '~')
-        return "~ stands for no folder here: write the path in full";
+        return "~ is not expanded here: write the full path";
     if (has_variable(path))
-        return "variables are not replaced here: write the path in full";
+        return "variables are not expanded here: write the full path";
     if (strstr(path, "://") != NULL)
         return "this is a URL: expected a path such as /var/lib/tally";
     if (strstr(path, " //") != NULL)
         return "a comment begins with # or ;";
     if (quote_at(path, &len) != QUOTE_NONE)
-        return "a quote without its partner at the end";
+        return "missing closing quote";
     if (path[0] != '\0' && strchr("!#$%&()*:;<=>?@[\\]^{|}", path[0]) != NULL)
         return "expected a path such as /var/lib/tally";
     return NULL;
