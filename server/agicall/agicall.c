@@ -39,11 +39,10 @@ static void raise_descriptors(unsigned calls)
     limit.rlim_cur = limit.rlim_max;
     if (setrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_max != RLIM_INFINITY &&
         calls + OTHER_DESCRIPTORS > limit.rlim_max)
-        fprintf(
-            stderr,
-            "agicall: %u calls at once need more descriptors than the %llu allowed here "
-            "(ulimit -Hn)\n",
-            calls, (unsigned long long)limit.rlim_max);
+        fprintf(stderr,
+                "agicall: %u concurrent calls need more file descriptors than the limit "
+                "of %llu (ulimit -Hn)\n",
+                calls, (unsigned long long)limit.rlim_max);
 }
 
 static void resolve(const struct fake_url *url, struct caller_plan *plan)
@@ -56,7 +55,8 @@ static void resolve(const struct fake_url *url, struct caller_plan *plan)
     snprintf(port, sizeof port, "%u", url->port);
     error = getaddrinfo(url->host, port, &hints, &found);
     if (error != 0) {
-        fprintf(stderr, "agicall: cannot find %s: %s\n", url->host, gai_strerror(error));
+        fprintf(stderr, "agicall: cannot resolve %s: %s\n", url->host,
+                gai_strerror(error));
         exit(EXIT_NO_CONNECTION);
     }
     for (struct addrinfo *a = found; a != NULL; a = a->ai_next) {

@@ -450,9 +450,10 @@ static void on_silence(struct caller *c)
         c->silence_due = uv_now(c->owner->loop) + c->owner->plan->timeout_ms;
     else
         caller_end(c, CALLER_SILENT,
-                   result.ahead ? "a command sent before the last one was answered "
-                                  "waits in Asterisk until more comes"
-                                : NULL);
+                   result.ahead
+                       ? "a command was sent before the previous one was answered; "
+                         "Asterisk holds it until more input arrives"
+                       : NULL);
 }
 
 static void on_talking_timer(struct caller *c, uint64_t now)

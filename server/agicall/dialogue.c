@@ -80,7 +80,7 @@ static void show_environment(const struct dialogue *d, const char *text, size_t 
     }
     if (hidden > 0) {
         colour(d, DIM);
-        printf("  (and %u lines more of the environment: -v shows them)\n", hidden);
+        printf("  (and %u more environment lines: -v shows them)\n", hidden);
         colour(d, NORMAL);
     }
 }

@@ -28,45 +28,45 @@ static const char help[] =
     "\n"
     "  agicall agi://127.0.0.1/hits\n"
     "  agicall agi://[::1]:4573/count tickets by=1\n"
-    "  agicall agi://127.0.0.1/count,tickets,id=call-1   as it stands in AGI()\n"
+    "  agicall agi://127.0.0.1/count,tickets,id=call-1   as written in AGI()\n"
     "  agicall --hangup-at 2 agi://127.0.0.1/hits\n"
     "  agicall --load --concurrency 64 --duration 10s agi://127.0.0.1/hits\n"
     "\n"
     "The call (D is a duration: 500ms, 3s, 10m, 2h)\n"
     "  --callerid NUM, --calleridname NAME, --uniqueid ID, --channel NAME,\n"
     "  --extension EXT, --language L\n"
-    "                         what the environment says\n"
-    "  --env NAME=VALUE       any line of it, NAME without its agi_\n"
-    "  --var NAME=VALUE       a channel variable that the dialplan had set\n"
-    "  --keys DIGITS          keys the caller presses, as commands take them\n"
+    "                         values in the AGI environment\n"
+    "  --env NAME=VALUE       any environment line; NAME without agi_\n"
+    "  --var NAME=VALUE       a channel variable already set by the dialplan\n"
+    "  --keys DIGITS          keys the caller presses, as commands read them\n"
     "  --missing FILE         a sound that does not exist; may be repeated\n"
     "  --exec-fail            EXEC finds no application\n"
     "  --hangup-at N          the caller hangs up while the N-th command runs\n"
-    "  --hangup-after D       the caller hangs up so long after the connect\n"
+    "  --hangup-after D       the caller hangs up D after connecting\n"
     "  --no-sighup            no HANGUP line, as with AGISIGHUP=no\n"
-    "  --dead                 a channel that is hung up already, as in extension h\n"
-    "  --think D              how long each sound takes, and a call with a place (0)\n"
+    "  --dead                 a channel that has already hung up, as in extension h\n"
+    "  --think D              duration of each sound, and of holding a slot (0)\n"
     "  --answer-time D        how long ANSWER takes (0)\n"
-    "  --timeout D            give up when the server says nothing for so long (60s)\n"
-    "  --retry-connect D      try again for so long when there is no connection (0)\n"
-    "  --expect number|close  a call went well when a number was said, or when the\n"
-    "                         server just closed in order (number with --load)\n"
-    "  --numbers FILE         append each call's number, before the server hears back\n"
+    "  --timeout D            give up if the server is silent for D (60s)\n"
+    "  --retry-connect D      retry a failed connection for up to D (0)\n"
+    "  --expect number|close  a call succeeds if a number was said, or if the\n"
+    "                         server closed cleanly (number with --load)\n"
+    "  --numbers FILE         append each call's number, before replying to the server\n"
     "  --json                 one JSON object instead of text\n"
     "  --color WHEN           auto, always or never\n"
     "  -v, --verbose          show the whole environment\n"
     "\n"
-    "Many calls: --load\n"
-    "  --calls N              how many; and, or,\n"
-    "  --duration D           for how long (10s)\n"
-    "  --concurrency C        closed loop: so many at a time (64)\n"
-    "  --rate R               open loop: so many a second\n"
-    "  --max-open M           with --rate: at most so many at a time\n"
-    "  --hangup-percent P     so many callers leave within the first commands\n"
-    "  --seed S               of who leaves, and when (0)\n"
+    "Load test: --load\n"
+    "  --calls N              stop after N calls\n"
+    "  --duration D           stop after D (10s without --calls)\n"
+    "  --concurrency C        closed loop: C concurrent calls (64)\n"
+    "  --rate R               open loop: R calls per second\n"
+    "  --max-open M           with --rate: at most M concurrent calls\n"
+    "  --hangup-percent P     P percent of callers hang up in the first commands\n"
+    "  --seed S               random seed for those hangups (0)\n"
     "\n"
-    "Exit code: 0 all went well; 1 a call failed or its script reported an error;\n"
-    "2 usage; 3 cannot connect; 4 the server broke the protocol, broke off, timed out\n";
+    "Exit code: 0 success; 1 a call failed or its script reported an error;\n"
+    "2 usage; 3 cannot connect; 4 protocol violation, disconnect or timeout\n";
 
 enum option_number {
     OPT_CALLERID = 256,
@@ -176,7 +176,7 @@ static uint64_t number_of(int option, uint64_t least, uint64_t most)
     value = strtoull(optarg, &end, 10);
     if (optarg[0] < '0' || optarg[0] > '9' || *end != '\0' || errno != 0 ||
         value < least || value > most)
-        refuse("--%s takes a number of %llu to %llu, not '%s'", option_name(option),
+        refuse("--%s takes a number from %llu to %llu, not '%s'", option_name(option),
                (unsigned long long)least, (unsigned long long)most, optarg);
     return value;
 }
@@ -188,7 +188,7 @@ static double rate_of(int option)
 
     if (optarg[0] < '0' || optarg[0] > '9' || *end != '\0' || !(value > 0) ||
         value > RATE_MAX)
-        refuse("--%s takes calls a second, above 0 and up to %d, not '%s'",
+        refuse("--%s takes calls per second, above 0 and up to %d, not '%s'",
                option_name(option), RATE_MAX, optarg);
     return value;
 }
@@ -213,7 +213,7 @@ static unsigned duration_of(int option)
 static const char *line_of(int option)
 {
     if (strpbrk(optarg, "\r\n") != NULL)
-        refuse("--%s takes no line break", option_name(option));
+        refuse("--%s must not contain a line break", option_name(option));
     return optarg;
 }
 
@@ -228,15 +228,15 @@ static void append(int option, const char **list, size_t *count, size_t most,
                    const char *value)
 {
     if (*count == most)
-        refuse("--%s may be given %zu times", option_name(option), most);
+        refuse("--%s may be given at most %zu times", option_name(option), most);
     list[(*count)++] = value;
 }
 
 static const char *keys_of(int option)
 {
     if (optarg[strspn(optarg, "0123456789*#ABCD")] != '\0')
-        refuse("--%s takes keys of a telephone, 0 to 9, * # A B C D, not '%s'",
-               option_name(option), optarg);
+        refuse("--%s takes DTMF keys, 0 to 9, * # A B C D, not '%s'", option_name(option),
+               optarg);
     return optarg;
 }
 
@@ -373,11 +373,12 @@ static void finish_load(const char *load_option, struct options *o)
     struct load_plan *load = &o->load_plan;
 
     if (load_option != NULL && !o->load)
-        refuse("--%s goes with --load", load_option);
+        refuse("--%s requires --load", load_option);
     if (load->rate > 0 && load->concurrency > 0)
-        refuse("--rate (open loop) and --concurrency (closed loop) exclude each other");
+        refuse(
+            "--rate (open loop) and --concurrency (closed loop) are mutually exclusive");
     if (load->rate == 0 && load->max_open > 0)
-        refuse("--max-open goes with --rate");
+        refuse("--max-open requires --rate");
     if (load->concurrency == 0)
         load->concurrency = DEFAULT_CONCURRENCY;
     if (load->max_open == 0)
@@ -396,7 +397,7 @@ static void finish_arguments(int count, char **words, struct options *o)
     size_t found = 1;
 
     if (count == 0)
-        refuse("which server? A URL is missing, such as agi://127.0.0.1/hits");
+        refuse("missing server URL, such as agi://127.0.0.1/hits");
     all[0] = words[0];
     if (strchr(words[0], ',') != NULL)
         found = fake_arguments_split(words[0], all, 1 + FAKE_ENV_ARGS_MAX);

@@ -12,19 +12,19 @@ static const struct {
     const char *key, *text;
     int exit_code;
 } verdicts[VERDICTS] = {
-    [VERDICT_OK] = {"ok", "went well", EXIT_OK},
+    [VERDICT_OK] = {"ok", "succeeded", EXIT_OK},
     [VERDICT_HUNG_UP] = {"hung_up", "hung up by the caller", EXIT_OK},
     [VERDICT_NO_CONNECTION] = {"no_connection", "cannot connect", EXIT_NO_CONNECTION},
-    [VERDICT_NO_MEANS] = {"no_means", "no descriptor, port or memory left here",
+    [VERDICT_NO_MEANS] = {"no_means", "out of local descriptors, ports or memory",
                           EXIT_NO_CONNECTION},
     [VERDICT_EMPTY] = {"empty", "the server closed before it sent a command",
                        EXIT_BROKEN},
-    [VERDICT_CUT] = {"cut", "the server broke off in the middle", EXIT_BROKEN},
-    [VERDICT_SILENT] = {"timeout", "the server said nothing for too long", EXIT_BROKEN},
-    [VERDICT_BREACH] = {"protocol", "the server broke the protocol", EXIT_BROKEN},
-    [VERDICT_COMMAND] = {"command", "Asterisk refuses a command of the server",
+    [VERDICT_CUT] = {"cut", "the server disconnected mid-call", EXIT_BROKEN},
+    [VERDICT_SILENT] = {"timeout", "timed out waiting for the server", EXIT_BROKEN},
+    [VERDICT_BREACH] = {"protocol", "the server violated the protocol", EXIT_BROKEN},
+    [VERDICT_COMMAND] = {"command", "Asterisk rejected a command from the server",
                          EXIT_CALL_FAILED},
-    [VERDICT_STATUS] = {"status", "the script reports an error in TALLY_STATUS",
+    [VERDICT_STATUS] = {"status", "the script reported an error in TALLY_STATUS",
                         EXIT_CALL_FAILED},
     [VERDICT_FAILURE] = {"failure", "AGISTATUS is FAILURE", EXIT_CALL_FAILED},
     [VERDICT_NO_NUMBER] = {"no_number", "no number was said", EXIT_CALL_FAILED},
@@ -114,7 +114,7 @@ void stats_number(struct stats *stats, const char *number)
     stats->numbers++;
     if (stats->numbers_fd < 0 || write(stats->numbers_fd, line, (size_t)len) == len)
         return;
-    err_errno("write", "the file of numbers");
+    err_errno("write", "the --numbers file");
     exit(EXIT_CALL_FAILED);
 }
 
@@ -165,8 +165,8 @@ static void print_latency(FILE *out, const char *name, const struct histogram *h
 void stats_print(const struct stats *stats, FILE *out)
 {
     fprintf(out,
-            "%" PRIu64 " calls in %.2f s, %.0f a second: %" PRIu64 " went well, %" PRIu64
-            " hung up, %" PRIu64 " failed, %" PRIu64 " numbers\n",
+            "%" PRIu64 " calls in %.2f s, %.0f per second: %" PRIu64
+            " succeeded, %" PRIu64 " hung up, %" PRIu64 " failed, %" PRIu64 " numbers\n",
             stats->calls, stats_seconds(stats), stats_rate(stats),
             stats->verdicts[VERDICT_OK], stats->verdicts[VERDICT_HUNG_UP],
             stats_failed(stats), stats->numbers);

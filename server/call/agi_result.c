@@ -27,7 +27,7 @@ static void record_key_error(struct call *call, const struct script_step *step,
     if (keys->len == 0)
         call_error_set(call, "the caller pressed no key");
     else if (step->digits[0] != '\0')
-        call_error_set(call, "the caller pressed another key than %s", step->digits);
+        call_error_set(call, "the caller pressed a key other than %s", step->digits);
     else
         call_error_set(call, "the caller pressed too many keys");
 }
@@ -113,10 +113,10 @@ void agi_result_record_error(struct call *call, const struct script_step *step,
         return;
     line.len--; /* drop the newline */
     if (rejected)
-        call_error_set(call, "Asterisk answers %u to: %.*s", r->code,
+        call_error_set(call, "Asterisk returned %u for: %.*s", r->code,
                        CALL_ERROR_QUOTE(&line));
     else if (!is_playback)
-        call_error_set(call, "Asterisk answers %d to: %.*s", (int)r->result,
+        call_error_set(call, "Asterisk returned %d for: %.*s", (int)r->result,
                        CALL_ERROR_QUOTE(&line));
     else
         call_error_set(call, "Asterisk has no such sound: %.*s", CALL_ERROR_QUOTE(&line));

@@ -55,7 +55,7 @@ static void close_out_of_memory(struct call *call, struct call_todo *todo)
 {
     close_call(call, CALL_END_ERROR, todo);
     todo->script = "";
-    todo->why = "closed: there is no memory left for this call";
+    todo->why = "closed: out of memory";
 }
 
 /* ---- starting a step ---- */
@@ -176,7 +176,7 @@ static enum begin_result begin_command(struct call *call, const struct script_st
     enum err err = call_command_build(call, step, unix_s, &line);
 
     if (err == ERR_TOO_LONG) {
-        call_error_set(call, "Asterisk takes at most %d bytes, but this is longer: %.*s",
+        call_error_set(call, "command exceeds Asterisk's limit of %d bytes: %.*s",
                        call->command_max, CALL_ERROR_QUOTE(&line));
         call->error_to_console = call->error_to_log = true;
     }
@@ -276,7 +276,7 @@ static void advance(struct call *call, int64_t unix_s, struct call_todo *todo)
 {
     if (call->env_injected && !call->refused) {
         call_error_set(call,
-                       "its AGI environment ended early: a newline in one of its values");
+                       "the AGI environment ended early: a value contains a newline");
         if (select_script_refused(call) != ERR_OK) {
             close_out_of_memory(call, todo);
             return;
@@ -431,7 +431,7 @@ static void record_status_error(struct call *call, enum status status)
     switch (status) {
     /* Every other cause of ERROR was ruled out before the request was sent. */
     case STATUS_ERROR:
-        call_error_set(call, "the same id= was counted before, with another by=");
+        call_error_set(call, "this id= was already counted with a different by=");
         call->error_to_console = call->error_to_log = true;
         break;
     case STATUS_UNAVAILABLE:
@@ -443,7 +443,7 @@ static void record_status_error(struct call *call, enum status status)
         break;
     case STATUS_DENIED:
         call_error_set(
-            call, "this node has as many counters as it may, or the total is too large");
+            call, "this node has reached its counter limit, or the total is too large");
         break;
     case STATUS_FINAL:
     case STATUS_PROVISIONAL:
@@ -472,7 +472,7 @@ static const char *count_error_detail(const struct call *call,
         return "the vote is closed";
     if (response->status == STATUS_DENIED && call->out.request.max > 0 &&
         response->total > call->out.request.max - call->out.request.amount)
-        return "the total would pass max";
+        return "the total would exceed max";
     if (id_is_zero(&response->id))
         return NULL;
     if (response->status == STATUS_UNKNOWN && wants_final(call))
@@ -482,8 +482,8 @@ static const char *count_error_detail(const struct call *call,
                    : "etcd did not answer in time, so this count has no FINAL number";
     if (response->status == STATUS_UNAVAILABLE && call->out.request.votes &&
         call->limits->has_peers)
-        return "this node cannot count votes now: it has not met all nodes of its cluster "
-               "yet, one of them runs an old version, its disk is full, or it is not ready";
+        return "this node cannot count votes now: it has not yet synced with all its "
+               "peers, one of them runs an old version, its disk is full, or it is not ready";
     return NULL;
 }
 

@@ -17,7 +17,7 @@ static enum err fail_unsayable(struct call *call, const char *text, size_t len,
     const struct agi_text quoted = {text, len};
 
     if (call_error_is_needed(call))
-        call_error_set(call, "'%.*s' cannot be said: expected %s",
+        call_error_set(call, "'%.*s' cannot be spoken: expected %s",
                        CALL_ERROR_QUOTE(&quoted), expected);
     return ERR_MALFORMED;
 }
@@ -44,7 +44,7 @@ static enum err build_say(struct call *call, const struct script_step *step,
         return agi_command_end(c);
     }
     if (!agi_digits_sayable(text, len))
-        return fail_unsayable(call, text, len, "digits, also * and # behind the first");
+        return fail_unsayable(call, text, len, "a digit followed by digits, * or #");
     agi_puts(c, "SAY DIGITS ");
     agi_put(c, text, len);
     agi_puts(c, " \"\"");

@@ -25,15 +25,16 @@ bool count_step_expand_name(struct call *call, const char *what,
         return true;
     }
     if (has_empty && quoted.len == 0)
-        call_error_set(call, "no %s is named", what);
+        call_error_set(call, "missing %s name", what);
     else if (!fits)
-        call_error_set(call, "the %s's name '%.*s...' has more than %d bytes", what,
+        call_error_set(call, "%s name '%.*s...' is longer than %d bytes", what,
                        CALL_ERROR_QUOTE(&quoted), NAME_MAX_BYTES);
     else if (has_empty)
-        call_error_set(call, "the %s's name is '%.*s': a variable in it is empty", what,
+        call_error_set(call, "%s name '%.*s' contains an empty variable", what,
                        CALL_ERROR_QUOTE(&quoted));
     else
-        call_error_set(call, "'%.*s' is no %s's name: expected letters, digits and ._-",
+        call_error_set(call,
+                       "'%.*s' is not a valid %s name: expected letters, digits and ._-",
                        CALL_ERROR_QUOTE(&quoted), what);
     return false;
 }
@@ -85,7 +86,7 @@ static bool expand_of(struct call *call, const struct script_text *of, int64_t u
                                .from = interpolate_is_from_caller(call, of)
                                            ? VOTER_FROM_CALLER
                                            : VOTER_FROM_USER};
-    const char *expected = "there is no memory left for it";
+    const char *expected = "out of memory";
     bool has_empty = false;
 
     if (!interpolate_is_given(call, of))

@@ -133,7 +133,7 @@ enum dialplan_next dialplan_next(struct call *call, struct agi_text *line)
 
 static enum stage abandon_leases(struct call *call, enum stage next, const char *reason)
 {
-    call_error_set(call, "the call goes on without its places: %s", reason);
+    call_error_set(call, "the call continues without its slots: %s", reason);
     call->error_to_log = true;
     return next;
 }
@@ -176,7 +176,8 @@ static enum stage on_location(struct call *call, const struct agi_response *r)
     agi_split(&r->value, field, FIELDS);
     if (!agi_number(field[PRIORITY].at, field[PRIORITY].len, &limit->priority) ||
         limit->priority < 0 || limit->priority >= SENTINEL_PRIORITY)
-        return abandon_leases(call, SET_STATUS, "Asterisk does not say where it stands");
+        return abandon_leases(call, SET_STATUS,
+                              "Asterisk did not report the dialplan location");
     if (limit_step_unsafe_for_gosub(&field[CONTEXT]) ||
         limit_step_unsafe_for_gosub(&field[EXTEN]))
         return abandon_leases(call, SET_STATUS, "its extension has a comma or a bracket");
@@ -213,7 +214,7 @@ static enum stage on_gosub_end(struct call *call, const struct agi_response *r)
 {
     if (r->code != 200)
         return abandon_leases(call, RESTORE_PRIORITY,
-                              "Asterisk does not know GOSUB: load app_stack.so");
+                              "Asterisk has no GOSUB command: load app_stack.so");
     if (r->result < 0) /* The dialplan has no line after AGI(). */
         return RESTORE_PRIORITY;
     /* The response has a value, "(abnormal exit)", if the caller hung up or the dialplan
@@ -232,8 +233,7 @@ static enum stage on_retval(struct call *call, const struct agi_response *r)
         return HANG_UP;
     if (saved_command_add_word(call, "EXEC Return", &field[VALUE]))
         return REPEAT_RETURN;
-    call_error_set(call,
-                   "a subroutine returns more than a command of Asterisk's can carry");
+    call_error_set(call, "a subroutine's return value is too long for an AGI command");
     call->error_to_log = true;
     return HANG_UP;
 }
@@ -251,7 +251,7 @@ static enum stage on_owner(struct call *call, const struct agi_response *r)
         priority >= SENTINEL_PRIORITY - 1)
         return READ_RETVAL;
     return abandon_leases(call, EXIT_SUBROUTINE,
-                          "limit stands in a subroutine that an application runs");
+                          "limit was called in a subroutine run by an application");
 }
 
 static enum stage next_stage(struct call *call, const struct agi_response *r)

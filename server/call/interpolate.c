@@ -24,7 +24,7 @@ enum err interpolate_argument_error(struct call *call, const char *name,
     char message[AGI_VAR_ERROR_SIZE];
 
     if (err == ERR_EXISTS) {
-        call_error_set(call, "an argument NAME=... is there twice");
+        call_error_set(call, "a NAME=... argument is given twice");
         return ERR_MALFORMED;
     }
     agi_var_format_error(&sent, name, value, message);

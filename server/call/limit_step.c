@@ -154,10 +154,11 @@ void limit_step_on_agi_response(struct call *call, const struct agi_response *r)
         limit->lease_id = id;
     else if (field[MACRO].len > 0 && !text_equals(&field[MACRO], "0"))
         limit->unsupported =
-            "limit cannot keep a place in a Macro(): put it before that, or use Gosub()";
+            "limit cannot hold a slot in a Macro(): call it earlier, or use Gosub()";
     else if (in_dial_subroutine(limit, field))
         limit->unsupported =
-            "limit cannot keep a place in a subroutine that Dial() runs (options b and U): put it before Dial()";
+            "limit cannot hold a slot in a subroutine run by Dial() (options b and "
+            "U): call it before Dial()";
 }
 
 /* ---- the limit and free steps ---- */
@@ -176,7 +177,7 @@ static enum step_next fail_step(struct call *call, const char *name, const char 
 static enum step_next deny_extension(struct call *call)
 {
     const enum step_next next = fail_step(
-        call, "", "limit cannot keep a place if the extension has a comma or a bracket");
+        call, "", "limit cannot hold a slot if the extension has a comma or a bracket");
 
     call->status = STATUS_DENIED;
     return next;
@@ -213,9 +214,8 @@ enum step_next limit_step_next(struct call *call, struct agi_text *line)
     if (args->anonymous || args->next == args->count)
         return step_args_end(call) ? STEP_NEXT_DONE : STEP_NEXT_FAILED;
     if (!limit->location_read)
-        return build_location_query(call, line)
-                   ? STEP_NEXT_COMMAND
-                   : fail_step(call, "", "there is no memory left for this step");
+        return build_location_query(call, line) ? STEP_NEXT_COMMAND
+                                                : fail_step(call, "", "out of memory");
     step_args_build_request(args, &call->out.request);
     call->out.request.id = limit->lease_id;
     return args->verb->number == VERB_LIMIT ? finish_limit_request(call)
@@ -226,13 +226,14 @@ static const char *status_message(enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        return "all places are taken";
+        return "all slots are in use";
     case STATUS_UNAVAILABLE:
-        return "this node cannot keep places now: its disk is full, it is not ready, or another node is too old";
+        return "this node cannot grant slots now: its disk is full, it is not ready, or "
+               "another node is too old";
     case STATUS_UNKNOWN:
         return "the node did not answer in time";
     default:
-        return "the node does not know this request";
+        return "the node does not support this request";
     }
 }
 

@@ -74,7 +74,7 @@ static void record_status_error(struct call *call, enum status status)
 {
     switch (status) {
     case STATUS_DENIED:
-        call_error_set(call, "something else is stored, so if= does not fit");
+        call_error_set(call, "the current value does not match if=");
         break;
     case STATUS_UNAVAILABLE:
         call_error_set(
@@ -85,7 +85,7 @@ static void record_status_error(struct call *call, enum status status)
         call_error_set(call, "it is not known whether this was written");
         break;
     default:
-        call_error_set(call, "the node does not know this request");
+        call_error_set(call, "the node does not support this request");
         break;
     }
 }

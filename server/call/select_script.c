@@ -62,7 +62,8 @@ static bool parse_path(struct call *call, const struct agi_text *path)
         return false;
     }
     if (counter.len > 0 && !is_valid_name_template(&counter)) {
-        call_error_set(call, "'%.*s' is no counter's name", CALL_ERROR_QUOTE(&counter));
+        call_error_set(call, "'%.*s' is not a valid counter name",
+                       CALL_ERROR_QUOTE(&counter));
         return false;
     }
     call->counter_len = (uint8_t)counter.len;
@@ -86,7 +87,7 @@ static enum err load_arguments(struct call *call, const struct agi_env *env)
     if (err != ERR_OK)
         return err;
     if (misspelled_args_find(env, call->script, call->counter_len > 0, &misspelled)) {
-        call_error_set(call, "'%.*s' is no argument: did you mean %s=?",
+        call_error_set(call, "unknown argument '%.*s': did you mean %s=?",
                        CALL_ERROR_QUOTE(&misspelled.argument), misspelled.suggestion);
         return ERR_MALFORMED;
     }
@@ -105,8 +106,8 @@ enum err select_script_for_call(struct call *call, const struct agi_env *env)
     call->command_max = (uint16_t)agi_command_max(&env->value[AGI_VERSION]);
     call->say_max = agi_say_most(&env->value[AGI_LANGUAGE]);
     if (env->forged)
-        call_error_set(
-            call, "its AGI environment is out of order: a newline in one of its values");
+        call_error_set(call,
+                       "the AGI environment is out of order: a value contains a newline");
     else if (parse_path(call, &env->value[AGI_NETWORK_SCRIPT]))
         err = load_arguments(call, env);
     return err == ERR_MALFORMED ? select_script_refused(call) : err;

@@ -31,7 +31,7 @@ static bool set_text(struct call *call, const char *what, const struct agi_text 
                      struct step_text *to)
 {
     if (text->len > sizeof to->at) {
-        call_error_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
+        call_error_set(call, "%s is longer than %d bytes", what, TEXT_MAX_BYTES);
         return false;
     }
     for (size_t i = 0; i < text->len; i++) {
@@ -112,7 +112,7 @@ static bool add_name(struct call *call, struct step_args *step_args,
         return false;
     }
     if (name->len == 0 || name->len > NAME_MAX_BYTES) {
-        call_error_set(call, "'%.*s' is no %s's name: expected 1 to %d bytes",
+        call_error_set(call, "'%.*s' is not a valid %s name: expected 1 to %d bytes",
                        CALL_ERROR_QUOTE(name), step_args->verb->noun, NAME_MAX_BYTES);
         return false;
     }
@@ -127,7 +127,7 @@ static bool reject_argument(struct call *call, const struct step_args *step_args
     char usage[VERB_USAGE_SIZE];
 
     verb_format_usage(step_args->verb, usage);
-    call_error_set(call, "'%.*s' is no argument here: expected %s",
+    call_error_set(call, "unexpected argument '%.*s': expected %s",
                    CALL_ERROR_QUOTE(argument), usage);
     return false;
 }
@@ -167,11 +167,10 @@ static bool read_argument(struct call *call, struct step_args *step_args,
     if (argument.len == 0)
         return true;
     if (argument_is_injected(env, raw)) {
-        call_error_set(
-            call,
-            "'%.*s' stands behind a comma in the caller's number or name: write "
-            "agi_callerid or agi_calleridname, without ${}",
-            CALL_ERROR_QUOTE(&argument));
+        call_error_set(call,
+                       "'%.*s' follows a comma in the caller's number or name: write "
+                       "agi_callerid or agi_calleridname, without ${}",
+                       CALL_ERROR_QUOTE(&argument));
         return false;
     }
     if (argument_split(&argument, &name, &value))
@@ -198,7 +197,7 @@ static bool read_arguments(struct call *call, struct step_args *step_args,
     if (step_args->verb->has_value)
         call_error_set(call, "expected NAME=VALUE, such as %s", step_args->verb->example);
     else
-        call_error_set(call, "no %s is named", step_args->verb->noun);
+        call_error_set(call, "missing %s name", step_args->verb->noun);
     return false;
 }
 
@@ -237,7 +236,7 @@ static bool expand(struct call *call, const char *what, const struct script_text
     if (interpolate_text(call, text, unix_s, buffer, TEXT_MAX_BYTES, &out->len,
                          &has_empty))
         return true;
-    call_error_set(call, "%s has more than %d bytes", what, TEXT_MAX_BYTES);
+    call_error_set(call, "%s is longer than %d bytes", what, TEXT_MAX_BYTES);
     return false;
 }
 
@@ -277,7 +276,7 @@ static bool finish_names(struct call *call, struct step_args *step_args, int64_t
         const char *expected = interpolate_time(call, unix_s, step_args->name[i].at,
                                                 NAME_MAX_BYTES, &name.len)
                                    ? step_args->verb->check_name(name.at, name.len)
-                                   : "the name has more than 64 bytes";
+                                   : "the name is longer than 64 bytes";
 
         step_args->name[i].len = (uint8_t)name.len;
         if (expected == NULL)
@@ -303,14 +302,13 @@ bool step_args_begin(struct call *call, const struct script_step *step, int64_t 
     if (call->step_args != NULL && call->step_args->started)
         return true;
     if (step->notes > 0 && step_args_new(call, step->asks) == NULL) {
-        call_error_set(call, "there is no memory left for this step");
+        call_error_set(call, "out of memory");
         return false;
     }
     if (call->step_args == NULL) {
-        call_error_set(
-            call,
-            "no %s is named here, and an earlier step has used the arguments of AGI()",
-            verb_specs[step->asks].noun);
+        call_error_set(call,
+                       "missing %s name: an earlier step has used the arguments of AGI()",
+                       verb_specs[step->asks].noun);
         return false;
     }
     if ((step->notes > 0 && !read_step(call, call->step_args, step, unix_s)) ||

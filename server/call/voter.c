@@ -140,7 +140,7 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
     bool has_empty = false;
 
     if (!interpolate_text(call, text, unix_s, key, sizeof key, &quoted.len, &has_empty)) {
-        call_error_set(call, "%s= has more than %d bytes", scope->option, KEY_MAX);
+        call_error_set(call, "%s= is longer than %d bytes", scope->option, KEY_MAX);
         return false;
     }
     *kind = has_empty && scope->use == VOTER_ONCE
@@ -162,7 +162,7 @@ static bool expand_key(struct call *call, const struct key_scope *scope,
         return false;
     }
     if (*kind == VOTER_ANONYMOUS && scope->use == VOTER_ONCE) {
-        call_error_set(call, "%s=%.*s: a caller without a number cannot be counted once",
+        call_error_set(call, "%s=%.*s: cannot identify a caller without a number",
                        scope->option, CALL_ERROR_QUOTE(&quoted));
         return false;
     }

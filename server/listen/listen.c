@@ -115,7 +115,7 @@ static int bind_patiently(const struct conf_listen *at, bool shared, unsigned wa
         if (error != EADDRINUSE || waited >= wait_ms)
             return error;
         if (waited == 0)
-            log_info("%s is in use: trying again for %u s", at->text, wait_ms / 1000);
+            log_info("%s is in use: retrying for %u s", at->text, wait_ms / 1000);
         nanosleep(&step, NULL);
     }
 }
@@ -290,7 +290,7 @@ static int bind_calls(struct opening *o)
     }
     if (failure == 0 || o->new->count == 0)
         return failure;
-    log_warn("no IPv6 here: %s is left out", o->failed.text);
+    log_warn("IPv6 is not available: skipping %s", o->failed.text);
     return 0;
 }
 
@@ -406,29 +406,29 @@ static void log_failure(const struct opening *o, int error)
 
     if (is_path(at))
         log_error("cannot listen on %s: %s%s; see %s", at->text, strerror(error),
-                  error == EADDRINUSE ? ": another program serves there (ss -lxp shows "
-                                        "which)"
-                  : error == ENOENT   ? ": its folder is missing"
-                                      : "",
+                  error == EADDRINUSE
+                      ? ": another program is listening there (ss -lxp shows which)"
+                  : error == ENOENT ? ": its directory does not exist"
+                                    : "",
                   o->setting);
     else if (o->clashes)
-        log_error("cannot listen on %s: another section of tally.conf has this port; "
-                  "change %s",
-                  at->text, o->setting);
+        log_error(
+            "cannot listen on %s: another section of tally.conf uses this port; change %s",
+            at->text, o->setting);
     else if (error == EADDRINUSE && conf_clashes_with_peers(o->old->peers, at))
-        log_error("cannot listen on %s: the other nodes reach this one there; change "
-                  "peer-listen= in [node] alone and reload, then set %s",
+        log_error("cannot listen on %s: the port is in use for peers; first change only "
+                  "peer-listen= in [node] and reload, then set %s",
                   at->text, o->setting);
     else if (error == EADDRINUSE)
-        log_error("cannot listen on %s: %s: another program serves there (ss -ltnp shows "
-                  "which); stop it, or change %s",
+        log_error("cannot listen on %s: %s: another program is listening there (ss -ltnp "
+                  "shows which); stop it, or change %s",
                   at->text, strerror(error), o->setting);
     else if (error == EADDRNOTAVAIL)
         log_error("cannot listen on %s: %s: this machine has no such address; change %s",
                   at->text, strerror(error), o->setting);
     else
         log_error("cannot listen on %s: %s%s", at->text, strerror(error),
-                  error == EACCES ? ": a port below 1024 takes root, or a larger port"
+                  error == EACCES ? ": ports below 1024 require root; use a higher one"
                                   : "");
 }
 

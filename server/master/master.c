@@ -54,11 +54,11 @@ static void log_figures(const struct master *m, const char *what)
     struct figures_worker sum;
 
     figures_sum(m->figures, &sum);
-    log_info("%s: %" PRIu64 " connections taken, %" PRIu64 " refused, %" PRIu64
+    log_info("%s: %" PRIu64 " connections accepted, %" PRIu64 " refused, %" PRIu64
              " open; %" PRIu64 " scripts done, %" PRIu64 " hangups, %" PRIu64
-             " gone, %" PRIu64 " empty, %" PRIu64 " not AGI, %" PRIu64
-             " too long, %" PRIu64 " out of time, %" PRIu64 " errors, %" PRIu64
-             " cut; %" PRIu64 " counts, %" PRIu64 " repeated questions",
+             " disconnected, %" PRIu64 " empty, %" PRIu64 " not AGI, %" PRIu64
+             " too long, %" PRIu64 " timed out, %" PRIu64 " errors, %" PRIu64
+             " cut; %" PRIu64 " counts, %" PRIu64 " resent requests",
              what, sum.taken, sum.refused, sum.open, sum.ended[CALL_END_DONE],
              sum.ended[CALL_END_HANGUP], sum.ended[CALL_END_GONE],
              sum.ended[CALL_END_EMPTY], sum.ended[CALL_END_NOT_AGI],
@@ -81,7 +81,7 @@ static void stop(struct master *m, const char *signal_name)
     uint64_t now = clock_mono_ms();
 
     if (m->phase == PHASE_RUN) {
-        log_info("%s: taking no more calls; calls in progress have %u s to end",
+        log_info("%s: accepting no more calls; calls in progress have %u s to end",
                  signal_name, m->conf->drain_ms / 1000);
         m->leaves = false;
         service_stopping();
@@ -93,7 +93,7 @@ static void stop(struct master *m, const char *signal_name)
         wait_for_calls(m, now + m->conf->drain_ms);
         tree_signal_workers(m, WORKER_RETIRE);
     } else if (m->phase == PHASE_WORKERS_END) {
-        log_info("%s again: ending without waiting for calls", signal_name);
+        log_info("%s again: exiting without waiting for calls", signal_name);
         wait_for_calls(m, now);
     }
 }
@@ -101,7 +101,7 @@ static void stop(struct master *m, const char *signal_name)
 /* Workers take calls until this process has ended. After that, callers wait in the sockets' queues for the next master. */
 static void leave(struct master *m, uint64_t now)
 {
-    log_info("a restart: workers go on with their calls");
+    log_info("restarting: workers keep their calls");
     service_keep_sockets(&m->listeners);
     m->ask_ms = now;
     tree_end_state(m, now);
@@ -130,7 +130,7 @@ static void on_signal(struct master *m, const struct signalfd_siginfo *info)
         m->reload_asked = true;
         break;
     case SIGUSR1:
-        log_figures(m, "figures");
+        log_figures(m, "statistics");
         break;
     case SIGTERM:
         stop(m, "SIGTERM");
@@ -171,9 +171,9 @@ static void go_on_ending(struct master *m, uint64_t now)
     }
     if ((m->phase == PHASE_WORKERS_END || m->phase == PHASE_STATE_ENDS) &&
         now >= m->kill_ms) {
-        log_error("%s in time: killing what is left",
-                  m->phase == PHASE_STATE_ENDS ? "the state process did not end"
-                                               : "workers did not end");
+        log_error("%s in time: killing the remaining processes",
+                  m->phase == PHASE_STATE_ENDS ? "the state process did not exit"
+                                               : "workers did not exit");
         if (!m->leaves)
             old_workers_stop(m->old_workers, SIGKILL);
         tree_kill(m, EXIT_FAILED);
@@ -401,7 +401,7 @@ static int tell_key(struct master *m)
     if (err == ERR_OK)
         err = state_key(&key);
     if (err != ERR_OK) {
-        log_error("the node's key cannot be printed: %s", err_name(err));
+        log_error("cannot print the node's key: %s", err_name(err));
         return EXIT_FAILED;
     }
     key_print(&key, conf->node_name, conf->peer_listen);
@@ -441,12 +441,12 @@ static void usage(FILE *to)
         "usage: tallyd -c FILE [-k | -n | -p]\n"
         "Serve FastAGI calls, in the foreground, until SIGTERM or SIGINT.\n"
         "  -c, --conf FILE  the configuration, tally.conf\n"
-        "  -k               make this node's key, if there is none, print it and exit\n"
-        "  -n               check the configuration and exit: 0 good, 2 not\n"
-        "  -p               make the folder for the group of [programs], as root, and exit\n"
+        "  -k               print this node's key, creating it if needed, and exit\n"
+        "  -n               check the configuration and exit: 0 valid, 2 invalid\n"
+        "  -p               create the [programs] socket directory, as root, and exit\n"
         "  -V, --version    print the version and exit\n"
         "  -h, --help       print this and exit\n"
-        "SIGHUP reads the configuration again, SIGUSR1 logs the figures; a second\n"
+        "SIGHUP reloads the configuration, SIGUSR1 logs statistics; a second\n"
         "SIGTERM does not wait for calls to end.\n",
         to);
 }
@@ -488,14 +488,14 @@ int main(int argc, char **argv)
             usage(stdout);
             return EXIT_OK;
         default:
-            fputs("tallyd --help tells the options\n", stderr);
+            fputs("Try 'tallyd --help'.\n", stderr);
             return EXIT_USAGE;
         }
     }
     if (path == NULL || optind < argc) {
         fputs(path == NULL
-                  ? "tallyd: -c FILE is missing; tallyd --help tells the options\n"
-                  : "tallyd: takes options only; tallyd --help tells them\n",
+                  ? "tallyd: -c FILE is missing; try 'tallyd --help'\n"
+                  : "tallyd: unexpected argument; try 'tallyd --help'\n",
               stderr);
         return EXIT_USAGE;
     }

@@ -78,7 +78,7 @@ enum err old_workers_open(struct figures *figures, unsigned max_workers, uint64_
         *out = set;
         return ERR_OK;
     }
-    err = err_errno("listen at", HANDOVER_MSG_PATH);
+    err = err_errno("listen on", HANDOVER_MSG_PATH);
     old_workers_close(set);
     return err;
 }
@@ -134,16 +134,17 @@ static void stop_oldest(struct old_workers *set, struct old_worker *new_worker)
         if (set->worker[i].reported &&
             set->worker[i].report.started_ms < oldest->report.started_ms)
             oldest = &set->worker[i];
-    log_warn("more than %u old workers have calls: the oldest one (pid %d) ends its %u",
-             set->max_workers, (int)oldest->pid, (unsigned)oldest->report.calls);
+    log_warn(
+        "more than %u old workers have calls: the oldest (pid %d) drops its %u calls",
+        set->max_workers, (int)oldest->pid, (unsigned)oldest->report.calls);
     signal_worker(oldest, WORKER_CUT);
     remove_worker(set, oldest);
 }
 
 static void register_worker(struct old_workers *set, struct old_worker *worker)
 {
-    log_info("an old worker (pid %d, version %s) goes on with %u calls", (int)worker->pid,
-             worker->report.version, (unsigned)worker->report.calls);
+    log_info("an old worker (pid %d, version %s) continues with %u calls",
+             (int)worker->pid, worker->report.version, (unsigned)worker->report.calls);
     worker->reported = true;
     set->count++;
     set->heartbeat_due_ms = 0;
@@ -164,7 +165,7 @@ static void receive_report(struct old_workers *set, struct old_worker *worker)
         return;
     if (len <= 0) {
         if (worker->reported)
-            log_info("an old worker (pid %d) has ended", (int)worker->pid);
+            log_info("an old worker (pid %d) has exited", (int)worker->pid);
         remove_worker(set, worker);
     } else if (handover_msg_read_report(&r, &report) == ERR_OK) {
         worker->report = report;
@@ -172,7 +173,7 @@ static void receive_report(struct old_workers *set, struct old_worker *worker)
         if (!worker->reported)
             register_worker(set, worker);
     } else {
-        log_error("a malformed message from an old worker (pid %d) is left out",
+        log_error("ignoring a malformed message from an old worker (pid %d)",
                   (int)worker->pid);
     }
 }

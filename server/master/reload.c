@@ -90,8 +90,8 @@ static void note_fixed(struct master *m, const char *names)
     if (names[0] == '\0')
         return;
     snprintf(m->reload_note, sizeof m->reload_note,
-             "To apply %s of tally.conf, restart tallyd", names);
-    log_warn("%s: the old values stay until then", m->reload_note);
+             "To apply %s in tally.conf, restart tallyd", names);
+    log_warn("%s: the old values apply until then", m->reload_note);
 }
 
 /* Each worker's calls need descriptors. */
@@ -102,9 +102,9 @@ void reload_fit_calls(struct conf *conf)
     if (allowed >= (size_t)conf->calls + DESCRIPTORS)
         return;
     conf->calls = allowed > DESCRIPTORS ? (unsigned)(allowed - DESCRIPTORS) : 1;
-    log_warn(
-        "a process may open only %zu files (ulimit -n, LimitNOFILE=), so a worker takes %u calls at a time",
-        allowed, conf->calls);
+    log_warn("the open file limit is %zu (ulimit -n, LimitNOFILE=), so each worker "
+             "accepts at most %u concurrent calls",
+             allowed, conf->calls);
 }
 
 /* The state process reads it again: nobody else is to have it. */
@@ -223,7 +223,7 @@ void reload_tell_state(struct master *m)
         if (errno == EAGAIN)
             return;
         if (errno != EPIPE && errno != ECONNRESET) /* Its successor has them. */
-            err_errno("tell the new settings to", "the state process");
+            err_errno("send the new settings to", "the state process");
     }
     m->state.now.generation = m->generation;
 }
@@ -290,12 +290,12 @@ static bool reload(struct master *m)
 
     if (lacks_room(m)) {
         log_error(
-            "%zu replaced workers still have calls: the configuration in force stays",
+            "%zu replaced workers still have calls: the old configuration stays in force",
             m->old_count);
         return false;
     }
     if (open_new(m, &conf, &scripts, &listeners) != ERR_OK) {
-        log_error("the configuration in force stays");
+        log_error("the old configuration stays in force");
         return false;
     }
     /* From here on nothing can fail. */
@@ -309,8 +309,7 @@ static bool reload(struct master *m)
         tree_renew_state(m);
     else
         reload_tell_state(m);
-    log_info("%s was read again: replacing %u workers one by one", conf->path,
-             m->workers);
+    log_info("reloaded %s: replacing %u workers one by one", conf->path, m->workers);
     return true;
 }
 
@@ -354,6 +353,6 @@ void reload_if_asked(struct master *m)
     figures_add(&figures->reloads_refused, 1);
     tell_refusal();
     snprintf(m->reload_note, sizeof m->reload_note,
-             "The last reload changed nothing: the log says why");
+             "The last reload failed: see the log");
     tree_tell_ready(m);
 }

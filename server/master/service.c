@@ -14,7 +14,7 @@
 static void told(int result)
 {
     if (result < 0)
-        log_warn("cannot tell the service manager: %s", strerror(-result));
+        log_warn("cannot notify the service manager: %s", strerror(-result));
 }
 
 /* The line that systemd shows. */
@@ -71,7 +71,7 @@ uint64_t service_watchdog_ms(void)
     int result = sd_watchdog_enabled(0, &us);
 
     if (result < 0)
-        log_warn("WATCHDOG_USEC is not what systemd sets: %s", strerror(-result));
+        log_warn("invalid WATCHDOG_USEC: %s", strerror(-result));
     return result > 0 ? us / 1000 : 0;
 }
 
@@ -109,7 +109,7 @@ size_t service_take_sockets(int fds[CONF_LISTEN_MAX])
     size_t count = 0;
 
     if (given < 0)
-        log_warn("cannot take sockets from the service manager: %s", strerror(-given));
+        log_warn("cannot get sockets from the service manager: %s", strerror(-given));
     for (int i = 0; i < given; i++) {
         if (strcmp(names[i], SOCKETS) == 0 && count < CONF_LISTEN_MAX)
             fds[count++] = SD_LISTEN_FDS_START + i;

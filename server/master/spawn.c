@@ -243,7 +243,7 @@ void spawn_state(struct master *m)
 
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends) !=
         0) {
-        err_errno("make", "a socket pair");
+        err_errno("create", "a socket pair");
         slot->start_ms = clock_mono_ms() + BACKOFF_MAX_MS;
         return;
     }

@@ -90,9 +90,9 @@ void tree_replace_one(struct master *m, uint64_t now)
         return; /* tree_hear_state() goes on. */
     if (i == m->workers) {
         m->replacing = false;
-        log_info("the new configuration is in force; %zu workers of older ones finish "
-                 "their calls",
-                 m->old_count);
+        log_info(
+            "the new configuration is in force; %zu replaced workers are finishing their calls",
+            m->old_count);
         tree_tell_ready(m);
     } else if (slot->next.pid == 0 && now >= slot->start_ms) {
         spawn_worker(m, slot, &slot->next);
@@ -296,7 +296,7 @@ static void ask_state(struct master *m)
     struct process *state = &m->state.now;
 
     if (m->unheard * m->beat_ms >= m->watch_ms) {
-        log_error("state (pid %d) has said nothing for %" PRIu64 " s: killing it",
+        log_error("state (pid %d) has not responded for %" PRIu64 " s: killing it",
                   (int)state->pid, m->watch_ms / 1000);
         state->ready = false;
         signal_process(state, SIGKILL);
@@ -305,7 +305,7 @@ static void ask_state(struct master *m)
     m->unheard++;
     if (send(m->settings_fd, "", 1, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 && errno != EAGAIN &&
         errno != EPIPE)
-        err_errno("ask", "the state process");
+        err_errno("ping", "the state process");
 }
 
 uint64_t tree_beat_ms(uint64_t watch_ms)
@@ -387,11 +387,10 @@ static void start_later(struct slot *slot, const struct process *process, int st
     how_text(status, how, sizeof how);
     slot->start_ms = now + wait;
     if (wait == 0)
-        log_error("%s (pid %d) %s: starting it again", slot->role, (int)process->pid,
-                  how);
+        log_error("%s (pid %d) %s: restarting it", slot->role, (int)process->pid, how);
     else
-        log_error("%s (pid %d) %s: starting it again in %u ms", slot->role,
-                  (int)process->pid, how, wait);
+        log_error("%s (pid %d) %s: restarting it in %u ms", slot->role, (int)process->pid,
+                  how, wait);
 }
 
 void tree_renew_state(struct master *m)
@@ -427,12 +426,12 @@ static void state_ended(struct master *m, int status, uint64_t now)
     if (m->phase == PHASE_KILLED)
         return;
     if (WIFEXITED(status) && WEXITSTATUS(status) == STATE_EXIT_REFUSED) {
-        log_error("the state directory cannot be used: tallyd ends");
+        log_error("the state directory cannot be used: exiting");
         tree_kill(m, EXIT_FAILED);
     } else if (m->phase == PHASE_STATE_ENDS) {
         if (is_end_by_request(status))
             return;
-        log_error("state (pid %d) %s while it was asked to end", (int)process.pid, how);
+        log_error("state (pid %d) %s during shutdown", (int)process.pid, how);
         m->exit_code = EXIT_FAILED;
     } else if (asks_for_successor(status)) {
         m->renewing = true;

@@ -28,13 +28,13 @@ enum {
 
 static const char usage[] =
     "usage, in the dialplan: AGI(tally-agi,[-c,FILE,]SCRIPT[,ARGUMENT...])\n"
-    "Has a node of Tally serve the call, as AGI(agi://NODE/SCRIPT,ARGUMENT...) does.\n"
-    "FILE, /etc/tally/tally.conf unless told otherwise, names the nodes to try, in this order:\n"
+    "Relays the call to a Tally node, as AGI(agi://NODE/SCRIPT,ARGUMENT...) does.\n"
+    "FILE (default /etc/tally/tally.conf) lists the nodes to try, in order:\n"
     "  [tally-agi]\n"
     "  node = /run/tally/agi\n"
     "  node = 192.0.2.7\n"
-    "Without such lines it is the node on this machine. AGISTATUS is FAILURE if no node takes the\n"
-    "call; Asterisk's console says why.\n";
+    "Without such lines, the local node is used. AGISTATUS is FAILURE if no node takes the\n"
+    "call; Asterisk's console shows why.\n";
 
 static bool write_all(int fd, const char *bytes, size_t len)
 {
@@ -205,11 +205,10 @@ static bool find_node(struct relay *r, const struct conf *conf,
         if (offer_call(r, greeting))
             return true;
         close(r->node);
-        fprintf(
-            stderr,
-            "tally-agi: the node at %s refuses the call: is this machine in allow= of "
-            "its [fastagi]?\n",
-            address);
+        fprintf(stderr,
+                "tally-agi: the node at %s refused the call: is this machine listed in "
+                "allow= in its [fastagi]?\n",
+                address);
     }
     return false;
 }

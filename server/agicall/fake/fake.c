@@ -571,8 +571,8 @@ static bool take_line(struct fake *f)
     len = newline != NULL ? (size_t)(newline - from) : left;
     if (len >= FAKE_LINE_MAX) {
         f->breach =
-            "a line of more than 8191 bytes: Asterisk cuts it there, and runs the rest "
-            "as a command";
+            "a line of more than 8191 bytes: Asterisk splits it there, and runs the "
+            "rest as a command";
         return false;
     }
     if (newline == NULL && (!f->eof || len == 0))
@@ -585,7 +585,7 @@ static bool take_line(struct fake *f)
     else if (memchr(f->in.at + f->start, '\n', f->in.len - f->start) != NULL)
         f->ahead = true;
     if (len > 0 && memchr(f->line.at, '\0', len) != NULL) {
-        f->breach = "a NUL byte: Asterisk loses the line's end";
+        f->breach = "a NUL byte: Asterisk loses the end of the line";
         return false;
     }
     return true;

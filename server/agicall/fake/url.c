@@ -5,7 +5,7 @@
 
 #include "common/conf/value.h"
 
-static const char in_brackets[] = "an IPv6 address stands in brackets: agi://[::1]/";
+static const char in_brackets[] = "an IPv6 address needs brackets: agi://[::1]/";
 
 static const char *skip_scheme(const char *text)
 {
@@ -21,7 +21,7 @@ static enum err parse_port(const char *at, const char *end, uint16_t *port,
 {
     unsigned value = 0;
 
-    *reason = "a port is a number of 1 to 65535";
+    *reason = "the port must be a number from 1 to 65535";
     if (at == end)
         return ERR_MALFORMED;
     for (; at < end; at++) {
@@ -43,13 +43,13 @@ enum err fake_url_parse(const char *text, struct fake_url *url, const char **rea
     const char *end, *host_end;
 
     *url = (struct fake_url){.whole = text, .port = FAKE_URL_PORT};
-    *reason = "a URL begins with agi://HOST";
+    *reason = "the URL must begin with agi://HOST";
     if (host == NULL)
         return ERR_MALFORMED;
-    *reason = "a URL has at most 8190 bytes";
+    *reason = "the URL must be at most 8190 bytes";
     if (strlen(text) > FAKE_URL_BYTES_MAX)
         return ERR_TOO_LONG;
-    *reason = "a URL holds no line break";
+    *reason = "the URL must not contain a line break";
     if (strpbrk(text, "\r\n") != NULL)
         return ERR_MALFORMED;
     end = host + strcspn(host, "/");
@@ -68,7 +68,7 @@ enum err fake_url_parse(const char *text, struct fake_url *url, const char **rea
         if (host_end == NULL)
             host_end = end;
     }
-    *reason = "a host has 1 to 255 bytes";
+    *reason = "the host must be 1 to 255 bytes";
     if (host_end == host)
         return ERR_MALFORMED;
     if (host_end - host > FAKE_URL_HOST_MAX)
