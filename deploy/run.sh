@@ -1,30 +1,30 @@
 #!/bin/sh
 # Installs what is missing, builds, starts one node on loopback, places one call to it and shows the
-# dialogue, then serves until Ctrl-C (or SIGTERM). Whatever ends it ends the node, too. Run again it goes on
-# counting where it stopped.
-# With --nodes it makes a cluster on this machine with tallyctl cluster, to try: each node takes a call, and each caller
-# hears a number that nobody else hears.
+# dialogue, then serves until Ctrl-C (or SIGTERM). The node stops when the script does. The next run
+# continues counting where it left off.
+# With --nodes it creates a demo cluster on this machine with tallyctl cluster: each node takes a call, and each caller
+# hears a unique number.
 #
 #   sh deploy/run.sh [--nodes N] [--port N] [--dir DIR] [--once] [--no-install] [--no-build]
 #
-#   --nodes N      so many nodes, 1 to 5 (1)
-#   --port N       serve FastAGI on 127.0.0.1:N (4573). Each further node has the next port. The nodes reach
-#                  each other and etcd at 127.0.0.1, 127.0.0.2 and so on, on the ports from N + 5 to N + 8. The
-#                  page for browsers is on N + 16, if there is such a port
+#   --nodes N      number of nodes, 1 to 5 (1)
+#   --port N       serve FastAGI on 127.0.0.1:N (4573). Each further node uses the next port. The nodes reach
+#                  each other and etcd at 127.0.0.1, 127.0.0.2 and so on, on ports N + 5 to N + 8. The
+#                  web display is on N + 16, if that is a valid port
 #   --dir DIR      where tally.conf and the state directory are (build/run), with --nodes in DIR/node-1 and so
-#                  on, each with its log. tally.conf is made from deploy/tally.conf if there is none, and then
-#                  kept: change it as you like. Only listen in [fastagi] and [web] is written anew each time, and
+#                  on, each with its log. tally.conf is created from deploy/tally.conf if missing, and then
+#                  kept: change it as you like. Only listen in [fastagi] and [web] is rewritten on each run, and
 #                  in a cluster name, peer-listen and endpoint in [etcd]
-#   --once         end after the first calls instead of serving
+#   --once         exit after the first calls instead of serving
 #   --no-install   install no packages, and fetch no etcd
-#   --no-build     run the programs in build/bin as they are, without the packages that building needs
-# Exit code: 0 ended by a signal and drained, 1 something failed (it says what), 2 usage.
+#   --no-build     run the programs in build/bin as they are, without the build dependencies
+# Exit code: 0 stopped by a signal and drained, 1 failure (see the message), 2 usage.
 set -eu
 
 usage() { sed -n '2,/^set /{/^set /d;s/^# \{0,1\}//;p}' "$0"; }
 say() { printf 'run: %s\n' "$*" >&2; }
 die() { say "$@"; exit 1; }
-bad_usage() { say "$1; sh deploy/run.sh --help tells the options"; exit 2; }
+bad_usage() { say "$1; see sh deploy/run.sh --help"; exit 2; }
 
 root=$(cd "$(dirname "$0")/.." && pwd)
 build=${TALLY_BUILD:-$root/build}
@@ -42,7 +42,7 @@ while [ $# -gt 0 ]; do
         shift
         ;;
     --dir)
-        [ -n "${2:-}" ] || bad_usage "--dir needs a folder"
+        [ -n "${2:-}" ] || bad_usage "--dir needs a directory"
         case $2 in /*) dir=$2 ;; *) dir=$PWD/$2 ;; esac
         shift
         ;;
@@ -95,12 +95,12 @@ while busy=$(taken) && [ "$tries" -lt 20 ]; do
 done
 if [ -n "$busy" ]; then
     while [ "$port" -lt 65400 ] && taken >/dev/null; do port=$((port + 20)); done
-    die "port $busy is taken: another program listens there (perhaps another tallyd)." \
-        "End it, or choose other ports: sh deploy/run.sh --nodes $nodes --port $port"
+    die "port $busy is in use: another program is listening there (perhaps another tallyd)." \
+        "Stop it, or choose other ports: sh deploy/run.sh --nodes $nodes --port $port"
 fi
 
 if [ "$install" = yes ] && [ "$compile" = yes ]; then
-    sh "$root/deploy/setup.sh" || die "packages are missing; with --no-install they are not looked for"
+    sh "$root/deploy/setup.sh" || die "packages are missing; --no-install skips this check"
 fi
 
 if [ "$compile" = yes ]; then
@@ -114,7 +114,7 @@ if [ "$compile" = yes ]; then
     if ! { (cd "$root" && bound TERM cmake --preset release -B "$build" $tests) &&
         (bound TERM ninja -C "$build" tallyd tallyctl agicall); } >"$log" 2>&1 </dev/null; then
         tail -n 30 "$log" >&2
-        die "the build failed; all of it: $log"
+        die "the build failed; full log: $log"
     fi
 fi
 for program in tallyd tallyctl agicall; do
@@ -130,18 +130,18 @@ find_etcd() {
 
 etcd=yes
 if [ "$nodes" -gt 1 ]; then
-    mkdir -p "$dir" || die "cannot make the folder $dir"
+    mkdir -p "$dir" || die "cannot create directory $dir"
     # Everything that is started has the lock, too. What a killed script has started may still be ending.
     exec 9>"$dir/in-use"
-    flock -w 5 9 || die "a cluster runs in $dir already: end it, or choose another folder with --dir"
-    find_etcd || { etcd=no && say "there is no etcd (Debian's package etcd-server)"; }
+    flock -w 5 9 || die "a cluster is already running in $dir: stop it, or choose another directory with --dir"
+    find_etcd || { etcd=no && say "etcd is not installed (Debian package etcd-server)"; }
 fi
 
 # make_conf I: tally.conf of node I as it is, or as it ships, except for the lines that this script writes. The sections
 # [peer node-N], which earlier versions wrote, go.
 make_conf() {
     folder=$(home "$1") conf=$(home "$1")/tally.conf
-    mkdir -p "$folder" || die "cannot make the folder $folder"
+    mkdir -p "$folder" || die "cannot create directory $folder"
     [ -f "$conf" ] || sed -e 's/^ *state *=.*/state = state/' -e '/^ *user *=/d' \
         -e 's/^#counters = song.*/counters = */' \
         "$root/deploy/tally.conf" >"$conf" || die "cannot write $conf"
@@ -187,10 +187,10 @@ stop() {
     failed=0
     for one in $started; do kill "${one#*:}" 2>/dev/null || :; done
     for one in $started; do
-        wait "${one#*:}" 2>/dev/null || { failed=$?; say "${one%:*} ended with exit code $failed"; }
+        wait "${one#*:}" 2>/dev/null || { failed=$?; say "${one%:*} exited with code $failed"; }
     done
     [ "$failed" -eq 0 ] || exit 1
-    say "stopped; the counters are in $dir, run again to go on counting"
+    say "stopped; the counters are in $dir, run again to continue counting"
     exit "$1"
 }
 trap 'stop 0' INT TERM
@@ -207,9 +207,9 @@ ended() {
         for other in $started; do [ "$other" = "$one" ] || left="$left $other"; done
         started=$left
         if [ "$nodes" -eq 1 ]; then
-            say "tallyd ended by itself with exit code $code; its message is above"
+            say "tallyd exited unexpectedly with code $code; its message is above"
         else
-            say "$gone ended by itself with exit code $code; the end of its log:"
+            say "$gone exited unexpectedly with code $code; the end of its log:"
             tail -n 4 "$(log_of "$gone")" >&2
         fi
         return 0
@@ -242,7 +242,7 @@ for i in $every; do
         see_ended
         tries=$((tries + 1))
         if [ "$tries" -gt 300 ]; then
-            say "tallyd does not listen on port $(agi_port "$i") after 30 s"
+            say "tallyd is not listening on port $(agi_port "$i") after 30 s"
             stop 1
         fi
         sleep 0.1
@@ -284,7 +284,7 @@ totals() { for i in $every; do ctl "$i" get hits || echo "?"; done; }
 
 if [ "$nodes" -eq 1 ]; then
     url=agi://127.0.0.1:$port/hits
-    printf '\nA call to %s; > is what Asterisk would say, < what Tally says:\n\n' "$url"
+    printf '\nA call to %s; > is what Asterisk would send, < what Tally sends:\n\n' "$url"
     "$build/bin/agicall" "$url" </dev/null || { say "the call failed"; stop 1; }
 else
     make_cluster
@@ -292,14 +292,14 @@ else
     for i in $every; do status_has "$i" '"numbers":"FINAL","giver"' || final=no; done
     if [ "$final" = no ]; then
         [ "$etcd" = no ] || ctl 1 status | sed '/^$/,$d' >&2
-        say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may say the same one." \
-            "All else works, and the totals are exact"
+        say "without etcd, numbers are PROVISIONAL: two nodes that count at the same moment may return the same number." \
+            "Everything else works, and the totals are exact"
     fi
     show_calls
     until [ "$(totals | sort -u | wc -l)" -eq 1 ] &&
         [ "$(ctl 1 --json peers | grep -c '"behind":0,')" -eq $((nodes - 1)) ]; do
         tries=$((tries + 1))
-        [ "$tries" -le 900 ] || { say "the nodes do not come to the same total"; stop 1; }
+        [ "$tries" -le 900 ] || { say "the nodes' totals did not converge"; stop 1; }
         sleep 0.1
     done
     printf '\nThe counter hits at each node:\n\n'
@@ -313,27 +313,27 @@ bin=$build/bin pause=10
 case $bin in "$PWD"/*) bin=${bin#"$PWD"/} ;; esac
 
 if [ "$nodes" -gt 1 ]; then
-    [ "$final" = no ] || printf '\nEach number is FINAL: nobody else hears it. They come from etcd, which runs here, too.\n'
+    [ "$final" = no ] || printf '\nEach number is FINAL: unique across the cluster. They come from etcd, which also runs here.\n'
     last=${started##*:}
     cat <<TEXT
 
-$nodes nodes serve on 127.0.0.1, ports $port to $(agi_port "$nodes"), until Ctrl-C. deploy/CLUSTER.md tells how to
-run a cluster on machines of its own. Each node has a folder $dir/node-N with its
-tally.conf, its logs and its state. How the first one sees the others:
+$nodes nodes serve on 127.0.0.1, ports $port to $(agi_port "$nodes"), until Ctrl-C. deploy/docs/cluster.md explains how to
+run a cluster on separate machines. Each node has a directory $dir/node-N with its
+tally.conf, its logs and its state. To see the cluster from the first node:
 
     $bin/tallyctl -d $(home 1)/state cluster
 
-Kill one of them, and the others go on. After $pause s it is back and has what they counted:
+Kill one of them, and the others keep serving. After $pause s it restarts and catches up:
 
     kill $last
 
-What follows is about the first node.
+The rest applies to the first node.
 TEXT
 fi
 # A tally.conf of an earlier version has no section for the page.
 page=
 ! grep -q "^listen = 127.0.0.1:$(web_port)\$" "$(home 1)/tally.conf" ||
-    page=$(printf '\nThe page for browsers:   http://127.0.0.1:%s/' "$(web_port)")
+    page=$(printf '\nThe web display:         http://127.0.0.1:%s/' "$(web_port)")
 cat <<TEXT
 
 Tally serves on 127.0.0.1:$port until Ctrl-C. To call it from Asterisk on this machine, paste into
@@ -342,7 +342,7 @@ extensions.conf, run "asterisk -rx 'dialplan reload'", and dial 31415:
     exten => 31415,1,AGI(agi://127.0.0.1:$port/hits)
      same => n,Hangup()
 
-Without sound, for a dialplan of your own (sets TALLY_STATUS, TALLY_NUMBER, TALLY_TOTAL, TALLY_NODE):
+Without sound, for your own dialplan (sets TALLY_STATUS, TALLY_NUMBER, TALLY_TOTAL, TALLY_NODE):
 
     exten => 31416,1,AGI(agi://127.0.0.1:$port/count,tickets)
      same => n,NoOp(you are number \${TALLY_NUMBER})
@@ -364,7 +364,7 @@ rest() {
 while :; do
     until ended; do rest 1; done
     [ "$nodes" -gt 1 ] || exit 1
-    say "the others go on; $gone is started again in $pause s"
+    say "the others keep serving; restarting $gone in $pause s"
     rest "$pause"
     start "$gone"
 done
