@@ -51,7 +51,7 @@ static const char help[] =
     "  --retry-connect D      retry a failed connection for up to D (0)\n"
     "  --expect number|close  a call succeeds if a number was said, or if the\n"
     "                         server closed cleanly (number with --load)\n"
-    "  --numbers FILE         append each call's number, before replying to the server\n"
+    "  --numbers FILE         append each call's number, before sending the reply\n"
     "  --json                 one JSON object instead of text\n"
     "  --color WHEN           auto, always or never\n"
     "  -v, --verbose          show the whole environment\n"
