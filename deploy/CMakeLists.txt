@@ -4,7 +4,9 @@ install(FILES man/agicall.1 man/tally-agi.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/
 install(FILES man/tally.conf.5 man/tallyctl-json.5 DESTINATION ${CMAKE_INSTALL_MANDIR}/man5)
 install(FILES man/tallyctl.8 man/tallyd.8 DESTINATION ${CMAKE_INSTALL_MANDIR}/man8)
 install(FILES completion/tallyctl DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
-install(FILES BY_HAND.md CAPACITY.md CLUSTER.md INSTALL.md LIMITS.md MONITORING.md MOVING.md NOTES.md PAGES.md PROGRAMS.md RECIPES.md RECOVERY.md SCRIPTS.md DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(DIRECTORY docs/ DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT manual FILES_MATCHING PATTERN *.md PATTERN *.png)
+install(CODE "set(DOC_DIR \"${CMAKE_INSTALL_DOCDIR}\")" COMPONENT manual)
+install(SCRIPT install_manual.cmake COMPONENT manual)
 install(FILES asterisk/extensions.conf asterisk/extensions-one-node.conf cluster.conf tally.nft monitoring/grafana.json monitoring/prometheus.yml
     monitoring/tally.rules.yml tally.conf
     DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples)

@@ -2,7 +2,7 @@
 #
 #   podman-compose -f deploy/container/cluster.yaml up -d        (or: docker compose -f ... up -d)
 #
-# They take calls on ports 4573, 4575 and 4577 of this machine. For machines of their own see CLUSTER.md.
+# They take calls on ports 4573, 4575 and 4577 of this machine. For separate machines, see deploy/docs/cluster.md.
 name: tally-cluster
 x-node: &node
   image: tally

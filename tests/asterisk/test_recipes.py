@@ -23,7 +23,7 @@ class Recipes(AsteriskTest):
     def setUp(self):
         super().setUp()
         web = "[web]\nlisten = 0.0.0.0:8080\n"
-        settings = web + code_blocks("ini").replace(web, "")  # RECIPES.md says to include [web] only once.
+        settings = web + code_blocks("ini").replace(web, "")  # recipes.md says to include [web] only once.
         self.node_.write_conf(scripts=settings.replace("0.0.0.0:8080", f"127.0.0.1:{free_port()}"))
         self.node_.stop()
         self.node_.start()

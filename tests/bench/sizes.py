@@ -1,6 +1,6 @@
 """What counts and calls take that is no matter of speed: bytes between nodes, in a checkpoint and in the kernel.
 
-The constants of deploy/CAPACITY.md that no other part has. Bytes on the wire are what the kernel says of the
+The constants of benchmarks.md that no other part has. Bytes on the wire are what the kernel says of the
 connections between the nodes, with 66 for the headers of each segment (Ethernet, IPv4, TCP with time stamps),
 acknowledgements included.
 """

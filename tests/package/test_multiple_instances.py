@@ -1,4 +1,4 @@
-"""Tests sharding counters across several instances on one machine, as described in deploy/CAPACITY.md."""
+"""Tests sharding counters across several instances on one machine, as described in tuning.md."""
 
 import json
 import os
@@ -9,7 +9,7 @@ from harness import TMP
 from machine import Machine
 from page import blocks_of
 
-SECTION = ("Several instances on one machine", "")
+SECTION = ("Run several instances", "")
 
 
 class Spread(unittest.TestCase):
@@ -26,7 +26,7 @@ class Spread(unittest.TestCase):
         return {counter["name"]: counter["total"] for counter in map(json.loads, output.splitlines())}
 
     def test_each_counter_is_counted_only_on_the_instance_named_in_the_dialplan(self) -> None:
-        start, dialplan = (block.text for block in blocks_of("deploy/CAPACITY.md") if block.place == SECTION)
+        start, dialplan = (block.text for block in blocks_of("deploy/docs/tuning.md") if block.place == SECTION)
         self.machine.sh(start)
         instances = dict(re.findall(r"(?m)^(\w+)=(.*)$", dialplan))
         urls = re.findall(r"AGI\((.*)\)", dialplan)

@@ -1,6 +1,7 @@
 """The Debian package, on a Debian 12 with a systemd of its own: installed, upgraded, removed and purged as an admin
 would."""
 
+import glob
 import json
 import os
 import re
@@ -9,13 +10,15 @@ import sys
 import time
 import unittest
 
-from harness import TMP, alive, die_with_parent, eventually
+from harness import ROOT, TMP, alive, die_with_parent, eventually
 from machine import Machine, remove_groups
 from page import blocks_of
 
 BASE = os.environ.get("TALLY_DEBIAN", "")
 DEB, NEWER_DEB = os.environ.get("TALLY_DEB", ""), os.environ.get("TALLY_NEWER_DEB", "")
 URL = "agi://127.0.0.1/hits"
+OLD_PAGE_NAMES = ("BY_HAND.md", "CAPACITY.md", "CLUSTER.md", "INSTALL.md", "LIMITS.md", "MONITORING.md", "MOVING.md",
+                  "NOTES.md", "PAGES.md", "PROGRAMS.md", "RECIPES.md", "RECOVERY.md", "SCRIPTS.md")
 
 
 class Machines(unittest.TestCase):
@@ -70,9 +73,9 @@ class Package(unittest.TestCase):
         self.assertIn("OK", machine.run("tallyctl", "status").stdout)
         for page in ("tallyd.8", "tallyctl.8", "tallyctl-json.5", "tally.conf.5", "agicall.1", "tally-agi.1"):
             self.assertTrue(os.path.exists(machine.path(f"/usr/share/man/man{page[-1]}/{page}.gz")), page)
-        # What tallyctl's messages and the pages lead to, readable without zcat.
-        for name in ("BY_HAND.md", "CAPACITY.md", "CLUSTER.md", "LIMITS.md", "MOVING.md", "NOTES.md", "PAGES.md",
-                     "PROGRAMS.md", "RECIPES.md", "RECOVERY.md", "SCRIPTS.md", "README.Debian", "examples/cluster.conf",
+        # Messages and links refer to these by name, so they must not be compressed.
+        manual = glob.glob("**/*.*", root_dir=os.path.join(ROOT, "deploy", "docs"), recursive=True)
+        for name in (*manual, *OLD_PAGE_NAMES, "README.Debian", "examples/cluster.conf",
                      "examples/tally.nft", "examples/extensions.conf",
                      "examples/extensions-one-node.conf", "examples/tally.rules.yml"):
             self.assertTrue(os.path.exists(machine.path(f"/usr/share/doc/tally/{name}")), name)

@@ -34,7 +34,7 @@ class OnFreshMachine(test_screenshots.Pictures):
         super().setUpClass()
 
     def show(self, lines: str) -> str:
-        """Add a page to tally.conf, reload, and return the base URL. As RECIPES.md says, [web] is added only once."""
+        """Add a page to tally.conf, reload, and return the base URL. As recipes.md says, [web] is added only once."""
         web, page = re.fullmatch(r"(?s)(\[web\]\n.*?)(\[page .*)", lines).groups()
         conf = self.machine.read("/etc/tally/tally.conf")
         self.machine.write("/etc/tally/tally.conf", conf + (page if web in conf else lines))

@@ -131,10 +131,10 @@ class Containers(unittest.TestCase):
         for name in ("compose.yaml", "cluster.yaml"):
             policies = re.findall(r"(?m)^ *restart: *(.*)$", read("deploy", "container", name))
             self.assertEqual(set(policies), {"always"}, name)
-        self.assertIn(" --restart always ", read("deploy", "INSTALL.md"))
+        self.assertIn(" --restart always ", read("deploy", "docs", "install.md"))
 
     def test_the_page_says_what_docker_of_debian_12_needs(self):
-        self.assertIn("DOCKER_BUILDKIT=1", read("deploy", "INSTALL.md"))
+        self.assertIn("DOCKER_BUILDKIT=1", read("deploy", "docs", "install.md"))
 
 
 if __name__ == "__main__":

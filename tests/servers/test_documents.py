@@ -115,7 +115,8 @@ class Parts(unittest.TestCase):
 
 class Capacity(unittest.TestCase):
     def setUp(self):
-        self.text = text_of("deploy", "CAPACITY.md")
+        self.benchmarks = text_of("deploy", "docs", "benchmarks.md")
+        self.text = text_of("deploy", "docs", "tuning.md") + self.benchmarks
 
     def good(self, lines):
         """Does the program take a file with these?"""
@@ -159,12 +160,19 @@ class Capacity(unittest.TestCase):
         commands = re.findall(r"(?m)^\|.*\| `(\w+)` \|$", self.text)
         self.assertGreater(len(commands), 10)
         self.assertLessEqual(set(commands), parts)
-        known = parts | set(settings()) | {"hits", "count", "auto"}
+        self.assertLessEqual(set(re.search(r"bench/run\.sh --only ([a-z,]+)", self.text)[1].split(",")), parts)
+        known = parts | set(settings()) | {"hits", "count", "id"}
         words = set(re.findall(r"`([a-z]+(?:-[a-z]+)*)(?: = \d+)?`", self.text))
         self.assertLessEqual(words, known)
         for path in re.findall(r"\b(?:tests|examples|deploy)/[\w./-]*\w", self.text):
             path = path.replace("examples/", "deploy/")
             self.assertTrue(os.path.exists(os.path.join(ROOT, path)), path)
+
+    def test_the_readme_quotes_a_figure_of_the_first_table(self):
+        figures = re.findall(r"\d+,\d{3}", text_of("README.md").partition("## Performance")[2].partition("\n## ")[0])
+        self.assertTrue(figures)
+        for figure in figures:
+            self.assertIn(f"| {figure} |", self.benchmarks.split("\n## ")[1])
 
     def test_its_numbers_are_the_program_s(self):
         def there(number, text):
@@ -173,7 +181,7 @@ class Capacity(unittest.TestCase):
         there(1 << self.number_in(r"CORE_REQUESTS = 1 << (\d+)", "replica", "core", "core.h"), "{} / counts/s")
         there(self.number_in(r"DESCRIPTORS = (\d+)", "server", "master", "reload.c"), "`calls` + {} files")
         descriptors = self.number_in(r"LimitNOFILE=(\d+)", "deploy", "systemd", "tally.service.in")
-        self.assertIn(f"| `LimitNOFILE=` (`systemctl edit tally`) | {descriptors} |", self.text)
+        self.assertIn(f"`LimitNOFILE={descriptors}`", self.text)
         there(self.number_in(r"CONF_PEERS_MAX = (\d+)", "common", "conf", "conf.h"), "({} peers)")
         said = self.number_in(r"AGI_SAY_MAX = (\d+)", "common", "agi", "agi.h")
         self.assertIn(f"digit by digit above {said},", text_of("deploy", "docs", "dialplan.md"))

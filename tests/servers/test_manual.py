@@ -1,5 +1,6 @@
 """The manual pages say what the programs take and print, neither less nor more; so does the completion."""
 
+import glob
 import json
 import os
 import re
@@ -15,6 +16,7 @@ from limit_callers import LimitCall
 from joined_cluster import JoiningNode
 from fake_systemd import SystemdNode, DialingCall
 from test_ctl_fsck import flip
+from test_documents import anchors, links
 from test_tallyctl import doubled
 
 PAGES = ("agicall.1", "tally-agi.1", "tally.conf.5", "tallyctl-json.5", "tallyctl.8", "tallyd.8")
@@ -145,25 +147,48 @@ class Manual(ServerTest):
         self.assertEqual(self.complete(*at, "get", "vo"), ["vote-1", "votes"])
 
 
+class InstalledManual(ServerTest):
+    """Tests the copy of deploy/docs that `cmake --install` creates."""
+
+    def setUp(self):
+        super().setUp()
+        tree = os.path.dirname(BIN)
+        if not os.path.exists(os.path.join(tree, "cmake_install.cmake")):
+            self.skipTest("not a build tree")
+        self.installed = os.path.join(self.folder, "usr", "share", "doc", "tally")
+        for _ in range(2):  # The second run installs over the first.
+            run("env", f"DESTDIR={self.folder}", "cmake", "--install", tree, "--component", "manual",
+                "--prefix", "/usr")
+        self.pages = glob.glob("*.md", root_dir=os.path.join(ROOT, "deploy", "docs"))
+
+    def test_every_page_is_installed_and_only_its_external_links_differ(self):
+        self.assertGreater(len(self.pages), 20)
+        for name in self.pages:
+            text = re.sub(r" \(source: `.*?`\)", "", read(self.installed, name))
+            self.assertEqual(text, re.sub(r"\[([^][]+)\]\(\.\./.*?\)", r"\1", read("deploy", "docs", name)), name)
+
+    def test_every_link_leads_to_an_installed_file_and_heading(self):
+        found = [link for name in self.pages for link in links(os.path.join(self.installed, name))]
+        self.assertGreater(len(found), 100)
+        for path, anchor in found:
+            with self.subTest(link=f"{path}#{anchor}"):
+                self.assertTrue(path.startswith(self.installed) and os.path.isfile(path))
+                self.assertTrue(not anchor or anchor in anchors(read(path)))
+
+    def test_the_old_page_names_are_symbolic_links_to_current_pages(self):
+        for name in ("BY_HAND CAPACITY CLUSTER INSTALL LIMITS MONITORING MOVING NOTES PAGES PROGRAMS RECIPES RECOVERY "
+                     "SCRIPTS").split():
+            self.assertIn(os.readlink(os.path.join(self.installed, f"{name}.md")), self.pages)
+
+    def test_the_pages_cited_by_messages_and_manual_pages_are_installed(self):
+        cited = set(re.findall(r"\b[\w-]+\.md\b", read("deploy", "debian", "tally.README.Debian")))
+        for pattern in ("common/**/*.c", "replica/**/*.c", "server/**/*.c", "deploy/man/*"):
+            for path in glob.glob(pattern, root_dir=ROOT, recursive=True):
+                cited.update(re.findall(r"/usr/share/doc/tally/([\w/-]+\.md)", read(path).replace(r"\-", "-")))
+        self.assertEqual(cited - set(os.listdir(self.installed)), set())
+
+
 class Pages(unittest.TestCase):
-    """The pages for administrators, deploy/*.md, which are installed into one folder."""
-
-    names = sorted(name for name in os.listdir(os.path.join(ROOT, "deploy")) if name.endswith(".md"))
-
-    def test_a_link_leads_to_a_heading_of_a_page_that_is_installed(self):
-        text = read("deploy", "CMakeLists.txt")
-        installed = re.search(r"install\(FILES ([\w. ]+\.md) DESTINATION", text).group(1).split()
-        self.assertEqual(sorted(installed), self.names)
-        anchors = {name: {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-")
-                          for title in re.findall(r"(?m)^#+ (.*)", read("deploy", name))} for name in self.names}
-        links = [(name, *link) for name in self.names
-                 for link in re.findall(r"\]\(([^)#:]*)#?([^)]*)\)", read("deploy", name))]
-        self.assertGreater(len(links), 20)
-        for name, page_of, heading in links:
-            with self.subTest(page=name, link=f"{page_of}#{heading}"):
-                self.assertIn(page_of or name, self.names)
-                self.assertTrue(not heading or heading in anchors[page_of or name])
-
     def test_the_words_by_which_one_finds_a_case_are_those_that_the_program_prints(self):
         sources = [read(folder, name) for folder, _, names in os.walk(os.path.join(ROOT, "replica"))
                    for name in names if name.endswith(".c")]

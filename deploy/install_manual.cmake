@@ -1,0 +1,31 @@
+# Adapts the installed copy of docs/ to its location. Runs during installation, with DOC_DIR set by CMakeLists.txt.
+cmake_path(ABSOLUTE_PATH DOC_DIR BASE_DIRECTORY "${CMAKE_INSTALL_PREFIX}")
+set(installed "$ENV{DESTDIR}${DOC_DIR}")
+
+# Links that leave docs/ would be dead there, so they become plain text.
+file(GLOB pages RELATIVE "${CMAKE_CURRENT_LIST_DIR}/docs" "${CMAKE_CURRENT_LIST_DIR}/docs/*.md")
+foreach(page IN LISTS pages)
+    file(READ "${installed}/${page}" text)
+    string(REGEX REPLACE "\\[([^][]+)\\]\\(\\.\\./\\.\\./([^)#]+)[^)]*\\)" "\\1 (source: `\\2`)" text "${text}")
+    string(REGEX REPLACE "\\[([^][]+)\\]\\(\\.\\./[^)]+\\)" "\\1" text "${text}")
+    file(WRITE "${installed}/${page}" "${text}")
+endforeach()
+
+# Version 0.1.0 installed its pages under these names, and its error messages cite them.
+function(link_old_name old new)
+    file(CREATE_LINK ${new} "${installed}/${old}" SYMBOLIC)
+    set(CMAKE_INSTALL_MANIFEST_FILES ${CMAKE_INSTALL_MANIFEST_FILES} "${DOC_DIR}/${old}" PARENT_SCOPE)
+endfunction()
+link_old_name(BY_HAND.md static-cluster.md)
+link_old_name(CAPACITY.md tuning.md)
+link_old_name(CLUSTER.md cluster.md)
+link_old_name(INSTALL.md install.md)
+link_old_name(LIMITS.md call-limits.md)
+link_old_name(MONITORING.md monitoring.md)
+link_old_name(MOVING.md migration.md)
+link_old_name(NOTES.md key-value.md)
+link_old_name(PAGES.md displays.md)
+link_old_name(PROGRAMS.md client-api.md)
+link_old_name(RECIPES.md recipes.md)
+link_old_name(RECOVERY.md troubleshooting.md)
+link_old_name(SCRIPTS.md dialplan.md)
