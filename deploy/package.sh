@@ -8,7 +8,8 @@
 #   --arch arm64    with --release, build for 64-bit ARM machines, by a cross compiler:
 #                   build/NAME-arm64/tally_VERSION_arm64.deb
 #   --no-install    look for no packages
-# The version is the one on top of deploy/debian/changelog, with --release followed by +deb12 or +deb13.
+# VERSION is the version in CMakeLists.txt followed by the commit's time, count and hash, so that a package from a later
+# commit sorts higher. --release appends +deb12 or +deb13. Earlier packages are moved to previous/, beside the new one.
 # Exit code: 0 built (its last line names the file), 1 something failed (it says what), 2 usage.
 set -eu
 
@@ -39,15 +40,43 @@ while [ $# -gt 0 ]; do
 done
 [ -z "$arch" ] || [ -n "$release" ] || bad_usage "--arch needs --release, too"
 
-# copy_tree FOLDER: a tree as dpkg-buildpackage wants it, which leaves its results beside it. Only what the package is made
-# of: a change elsewhere makes the same one.
+# What the package is built from.
+sources='CMakeLists.txt common replica server deploy README.md'
+
+# find_version: set $version, and $changed to the time of the last change in seconds since the epoch.
+# Time comes first, because a shallow clone cannot count commits. It is the latest time in the history, so that a commit
+# made with a slow clock cannot lower it. The count orders commits that share a time, as rebased ones do.
+find_version() {
+    version=$(sed -n 's/^project(tally VERSION \([0-9.]*\) .*/\1/p' "$top/CMakeLists.txt")
+    [ -n "$version" ] || die "cannot find the version in $top/CMakeLists.txt"
+    if [ -e "$top/.git" ] && times=$(git -C "$top" log --no-show-signature --format=%ct); then
+        commit=.$(git -C "$top" rev-list --count HEAD).g$(git -C "$top" rev-parse HEAD | cut -c 1-7)
+    else
+        # `git archive` gives every file the commit's time.
+        say "no git history is available, so the version uses the time of the newest source file"
+        # shellcheck disable=SC2086
+        times=$(cd "$top" && find $sources -type f -printf '%Ts\n') commit=''
+    fi
+    changed=$(printf '%s\n' "$times" | sort -n | tail -n 1)
+    version=$version+$(date -u -d "@$changed" +%Y%m%d%H%M%S)$commit
+}
+
+# write_changelog TREE VERSION DISTRIBUTION: dpkg-buildpackage takes the package's version and date from this file.
+write_changelog() {
+    printf 'tally (%s) %s; urgency=medium\n\n  * %s\n\n -- %s  %s\n' "$2" "$3" \
+        'See upgrades.md for what each release adds.' "$(sed -n 's/^Maintainer: //p' "$1/debian/control")" \
+        "$(date -u -R -d "@$changed")" >"$1/debian/changelog"
+}
+
+# copy_tree DIR: copy the sources into the layout that dpkg-buildpackage expects. It writes its results beside DIR.
 copy_tree() {
     rm -rf "${1%/*}"
     mkdir -p "$1"
-    for part in CMakeLists.txt common replica server deploy README.md; do
+    for part in $sources; do
         cp -R "$top/$part" "$1/" || die "cannot copy $part to $1"
     done
     mv "$1/deploy/debian" "$1/debian"
+    write_changelog "$1" "$version" bookworm
 }
 
 # built_or_die CODE LOG: go on only if the build ended well.
@@ -57,9 +86,13 @@ built_or_die() {
     die "the build failed; all of it: $2"
 }
 
-# take FROM TO: move the packages, and name them.
+# take FROM TO: move the new package to TO and print its path. Earlier packages are kept for a rollback, but moved aside so
+# that TO/tally_*.deb matches only the new one.
 take() {
     mkdir -p "$2"
+    for file in "$2"/tally_*.deb; do
+        [ ! -e "$file" ] || { mkdir -p "$2/previous" && mv "$file" "$2/previous/"; }
+    done
     for file in "$1"/tally_*.deb; do
         mv "$file" "$2/" && printf '%s\n' "$2/${file##*/}"
     done
@@ -112,7 +145,7 @@ build_in_root() {
     fi
     # A newer release has the higher version, so that its package replaces the old one after an upgrade of Debian.
     number=$(sed -n 's/^VERSION_ID="\(.*\)"/\1/p' "$root/etc/os-release")
-    sed -i "1s/^tally (\(.*\)) [a-z]*;/tally (\1+deb$number) $release;/" "$tree/debian/changelog"
+    write_changelog "$tree" "$version+deb$number" "$release"
     say "building for $name (about a minute)"
     code=0
     in_root "$root" sh -c "cd /srv/package/tally && dpkg-buildpackage ${arch:+-a $arch} -b -us -uc" >>"$log" 2>&1 || code=$?
@@ -120,4 +153,5 @@ build_in_root() {
     take "$root/srv/package" "$build/$name"
 }
 
+find_version
 if [ -n "$release" ]; then build_in_root; else build_here; fi

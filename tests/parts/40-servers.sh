@@ -44,6 +44,7 @@ TALLY_BIN=$(build_folder release)/bin TALLY_TMP=$TALLY_LOGS/tmp TALLY_JOBS=$(job
     test_run \
     test_metrics \
     test_metrics_page \
+    test_version \
     test_web \
     test_browser \
     test_pages \
