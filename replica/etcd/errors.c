@@ -18,76 +18,77 @@ static const struct {
                               .remedy =
                                   "check the network, the firewall and the endpoint",
                               .local = true},
-    [ETCD_ERR_DNS] = {.cause = "has a name without an address",
-                      .remedy = "correct the endpoint, or the DNS",
+    [ETCD_ERR_DNS] = {.cause = "cannot be resolved",
+                      .remedy = "correct the endpoint or its DNS record",
                       .local = true},
     [ETCD_ERR_TIMEOUT] =
-        {.cause = "did not answer in time",
-         .remedy =
-             "more than half of etcd's members have to run and reach each other, on "
-             "fast disks, with no firewall before them",
+        {.cause = "timed out",
+         .remedy = "a quorum of etcd members must be running on fast disks and able to "
+                   "reach each other, with no firewall blocking them",
          .local = true},
     [ETCD_ERR_SERVER_CERT] =
-        {.cause = "has a certificate that is not accepted",
-         .remedy = "set the CA file that it was signed with, and an endpoint that the "
-                   "certificate names",
+        {.cause = "has a certificate that failed verification",
+         .remedy =
+             "configure the CA file that signed it, and an endpoint that matches the "
+             "certificate",
          .local = true},
     [ETCD_ERR_TLS_FILES] = {.cause =
-                                "cannot be asked with this CA file, certificate and key",
-                            .remedy = "correct the one that is named"},
+                                "cannot be used with this CA file, certificate and key",
+                            .remedy = "fix the file named in the error"},
     [ETCD_ERR_CLIENT_CERT] =
         {.cause = "does not accept this node's certificate",
-         .remedy = "set one that etcd's trusted CA has signed, and its key",
+         .remedy = "configure a certificate signed by etcd's trusted CA, and its key",
          .local = true},
-    [ETCD_ERR_SCHEME] =
-        {.cause = "does not speak the protocol of the endpoint",
-         .remedy = "write https:// if etcd uses TLS, and http:// if it does not",
-         .local = true},
+    [ETCD_ERR_SCHEME] = {.cause =
+                             "does not speak the protocol that the endpoint specifies",
+                         .remedy = "use https:// if etcd uses TLS, and http:// otherwise",
+                         .local = true},
     [ETCD_ERR_BROKEN] =
-        {.cause = "gave no answer that etcd would give",
-         .remedy = "see the log of etcd there, and write https:// if it uses TLS; it may "
-                   "also want another certificate of this node",
+        {.cause = "gave no answer, or an invalid one",
+         .remedy =
+             "check that member's log, and use https:// if it uses TLS; it may also "
+             "require a different client certificate",
          .local = true},
     [ETCD_ERR_PASSWORD] =
-        {.cause = "refuses the user or the password",
-         .remedy =
-             "correct the password in its file, which is then read again, or set this "
-             "one with: etcdctl user passwd USER. After another user is set, reload"},
-    [ETCD_ERR_NO_USER] = {.cause = "wants to know a user",
+        {.cause = "rejected the user name or password",
+         .remedy = "correct the password file, which is reread automatically, or change "
+                   "etcd's password with: etcdctl user passwd USER. If you change the "
+                   "user, reload"},
+    [ETCD_ERR_NO_USER] = {.cause = "requires authentication",
                           .remedy = "set the user and the password, and reload"},
     [ETCD_ERR_COMMON_NAME] =
-        {.cause = "takes no requests with a certificate that has a CommonName",
-         .remedy = "make a certificate without one, and set a user and a password"},
+        {.cause = "rejects client certificates that have a CommonName",
+         .remedy = "create a certificate without one, and set a user and password"},
     [ETCD_ERR_PERMISSION] =
-        {.cause = "does not permit this to the user",
+        {.cause = "denied permission to this user",
          .remedy = "run: etcdctl role grant-permission --prefix ROLE readwrite /tally/",
          .write_only = true},
     [ETCD_ERR_GATEWAY] =
-        {.cause = "has its JSON gateway switched off",
+        {.cause = "has its JSON gateway disabled",
          .remedy =
-             "write enable-grpc-gateway: true into the configuration file of etcd, and "
-             "restart it",
+             "set enable-grpc-gateway: true in etcd's configuration file, and restart it",
          .local = true},
     [ETCD_ERR_VERSION] = {.cause = "is older than etcd 3.4",
                           .remedy = "install 3.4.22 or later, or 3.5.6 or later",
                           .local = true},
     [ETCD_ERR_FULL] =
         {.cause = "has a full database",
-         .remedy = "run " ETCD_RECLAIM_COMMANDS
-                   " and etcdctl --endpoints=URL alarm disarm, and start etcd with "
-                   "--auto-compaction-retention=24h. If it is soon full again, raise "
-                   "--quota-backend-bytes, too",
+         .remedy =
+             "run " ETCD_RECLAIM_COMMANDS
+             " and etcdctl --endpoints=URL alarm disarm, and start etcd with "
+             "--auto-compaction-retention=24h. If it soon fills up again, also raise "
+             "--quota-backend-bytes",
          .write_only = true},
-    [ETCD_ERR_NO_LEADER] = {.cause = "is not in agreement with the other members",
-                            .remedy =
-                                "more than half of them have to run and reach each other",
+    [ETCD_ERR_NO_LEADER] = {.cause = "cannot reach consensus with the other members",
+                            .remedy = "a quorum of members must be running and able to "
+                                      "reach each other",
                             .local = true},
-    [ETCD_ERR_LEARNER] = {.cause = "is a learner, which takes no requests",
+    [ETCD_ERR_LEARNER] = {.cause = "is a learner and does not serve requests",
                           .remedy =
-                              "run etcdctl member promote, or take it out of tally.conf",
+                              "run etcdctl member promote, or remove it from tally.conf",
                           .local = true},
-    [ETCD_ERR_OTHER] = {.cause = "refuses a request",
-                        .remedy = "see the log of etcd there"},
+    [ETCD_ERR_OTHER] = {.cause = "rejected a request",
+                        .remedy = "check that member's log"},
 };
 
 bool etcd_error_is_local(enum etcd_error error)

@@ -353,9 +353,9 @@ static enum err check_endpoints(const struct etcd_config *config)
     assert(config->endpoint_count >= 1 && config->endpoint_count <= ETCD_ENDPOINTS_MAX);
     for (size_t i = 0; i < config->endpoint_count; i++)
         if (!is_valid_endpoint(config->endpoints[i])) {
-            log_error("etcd: \"%s\" is no endpoint: write http://HOST:PORT or "
-                      "https://HOST:PORT",
-                      config->endpoints[i]);
+            log_error(
+                "etcd: invalid endpoint \"%s\": expected http://HOST:PORT or https://HOST:PORT",
+                config->endpoints[i]);
             return ERR_MALFORMED;
         }
     return ERR_OK;

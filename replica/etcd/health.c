@@ -20,7 +20,7 @@ static void record_success(struct etcd_health_tracker *health, const char *endpo
     if (etcd_error_is_write_only(health->error) && !writes)
         return;
     if (health->error != ETCD_ERR_NONE || health->endpoint != endpoint)
-        log_info("etcd answers at %s", endpoint);
+        log_info("etcd is responding at %s", endpoint);
     *health =
         (struct etcd_health_tracker){.managed = health->managed, .endpoint = endpoint};
 }
@@ -69,8 +69,8 @@ const char *etcd_health_check_database(const char *text, size_t len, uint64_t no
     double compacted = metric_value(text, len, "etcd_debugging_mvcc_compact_revision");
 
     if (limit > 0 && bytes * 100 > limit * NEARLY_FULL_PERCENT)
-        return "its database is nearly full, and etcd writes nothing once it is. Where URL is "
-               "that of a member, run " ETCD_RECLAIM_COMMANDS
+        return "its database is nearly full, and etcd rejects writes once it is full. "
+               "Using a member's endpoint as URL, run " ETCD_RECLAIM_COMMANDS
                ", and start etcd with --auto-compaction-retention=24h and a larger "
                "--quota-backend-bytes";
     /* The compact revision is -1 if etcd has never compacted. */

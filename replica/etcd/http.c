@@ -87,9 +87,9 @@ static enum etcd_error classify_error(const struct transfer *transfer, CURLcode 
 static const char *error_message(const struct transfer *transfer, CURLcode code)
 {
     if (code == CURLE_WRITE_ERROR)
-        return "the answer is too large";
+        return "the response is too large";
     if (transfer->send_attempts > 1)
-        return "the connection broke";
+        return "the connection was lost";
     return code == CURLE_OK || transfer->message[0] != '\0' ? transfer->message
                                                             : curl_easy_strerror(code);
 }

@@ -286,7 +286,7 @@ void etcd_json_decode_response(const struct etcd_json_shape *shape, unsigned sta
         response->error = ETCD_ERR_NONE;
     } else {
         snprintf(response->message, sizeof response->message,
-                 "an answer of %zu bytes is malformed", len);
+                 "malformed response of %zu bytes", len);
     }
     json_decref(json);
 }

@@ -93,9 +93,8 @@ static void format_warning(struct etcd_skew *skew)
     if (count > 0)
         snprintf(
             skew->warning, sizeof skew->warning,
-            "%s %s lower revisions than etcd's other members, as after a crash while "
-            "etcd compacted its history: replace %s as "
-            "/usr/share/doc/tally/RECOVERY.md says",
+            "%s %s lower revisions than etcd's other members, which a crash during "
+            "compaction can cause: replace %s (see /usr/share/doc/tally/external-etcd.md)",
             names, count > 1 ? "have" : "has", count > 1 ? "them" : "that member");
 }
 

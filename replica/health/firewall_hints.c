@@ -15,8 +15,9 @@ void firewall_hints_format(const char *machine, const char *address,
 
     snprintf(
         text, FIREWALL_HINTS_SIZE,
-        "on %.64s, type the line for its firewall. With nftables, put the rule into "
-        "/etc/nftables.conf, too; if you load tally.nft, name all nodes in it instead:\n"
+        "on %.64s, run the command for its firewall. With nftables, also add the "
+        "rule to /etc/nftables.conf; if you load tally.nft, list all nodes there "
+        "instead:\n"
         "  nft 'insert rule inet filter input tcp dport { %u, %u, %u } accept'\n"
         "  ufw allow %u,%u,%u/tcp\n"
         "  firewall-cmd --permanent --add-port={%u,%u,%u}/tcp && firewall-cmd --reload",

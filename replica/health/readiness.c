@@ -83,43 +83,39 @@ static const struct {
 } fixed_texts[READINESS_REASON_COUNT] = {
     [READINESS_YES] = {"", ""},
     [READINESS_STOPPING] =
-        {"the node stops: it takes no more calls; calls in progress go on to "
-         "their end",
-         "wait for its end. To have it back then, run: systemctl start tally"},
+        {"the node is stopping: it accepts no new calls, but finishes those in progress",
+         "wait for it to exit. To start it again, run: systemctl start tally"},
     [READINESS_DOWN] =
-        {"the state process does not run, or is recovering, and nothing is counted",
-         "wait. If it takes long, tallyd's log says why: journalctl -u tally"},
-    [READINESS_HUNG] =
-        {"the state process hangs, and nothing is counted",
-         "look at the disk of the state directory, and at the machine's load"},
+        {"the state process is down or recovering, so nothing is counted",
+         "wait. If this persists, check tallyd's log: journalctl -u tally"},
+    [READINESS_HUNG] = {"the state process is hung, so nothing is counted",
+                        "check the state directory's disk and the machine's load"},
     [READINESS_REMOVED] =
         {"this node was removed from its cluster, and refuses all counts",
-         "stop it: systemctl disable --now tally. To bring it back, get an invitation at "
-         "another node, and run here: tallyctl cluster join --drop"},
+         "stop it: systemctl disable --now tally. To rejoin, create an invitation "
+         "on another node, then run here: tallyctl cluster join --drop"},
     [READINESS_FULL] =
         {"the disk is full: new counts are refused, or soon will be",
-         "make room on the state directory's file system; counting goes on by "
-         "itself. If there is room, tallyd's log says what else hinders it"},
+         "free up space on the state directory's file system; counting resumes "
+         "automatically. If there is free space, check tallyd's log for the cause"},
     [READINESS_WORKERS] =
-        {"no worker runs, so no call is taken",
-         "wait a moment. If it stays so, tallyd's log says why workers end: "
+        {"no worker is running, so no calls are accepted",
+         "wait a moment. If this persists, check tallyd's log for why workers exit: "
          "journalctl -u tally"},
     [READINESS_DESCRIPTORS] =
-        {"no call is taken: the workers can open no more files, or have no "
-         "memory",
-         "tallyd's log says which: raise LimitNOFILE= of the systemd unit or "
-         "fs.file-max, or free memory"},
+        {"no calls are accepted: the workers are out of file descriptors or memory",
+         "tallyd's log shows which: raise LimitNOFILE= in the systemd unit or "
+         "fs.file-max, or free up memory"},
 };
 
 static void explain_joining(const struct readiness_facts *f, struct readiness *s)
 {
     snprintf(s->what, sizeof s->what,
-             "no number is said yet: this node has to catch up with a peer first");
+             "no numbers are issued yet: this node must first catch up with a peer");
     snprintf(s->remedy, sizeof s->remedy, "%s",
-             f->alone
-                 ? "no peer is connected: start one. Without any, this node begins to "
-                   "count after join-wait"
-                 : "wait; tallyctl peers tells how far this node is");
+             f->alone ? "no peer is connected: start one. Otherwise this node starts "
+                        "counting after join-wait"
+                      : "wait; tallyctl peers shows this node's progress");
 }
 
 static void explain_copies(const struct readiness_facts *f, struct readiness *s)
@@ -130,29 +126,28 @@ static void explain_copies(const struct readiness_facts *f, struct readiness *s)
                  " nodes are connected, this one included",
                  f->copies, f->nodes);
         snprintf(s->remedy, sizeof s->remedy,
-                 "start the others again (tallyctl peers names them), or lower copies in "
+                 "start the other nodes (see tallyctl peers), or lower copies in "
                  "tally.conf and run: systemctl reload tally");
     } else {
         snprintf(s->what, sizeof s->what,
                  "new counts are refused until %" PRIu64
-                 " nodes hold all that was counted here",
+                 " nodes have all of this node's counts",
                  f->copies);
         snprintf(s->remedy, sizeof s->remedy,
-                 "wait: tallyctl peers tells which node is behind. Or lower copies in "
-                 "tally.conf and run: systemctl reload tally");
+                 "wait: tallyctl peers shows which node is lagging. Or lower copies "
+                 "in tally.conf and run: systemctl reload tally");
     }
 }
 
 static void explain_refused(const struct readiness_facts *f, struct readiness *s)
 {
-    snprintf(
-        s->what, sizeof s->what,
-        "no call was ever taken, and calls from %s are refused: allow in [fastagi] of "
-        "tally.conf does not have that address",
-        f->refused_from);
+    snprintf(s->what, sizeof s->what,
+             "no call has been accepted yet, and calls from %s are refused: allow in "
+             "[fastagi] of tally.conf does not list that address",
+             f->refused_from);
     snprintf(s->remedy, sizeof s->remedy,
-             "if your Asterisk has it, add the line allow = %s there, and run: systemctl "
-             "reload tally. If not, keep it out with a firewall",
+             "if that is your Asterisk, add the line allow = %s there and run: "
+             "systemctl reload tally. Otherwise block it with a firewall",
              f->refused_from);
 }
 

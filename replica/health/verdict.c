@@ -79,9 +79,9 @@ static void check_disk(struct verdict *v, const json_t *status,
         return;
     ctl_format_size(around->free, free_text);
     add_problem(v, VERDICT_ATTENTION,
-                "the disk is nearly full: %s are free\n"
-                "make room on the state directory's file system before new counts are "
-                "refused",
+                "the disk is nearly full: %s free\n"
+                "free up space on the state directory's file system before new "
+                "counts are refused",
                 free_text);
 }
 
@@ -92,20 +92,21 @@ static void check_settings(struct verdict *v, const json_t *status)
                counters = json_get_number(status, "counters");
 
     if (max > 0 && counters >= max)
-        add_problem(
-            v, VERDICT_ATTENTION,
-            "no new counter can be made: the node has %" JSON_INTEGER_FORMAT
-            ", and its limit is %" JSON_INTEGER_FORMAT
-            ". Calls that count under a new name are refused\n"
-            "raise counters in section [log] of tally.conf, and run: systemctl reload tally",
-            counters, max);
+        add_problem(v, VERDICT_ATTENTION,
+                    "cannot create more counters: the node has %" JSON_INTEGER_FORMAT
+                    ", and its limit is %" JSON_INTEGER_FORMAT
+                    ". Calls that count under a new name are refused\n"
+                    "raise counters in section [log] of tally.conf, and run: systemctl "
+                    "reload tally",
+                    counters, max);
     if (json_get_true(settings, "refused"))
         add_problem(
             v, VERDICT_ATTENTION,
-            "the last reload changed nothing: tallyd could not use what tally.conf says now\n"
-            "run tallyctl config check, which names mistakes and addresses that this machine "
-            "does not have. If it names none, tallyd's log says what hindered the reload. Then "
-            "run: systemctl reload tally");
+            "the last reload changed nothing: tallyd could not apply the current "
+            "tally.conf\n"
+            "run tallyctl config check, which reports errors and addresses that "
+            "this machine does not have. If it finds none, check tallyd's log for "
+            "the cause. Then run: systemctl reload tally");
 }
 
 /* Warns of calls recently refused by the allow list. This is only a warning, because they
@@ -121,10 +122,10 @@ static void check_refused_calls(struct verdict *v, const json_t *status)
         return;
     add_problem(
         v, VERDICT_ATTENTION,
-        "calls from %s are refused: allow in [fastagi] of tally.conf does not have that "
-        "address\n"
-        "if your Asterisk has it, add the line allow = %s there, and run: systemctl reload "
-        "tally. If not, keep it out with a firewall",
+        "calls from %s are refused: allow in [fastagi] of tally.conf does not list "
+        "that address\n"
+        "if that is your Asterisk, add the line allow = %s there and run: systemctl "
+        "reload tally. Otherwise block it with a firewall",
         from, from);
 }
 
@@ -137,20 +138,19 @@ static void check_busy_workers(struct verdict *v, const json_t *status)
     if (json_get_number(workers, "busy") > 0 && json_get_number(workers, "taking") == 0)
         add_problem(
             v, VERDICT_ATTENTION,
-            "new callers wait: all workers have as many calls as they may\n"
-            "raise calls or workers in [fastagi] of tally.conf, and run: systemctl reload "
-            "tally");
+            "new callers must wait: all workers are at their call limit\n"
+            "raise calls or workers in [fastagi] of tally.conf, and run: systemctl "
+            "reload tally");
 }
 
 /* Warns if the socket for API clients could not be opened. Calls are not affected. */
 static void check_programs_socket(struct verdict *v, const json_t *status)
 {
     if (json_get_true(status, "programs_failed"))
-        add_problem(
-            v, VERDICT_ATTENTION,
-            "programs of the group in [programs] of tally.conf cannot count: their socket could "
-            "not be opened\n"
-            "tallyd's log says why. Then run: systemctl reload tally");
+        add_problem(v, VERDICT_ATTENTION,
+                    "API clients of the group in [programs] of tally.conf cannot count: "
+                    "their socket could not be opened\n"
+                    "check tallyd's log for the cause, then run: systemctl reload tally");
 }
 
 /* Warns of a wrong clock or an unknown time zone. Counting continues, but log timestamps,
@@ -162,15 +162,16 @@ static void check_time(struct verdict *v, const json_t *status, uint64_t now_ms)
     if (now_ms < VERDICT_CLOCK_MIN_MS)
         add_problem(
             v, VERDICT_ATTENTION,
-            "the machine's clock is wrong by years, and so are times in the log and dates in "
-            "the names of counters\n"
-            "set the clock, and run chrony or systemd-timesyncd: timedatectl tells more");
+            "the machine's clock is wrong by years, and so are log timestamps and "
+            "dates in counter names\n"
+            "set the clock, and run chrony or systemd-timesyncd; see timedatectl "
+            "for details");
     if (zone != NULL)
         add_problem(
             v, VERDICT_ATTENTION,
-            "TZ = %s in tallyd's environment names no time zone, so dates in the names of "
-            "counters are those of UTC\n"
-            "correct it, or install the package tzdata, and run: systemctl restart tally",
+            "TZ = %s in tallyd's environment is not a known time zone, so dates in "
+            "counter names use UTC\n"
+            "correct it or install the tzdata package, then run: systemctl restart tally",
             zone);
 }
 
@@ -184,9 +185,9 @@ static void check_log_damage(struct verdict *v, const json_t *status)
         add_problem(
             v, VERDICT_ATTENTION,
             "the log is damaged: log/%s cannot be read at offset %" JSON_INTEGER_FORMAT
-            ". No count is lost, and peers that lack what stood there are given a checkpoint\n"
-            "check the machine's disk and memory; tallyctl fsck tells what else is damaged, "
-            "and what to do. The damaged file is released together with the old log",
+            ". No count is lost, and peers that need those blocks are sent a checkpoint\n"
+            "check the machine's disk and memory; tallyctl fsck reports any other "
+            "damage and what to do. The damaged file will be removed with the old log",
             json_get_text(damaged, "file", "?"), json_get_number(damaged, "offset"));
 }
 
@@ -200,11 +201,12 @@ static void check_archive(struct verdict *v, const json_t *status)
     if (error != NULL)
         add_problem(
             v, VERDICT_ATTENTION,
-            "old files of the log stay in the state directory and fill its disk: archive = %s "
-            "in [log] of tally.conf does not take them: %s\n"
-            "make that folder or mount it, with room, see whether its server answers, and let the "
-            "node's user write to it (the systemd unit needs ReadWritePaths= for it). The old "
-            "files then go there by themselves",
+            "old log segments are filling the state directory's disk: cannot move "
+            "them to archive = %s in [log] of tally.conf: %s\n"
+            "create or mount that directory, and check that it has free space, that "
+            "its server responds and that the node's user can write to it (the "
+            "systemd unit needs ReadWritePaths= for it). Archiving then resumes "
+            "automatically",
             json_get_text(archive, "folder", "..."), error);
 }
 
@@ -217,10 +219,10 @@ static void check_undeletable_file(struct verdict *v, const json_t *status)
     if (name != NULL)
         add_problem(
             v, VERDICT_ATTENTION,
-            "log/%s in the state directory is not needed any more and cannot be removed, so old files "
-            "of the log stay and fill the disk\n"
-            "see whether something is mounted on it, or lsattr shows the flag i or a: end that. The "
-            "next checkpoint then removes it (tallyctl checkpoint)",
+            "cannot remove the obsolete file log/%s in the state directory, so old "
+            "log segments are filling the disk\n"
+            "unmount anything mounted on it, and clear the i or a flag if lsattr "
+            "shows one. The next checkpoint then removes it (tallyctl checkpoint)",
             name);
 }
 
@@ -229,9 +231,10 @@ static void check_cloned(struct verdict *v, const json_t *status)
     if (json_get_true(json_object_get(status, "peers"), "copied"))
         add_problem(
             v, VERDICT_NOT_OK,
-            "peers say that another process with this node's key is alive: it was copied\n"
-            "find and stop the copy: /usr/share/doc/tally/RECOVERY.md tells how nothing is "
-            "lost");
+            "peers report that another process is running with this node's key: the "
+            "machine was cloned\n"
+            "find and stop the clone; to avoid losing counts, see "
+            "/usr/share/doc/tally/troubleshooting.md");
 }
 
 /* Returns the node's giver, that is, its source of numbers. A node that still runs an
@@ -265,18 +268,25 @@ static void check_etcd(struct verdict *v, const json_t *status)
         add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: %s\n%s", giver->reason,
                     giver->remedy);
     else if (!json_get_true(etcd, "reached"))
-        add_problem(v, VERDICT_NOT_OK, "numbers are not FINAL: etcd does not answer\n%s",
-                    message[0] != '\0' ? message
-                                       : "wait: this node asked it a moment ago");
+        add_problem(v, VERDICT_NOT_OK,
+                    "numbers are not FINAL: etcd is not responding\n"
+                    "%s",
+                    message[0] != '\0'
+                        ? message
+                        : "wait: this node has only just sent its request");
     else if (json_get_true(etcd, "troubled"))
         add_problem(v, VERDICT_NOT_OK,
-                    "numbers are not FINAL: etcd refuses what this node asks\n%s",
+                    "numbers are not FINAL: etcd rejects this node's requests\n"
+                    "%s",
                     message);
     else if (giver->status != STATUS_FINAL)
         add_problem(v, VERDICT_ATTENTION, "numbers are not FINAL yet: %s\n%s",
                     giver->reason, giver->remedy);
     else if (message[0] != '\0')
-        add_problem(v, VERDICT_ATTENTION, "etcd works, but\n%s", message);
+        add_problem(v, VERDICT_ATTENTION,
+                    "etcd is working, with a warning\n"
+                    "%s",
+                    message);
 }
 
 /* Warns if the node cannot listen for peers. A node without peers gets no warning: its
@@ -289,9 +299,9 @@ static void check_listening(struct verdict *v, const json_t *status)
         json_is_false(json_object_get(peers, "listening")))
         add_problem(
             v, VERDICT_ATTENTION,
-            "no peer reaches this node: it cannot listen on %s (peer-listen)\n"
-            "tallyd's log says why. Usually another process has that port, or the machine does "
-            "not have that address. Tally tries again every second",
+            "peers cannot connect to this node: it cannot listen on %s (peer-listen)\n"
+            "check tallyd's log for the cause. Usually the port is in use, or the "
+            "machine does not have that address. Tally retries every second",
             json_get_text(status, "peer_listen", "?"));
 }
 
@@ -302,10 +312,10 @@ static void check_forks(struct verdict *v, const json_t *status)
     add_problem(
         v, VERDICT_ATTENTION,
         "%" JSON_INTEGER_FORMAT
-        " streams fork: a copied process counted in them, too, and nodes may differ by "
-        "what it counted\n"
-        "find and stop the copy; tallyctl verify has the proof, "
-        "/usr/share/doc/tally/RECOVERY.md what to do",
+        " streams have forked: a cloned process also wrote to them, and totals may "
+        "differ between nodes by its counts\n"
+        "find and stop the clone; tallyctl verify checks the proof. See "
+        "/usr/share/doc/tally/troubleshooting.md",
         json_get_number(status, "forks"));
 }
 
@@ -316,39 +326,41 @@ static void check_forks(struct verdict *v, const json_t *status)
 static void check_stuck(struct verdict *v, const json_t *status)
 {
     static const char rebuild_steps[] =
-        "save what it has with tallyctl export; stop tallyd, move the folder log out of its "
-        "state directory, start it, and wait until it has caught up";
+        "save its counts with tallyctl export; stop tallyd, move the log directory "
+        "out of its state directory, start it, and wait until it has caught up";
     const char *stuck = json_get_text(status, "stuck", NULL),
                *stream = json_get_text(status, "stuck_stream", "?");
 
     if (stuck == NULL)
         return;
     if (strcmp(stuck, "version") == 0)
-        add_problem(
-            v, VERDICT_NOT_OK,
-            "this node does not catch up by itself: peers' checkpoints are of a newer version\n"
-            "run that version here, too");
+        add_problem(v, VERDICT_NOT_OK,
+                    "this node cannot catch up automatically: peers' checkpoints were "
+                    "written by a newer version\n"
+                    "upgrade this node to that version");
     else if (strcmp(stuck, "log") == 0)
         add_problem(
             v, VERDICT_NOT_OK,
-            "this node does not catch up by itself: peers' checkpoints lack blocks of stream %s "
-            "that it has, and its log no longer has them\n"
-            "wait while a peer is behind this node: see tallyctl peers. This node looks at their "
-            "checkpoints more and more rarely, but at once after: systemctl reload tally. If no "
-            "peer is behind, or none makes progress: %s; then put back by tallyctl add what only this node had counted, as "
-            "far as that export and its log's archive tell "
-            "(/usr/share/doc/tally/RECOVERY.md)",
+            "this node cannot catch up automatically: peers' checkpoints lack "
+            "blocks of stream %s that it has applied, and its log no longer has them\n"
+            "wait while any peer lags behind this node (see tallyctl peers). This "
+            "node retries their checkpoints at growing intervals, or immediately "
+            "after: systemctl reload tally. If no peer is lagging, or none makes "
+            "progress: %s; then use tallyctl add to restore the counts that only "
+            "this node had, as far as the export and its log archive show them "
+            "(/usr/share/doc/tally/troubleshooting.md)",
             stream, rebuild_steps);
     else
         add_problem(
             v, VERDICT_NOT_OK,
-            "this node does not catch up by itself: peers' checkpoints would take the place "
-            "of what it holds of stream %s, which %s\n"
-            "%s; then put back by tallyctl add what the export has of that stream since its "
-            "machine was copied (/usr/share/doc/tally/RECOVERY.md)",
+            "this node cannot catch up automatically: peers' checkpoints would "
+            "overwrite its copy of stream %s, which %s\n"
+            "%s; then use tallyctl add to restore the exported counts made in that "
+            "stream since the machine was cloned (/usr/share/doc/tally/troubleshooting.md)",
             stream,
-            strcmp(stuck, "fork") == 0 ? "forks"
-                                       : "may fork: it was counted in elsewhere, too",
+            strcmp(stuck, "fork") == 0
+                ? "has forked"
+                : "may have forked: another process also wrote to it",
             rebuild_steps);
 }
 
@@ -362,9 +374,9 @@ static void check_restarts(struct verdict *v, const json_t *status, uint64_t now
     if (starts > 1 &&
         now_ms - json_get_unsigned(status, "started_ms") < RESTART_RECENT_MS)
         add_problem(v, VERDICT_ATTENTION,
-                    "the state process was started again, %" JSON_INTEGER_FORMAT
-                    " time%s since tallyd began\n"
-                    "no count was lost; tallyd's log says why it ended",
+                    "the state process has restarted %" JSON_INTEGER_FORMAT
+                    " time%s since tallyd started\n"
+                    "no count was lost; check tallyd's log for why it exited",
                     starts - 1, starts > 2 ? "s" : "");
 }
 
@@ -382,77 +394,81 @@ static void check_peer_integrity(struct verdict *v, const json_t *peer, const ch
     if (json_get_true(peer, "differs"))
         add_problem(
             v, VERDICT_NOT_OK,
-            "peer %s has other counters though it holds the same blocks\n"
-            "run tallyctl verify on both; keep both state directories as they are",
+            "peer %s has the same blocks but different counters\n"
+            "run tallyctl verify on both nodes, and preserve both state directories",
             name);
     if (json_get_true(peer, "rivals"))
         add_problem(
             v, VERDICT_NOT_OK,
-            "more than one process is alive with the key of peer %s: a copied machine\n"
-            "find and stop the copy: /usr/share/doc/tally/RECOVERY.md tells how nothing is "
-            "lost",
+            "more than one process is running with the key of peer %s: the machine "
+            "was cloned\n"
+            "find and stop the clone; to avoid losing counts, see "
+            "/usr/share/doc/tally/troubleshooting.md",
             name);
     if (json_get_number(peer, "newer") > 0)
         add_problem(v, VERDICT_ATTENTION,
-                    "peer %s sends blocks of a newer version, and they wait\n"
-                    "run that version here, too",
+                    "peer %s sends blocks from a newer version, which cannot be "
+                    "applied yet\n"
+                    "upgrade this node to that version",
                     name);
     if (verdict_refuses(peer))
         add_problem(
             v, VERDICT_ATTENTION,
-            "%" JSON_INTEGER_FORMAT " blocks of peer %s were refused\n"
-            "tallyd's log says why. If it says \"of another cluster\", both nodes counted before "
-            "they were joined, and only one can keep its counts: usually the one that callers "
-            "used. On the other one, save the counts with tallyctl export, stop tallyd, move the "
-            "folder log out of its state directory, and start it again",
+            "%" JSON_INTEGER_FORMAT " blocks from peer %s were refused\n"
+            "check tallyd's log for the cause. If it says \"of another cluster\", "
+            "both nodes counted before they were joined, and only one can keep its "
+            "counts: usually the one that callers used. On the other, save the "
+            "counts with tallyctl export, stop tallyd, move the log directory out "
+            "of its state directory, and start it again",
             json_get_number(peer, "refused"), name);
     if (json_get_number(peer, "forged") > 0 && !json_get_true(peer, "connected"))
         add_problem(
             v, VERDICT_ATTENTION,
             "%" JSON_INTEGER_FORMAT
-            " messages in the name of peer %s do not fit its key and this node's\n"
-            "one of two keys is wrong: that of %s in tally.conf here, or this node's in "
-            "tally.conf there. tallyctl key prints the right one on each node. If both are "
-            "right, another machine sends these messages",
+            " messages claiming to be from peer %s failed authentication\n"
+            "either the key of %s in this node's tally.conf or this node's key in "
+            "the peer's is wrong. tallyctl key prints each node's correct key. If "
+            "both are correct, another machine is sending these messages",
             json_get_number(peer, "forged"), name, name);
 }
 
 static void check_peer_connection(struct verdict *v, const json_t *peer, const char *name)
 {
     const json_t *heard = json_object_get(peer, "heard_ms");
-    char when[CTL_SPAN_SIZE + 16] = "never heard";
+    char when[CTL_SPAN_SIZE + 16] = "never seen";
 
     if (json_is_integer(heard)) {
         char span[CTL_SPAN_SIZE];
 
         ctl_format_span((uint64_t)json_integer_value(heard), span);
-        snprintf(when, sizeof when, "last heard %s ago", span);
+        snprintf(when, sizeof when, "last seen %s ago", span);
     }
     if (!json_get_true(peer, "reached"))
         add_problem(
             v, VERDICT_ATTENTION,
             "peer %s at %s is not reachable, %s\n"
-            "is its machine up, and does tallyd run there? Is the address right, and is a "
-            "firewall in between?%s%s",
+            "check that its machine is up, that tallyd is running there, that the "
+            "address is correct and that no firewall blocks it.%s%s",
             name, json_get_text(peer, "address", "?"), when,
-            v->has_roster ? " If it is lost for good, run:\n  tallyctl cluster remove "
+            v->has_roster ? " If it is permanently lost, run:\n"
+                            "  tallyctl cluster remove "
                           : "",
             v->has_roster ? name : "");
     else if (!json_get_true(peer, "connected") && v->has_roster)
         add_problem(
             v, VERDICT_ATTENTION,
-            "peer %s at %s is reached but does not answer, %s\n"
-            "does tallyctl cluster there list this node? If that machine was set up anew, run:\n"
+            "peer %s at %s is reachable but does not respond, %s\n"
+            "check that tallyctl cluster there lists this node. If that machine was "
+            "reinstalled, run:\n"
             "  tallyctl cluster remove %s",
             name, json_get_text(peer, "address", "?"), when, name);
     else if (!json_get_true(peer, "connected"))
-        add_problem(
-            v, VERDICT_ATTENTION,
-            "peer %s at %s is reached but does not answer, %s\n"
-            "is the way from there to peer-listen here free (does tallyctl peers there "
-            "say that this node is reached?), and each one's key right in the other's "
-            "tally.conf?",
-            name, json_get_text(peer, "address", "?"), when);
+        add_problem(v, VERDICT_ATTENTION,
+                    "peer %s at %s is reachable but does not respond, %s\n"
+                    "check that it can connect to this node's peer-listen address (see "
+                    "tallyctl peers there), and that each node's key is correct in the "
+                    "other's tally.conf",
+                    name, json_get_text(peer, "address", "?"), when);
 }
 
 static void add_stalled(struct verdict *v, const json_t *peer, const char *name)
@@ -462,9 +478,9 @@ static void add_stalled(struct verdict *v, const json_t *peer, const char *name)
     ctl_format_span(json_get_unsigned(peer, "stalled_ms"), span);
     add_problem(
         v, VERDICT_ATTENTION,
-        "peer %s lacks %" JSON_INTEGER_FORMAT " blocks, and has taken none for %s\n"
-        "run tallyctl status there: its disk may be full. If all is well there, look at the "
-        "network: it may drop large packets, as many VPNs do, and then needs a smaller MTU",
+        "peer %s lacks %" JSON_INTEGER_FORMAT " blocks and has accepted none for %s\n"
+        "run tallyctl status there: its disk may be full. If that node is healthy, "
+        "check the network: if it drops large packets, as many VPNs do, lower the MTU",
         name, json_get_number(peer, "behind"), span);
 }
 
@@ -476,7 +492,8 @@ static void check_peer_lag(struct verdict *v, const json_t *peer, const char *na
         add_problem(
             v, VERDICT_ATTENTION,
             "peer %s lacks blocks that this node's log no longer has\n"
-            "wait: this node sends it a checkpoint; tallyctl peers there tells how far it is",
+            "wait: this node is sending it a checkpoint; tallyctl peers there shows "
+            "the progress",
             name);
     else if (json_get_number(peer, "stalled_ms") > STALLED_MS)
         add_stalled(v, peer, name);
@@ -484,8 +501,8 @@ static void check_peer_lag(struct verdict *v, const json_t *peer, const char *na
         add_problem(
             v, VERDICT_ATTENTION,
             "peer %s is behind by %" JSON_INTEGER_FORMAT " blocks\n"
-            "wait if the number falls. If it grows, run tallyctl status there: its disk is full "
-            "or too slow, or the network is too slow",
+            "wait if the lag is shrinking. If it grows, run tallyctl status there: "
+            "its disk is full or too slow, or the network is too slow",
             name, json_get_number(peer, "behind"));
 }
 
@@ -505,14 +522,14 @@ static void check_peer_backlog(struct verdict *v, const json_t *peer, const char
     ctl_format_size(around->free, free_text);
     add_problem(
         v, VERDICT_ATTENTION,
-        "%s of the log are kept for peer %s, which is away, and %s of the disk are free\n"
-        "start that node again, or %s. Otherwise this log goes when the disk is full, and the "
-        "node gets a checkpoint once it is back",
+        "%s of log is retained for disconnected peer %s, and the disk has %s free\n"
+        "start that node again, or %s. Otherwise the retained log is dropped when "
+        "the disk fills, and the node is sent a checkpoint when it returns",
         kept, name, free_text,
         v->has_roster
-            ? "remove it with tallyctl cluster remove if it is gone for good"
-            : "set its address = none in tally.conf if it is gone for good, and run: "
-              "systemctl reload tally");
+            ? "remove it with tallyctl cluster remove if it is permanently gone"
+            : "set its address = none in tally.conf if it is permanently gone, and "
+              "run: systemctl reload tally");
 }
 
 static void check_peers(struct verdict *v, const json_t *peers,

@@ -60,12 +60,13 @@ static void check_unreachable(struct checker *c)
     }
     if (c->final || names[0] == '\0')
         return;
-    snprintf(what, sizeof what, "nothing is heard of %s", names);
-    snprintf(
-        remedy, sizeof remedy,
-        "start what is down, and numbers are FINAL again by themselves. Only if it is off "
-        "for good, and not just cut off from here, run:\n  tallyctl cluster remove %s",
-        names);
+    snprintf(what, sizeof what, "no contact with %s", names);
+    snprintf(remedy, sizeof remedy,
+             "start the nodes that are down, and numbers become FINAL again "
+             "automatically. Only if they are permanently down, not just partitioned "
+             "from this node, run:\n"
+             "  tallyctl cluster remove %s",
+             names);
     report_problem(c, what, remedy);
 }
 
@@ -80,14 +81,15 @@ static void check_firewall(struct checker *c, const json_t *node)
 
     json_array_foreach(json_object_get(c->nodes, "closed"), i, closed)
     {
-        snprintf(port, sizeof port, "port %" JSON_INTEGER_FORMAT " for %.32s",
+        snprintf(port, sizeof port, "port %" JSON_INTEGER_FORMAT " from %.32s",
                  json_get_number(closed, "port"), json_get_text(closed, "from", "?"));
         if (member_equals(closed, "to", name))
             append(ports, sizeof ports, ", ", port);
     }
     if (ports[0] == '\0' || !roster_address_valid(address))
         return;
-    snprintf(what, sizeof what, "%s runs, but a firewall closes its %s", name, ports);
+    snprintf(what, sizeof what, "%s is running, but a firewall blocks access to its %s",
+             name, ports);
     firewall_hints_format(name, address, remedy);
     report_problem(c, what, remedy);
 }
@@ -100,27 +102,27 @@ static void check_etcd_failure(struct checker *c, const json_t *node)
 
     if (member_equals(node, "etcd", "missing")) {
         snprintf(what, sizeof what, "etcd is not installed on %s", name);
-        snprintf(remedy, sizeof remedy, "Tally starts it by itself. Run on %s:\n  %s",
+        snprintf(remedy, sizeof remedy,
+                 "Tally starts etcd automatically once it is installed. Run on %s:\n"
+                 "  %s",
                  name, VERDICT_INSTALL_ETCD);
     } else if ((member_equals(node, "etcd", "blocked") ||
                 member_equals(node, "etcd", "fails")) &&
                json_get_true(node, "self")) {
         snprintf(what, sizeof what, "etcd does not start on this node: %s",
                  json_get_text(c->nodes, "says", ""));
-        snprintf(
-            remedy, sizeof remedy,
-            "mend that, and Tally starts it by itself. etcd/log in the state directory has "
-            "all that it said");
+        snprintf(remedy, sizeof remedy,
+                 "fix the cause, and Tally starts etcd automatically. Its full output is "
+                 "in etcd/log in the state directory");
     } else if (member_equals(node, "etcd", "blocked") ||
                member_equals(node, "etcd", "fails")) {
         snprintf(what, sizeof what, "etcd does not start on %s", name);
-        snprintf(remedy, sizeof remedy, "tallyctl status there says why");
+        snprintf(remedy, sizeof remedy, "run tallyctl status there for the cause");
     } else if (member_equals(node, "etcd", "other")) {
         snprintf(what, sizeof what, "%s does not use the etcd that Tally runs", name);
-        snprintf(
-            remedy, sizeof remedy,
-            "take endpoint out of [etcd] in tally.conf there, and run: systemctl reload "
-            "tally. Or name one etcd on all nodes");
+        snprintf(remedy, sizeof remedy,
+                 "remove endpoint from [etcd] in that node's tally.conf, and run: "
+                 "systemctl reload tally. Or configure the same etcd on all nodes");
     } else {
         return;
     }
@@ -136,11 +138,12 @@ static void check_not_adopted(struct checker *c, const json_t *node)
 
     if (!json_get_true(node, "connected") || !member_equals(node, "etcd", ""))
         return;
-    snprintf(what, sizeof what, "%s has not changed over to tallyctl cluster",
+    snprintf(what, sizeof what, "%s has not switched to tallyctl cluster",
              json_get_text(node, "name", "?"));
     if (json_is_null(json_object_get(node, "invited_by")))
         report_problem(c, what,
-                       "upgrade Tally there, and run there:\n  tallyctl cluster adopt");
+                       "on that node, upgrade Tally and run:\n"
+                       "  tallyctl cluster adopt");
 }
 
 /* Reports an etcd member that is not ready yet, so that the operator does not restart the
@@ -153,10 +156,11 @@ static void check_etcd_ready(struct checker *c, const json_t *node)
 
     if (!json_get_true(node, "member") || state[0] == '\0' || strcmp(state, "works") == 0)
         return;
-    snprintf(what, sizeof what, "the member of etcd on %s is not ready (%s)",
+    snprintf(what, sizeof what, "the etcd member on %s is not ready (%s)",
              json_get_text(node, "name", "?"), state);
     report_problem(c, what,
-                   "wait: Tally sees to it. tallyctl cluster tells how far it is");
+                   "wait: Tally handles this automatically. tallyctl cluster shows "
+                   "the progress");
 }
 
 static void for_each_node(struct checker *c,
@@ -177,8 +181,8 @@ static void check_etcd(struct checker *c)
         report_problem(
             c,
             message[0] != '\0' ? message : "the nodes have yet to agree on their numbers",
-            "wait: Tally sees to it. If that takes more than a minute, look at: journalctl -u "
-            "tally");
+            "wait: Tally handles this automatically. If it takes more than a "
+            "minute, check: journalctl -u tally");
 }
 
 void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *arg)
@@ -202,15 +206,16 @@ void verdict_nodes_check(const json_t *status, verdict_report_fn *report, void *
     if (runs_etcd)
         check_etcd(&c);
     if (json_get_true(nodes, "to_add"))
-        report(
-            arg, VERDICT_ATTENTION,
-            "what this node counted before it joined is not added yet",
-            "type its line tallyctl cluster join --add again, or one of a new invitation");
+        report(arg, VERDICT_ATTENTION,
+               "this node's counts from before it joined have not been added yet",
+               "rerun its tallyctl cluster join --add command, with a new invitation "
+               "if necessary");
     if (member_equals(nodes, "unlisted", ""))
         return;
     snprintf(what, sizeof what,
-             "[peer %s] in tally.conf has no effect: this node keeps a list of nodes",
+             "[peer %s] in tally.conf has no effect: this node uses the cluster's "
+             "member list",
              json_get_text(nodes, "unlisted", ""));
     report(arg, VERDICT_ATTENTION, what,
-           "take that section out, and add the node with: tallyctl cluster invite");
+           "remove that section, and add the node with: tallyctl cluster invite");
 }

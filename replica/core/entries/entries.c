@@ -337,7 +337,7 @@ bool entries_fit(const struct core *core, size_t ops, size_t space)
         LONGER = ENTRIES_KEY_MAX - NAME_MAX_BYTES + UINT8_MAX - TAG_MAX_BYTES
     };
     static_assert(LONGER <= (COUNTS - 1) * (BLOCK_GROUP_MAX + BLOCK_OP_MAX),
-                  "an entry fits into the room of COUNTS counts");
+                  "an entry fits in the space of COUNTS counts");
 
     return core_fits(core, COUNTS * ops, space);
 }

@@ -17,7 +17,7 @@
     }
 
 static const char new_epoch_remedy[] =
-    "when etcd works again, run tallyctl epoch on one node; no number is given twice";
+    "once etcd works again, run tallyctl epoch on one node; no number will be reused";
 
 static const struct giver_row rows[] = {
     [GIVER_SELF] = {.name = "self",
@@ -34,20 +34,20 @@ static const struct giver_row rows[] = {
         {.name = "upgrade",
          .status = STATUS_PROVISIONAL,
          .uses_etcd = true,
-         .reason = "not all nodes have said that their version of Tally takes "
-                   "numbers from etcd",
-         .remedy = "upgrade the others, and start those that do not run; tallyctl "
-                   "peers names them. One that is gone for good gets address = "
-                   "none in tally.conf",
+         .reason =
+             "not all nodes have reported a Tally version that takes numbers from etcd",
+         .remedy =
+             "upgrade the other nodes and start any that are down (see tallyctl peers). "
+             "If one is permanently gone, set its address = none in tally.conf",
          .next = IGNORES_EVENTS(GIVER_UPGRADE)},
     [GIVER_OPENING] =
         {.name = "begins",
          .status = STATUS_PROVISIONAL,
          .uses_etcd = true,
-         .reason = "not all nodes have agreed to begin",
-         .remedy = "all nodes of the cluster have to run once; tallyctl peers tells "
-                   "which one does not. One that is gone for good gets address = "
-                   "none in tally.conf",
+         .reason = "not all nodes have agreed to open the epoch",
+         .remedy =
+             "every node must be started at least once; tallyctl peers shows which is "
+             "down. If one is permanently gone, set its address = none in tally.conf",
          .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
                   [GIVER_ON_ASSIGNMENT] = GIVER_VERIFYING,
                   [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
@@ -60,8 +60,8 @@ static const struct giver_row rows[] = {
         {.name = "looks",
          .status = STATUS_PROVISIONAL,
          .uses_etcd = true,
-         .reason = "etcd has yet to say that it still has this cluster's numbers",
-         .remedy = "wait: this node asks it",
+         .reason = "etcd has not yet confirmed that it still has this cluster's numbers",
+         .remedy = "wait: this node is querying etcd",
          .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
                   [GIVER_ON_ASSIGNMENT] = GIVER_VERIFYING,
                   [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
@@ -88,8 +88,9 @@ static const struct giver_row rows[] = {
         {.name = "away",
          .status = STATUS_PROVISIONAL,
          .uses_etcd = true,
-         .reason = "etcd does not answer",
-         .remedy = "start it, or mend the way to it: tallyctl doctor looks at both",
+         .reason = "etcd is not responding",
+         .remedy =
+             "start etcd or fix the network path to it; tallyctl doctor checks both",
          .next = {[GIVER_ON_NEW_EPOCH] = GIVER_OPENING,
                   [GIVER_ON_ASSIGNMENT] = GIVER_UNREACHABLE,
                   [GIVER_ON_EPOCH_OPEN] = GIVER_ETCD,
@@ -102,7 +103,7 @@ static const struct giver_row rows[] = {
                     .status = STATUS_PROVISIONAL,
                     .uses_etcd = true,
                     .needs_new_epoch = true,
-                    .reason = "etcd has lost what it knew of this cluster",
+                    .reason = "etcd has lost this cluster's data",
                     .remedy = new_epoch_remedy,
                     .next = UNTIL_NEW_EPOCH(GIVER_LOST)},
     [GIVER_ROLLED_BACK] =
@@ -110,15 +111,15 @@ static const struct giver_row rows[] = {
          .status = STATUS_PROVISIONAL,
          .uses_etcd = true,
          .needs_new_epoch = true,
-         .reason =
-             "etcd was restored from an old copy, or started anew from one old member",
+         .reason = "etcd was restored from an old copy, or rebuilt from one stale member",
          .remedy = new_epoch_remedy,
          .next = UNTIL_NEW_EPOCH(GIVER_ROLLED_BACK)},
     [GIVER_BAD_DATA] = {.name = "strange",
                         .status = STATUS_PROVISIONAL,
                         .uses_etcd = true,
                         .needs_new_epoch = true,
-                        .reason = "etcd holds what no node of this cluster writes",
+                        .reason =
+                            "etcd holds data that no node of this cluster would write",
                         .remedy = new_epoch_remedy,
                         .next = UNTIL_NEW_EPOCH(GIVER_BAD_DATA)},
 };

@@ -276,11 +276,11 @@ enum { READ_EPOCH, READ_MEMBERS, READ_HEARTBEAT, READ_FIXED_COUNT };
 enum { FINAL_OPS_MAX = KV_OPS_MAX - 3 };
 static_assert(3 * FINAL_COUNTERS_MAX <= FINAL_OPS_MAX &&
                   3 + FINAL_IDS_MAX <= FINAL_OPS_MAX,
-              "they fit");
+              "the counters and the ids each fit in one transaction");
 static_assert(CORE_ASSIGNMENTS_BYTES == BLOCK_FIXED_MAX +
                                             FINAL_COUNTERS_MAX * BLOCK_GROUP_MAX +
                                             FINAL_IDS_MAX * BLOCK_OP_MAX,
-              "a note for each counter, or for each repeat");
+              "an assignment for each counter, or for each retry");
 
 /* Returns true if etcd has the current epoch, as far as this node knows. */
 static inline bool final_is_open(const struct final *f)
