@@ -56,7 +56,7 @@ void connection_set_options(struct connection *connection)
     if (uv_fileno((uv_handle_t *)&connection->tcp, &fd) == 0 &&
         setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof timeout_ms) !=
             0)
-        err_errno("set the time limit of", "a connection to a peer");
+        err_errno("set the timeout of", "a connection to a peer");
 }
 
 /* ---- sending ---- */

@@ -235,11 +235,10 @@ static void log_stranger(struct network *n, nng_pipe pipe, uint64_t now_ms)
     if (n->logged_ms != 0 && now_ms - n->logged_ms < LOG_MS)
         return;
     remote_text(pipe, from);
-    log_warn(
-        "%s sent what no peer has sealed for this node (%llu such messages since the last "
-        "line like this): if it is a node of this cluster, its key here or this node's key "
-        "there is wrong or missing",
-        from, (unsigned long long)n->unsaid);
+    log_warn("%s sent a message that does not authenticate as any peer's (%llu since the "
+             "last report): if it is a node of this cluster, its key here or this node's "
+             "key there is wrong or missing",
+             from, (unsigned long long)n->unsaid);
     n->logged_ms = now_ms;
     n->unsaid = 0;
 }
@@ -328,9 +327,9 @@ static enum err take_answer(struct network *n, struct route *way, uint8_t *bytes
     if (sender == PEERS_PEER)
         return err;
     n->figures.strangers++;
-    log_warn(
-        "peer %s: the program at %s does not have this peer's key: is that another node's address?",
-        way->peer.name, way->peer.address);
+    log_warn("peer %s: the process at %s does not have this peer's key: is that another "
+             "node's address?",
+             way->peer.name, way->peer.address);
     dialer_reject(way->dialer, now_ms);
     return err;
 }
@@ -466,15 +465,13 @@ static void look_for_own(const struct network *n, const struct conf_peer *peer)
     if (peer->gone || named == own)
         return;
     if (own)
-        log_warn(
-            "[peer %s] is left out, for it has the key of this node, which is %s: if another node is meant, give it "
-            "the key that `tallyctl key` tells there",
-            peer->name, n->config.name);
+        log_warn("ignoring [peer %s], which has the key of this node (%s): if it is "
+                 "meant to be another node, use the key that `tallyctl key` prints there",
+                 peer->name, n->config.name);
     else
-        log_warn(
-            "[peer %s] has this node's name, and not its key, which `tallyctl key` tells here: the other nodes "
-            "need that one, too",
-            peer->name);
+        log_warn("[peer %s] has this node's name but not its key: use the key that "
+                 "`tallyctl key` prints here, on the other nodes too",
+                 peer->name);
 }
 
 enum err network_set(struct network *n, const struct conf_peer *list, size_t count)
@@ -501,7 +498,7 @@ enum err network_set(struct network *n, const struct conf_peer *list, size_t cou
     if (err == ERR_OK)
         err = peers_set(n->peers, peers, n->count, &bad);
     if (err != ERR_OK)
-        log_error("peers cannot be taken: %s", err_name(err));
+        log_error("cannot apply the peer list: %s", err_name(err));
     return err;
 }
 
@@ -527,10 +524,9 @@ static void try_to_listen(struct network *n)
     }
     nng_listener_close(listener);
     if (!n->complained)
-        log_error(
-            "cannot listen for peers on %s (peer-listen): %s: trying again every second; "
-            "no other node reaches this one meanwhile",
-            n->config.listen, nng_strerror(failed));
+        log_error("cannot listen for peers on %s (peer-listen): %s: retrying every "
+                  "second; until then no peer can connect to this node",
+                  n->config.listen, nng_strerror(failed));
     n->complained = true;
 }
 
@@ -662,7 +658,7 @@ enum err network_open(const struct network_config *config, uint64_t now_ms,
     failed =
         n->peers == NULL || uv_mutex_init(&n->lock) != 0 ? NNG_ENOMEM : open_inbox(n);
     if (failed != 0) {
-        log_error("cannot set up the network to peers: %s", nng_strerror(failed));
+        log_error("cannot set up peer networking: %s", nng_strerror(failed));
         if (n->peers != NULL)
             peers_free(n->peers);
         free(n);

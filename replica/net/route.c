@@ -71,10 +71,10 @@ static void warn_reverse_once(struct route *route)
     if (route->warned)
         return;
     route->warned = true;
-    log_warn(
-        "peer %s cannot be reached at %s, though it reaches this node: it is answered over its own connection. If there is "
-        "no NAT in between, open that port there, or mend address= in [peer %s]",
-        route->peer.name, route->peer.address, route->peer.name);
+    log_warn("peer %s cannot be reached at %s, but can connect to this node: replying "
+             "over its connection. Unless there is NAT in between, open that port there, "
+             "or fix address= in [peer %s]",
+             route->peer.name, route->peer.address, route->peer.name);
 }
 
 void route_retry_now(struct route *route)

@@ -52,10 +52,9 @@ static struct peer *furthest_behind(const struct peers *p)
  * retained until it returns: the later log is useless to it without the dropped part. */
 static void drop_backlog(struct peer *peer, uint64_t lsn)
 {
-    log_warn(
-        "peer %s: the disk has no room, so the log that was kept for this peer goes. It "
-        "will be given a checkpoint",
-        peer->config.name);
+    log_warn("peer %s: the disk is full, so the log retained for this peer is dropped. "
+             "It will be sent a checkpoint",
+             peer->config.name);
     feeds_pass(peer, lsn);
     peer->without = !peer->here;
     if (peer->without)

@@ -123,10 +123,10 @@ static void fetch_progress(struct peers *p, uint64_t now_ms)
 /* To stop the process would help nobody: the next one would fetch the same. */
 static void lacks_memory(struct peers *p, uint64_t now_ms)
 {
-    log_error("no memory for the checkpoint of %llu MiB that %s sends: this node stays "
-              "behind. Trying again later",
-              (unsigned long long)p->catchup.fetch.total >> 20,
-              p->catchup.from->config.name);
+    log_error(
+        "out of memory for a checkpoint of %llu MiB from %s: this node cannot catch "
+        "up for now and will retry later",
+        (unsigned long long)p->catchup.fetch.total >> 20, p->catchup.from->config.name);
     p->catchup.after_ms = now_ms + PEERS_FETCH_MS;
     catchup_end(p);
 }
@@ -138,8 +138,8 @@ enum err catchup_piece(struct peers *p, struct peer *peer,
     enum err err = transfer_read_piece(message->payload, message->len, &piece);
 
     if (err == ERR_TOO_LONG)
-        peer_log_dropped(
-            peer, "offers a checkpoint that is larger than this version takes", now_ms);
+        peer_log_dropped(peer, "offered a checkpoint that is too large for this version",
+                         now_ms);
     if (err != ERR_OK)
         return err == ERR_TOO_LONG ? ERR_OK : err;
     if (p->catchup.from != peer || !fetch_is_of(&p->catchup.fetch, &piece)) {

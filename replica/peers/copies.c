@@ -82,15 +82,14 @@ uint64_t copies_log_availability(struct peers *p, uint64_t now_ms)
     p->copies_lack = lack;
     core_stats(node_core(p->config.node), &figures);
     if (!lack)
-        log_info("copies = %u can be had: counting", figures.copies);
+        log_info("copies = %u is satisfied: counting", figures.copies);
     else if (figures.nodes < figures.copies)
         log_warn("copies = %u, and %u nodes are connected: new counts are refused until "
                  "there are enough",
                  figures.copies, figures.nodes);
     else
-        log_warn(
-            "copies = %u came too late: new counts are refused until so many nodes hold "
-            "all that was counted here",
-            figures.copies);
+        log_warn("copies = %u was not satisfied in time: new counts are refused until "
+                 "that many nodes have all of this node's counts",
+                 figures.copies);
     return UINT64_MAX;
 }

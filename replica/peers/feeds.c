@@ -260,8 +260,9 @@ static void stream_lost(struct peer *peer, struct progress *progress, bool heard
     if (progress->losses > 1)
         progress->retry_ms += retry_after(progress->losses);
     if (progress->losses == LOSSES_TOLD && heard)
-        log_warn("peer %s: does not take what it lacks; its log says why",
-                 peer->config.name);
+        log_warn(
+            "peer %s: does not accept the blocks it lacks; check its log for the cause",
+            peer->config.name);
 }
 
 /* What is under way was not acknowledged in time. */

@@ -299,10 +299,9 @@ static void compare_digests(struct peers *p, struct peer *peer, const uint8_t *t
     differs = memcmp(ours.byte, theirs, HASH_BYTES) != 0 &&
               core_digests_comparable(node_core(p->config.node), peer->reads);
     if (differs && !peer->figures.differs)
-        log_alarm(
-            "peer %s holds the same blocks, and has another state: compare `tallyctl counters` of both, "
-            "and run `tallyctl verify` on both",
-            peer->config.name);
+        log_alarm("peer %s has the same blocks but a different state: compare `tallyctl "
+                  "counters` and run `tallyctl verify` on both nodes",
+                  peer->config.name);
     peer->figures.differs = differs;
 }
 
@@ -547,8 +546,9 @@ void holdings_tell(struct peers *p, size_t i, uint64_t now_ms)
     memcpy(at + items.len + frozen, pseudo_ids, sizeof pseudo_ids);
     if ((items.full || more) && log_limit_pass(&p->too_many, now_ms, &suppressed))
         log_alarm(
-            "peers cannot be told of all streams: a node has begun thousands of which none goes on from the "
-            "other; is it started from the same copy of its disk each time?");
+            "too many streams to report to peers: a node has started thousands that "
+            "do not continue one another; is it started from the same disk image "
+            "each time?");
     core_digest(core, &digest);
     write_bytes(&w, digest.byte, HASH_BYTES);
     write_u8(&w, !core_is_open(core));

@@ -16,11 +16,10 @@ static const char *of_nobody(const struct block *block, char text[REFUSAL_SIZE])
     char key[2 * PUBLIC_KEY_BYTES + 1];
 
     sodium_bin2hex(key, sizeof key, block->origin.key.byte, PUBLIC_KEY_BYTES);
-    snprintf(
-        text, REFUSAL_SIZE,
-        "sent a block of node %.*s with key %s, which is no peer here: is every node of the "
-        "cluster in this tally.conf, also those that are no more?",
-        block->origin.name_len, block->origin.name, key);
+    snprintf(text, REFUSAL_SIZE,
+             "sent a block from unknown node %.*s with key %s: does this tally.conf list "
+             "every node of the cluster, including former ones?",
+             block->origin.name_len, block->origin.name, key);
     return text;
 }
 
@@ -32,18 +31,18 @@ static const char *refusal(const struct peers *p, const uint8_t *bytes, size_t l
     struct block block;
 
     if (block_decode(bytes, len, p->config.crypto, &block) != ERR_OK)
-        return "sent what is no block";
+        return "sent a malformed block";
     if (block.number == 1 && !core_trusts(core, &block.origin.key))
         return of_nobody(&block, text);
     if (block.number == 1 && core_is_foreign(core, &block.origin.cluster))
-        return "sent a block of another cluster: both have counted apart. Only a node that holds nothing can "
-               "join: end the one whose counts may go, move the folder log out of its state directory, and "
-               "start it again";
+        return "sent a block of another cluster: the two nodes counted separately. Only an "
+               "empty node can join: stop the one whose counts can be discarded, move the "
+               "log directory out of its state directory, and start it again";
     if (block.number == 1 &&
         core_open_streams(core, &block.origin.key) >= CORE_OPEN_STREAMS)
-        return "passed on yet another stream of a node that has begun thousands of which none goes on from the "
-               "other: is that node started from the same copy of its disk each time?";
-    return "sent a block that its node has not signed";
+        return "relayed another stream from a node that has started thousands that do not "
+               "continue one another: is that node started from the same disk image each time?";
+    return "sent a block with an invalid signature";
 }
 
 /* Both blocks stay as proof. */
@@ -61,9 +60,10 @@ static void log_fork(struct peers *p, const struct peer *peer, const uint8_t *by
     id_format(&at.stream, hex);
     stream = streams_find(core_streams(node_core(p->config.node)), &at.stream);
     log_alarm(
-        "stream %s of node %.*s forks: block %llu that %s has sent, and another one, are both signed, and contradict "
-        "each other: a snapshot of its memory was resumed, or its key was stolen. No more is taken of that "
-        "stream; what is counted in it may not reach every node%s",
+        "stream %s of node %.*s has forked: block %llu, sent by %s, contradicts "
+        "another signed block. Either a memory snapshot of the node was resumed or "
+        "its key was stolen. No more blocks of that stream are accepted; its counts "
+        "may not reach every node%s",
         hex, stream->name_len, stream->name, (unsigned long long)at.number,
         peer->config.name, log_more(more, text));
 }
@@ -89,7 +89,8 @@ static void received(struct peers *p, struct peer *peer, const struct core_recor
     } else if (taken == CORE_NEWER) {
         peer->figures.newer++;
         peer_log_dropped(
-            peer, "sent a block of a newer version: run that version here, too", now_ms);
+            peer, "sent a block from a newer version: upgrade this node to that version",
+            now_ms);
     }
 }
 
@@ -158,8 +159,7 @@ enum err intake_proof(struct peers *p, struct peer *peer,
         log_fork(p, peer, first, len, now_ms);
     if (taken == CORE_REFUSED) {
         count_refused(peer, now_ms);
-        peer_log_dropped(peer, "sent as proof that a stream forks what proves nothing",
-                         now_ms);
+        peer_log_dropped(peer, "sent an invalid fork proof", now_ms);
     }
     return err;
 }

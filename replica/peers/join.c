@@ -23,11 +23,11 @@ static bool any_is_here(const struct peers *p)
 
 static void join_in_vain(struct peers *p)
 {
-    log_warn(
-        "join-wait is over, and no peer was %s: counting all the same, and what is said "
-        "lacks what the others have counted until %s",
-        any_is_here(p) ? "caught up with" : "heard",
-        any_is_here(p) ? "one is (tallyctl peers tells how far it is)" : "one is there");
+    log_warn("join-wait expired before this node %s: counting anyway, but its totals "
+             "lack the other nodes' counts until %s",
+             any_is_here(p) ? "caught up with a peer" : "heard from any peer",
+             any_is_here(p) ? "it catches up (tallyctl peers shows the progress)"
+                            : "one connects");
     core_open(node_core(p->config.node));
 }
 
@@ -64,7 +64,7 @@ static void join_if_caught_up(struct peers *p, uint64_t now_ms)
         join(p, member->config.name);
     } else if (all) {
         core_bootstrap_cluster(node_core(p->config.node));
-        join(p, "all peers, which join, too");
+        join(p, "all peers, which are also joining");
     } else if (now_ms >= p->join_ms) {
         join_in_vain(p);
     }

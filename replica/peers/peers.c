@@ -321,8 +321,9 @@ enum err peers_receive(struct peers *p, uint8_t *bytes, size_t len, uint64_t now
     case LINK_FORGED:
         *sealed_by = PEERS_FORGED;
         peer->figures.forged++;
-        peer_log_dropped(
-            peer, "a message under its name was not sealed by it for this node", now_ms);
+        peer_log_dropped(peer,
+                         "a message claiming to be from this peer failed authentication",
+                         now_ms);
         return ERR_OK;
     }
     return ERR_OK;
@@ -346,14 +347,15 @@ static void watch_rivals(struct peer *peer, uint64_t now_ms)
 
     if (rivals && !peer->figures.rivals)
         log_alarm(
-            "peer %s: another process with its key is alive, too%s%s: a copied machine (or somebody plays back "
-            "what it said earlier). No count is lost, but what the one counts that its address does not lead to "
-            "comes in only when it does. Give the copy a key of its own: let the others reach it if it has "
-            "counted, stop it, empty its state directory, and put what `tallyd -k` then prints into the others' "
-            "tally.conf",
+            "peer %s: another process is running with its key%s%s: a cloned machine "
+            "(or a replay of its earlier messages). No count is lost, but counts "
+            "from the process that is not at the peer's address arrive only once "
+            "that address leads to it. Give the clone its own key: let the other "
+            "nodes reach it if it has counted, stop it, empty its state directory, "
+            "and add the output of `tallyd -k` to their tally.conf",
             peer->config.name, *from != '\0' ? ", at " : "", from);
     if (!rivals && peer->figures.rivals)
-        log_info("peer %s: one process with its key for %d s: all is well again",
+        log_info("peer %s: only one process has used its key for %d s: back to normal",
                  peer->config.name, RIVALS_SEEN_MS / 1000);
     peer->figures.rivals = rivals;
 }
@@ -364,12 +366,11 @@ static uint64_t watch_copied(struct peers *p, uint64_t now_ms)
     bool copied = p->copied_ms != 0 && now_ms - p->copied_ms < PEERS_SILENT_MS;
 
     if (copied && !p->copied)
-        log_alarm(
-            "another process with this node's key is alive, say peers: a copied machine? Their logs and their "
-            "`tallyctl peers` say where, and what to do");
+        log_alarm("peers report that another process is running with this node's key: a "
+                  "cloned machine? Their logs and `tallyctl peers` show where it is and "
+                  "what to do");
     if (!copied && p->copied)
-        log_info(
-            "no peer says any more that another process with this node's key is alive");
+        log_info("peers no longer report another process with this node's key");
     p->copied = copied;
     return copied ? p->copied_ms + PEERS_SILENT_MS : UINT64_MAX;
 }
@@ -439,8 +440,8 @@ static uint64_t watch_silence(struct peers *p, struct peer *peer, uint64_t now_m
     link_down(peer->link, &run, &challenge);
     peer->said_ms = now_ms;
     if (peer->here) {
-        log_warn("peer %s: nothing%s heard for %d s", peer->config.name,
-                 greets ? " but greetings" : "", PEERS_SILENT_MS / 1000);
+        log_warn("peer %s: nothing%s received for %d s", peer->config.name,
+                 greets ? " but handshakes" : "", PEERS_SILENT_MS / 1000);
         peer->here = false;
         copies_update(p);
     }
