@@ -276,7 +276,7 @@ enum err checkpoint_load(struct disk *disk, uint64_t number, const struct crypto
         err = core_set_checkpoint_owner(core, &checkpoint->maker);
     free(bytes);
     if (err == ERR_CORRUPT)
-        log_alarm("%s: damaged: its hash or its signature does not fit", name);
+        log_alarm("%s: damaged: hash or signature mismatch", name);
     else if (err == ERR_VERSION)
         log_error("%s was written by a newer version: run that version", name);
     return err;

@@ -214,9 +214,8 @@ static enum err renew_stream(struct node *node)
         return err;
     node->config.random(&stream, sizeof stream);
     core_new_stream(node->core, &stream);
-    log_alarm(
-        "this node's stream was written to by another process with its key: a copied machine or a "
-        "resumed snapshot? Going on with a new stream");
+    log_alarm("this node's stream was written to by another process with its key (a "
+              "cloned machine or a resumed snapshot?): starting a new stream");
     return ERR_OK;
 }
 

@@ -35,7 +35,7 @@ static void pass_over(struct look *look, uint64_t number, enum err err)
         return; /* told already */
     look->unread = true;
     checkpoint_name(number, name);
-    log_alarm("%s cannot be read; tallyctl fsck tells what that means", name);
+    log_alarm("%s cannot be read; run tallyctl fsck for details", name);
 }
 
 /* The newest checkpoint that is whole, as node_open() chooses it. */
@@ -77,7 +77,7 @@ static enum err look_frame(void *arg, const struct wal_frame *frame)
 
     look->figures.recovered_blocks++;
     if (err != ERR_OK && err != ERR_MEMORY)
-        log_alarm("%s: the block at offset %" PRIu64 " does not fit: %s", look->end.file,
+        log_alarm("%s: cannot replay the block at offset %" PRIu64 ": %s", look->end.file,
                   look->end.offset, err_name(err));
     return err;
 }
@@ -91,7 +91,7 @@ static enum err look_log(struct disk *disk, struct look *look)
     err = wal_scan(disk, look->figures.checkpoint != 0 ? &mark : NULL, look_frame, look,
                    &look->end);
     if (err == ERR_OK && look->figures.checkpoint == 0 && look->end.first != 0) {
-        log_alarm("the log's beginning is gone and no checkpoint is whole");
+        log_alarm("the start of the log is missing and no checkpoint is intact");
         err = ERR_CORRUPT;
     }
     if (err == ERR_MALFORMED || err == ERR_TOO_LONG)

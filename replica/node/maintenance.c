@@ -123,7 +123,7 @@ static enum err take_over(struct node *node, struct node_time now)
         true; /* The log does not lead to it from the one before. */
     node->rejected.stuck = NODE_GOES_ON;
     checkpoint_name(node->compaction.last.number, name);
-    log_info("went over to a peer's checkpoint, %s; blocks follow", name);
+    log_info("installed a peer's checkpoint as %s; later blocks follow", name);
     return err;
 }
 

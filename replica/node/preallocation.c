@@ -145,10 +145,10 @@ static void record_failure(struct preallocation *p, enum err err, const struct w
     if (p->failing)
         return;
     p->failing = true;
-    log_error("cannot make %s (%" PRIu64 " KiB): %s: %s; trying again every second",
+    log_error("cannot create %s (%" PRIu64 " KiB): %s: %s; retrying every second",
               p->make.name, p->make.size / 1024, err_name(err),
-              wal_room(wal) > 0 ? "counting goes on while the log has room"
-                                : "new counts are refused until there is room");
+              wal_room(wal) > 0 ? "counting continues while the log has space"
+                                : "new counts are refused until there is free space");
 }
 
 enum preallocation_state preallocation_poll(struct preallocation *p,
@@ -174,7 +174,7 @@ enum preallocation_state preallocation_poll(struct preallocation *p,
     else
         p->failed_checkpoint_bytes = 0;
     if (p->failing && finished != PREALLOCATION_EMERGENCY) {
-        log_info("%s was made: all is well again", p->make.name);
+        log_info("created %s: back to normal", p->make.name);
         p->failing = false;
     }
     return finished;

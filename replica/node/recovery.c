@@ -104,10 +104,10 @@ static void report_unreadable(const struct recovery *r)
     if (r->unreadable == 0)
         return;
     checkpoint_name(r->unreadable, name);
-    log_alarm(
-        "%s cannot be read, and is passed over: another checkpoint or the log holds the "
-        "same, so no count is lost. A new one takes its place. See to this machine's disk",
-        name);
+    log_alarm("%s cannot be read and was skipped: another checkpoint or the log has the "
+              "same data, so no count is lost. A new checkpoint will replace it. Check "
+              "this machine's disk",
+              name);
 }
 
 /* Logs why recovery failed and what the operator should do. Returns the error for
@@ -116,7 +116,7 @@ static enum err report_failure(const struct recovery *r, enum err err)
 {
     if (err == ERR_REFUSED)
         log_error(
-            "the log holds blocks of another cluster: set the state directory aside");
+            "the log holds blocks of another cluster: move the state directory aside");
     if (err == ERR_MALFORMED || err == ERR_TOO_LONG)
         err = ERR_CORRUPT;
     /* A newer checkpoint that could not be read might not need the corrupt or missing
@@ -125,17 +125,14 @@ static enum err report_failure(const struct recovery *r, enum err err)
         !MUTANT(give_up))
         err = ERR_IO;
     if (err == ERR_IO)
-        log_error(
-            "the disk gives an error for what a start needs: the next start tries again. If "
-            "that stays so, see to the disk and stop tallyd: then tallyctl fsck tells what "
-            "is damaged, and what to do");
+        log_error("recovery failed with a disk error and will be retried at the next "
+                  "start. If this persists, check the disk, stop tallyd and run tallyctl "
+                  "fsck, which reports the damage and what to do");
     if (err == ERR_CORRUPT)
-        log_alarm(
-            "the state directory is damaged and was left as it is: restore it from a "
-            "backup, or set it aside; block %" PRIu64
-            " after the checkpoint was the last "
-            "one read",
-            r->blocks);
+        log_alarm("the state directory is damaged and was left as it is: restore it from "
+                  "a backup, or move it aside; block %" PRIu64
+                  " after the checkpoint was the last one read",
+                  r->blocks);
     return err;
 }
 

@@ -15,40 +15,40 @@ void rejected_checkpoints_add(struct rejected_checkpoints *r, enum err err,
     r->stuck = NODE_GOES_ON;
     switch (err) {
     case ERR_EXISTS:
-        log_info("a peer's checkpoint holds nothing that is not held here");
+        log_info("a peer's checkpoint contains nothing new for this node");
         break;
     case ERR_REFUSED:
-        log_error("a peer's checkpoint is of another cluster, and was refused");
+        log_error("refused a peer's checkpoint of another cluster");
         break;
     case ERR_VERSION:
         r->stuck = NODE_STUCK_VERSION;
-        log_error(
-            "a peer's checkpoint is of a newer version: run that version here, too");
+        log_error("a peer's checkpoint was written by a newer version: upgrade this node "
+                  "to that version");
         break;
     case ERR_NOT_FOUND:
         r->stuck = NODE_STUCK_LOG;
         log_alarm(
-            "a peer's checkpoint lacks blocks that were held here, and the log does not reach "
-            "back to them: it was refused, and nothing is lost. A checkpoint made after that "
-            "peer has caught up with this node will do");
+            "a peer's checkpoint lacks blocks that this node has applied and that "
+            "are no longer in its log: it was refused, and nothing is lost. A "
+            "checkpoint made after that peer has caught up with this node will be accepted");
         break;
     case ERR_CORRUPT:
         r->stuck = NODE_STUCK_FORK;
         log_alarm(
-            "a peer's checkpoint contradicts this node's log, because a stream forks: "
-            "it was refused, and nothing is lost. This node does not get on by itself: "
-            "tallyctl status tells what to do");
+            "a peer's checkpoint contradicts this node's log because a stream has "
+            "forked: it was refused, and nothing is lost. This node cannot catch up "
+            "automatically: see tallyctl status for what to do");
         break;
     case ERR_AGAIN:
         r->stuck = NODE_STUCK_DOUBT;
         log_alarm(
-            "a peer's checkpoint may take the place of what this node has counted: peers "
-            "hold more of a stream of its own than it has written. It was refused, and "
-            "nothing is lost. This node does not get on by itself: tallyctl status tells "
-            "what to do");
+            "a peer's checkpoint could overwrite this node's counts: peers have "
+            "more blocks of one of its streams than it wrote. It was refused, and "
+            "nothing is lost. This node cannot catch up automatically: see tallyctl "
+            "status for what to do");
         break;
     default:
-        log_alarm("a peer's checkpoint is no state, though it is signed: %s",
+        log_alarm("a peer's checkpoint is correctly signed but invalid: %s",
                   err_name(err));
         break;
     }

@@ -62,7 +62,7 @@ static enum err misfit_checkpoint(struct verify *v, uint64_t number, const char 
     return misfit(v, "%s", reason);
 }
 
-static const char unreadable[] = "the disk gives an error where this is read";
+static const char unreadable[] = "the disk returns a read error here";
 
 static void see_stream(struct verify *v, const struct public_key *key, bool provisional,
                        bool first)
@@ -126,8 +126,7 @@ static void check_proofs(struct verify *v, uint64_t number)
     while (stream != NULL && proves(v->crypto, stream))
         stream = stream->hh.next;
     if (stream != NULL)
-        misfit_checkpoint(v, number,
-                          "what it keeps as proof that a stream forks proves nothing");
+        misfit_checkpoint(v, number, "the checkpoint contains an invalid fork proof");
 }
 
 /* The oldest one stays in v->core; of the others only what the log does not tell is looked at. */
@@ -145,7 +144,7 @@ static enum err load_checkpoint(struct verify *v, uint64_t number)
         check_proofs(v, number);
         v->count++;
     } else if (err == ERR_CORRUPT) {
-        misfit_checkpoint(v, number, "the checkpoint's hash or signature does not fit");
+        misfit_checkpoint(v, number, "the checkpoint's hash or signature does not match");
     } else if (err == ERR_IO) {
         err = misfit_checkpoint(v, number, unreadable);
     }
@@ -225,7 +224,7 @@ static enum err begin_anew(struct verify *v, const struct checkpoint *checkpoint
          s = s->hh.next)
         if (core_last_held(v->core, &s->end.position.stream) < s->end.position.number)
             err = misfit_checkpoint(v, checkpoint->number,
-                                    "the checkpoint lacks what the log before it holds");
+                                    "the checkpoint lacks blocks from the log before it");
     core_free(before);
     if (err == ERR_OK)
         see_streams(v);
@@ -288,7 +287,7 @@ static enum err check_signature(struct verify *v, const struct block *block,
 {
     if (block_signed(block, v->crypto, &stream->key))
         return ERR_OK;
-    return misfit(v, "the signature of block %" PRIu64 " does not fit", block->number);
+    return misfit(v, "block %" PRIu64 " has an invalid signature", block->number);
 }
 
 /* A block whose effect is in the oldest checkpoint already. */
@@ -299,8 +298,8 @@ static enum err take_before(struct verify *v, const struct block *block)
     struct stream *stream = streams_find(&v->before, id);
 
     if (known == NULL)
-        return misfit(v,
-                      "a block of a stream that the checkpoint behind it does not know");
+        return misfit(v, "a block belongs to a stream that is missing from the next "
+                         "checkpoint");
     if (stream == NULL) {
         struct block_origin origin = {.key = known->key};
 
@@ -325,8 +324,8 @@ static void misnumber(struct verify *v, const struct block *block, const struct 
     if (r->reason[0] != '\0')
         return;
     snprintf(r->reason, sizeof r->reason,
-             "block %" PRIu64 " says that %.*s stood at %" PRId64
-             " before it, and it stood at %" PRId64,
+             "block %" PRIu64 " records the previous total of %.*s as %" PRId64
+             ", but it was %" PRId64,
              block->number, op->key_len, op->key, op->before, total);
     memcpy(r->file, v->report->end.file, sizeof r->file);
     r->offset = v->report->end.offset;
@@ -385,7 +384,7 @@ static enum err take_after(struct verify *v, const struct block *block,
         return misfit(v, "block %" PRIu64 " does not follow the one before it",
                       block->number);
     if (err == ERR_REFUSED)
-        return misfit(v, "block %" PRIu64 " is of another cluster", block->number);
+        return misfit(v, "block %" PRIu64 " belongs to another cluster", block->number);
     if (err != ERR_OK)
         return err;
     return check_signature(v, block, streams_find(core_streams(v->core), &block->stream));
@@ -409,12 +408,12 @@ static enum err take_proof(struct verify *v, const struct wal_frame *frame)
     enum err err = block_decode(frame->bytes + 1, frame->len - 1, v->crypto, &block);
 
     if (err != ERR_OK)
-        return misfit(v, "a proof of a fork that is no block");
+        return misfit(v, "malformed block in a fork proof");
     v->report->forks++;
     if (v->core == NULL)
         return ERR_OK;
     stream = streams_find(core_streams(v->core), &block.stream);
-    return stream == NULL ? misfit(v, "a proof of a fork of a stream that is not here")
+    return stream == NULL ? misfit(v, "fork proof for an unknown stream")
                           : check_signature(v, &block, stream);
 }
 
@@ -423,7 +422,7 @@ static enum err take_proof(struct verify *v, const struct wal_frame *frame)
 static enum err take_adoption(struct verify *v, const struct wal_frame *frame)
 {
     if (frame->len != BLOCK_ADOPTED_BYTES)
-        return misfit(v, "a record of a checkpoint taken over that is none");
+        return misfit(v, "malformed checkpoint adoption record");
     streams_clear(&v->before);
     v->adopted = true;
     return ERR_OK;
@@ -432,19 +431,18 @@ static enum err take_adoption(struct verify *v, const struct wal_frame *frame)
 /* Here the node began to join, or had caught up. */
 /* From BLOCK_OTHER_RECORDS to BLOCK_PROOF, which is the greatest byte. */
 static_assert(BLOCK_JOINS == BLOCK_OTHER_RECORDS && BLOCK_PROOF == 0xff,
-              "all are told apart");
+              "the record types are distinct");
 
 static enum err take_joins(struct verify *v, const struct wal_frame *frame)
 {
     return frame->len == BLOCK_JOINS_BYTES && frame->bytes[1] <= 1
                ? ERR_OK
-               : misfit(v, "a record of joining that is none");
+               : misfit(v, "malformed join record");
 }
 
 static enum err take_doubt(struct verify *v, const struct wal_frame *frame)
 {
-    return frame->len == BLOCK_DOUBT_BYTES ? ERR_OK
-                                           : misfit(v, "a record of doubt that is none");
+    return frame->len == BLOCK_DOUBT_BYTES ? ERR_OK : misfit(v, "malformed doubt record");
 }
 
 static enum err take_other(struct verify *v, const struct wal_frame *frame)
@@ -498,7 +496,7 @@ static enum err check_zeros(struct verify *v, const char *name, uint64_t from,
     if (err != ERR_CORRUPT)
         return err;
     memcpy(v->report->file, name, strlen(name) + 1);
-    return misfit(v, "something stands where the log has nothing but zeros");
+    return misfit(v, "unexpected data where the log should contain only zeros");
 }
 
 /* What no frame's checksum covers: the rest of a header, and of a segment that had no room for the next frame. */
@@ -531,7 +529,7 @@ static enum err take_record(struct verify *v, const struct wal_frame *frame)
         return take_other(v, frame);
     err = block_decode(frame->bytes, frame->len, v->crypto, &block);
     if (err == ERR_MALFORMED || err == ERR_TOO_LONG)
-        return misfit(v, "a block that is not encoded as one");
+        return misfit(v, "malformed block");
     if (err != ERR_OK)
         return err;
     err = v->count > 0 && frame->lsn < v->checkpoints[0].mark.lsn
@@ -583,8 +581,7 @@ static enum err check_end(struct verify *v)
 
 static enum err scan(struct verify *v)
 {
-    const char *why =
-        "what stood there was whole once, and its checksum does not fit any more";
+    const char *why = "checksum mismatch in data that was once intact";
     struct verify_report *report = v->report;
     enum err err = wal_scan(v->disk, NULL, take_frame, v, &report->end);
 
@@ -605,7 +602,7 @@ static enum err scan(struct verify *v)
         err = misfit(v, "%s", v->number.reason);
     }
     if (err == ERR_OK && v->count == 0 && report->end.first != 0)
-        err = misfit(v, "the log's beginning is gone, and no checkpoint is whole");
+        err = misfit(v, "the start of the log is missing and no checkpoint is intact");
     if (err == ERR_OK)
         err = check_end(v);
     return err == ERR_OK ? reach(v, v->limit) : err;
