@@ -89,9 +89,9 @@ static const char *bootstrap_reason(const struct membership *m, const struct sum
     if (s->works)
         return NULL;
     if (2 * s->usable_voters <= s->voters && !MUTANT(wait_for_lost))
-        return "most of its members are removed, or have lost their data";
+        return "too many of its members were removed or lost their data to form a quorum";
     if (m->etcd_down_ms != 0 && now_ms - m->etcd_down_ms >= ETCD_BOOTSTRAP_OUTAGE_MS)
-        return "it has not worked for ten minutes, though all nodes run";
+        return "it has been unavailable for ten minutes although all nodes are running";
     return NULL;
 }
 
@@ -107,7 +107,7 @@ static enum err start_era(struct membership *m, const char *reason, uint64_t now
     if (next.era > INT64_MAX)
         return ERR_RANGE;
     log_write(m->roster.era == 0 ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
-              "etcd begins %son this node: %s", m->roster.era == 0 ? "" : "anew ",
+              "bootstrapping etcd %son this node: %s", m->roster.era == 0 ? "" : "again ",
               reason);
     m->bootstrapped_ms = now_ms;
     m->bootstrap_needed_ms = m->etcd_down_ms = 0;

@@ -177,7 +177,7 @@ static void start_member(struct warden *w, const struct step *step,
     config.bootstrap = step->kind == STEP_BOOTSTRAP;
     cluster_files_era_path(w->era, "", dir);
     if (mkdir(dir, 0700) != 0 && errno != EEXIST) {
-        err_errno("make", dir);
+        err_errno("create", dir);
         return;
     }
     if (config.bootstrap)
@@ -188,7 +188,7 @@ static void start_member(struct warden *w, const struct step *step,
     w->pid = pid;
     w->loaded = w->current;
     log_write(w->failures > 0 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO,
-              "%s starts as process %d: %s", w->binary.path, (int)pid, step->reason);
+              "started %s (pid %d) %s", w->binary.path, (int)pid, step->reason);
 }
 
 static void transfer_leadership(struct warden *w)
@@ -218,7 +218,7 @@ static void wipe(struct warden *w, const char *why)
 {
     char dir[ERA_PATH_SIZE];
 
-    log_warn("this node's member of etcd gives up its data: %s", why);
+    log_warn("discarding the data of this node's etcd member: %s", why);
     warden_stop_member(w);
     cluster_files_era_path(w->era, "", dir);
     (void)cluster_files_remove_tree(dir);
@@ -247,7 +247,7 @@ static void change_member(struct warden *w, const struct step *step, const char 
         return;
     for (size_t i = 0; i < leader->count; i++)
         if (leader->members[i].id == step->member)
-            log_info("the member of etcd at %s %s: %s", leader->members[i].url, outcome,
+            log_info("the etcd member at %s %s: %s", leader->members[i].url, outcome,
                      step->reason);
 }
 
@@ -289,7 +289,7 @@ void warden_execute_step(struct warden *w, const struct step *step)
         wipe(w, step->reason);
         break;
     case STEP_REMOVE:
-        change_member(w, step, "/v3/cluster/member/remove", "is removed");
+        change_member(w, step, "/v3/cluster/member/remove", "was removed");
         break;
     case STEP_COMPACT:
         w->compacted_ms = clock_mono_ms();
@@ -299,7 +299,7 @@ void warden_execute_step(struct warden *w, const struct step *step)
                              status_of(w, w->probe.leader)->revision - PLAN_HISTORY);
         break;
     case STEP_PROMOTE:
-        change_member(w, step, "/v3/cluster/member/promote", "has a vote now");
+        change_member(w, step, "/v3/cluster/member/promote", "was promoted to voter");
         break;
     }
 }

@@ -41,10 +41,10 @@ static const char *removal_reason(const struct plan_view *v, const struct member
         return "its node was removed";
     if (member->learner && (v->learner_unreachable_ms >= PLAN_LEARNER_UNREACHABLE_MS ||
                             v->learner_ms >= PLAN_LEARNER_MS))
-        return "it does not catch up, and keeps others out";
+        return "it does not catch up, and blocks others from joining";
     if (node != NULL && !roster_is_etcd_member(v->roster, &node->key) &&
         v->others_healthy && has_all_wanted_voters(v))
-        return "three others are enough";
+        return "three other members are enough";
     return NULL;
 }
 
@@ -75,7 +75,7 @@ static struct step plan_as_leader(const struct plan_view *v)
 static struct step plan_restart(const struct plan_view *v, const struct member *own)
 {
     struct step step = {.kind = STEP_RESTART,
-                        .reason = "the nodes or the program have changed"};
+                        .reason = "after a change to the member list or the etcd binary"};
 
     if (own == NULL)
         return v->stale_ms >= PLAN_LEADERLESS_MS ? step : no_step;
@@ -134,6 +134,6 @@ struct step plan_next(const struct plan_view *v)
     if (v->failures >= PLAN_FAILURES && own != NULL)
         return (struct step){.kind = STEP_LEAVE,
                              .member = own->id,
-                             .reason = "it does not start with its data"};
-    return (struct step){.kind = STEP_RESUME, .reason = "with its data"};
+                             .reason = "it fails to start with its existing data"};
+    return (struct step){.kind = STEP_RESUME, .reason = "with its existing data"};
 }

@@ -149,7 +149,7 @@ static void query_version(struct warden_binary *binary)
     pid_t pid;
 
     if (pipe2(pipe_fds, O_CLOEXEC) != 0) {
-        err_errno("make", "a pipe");
+        err_errno("create", "a pipe");
         return;
     }
     pid = spawn(binary, "--version", env, pipe_fds[1]);
@@ -222,11 +222,11 @@ bool warden_process_can_start(const struct warden_process_config *config,
         if (error == 0)
             continue;
         if (error == EADDRNOTAVAIL)
-            snprintf(
-                reason, WARDEN_REASON_SIZE,
-                "this machine does not have the node's address, %.46s. It may be a copy. "
-                "Behind NAT, write its own address into peer-listen of tally.conf",
-                config->bind_host);
+            snprintf(reason, WARDEN_REASON_SIZE,
+                     "this machine does not have the node's address, %.46s, and may be a "
+                     "clone. Behind NAT, set peer-listen in tally.conf to the machine's "
+                     "own address",
+                     config->bind_host);
         else
             snprintf(reason, WARDEN_REASON_SIZE, "it cannot listen on port %u: %s",
                      number, strerror(error));
@@ -235,7 +235,7 @@ bool warden_process_can_start(const struct warden_process_config *config,
     if (statvfs(".", &disk) != 0 ||
         (uint64_t)disk.f_bavail * disk.f_frsize >= FREE_SPACE_MIN)
         return true;
-    snprintf(reason, WARDEN_REASON_SIZE, "it needs %d MiB of free disk",
+    snprintf(reason, WARDEN_REASON_SIZE, "it needs %d MiB of free disk space",
              FREE_SPACE_MIN >> 20);
     return false;
 }
@@ -289,7 +289,7 @@ pid_t warden_process_start(const struct warden_binary *binary,
     log =
         open(ETCD_LOG_PATH, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOFOLLOW, 0600);
     if (log < 0)
-        err_errno("make", ETCD_LOG_PATH);
+        err_errno("create", ETCD_LOG_PATH);
     if (fclose(out) == 0 && log >= 0)
         pid = spawn(binary, NULL, env, log);
     if (log >= 0)
@@ -331,5 +331,5 @@ void warden_process_trim_log(void)
 
     if (stat(ETCD_LOG_PATH, &log) == 0 && log.st_size > LOG_MAX &&
         truncate(ETCD_LOG_PATH, 0) != 0)
-        err_errno("empty", ETCD_LOG_PATH);
+        err_errno("truncate", ETCD_LOG_PATH);
 }

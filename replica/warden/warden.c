@@ -143,12 +143,12 @@ static void reap(struct warden *w, uint64_t now_ms)
         return;
     if (WIFSIGNALED(status) &&
         (WTERMSIG(status) == SIGKILL || WTERMSIG(status) == SIGTERM)) {
-        log_warn("etcd (pid %d) was ended by SIG%s", (int)w->pid,
+        log_warn("etcd (pid %d) was killed by SIG%s", (int)w->pid,
                  sigabbrev_np(WTERMSIG(status)));
     } else {
         warden_process_exit_reason(w->reason);
         log_write(w->failures < PLAN_FAILURES ? LOG_LEVEL_WARN : LOG_LEVEL_DEBUG,
-                  "etcd (pid %d) has ended: %s", (int)w->pid, w->reason);
+                  "etcd (pid %d) exited: %s", (int)w->pid, w->reason);
         w->failures++;
         w->next_start_ms =
             now_ms +
@@ -270,8 +270,8 @@ static void publish_status(struct loop_state *s, struct warden_status_shm *shm,
         report->min_version = 0;
     s->status.reason[0] = '\0';
     if (state == ETCD_BLOCKED && w->binary.version == 0)
-        snprintf(s->status.reason, sizeof s->status.reason, "%.100s --version says: %s",
-                 w->binary.path, w->binary.output);
+        snprintf(s->status.reason, sizeof s->status.reason,
+                 "%.100s --version printed: %s", w->binary.path, w->binary.output);
     else if (state == ETCD_BLOCKED || state == ETCD_FAILS)
         snprintf(s->status.reason, sizeof s->status.reason, "%s", w->reason);
     warden_status_publish(shm, &s->status);
