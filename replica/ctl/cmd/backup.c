@@ -66,12 +66,12 @@ static enum ctl_exit choose_end(struct backup *b)
             return CTL_OK;
         if (err == ERR_OK && json_is_null(json_object_get(b->status, "position")) &&
             json_get_number(b->status, "streams") == 0) {
-            ctl_complain("nothing was ever counted here: there is nothing to back up");
+            ctl_complain("nothing to back up: this node has not counted anything yet");
             return CTL_FAILED;
         }
         copy_close(&b->copy);
     }
-    ctl_complain("the log's files change faster than they can be opened: try again");
+    ctl_complain("the log files are changing faster than they can be opened: try again");
     return CTL_FAILED;
 }
 
@@ -86,8 +86,9 @@ static enum ctl_exit tell(const struct backup *b, enum err err)
     if (interrupt_seen())
         ctl_complain("interrupted: the unfinished backup was removed");
     else if (err == ERR_FULL)
-        ctl_complain("no space left for %s: the backup takes %s; nothing of it was left",
-                     b->target, size);
+        ctl_complain(
+            "no space left for %s: the backup needs %s; the partial copy was removed",
+            b->target, size);
     else
         ctl_complain("no backup was made: %s", err_name(err));
     return CTL_FAILED;
@@ -117,8 +118,8 @@ static enum err verify_copy(struct backup *b)
         ctl_complain("the log is damaged: %s", misfit);
     }
     if (err == ERR_OK && b->report.end.mark.lsn != b->end) {
-        ctl_complain("the log is damaged: it is good up to byte %" PRIu64
-                     " only, and has to be good up to %" PRIu64,
+        ctl_complain("the log is damaged: it is valid only up to byte %" PRIu64
+                     ", expected %" PRIu64,
                      b->report.end.mark.lsn, b->end);
         err = ERR_CORRUPT;
     }
@@ -216,22 +217,23 @@ static void print_text(const struct backup *b)
     char size[CTL_SIZE_SIZE];
 
     ctl_format_size(copy_bytes(&b->copy, b->end), size);
-    printf("%sgood%s: every checksum, hash and signature of the backup fits\n",
+    printf("%sgood%s: all checksums, hashes and signatures in the backup are valid\n",
            ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("backup       ", stdout);
     ctl_print_text(b->target, strlen(b->target));
     putchar('\n');
     printf("node         %s\n", json_get_text(b->status, "node", NULL));
     printf(
-        "covers       all that was answered before it began: the log up to byte %" PRIu64
+        "covers       everything acknowledged before it started: the log up to byte %" PRIu64
         "\n",
         b->end);
     printf("holds        counts %" PRIu64 ", blocks %" PRIu64 ", streams %" PRIu64
            ", checkpoints %" PRIu64 ", in %s\n",
            r->counts, r->blocks, r->streams, r->checkpoints, size);
-    puts(b->with_key ? "key          in it: whoever has the backup can sign as this node"
-                     : "key          not in it: keep a copy of " KEY_FILE
-                       " elsewhere, for tallyctl restore --key");
+    puts(b->with_key
+             ? "key          included: anyone with the backup can sign as this node"
+             : "key          not included: keep a copy of " KEY_FILE
+               " elsewhere, for tallyctl restore --key");
 }
 
 static enum ctl_exit choose_target(struct backup *b)
@@ -245,13 +247,12 @@ static enum ctl_exit choose_target(struct backup *b)
         return ctl_usage_error("%.64s...: the path is too long", word);
     snprintf(b->beside, sizeof b->beside, "%.*s.new", PATH_MAX - 8, b->target);
     if (b->ctl->node.is_backup) {
-        ctl_complain("this is a backup already: copy its folder instead");
+        ctl_complain("this is already a backup: copy the directory instead");
         return CTL_FAILED;
     }
     if (lstat(b->target, &st) != 0)
         return CTL_OK;
-    ctl_complain("%s is there already, and is not replaced: name another folder",
-                 b->target);
+    ctl_complain("%s already exists: choose another directory", b->target);
     return CTL_FAILED;
 }
 
@@ -281,18 +282,17 @@ static enum ctl_exit backup_run(struct ctl *ctl)
 
 const struct ctl_command ctl_backup_command = {
     .name = "backup",
-    .args = "FOLDER",
+    .args = "DIR",
     .min_args = 1,
     .max_args = 1,
-    .summary = "a verified copy of the log, while it is written",
+    .summary = "make a verified online backup of the log",
     .description =
-        "FOLDER must not be there yet. All that was answered before it began is in it,\n"
-        "and every hash and signature is checked; status, log, verify and the like read\n"
-        "it with -d. Without --with-key the node's private key is not in it: whoever\n"
-        "has that can sign as this node, so keep it where fewer people come.\n"
-        "\n"
-        "Example: every night\n"
+        "DIR must not exist yet. The backup contains everything acknowledged before it\n"
+        "started, and every hash and signature is checked. Commands such as status, log\n"
+        "and verify can read it with -d. The node's private key is included only with\n"
+        "--with-key: anyone who has the key can sign as this node, so restrict access.\n\n"
+        "Example: a nightly backup\n"
         "  tallyctl backup /backup/tally-$(date +%F)\n",
-    .option = {{CTL_OPT_WITH_KEY, "the node's private key, too"}},
+    .option = {{CTL_OPT_WITH_KEY, "include the node's private key"}},
     .run = backup_run,
 };

@@ -39,7 +39,7 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (!ctl->node.running) {
-        ctl_complain("the node is not running: only its process makes checkpoints");
+        ctl_complain("cannot write a checkpoint: the node is not running");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("checkpoint"), &response);
@@ -66,10 +66,9 @@ static enum ctl_exit checkpoint_run(struct ctl *ctl)
 
 const struct ctl_command ctl_checkpoint_command = {
     .name = "checkpoint",
-    .summary = "make a checkpoint now",
-    .description = "Ends once it is on disk.\n"
-                   "\n"
-                   "Example: so that the next start has little to read\n"
+    .summary = "write a checkpoint now",
+    .description = "Returns once the checkpoint is on disk.\n\n"
+                   "Example: shorten recovery at the next start\n"
                    "  tallyctl checkpoint\n",
     .run = checkpoint_run,
 };

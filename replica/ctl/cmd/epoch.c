@@ -10,7 +10,7 @@ static enum ctl_exit epoch_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node asks etcd");
+        ctl_complain("cannot start a new epoch: the node is not running");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("epoch"), &response);
@@ -19,19 +19,19 @@ static enum ctl_exit epoch_run(struct ctl *ctl)
     if (ctl->json)
         ctl_print_json(response);
     else
-        puts("numbers begin anew; tallyctl status says when they are FINAL again");
+        puts("starting a new epoch; tallyctl status shows when numbers are FINAL again");
     json_decref(response);
     return CTL_OK;
 }
 
 const struct ctl_command ctl_epoch_command = {
     .name = "epoch",
-    .summary = "begin FINAL numbers anew after etcd lost what it knew",
+    .summary = "resume FINAL numbers after etcd has lost data",
     .description =
-        "Run it on one node, once, if tallyctl status says so: etcd was emptied, or\n"
-        "restored from an old copy. All nodes have to run. No number is given twice.\n"
-        "\n"
-        "Example: etcd works again after it lost its disks\n"
+        "Run this once, on one node, when tallyctl status advises it: etcd was wiped or\n"
+        "restored from an old snapshot. All nodes must be running. No number is issued\n"
+        "twice.\n\n"
+        "Example: etcd is back after losing its disks\n"
         "  tallyctl epoch\n",
     .run = epoch_run,
 };

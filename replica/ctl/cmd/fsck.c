@@ -69,22 +69,21 @@ static void see_key(struct fsck *f)
         return;
     if (err == ERR_NOT_FOUND && !f->has_log) {
         found(f, "there is no " KEY_FILE " and no log yet",
-              "nothing: the next start makes both");
+              "no action needed: the next start creates both");
         return;
     }
     damage(f, REFUSES);
     if (err == ERR_NOT_FOUND)
-        found(
-            f, KEY_FILE " is missing beside a log",
-            "put it back from a backup, with mode 0600. If it is lost: with peers, see "
-            "below, and tell them the new key (tallyd -k). Without peers, give the counts a "
-            "new key: rename this directory, save it (tallyctl -d RENAMED backup COPY), and "
-            "restore that (tallyctl restore COPY --new-key --skip 0)");
+        found(f, KEY_FILE " is missing, but a log exists",
+              "restore it from a backup, with mode 0600. If it is lost and the node "
+              "has peers, see below, and give them the new key (tallyd -k). Without "
+              "peers, move the counts to a new key: rename this directory, back it up "
+              "(tallyctl -d RENAMED backup COPY), and restore that (tallyctl restore "
+              "COPY --new-key --skip 0)");
     else
-        found(
-            f, KEY_FILE " cannot be used",
-            "make it 0600 and the node's user's own; if it is damaged put it back from a "
-            "backup");
+        found(f, KEY_FILE " cannot be used",
+              "it must have mode 0600 and belong to the node's user; if it is "
+              "damaged, restore it from a backup");
 }
 
 /* ---- the log's folder ---- */
@@ -109,8 +108,9 @@ static void see_file(void *arg, const char *name)
     if (len > 4 && strcmp(name + len - 4, ".new") == 0 && !f->ctl->node.running) {
         char what[DISK_NAME_MAX + 64];
 
-        snprintf(what, sizeof what, "log/%.63s was being made when the node ended", name);
-        found(f, what, "nothing: the next start removes it, and makes it anew");
+        snprintf(what, sizeof what, "log/%.63s was being created when the node stopped",
+                 name);
+        found(f, what, "no action needed: the next start removes and recreates it");
     }
 }
 
@@ -136,7 +136,7 @@ static void see_gaps(struct fsck *f)
         f->gaps = true;
         damage(f, GOES_ON); /* That it refuses is seen by trying. */
         found(f, what,
-              "put it back from a backup, if there is one: a full segment never changes");
+              "restore it from a backup, if you have one: a full segment never changes");
     }
 }
 
@@ -153,24 +153,24 @@ static void see_checkpoint(struct fsck *f, struct disk *disk, uint64_t number,
         snprintf(what, sizeof what, KEY_FILE " is not the key that signed log/%s", name);
         damage(f, GOES_ON);
         found(f, what,
-              "put the right key back: with this one the node is another one than that "
-              "which counted");
+              "restore the correct key: this one identifies a different node from "
+              "the one that wrote the log");
     }
     if (err == ERR_OK && f->checkpoint_lsn == 0)
         f->checkpoint_lsn = checkpoint.mark.lsn;
     if (err == ERR_OK || err == ERR_NOT_FOUND) /* a running node may have removed it */
         return;
     snprintf(what, sizeof what, "log/%s %s", name,
-             err == ERR_VERSION   ? "is of a newer version"
+             err == ERR_VERSION   ? "was written by a newer version"
              : err == ERR_CORRUPT ? "is damaged"
-                                  : "cannot be read: the disk gives an error");
+                                  : "cannot be read: I/O error");
     damage(f, err == ERR_VERSION ? REFUSES : GOES_ON);
     found(
         f, what,
         err == ERR_VERSION
             ? "run that version of Tally"
-            : "nothing by hand: the other one and the log say the same, as long as they "
-              "are whole, and the next start makes a new one in its place. See to the disk");
+            : "no repair needed: the other checkpoint and the log hold the same data "
+              "if they are intact, and the next start replaces this one. Check the disk");
 }
 
 static enum err see_checkpoints(struct fsck *f, struct disk *disk)
@@ -229,7 +229,7 @@ static enum ctl_exit see_bytes(struct fsck *f, struct disk *disk)
         return CTL_OK;
     verify_report_format(r, "log", misfit);
     found(f, misfit[0] != '\0' ? misfit : err_name(err),
-          "what stands before it is whole: %" PRIu64 " counts in %" PRIu64 " blocks",
+          "everything before it is intact: %" PRIu64 " counts in %" PRIu64 " blocks",
           r->counts, r->blocks);
     return CTL_OK;
 }
@@ -242,23 +242,22 @@ static void tell_start(struct fsck *f, const struct look *look, enum err err)
     bool told;
 
     if (err == ERR_OK && look->end.torn)
-        found(f, "the log's last write was cut off by a crash",
-              "nothing: the next start cuts it away. What was answered stands before it; "
-              "should just these bytes have rotted instead, peers have them");
+        found(f, "the last write to the log was torn by a crash",
+              "no action needed: the next start truncates it. All acknowledged "
+              "counts precede it; if these bytes were corrupted later instead, "
+              "peers have them");
     if (err == ERR_OK && look->end.unread[0] != '\0') {
         snprintf(what, sizeof what,
-                 "log/%s, offset %" PRIu64
-                 ": the disk gives an error, where the log has nothing yet",
+                 "log/%s, offset %" PRIu64 ": I/O error past the end of the log",
                  look->end.unread, look->end.unread_offset);
         found(f, what,
-              "nothing by hand: no count is lost, and the next start writes the place "
-              "anew. See to the disk");
+              "no repair needed: no count is lost, and the next start rewrites that "
+              "area. Check the disk");
     }
     if (err == ERR_OK)
         return;
     snprintf(what, sizeof what,
-             "the log cannot be read from the checkpoint on: log/%s, "
-             "offset %" PRIu64 ": %s",
+             "cannot replay the log from the checkpoint: log/%s, offset %" PRIu64 ": %s",
              look->end.file, look->end.offset, err_name(err));
     told = f->damaged && (err == ERR_CORRUPT || err == ERR_IO);
     damage(f, err == ERR_IO ? TRIES : REFUSES);
@@ -281,19 +280,21 @@ static void try_start(struct fsck *f, struct disk *disk)
 /* ---- what to do ---- */
 
 static const char with_peers[] =
-    "With peers: they hold what they have acknowledged. Stop tallyd, set the log\n"
-    "aside, and start; the node catches up before it counts:\n"
+    "With peers: they have everything they acknowledged. Stop tallyd, move the log\n"
+    "aside, and start it again; the node catches up before it counts:\n"
     "    %s\n"
-    "Without peers: put back what is named above from a backup or an image of the\n"
-    "disk (a segment that is full never changes), or the whole directory. Look at\n"
-    "the disk and the memory first, and keep the damaged directory.\n";
+    "Without peers: restore the files named above (a full segment never changes),\n"
+    "or the whole directory, from a backup or disk image. Check the disk and\n"
+    "memory first, and keep the damaged directory.\n";
 
 static const char below_checkpoint[] =
-    "It stands below the newest checkpoint, which has all the counts: none is lost, no\n"
-    "start reads it, and peers that lack it are given a checkpoint. Look at the disk and\n"
-    "the memory first. To have the whole history again, stop tallyd and put the segment\n"
-    "back from a backup or an image of the disk (one that is full never changes);\n"
-    "otherwise it goes with the old log.\n";
+    "The damage precedes the newest checkpoint, which includes all its counts: "
+    "none is\n"
+    "lost, recovery does not read it, and peers that need it get a checkpoint "
+    "instead.\n"
+    "Check the disk and memory first. To recover the full history, stop tallyd and\n"
+    "restore the segment from a backup or disk image (a full segment never changes);\n"
+    "otherwise it is removed with the rest of the old log.\n";
 
 static const char *next_of(const struct fsck *f)
 {
@@ -337,16 +338,16 @@ static void print_text(const struct fsck *f)
         ctl_print_wrapped(json_get_text(finding, "do", NULL), 4, 4);
     }
     if (f->ctl->node.running)
-        puts("The node runs: what it writes now was left out.");
+        puts("The node is running: writes in progress were not checked.");
     else if (f->ctl->node.is_backup)
-        puts("It is a backup: tallyctl restore makes a state directory of it.");
+        puts("This is a backup: tallyctl restore creates a state directory from it.");
     else if (f->next == REFUSES)
-        puts("The next start refuses to run, and changes nothing.");
+        puts("tallyd will refuse to start, and will change nothing.");
     else if (f->next == TRIES)
         puts(
-            "The next start fails, and tallyd tries again until the disk gives what it needs.");
+            "The next start will fail, and tallyd will retry until the disk is readable.");
     else
-        puts("The next start goes on where the log ends.");
+        puts("The next start will continue from the end of the log.");
     if (f->damaged)
         print_advice(f);
 }
@@ -419,11 +420,11 @@ static enum ctl_exit fsck_run(struct ctl *ctl)
 
 const struct ctl_command ctl_fsck_command = {
     .name = "fsck",
-    .summary = "what is damaged, what is safe, and what to do",
+    .summary = "diagnose a damaged state directory and suggest fixes",
     .description =
-        "For a node that does not start. It changes nothing: it reads all that verify\n"
-        "does, tries what a start would do, and says what the next one will.\n"
-        "\n"
+        "Use this when a node does not start. It changes nothing: it reads everything\n"
+        "that verify does, simulates recovery, and reports what the next start will "
+        "do.\n\n"
         "Example:\n"
         "  tallyctl fsck\n",
     .run = fsck_run,

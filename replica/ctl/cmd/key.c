@@ -18,10 +18,10 @@ static enum ctl_exit key_run(struct ctl *ctl)
     if (!ctl_status_key(status, &key)) {
         if (json_get_number(json_object_get(status, "log"), "end") > 0)
             ctl_complain(
-                "the key is missing beside a log; tallyctl fsck tells what to do");
+                "the node has a log, but its key is missing; run tallyctl fsck for advice");
         else
             ctl_complain(
-                "the node has no key yet: its first start makes it, or tallyd -k");
+                "the node has no key yet: start it, or run tallyd -k, to generate one");
         code = CTL_FAILED;
     } else if (ctl->cmdline->option[CTL_OPT_FINGERPRINT] != NULL && !ctl->json) {
         puts(json_get_text(status, "fingerprint", "-"));
@@ -38,9 +38,9 @@ static enum ctl_exit key_run(struct ctl *ctl)
 
 const struct ctl_command ctl_key_command = {
     .name = "key",
-    .summary = "the node's public key, for the others' tally.conf",
-    .description = "Example: to compare by telephone\n"
+    .summary = "print the node's public key, for peers' tally.conf",
+    .description = "Example: compare keys over the phone\n"
                    "  tallyctl key --fingerprint\n",
-    .option = {{CTL_OPT_FINGERPRINT, "the fingerprint alone, short enough to compare"}},
+    .option = {{CTL_OPT_FINGERPRINT, "print only the short fingerprint"}},
     .run = key_run,
 };

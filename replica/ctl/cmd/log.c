@@ -189,10 +189,9 @@ static enum ctl_exit log_run(struct ctl *ctl)
     if (!ctl_parse_limit(ctl, &limit) || !history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (following && history.filter.has_until)
-        return ctl_usage_error(
-            "--follow does not end, and --until sets an end: give one of them");
+        return ctl_usage_error("--follow and --until are mutually exclusive");
     if (from != NULL && !history_position_parse(from, &history.at))
-        return ctl_usage_error("--from %.64s: expected a place that --follow has printed",
+        return ctl_usage_error("--from %.64s: expected a position printed by --follow",
                                from);
     history.has_position = from != NULL;
     if (following)
@@ -206,24 +205,24 @@ static enum ctl_exit log_run(struct ctl *ctl)
 
 const struct ctl_command ctl_log_command = {
     .name = "log",
-    .summary = "every count: when, where, and which number was said",
+    .summary = "list counts with their time, node and number",
     .description =
-        "The numbers are FINAL or PROV., which is PROVISIONAL: other nodes may have said\n"
-        "the same. TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
-        "ten minutes ago; man tallyctl has more ways. --limit gives the last N. --follow\n"
-        "ends with the POSITION to go on from; with --json each block's last count has\n"
-        "it, too. Old counts come from the archive of tally.conf. If some that --since\n"
-        "asks for are gone, it says from when on the list is complete, and ends with 4.\n"
-        "\n"
-        "Example: the last 20 votes, and those to come\n"
+        "Numbers are FINAL or PROV. (PROVISIONAL: other nodes may have issued the same\n"
+        "number). TIME is 2026-11-23T15:04:05Z, '2026-11-23 15:04', 15:04, or 10m for\n"
+        "ten minutes ago; see man tallyctl for other formats. On exit, --follow prints\n"
+        "the POSITION to resume from; with --json, the last count of each block has it\n"
+        "too. Old counts are read from the archive set in tally.conf. If some counts\n"
+        "after --since are gone, it reports the time from which the list is complete and\n"
+        "exits with status 4.\n\n"
+        "Example: show the last 20 votes, then follow new ones\n"
         "  tallyctl log --counter 'vote-*' --limit 20 --follow\n",
-    .option = {{CTL_OPT_COUNTER, "on counters like 'vote-*'"},
-               {CTL_OPT_NODE, "taken by nodes like this"},
-               {CTL_OPT_TAG, "with TEXT in the tag"},
-               {CTL_OPT_SINCE, "from TIME on"},
-               {CTL_OPT_UNTIL, "before TIME"},
+    .option = {{CTL_OPT_COUNTER, "only matching counters, such as 'vote-*'"},
+               {CTL_OPT_NODE, "only counts taken by matching nodes"},
+               {CTL_OPT_TAG, "only counts with TEXT in the tag"},
+               {CTL_OPT_SINCE, "only counts at or after TIME"},
+               {CTL_OPT_UNTIL, "only counts before TIME"},
                {CTL_OPT_LIMIT, "only the last N counts"},
-               {CTL_OPT_FOLLOW, "go on with what comes, until Ctrl-C"},
-               {CTL_OPT_FROM, "from where one left off"}},
+               {CTL_OPT_FOLLOW, "keep printing new counts until Ctrl-C"},
+               {CTL_OPT_FROM, "resume from POSITION"}},
     .run = log_run,
 };

@@ -15,13 +15,13 @@ static void format_peer_state(const json_t *peer, char *out, size_t size)
     if (!json_get_true(peer, "reached"))
         snprintf(out, size, "not reachable");
     else if (!json_get_true(peer, "connected"))
-        snprintf(out, size, "reached, but it does not answer: are both keys right?");
+        snprintf(out, size, "reachable, but not responding: are both keys correct?");
     else if (json_get_true(peer, "too_far"))
         snprintf(out, size, "connected, lacks blocks that this node's log no longer has");
     else if (!json_is_integer(lag))
         snprintf(out, size, "connected");
     else if (json_integer_value(lag) == 0)
-        snprintf(out, size, "connected, holds all that this node does");
+        snprintf(out, size, "connected, holds all of this node's blocks");
     else
         snprintf(out, size, "connected, behind by %" JSON_INTEGER_FORMAT " blocks",
                  json_integer_value(lag));
@@ -43,20 +43,21 @@ static void print_peer(const json_t *peer, int name_width, int address_width)
     printf("%-*s  %-*s  %10s  %s", name_width, json_get_text(peer, "name", "-"),
            address_width, json_get_text(peer, "address", "-"), when, state);
     if (fetch_bytes > 0)
-        printf("; %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
-               " KiB of a checkpoint are fetched from it",
+        printf("; fetched %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
+               " KiB of its checkpoint",
                json_get_number(peer, "fetched") / 1024, fetch_bytes / 1024);
     if (json_get_true(peer, "differs"))
         printf("; ITS COUNTERS DIFFER though it holds the same blocks");
     if (json_get_true(peer, "rivals"))
-        printf("; COPIED: another process with its key is alive, too%s%s",
+        printf("; COPIED: another process is running with its key%s%s",
                *rival_from != '\0' ? ", at " : "", rival_from);
     if (verdict_refuses(peer))
         printf("; %" JSON_INTEGER_FORMAT " of its blocks REFUSED", refused);
     if (json_is_false(json_object_get(peer, "reads_epochs")))
-        printf("; ITS VERSION IS TOO OLD for FINAL numbers: install this node's there");
+        printf(
+            "; ITS VERSION IS TOO OLD for FINAL numbers: upgrade it to this node's version");
     if (forged > 0)
-        printf("; %" JSON_INTEGER_FORMAT " messages under its name FORGED", forged);
+        printf("; %" JSON_INTEGER_FORMAT " FORGED messages in its name", forged);
     putchar('\n');
 }
 
@@ -83,7 +84,7 @@ static enum ctl_exit peers_run(struct ctl *ctl)
     size_t i;
 
     if (!ctl->node.running) {
-        ctl_complain("the node is not running, and only its process knows its peers");
+        ctl_complain("cannot list peers: the node is not running");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("peers"), &response);
@@ -100,10 +101,9 @@ static enum ctl_exit peers_run(struct ctl *ctl)
 
 const struct ctl_command ctl_peers_command = {
     .name = "peers",
-    .summary = "the other nodes of the cluster, and how far they are",
-    .description = "Only a running node knows.\n"
-                   "\n"
-                   "Example: who is behind?\n"
+    .summary = "show each peer's connection and replication lag",
+    .description = "The node must be running.\n\n"
+                   "Example: find a lagging peer\n"
                    "  tallyctl peers\n",
     .run = peers_run,
 };

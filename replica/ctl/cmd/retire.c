@@ -19,7 +19,7 @@ static void tell(const struct ctl *ctl, const json_t *reply, const char *name)
            : retired ? "was already "
                      : "is ",
            retired ? "retired" : "shown", json_get_number(reply, "total"),
-           retired ? ": counted again, it shows again" : "");
+           retired ? ": it reappears if counted again" : "");
 }
 
 static enum ctl_exit retire(struct ctl *ctl, const char *name)
@@ -49,7 +49,7 @@ static enum ctl_exit retire_run(struct ctl *ctl)
         (reason != NULL && !ctl_check_reason(reason)))
         return CTL_USAGE;
     if (!ctl->node.running) {
-        ctl_complain("the node does not run: only a running node writes its log");
+        ctl_complain("cannot write to the log: the node is not running");
         return CTL_UNREACHABLE;
     }
     for (int i = 0; i < ctl->cmdline->arg_count && !ctl_out_broken(); i++) {
@@ -70,13 +70,13 @@ const struct ctl_command ctl_retire_command = {
     .max_args = CTL_MANY_ARGS,
     .summary = "hide counters until they are counted again",
     .description =
-        "Such as the dated ones of last month. The total stays, get tells it, and the\n"
-        "log keeps it; whoever counts it again is answered as ever, and it shows again.\n"
-        "It is signed, logged and reaches all nodes. Only a running node can.\n"
-        "\n"
+        "Useful for dated counters, such as last month's. The total is kept, and get\n"
+        "still shows it. Counting a retired counter works as usual and makes it "
+        "reappear.\n"
+        "The change is signed, logged and replicated. The node must be running.\n\n"
         "Example:\n"
         "  tallyctl retire tickets-20261101 tickets-20261102\n",
-    .option = {{CTL_OPT_UNDO, "show what was retired"},
-               {CTL_OPT_REASON, "why, for the log"}},
+    .option = {{CTL_OPT_UNDO, "make retired counters visible again"},
+               {CTL_OPT_REASON, "the reason to record in the log"}},
     .run = retire_run,
 };

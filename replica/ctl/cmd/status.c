@@ -17,7 +17,7 @@ static void print_process(const json_t *status)
     char since[CTL_TIME_SIZE];
 
     if (!json_get_true(status, "running")) {
-        puts("process      not running; this is what its files hold");
+        puts("process      not running; status read from its files");
         return;
     }
     ctl_format_time(json_get_unsigned(status, "started_ms"), since);
@@ -30,7 +30,7 @@ static void print_log(const json_t *status)
     const json_t *log = json_object_get(status, "log");
     const json_t *checkpoint = json_object_get(status, "checkpoint");
     json_int_t made = json_get_number(checkpoint, "made_ms");
-    char when[CTL_TIME_SIZE] = "before the start";
+    char when[CTL_TIME_SIZE] = "before startup";
 
     printf("log          bytes %" JSON_INTEGER_FORMAT " to %" JSON_INTEGER_FORMAT "\n",
            json_get_number(log, "first"), json_get_number(log, "end"));
@@ -55,23 +55,22 @@ static void print_cluster(const json_t *status)
         return;
     printf("numbers      %s%s\n", json_get_text(status, "numbers", "-"),
            json_get_true(status, "joining")
-               ? ", and none is said yet: catching up with a peer first"
+               ? ", none issued yet: catching up with a peer first"
                : "");
     if (json_get_number(peers, "count") == 0 && unknown_senders == 0)
         return;
     printf("peers        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT " connected",
            json_get_number(peers, "connected"), json_get_number(peers, "count"));
     if (unknown_senders > 0)
-        printf("; %" JSON_INTEGER_FORMAT " message%s of strangers dropped",
+        printf("; %" JSON_INTEGER_FORMAT " message%s from unknown senders dropped",
                unknown_senders, unknown_senders == 1 ? "" : "s");
     putchar('\n');
     if (json_get_number(peers, "rivals") > 0)
-        puts(
-            "             COPIED: more than one process is alive with the key of one peer: see "
-            "tallyctl peers");
+        puts("             COPIED: more than one process is running with a peer's "
+             "key: see tallyctl peers");
     if (json_get_true(peers, "copied"))
-        puts(
-            "             COPIED: peers say that another process with this node's key is alive");
+        puts("             COPIED: peers report another process running with this "
+             "node's key");
 }
 
 static void print_copies(const json_t *status)
@@ -84,11 +83,12 @@ static void print_copies(const json_t *status)
     if (wanted <= 1)
         return;
     printf("copies       %" JSON_INTEGER_FORMAT
-           " nodes hold a count before it is answered; %" JSON_INTEGER_FORMAT
+           " nodes must store a count before it is acknowledged; %" JSON_INTEGER_FORMAT
            " are connected\n",
            wanted, nodes);
-    printf("             %" JSON_INTEGER_FORMAT " answers wait, %" JSON_INTEGER_FORMAT
-           " were UNKNOWN for want of copies\n",
+    printf("             %" JSON_INTEGER_FORMAT
+           " responses waiting, %" JSON_INTEGER_FORMAT
+           " were UNKNOWN for lack of copies\n",
            json_get_number(copies, "waiting"), late);
 }
 
@@ -101,7 +101,7 @@ static void print_status(const json_t *status)
     printf("fingerprint  %s\n", json_get_text(status, "fingerprint", "-"));
     printf("cluster      %s\n", json_get_text(status, "cluster", "-"));
     if (json_is_null(position))
-        puts("position     nothing was counted yet");
+        puts("position     nothing counted yet");
     else
         printf("position     block %" JSON_INTEGER_FORMAT " of stream %s\n",
                json_get_number(position, "number"),
@@ -110,11 +110,10 @@ static void print_status(const json_t *status)
            json_get_number(status, "counters"));
     print_cluster(status);
     if (json_get_number(status, "forks") > 0)
-        printf(
-            "forks        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
-            " streams: a copied process counted in them, too, and nodes may differ by what "
-            "it counted\n",
-            json_get_number(status, "forks"), json_get_number(status, "streams"));
+        printf("forks        %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
+               " streams: a clone also wrote to them, so nodes may differ by the "
+               "clone's counts\n",
+               json_get_number(status, "forks"), json_get_number(status, "streams"));
     print_copies(status);
     print_log(status);
 }
@@ -158,7 +157,7 @@ static void print_healthy(const json_t *status, const struct health *h)
 {
     const json_t *peers = json_object_get(status, "peers");
 
-    printf("%sOK%s: %s counts", ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN),
+    printf("%sOK%s: %s is counting", ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN),
            json_get_text(status, "node", "-"));
     if (json_get_number(peers, "count") > 0)
         printf(", %" JSON_INTEGER_FORMAT " of %" JSON_INTEGER_FORMAT
@@ -178,7 +177,7 @@ static const char *describe_last_stop(const json_t *status)
 
     if (end == 0)
         return "It has not counted yet.";
-    return lsn == end ? "It was stopped in order."
+    return lsn == end ? "It was shut down cleanly."
                       : "It was killed, it crashed, or the machine lost power.";
 }
 
@@ -200,24 +199,23 @@ static void print_stopped(const struct ctl *ctl, const json_t *status)
 
     printf("%sNOT RUNNING%s: ", ctl_color(CTL_BAD), ctl_color(CTL_PLAIN));
     if (ctl->node.is_backup) {
-        puts("this is a backup; tallyctl restore makes a state directory from it");
+        puts("this is a backup; tallyctl restore creates a state directory from it");
         return;
     }
-    puts("no tallyd uses this state directory; this is what its files hold");
+    puts("no tallyd is using this state directory; status read from its files");
     if (key_is_missing(status))
         snprintf(text, sizeof text,
-                 "It cannot start, because its key, node.key, is missing. tallyctl fsck "
-                 "tells what to do.");
+                 "It cannot start because its key, node.key, is missing. Run "
+                 "tallyctl fsck for advice.");
     else if (conf == NULL && cmdline->option[CTL_OPT_DIR] == NULL)
-        snprintf(
-            text, sizeof text,
-            "%s More is in its log: journalctl -u tally. To start it, run: systemctl "
-            "start tally",
-            describe_last_stop(status));
+        snprintf(text, sizeof text,
+                 "%s For details, see journalctl -u tally. To start it, run: systemctl "
+                 "start tally",
+                 describe_last_stop(status));
     else
         snprintf(text, sizeof text,
-                 "%s More is in its log. To start it, run: systemctl start tally, or "
-                 "tallyd -c %s",
+                 "%s For details, see its log. To start it, run: systemctl start "
+                 "tally, or tallyd -c %s",
                  describe_last_stop(status), conf != NULL ? conf : "FILE");
     fputs("    ", stdout);
     ctl_print_wrapped(text, 4, 4);
@@ -257,7 +255,7 @@ static void print_old_workers(const json_t *status)
     size_t i;
 
     if (json_array_size(all) > 0)
-        printf("old workers  %zu from before a restart; each ends with its last call\n",
+        printf("old workers  %zu from before a restart; each exits after its last call\n",
                json_array_size(all));
     json_array_foreach(all, i, worker)
     {
@@ -279,10 +277,11 @@ static void print_dropped(const json_t *status)
     json_int_t dropped = json_get_number(status, "log_lines_dropped");
 
     if (dropped > 0)
-        printf("messages     %" JSON_INTEGER_FORMAT
-               " lines of tallyd's log are lost: what reads its standard error was too "
-               "slow, or has ended\n",
-               dropped);
+        printf(
+            "messages     %" JSON_INTEGER_FORMAT
+            " lines of tallyd's log were dropped: the reader of its standard error was "
+            "too slow or has exited\n",
+            dropped);
 }
 
 static void print_settings(const json_t *status)
@@ -291,7 +290,7 @@ static void print_settings(const json_t *status)
         json_get_text(json_object_get(status, "settings"), "waiting", NULL);
 
     if (waiting != NULL)
-        printf("settings     of tally.conf that wait for a restart: %s\n", waiting);
+        printf("settings     changed in tally.conf, pending a restart: %s\n", waiting);
 }
 
 static void print_host(const struct health *h)
@@ -379,11 +378,10 @@ static enum ctl_exit status_run(struct ctl *ctl)
 
 const struct ctl_command ctl_status_command = {
     .name = "status",
-    .summary = "what the node is, how far, and what is wrong",
+    .summary = "show node health and log position",
     .description =
-        "Of a node that does not run it says what its files hold, and ends with 3.\n"
-        "\n"
-        "Example: is all well?\n"
+        "If the node is not running, reads its files instead and exits with status 3.\n\n"
+        "Example: check that the node is healthy\n"
         "  tallyctl status\n",
     .run = status_run,
 };

@@ -44,7 +44,7 @@ static void warn_if_unknown(struct when *w)
     const bool has_suggestion = lookup.suggestion[0] != '\0';
 
     if (lookup.is_new)
-        ctl_complain("nothing was counted on %s yet: waiting for it%s%s%s", w->name,
+        ctl_complain("%s has not been counted yet: waiting for it%s%s%s", w->name,
                      has_suggestion ? ". Did you mean " : "", lookup.suggestion,
                      has_suggestion ? "?" : "");
 }
@@ -136,7 +136,8 @@ static enum ctl_exit when_run(struct ctl *ctl)
     if (!ctl_check_names(arg, 1))
         return CTL_USAGE;
     if (!ctl_parse_number(arg[1], &total))
-        return ctl_usage_error("%.64s: expected a total from 1 on, such as 1000", arg[1]);
+        return ctl_usage_error("%.64s: expected a total of at least 1, such as 1000",
+                               arg[1]);
     w.target = (int64_t)total;
     interrupt_catch();
     return wait_and_run(&w);
@@ -149,11 +150,11 @@ const struct ctl_command ctl_when_command = {
     .max_args = CTL_MANY_ARGS,
     .summary = "run a command once a counter has reached a total",
     .description =
-        "It waits until the counter NAME has N or more, also while the node restarts. If\n"
-        "the command fails, as where a server is away, it is run again until it ends with\n"
-        "0. It finds the counter in $TALLY_COUNTER, and its total in $TALLY_TOTAL.\n"
-        "\n"
-        "Example: tell somebody that there were 1000 calls\n"
+        "Waits, even across node restarts, until counter NAME reaches N. If the command\n"
+        "fails, for example because a server is down, it is retried until it exits with\n"
+        "status 0. The counter is passed in $TALLY_COUNTER and its total in "
+        "$TALLY_TOTAL.\n\n"
+        "Example: send a notification after 1000 calls\n"
         "  tallyctl when hits 1000 -- curl -f https://radio.example.org/full\n",
     .allows_api_socket = true,
     .run = when_run,

@@ -23,5 +23,5 @@ void disk_space_format(const struct disk_space *space, char out[DISK_SPACE_TEXT_
 
     ctl_format_size(space->free, free_text);
     ctl_format_size(space->size, size_text);
-    snprintf(out, DISK_SPACE_TEXT_SIZE, "%s of %s are free", free_text, size_text);
+    snprintf(out, DISK_SPACE_TEXT_SIZE, "%s of %s free", free_text, size_text);
 }

@@ -23,9 +23,9 @@ bool exec_command(char *const *argv, const char *cwd, char error[EXEC_ERROR_SIZE
     else if (waitpid(pid, &status, 0) < 0)
         snprintf(error, EXEC_ERROR_SIZE, "cannot be waited for");
     else if (WIFSIGNALED(status))
-        snprintf(error, EXEC_ERROR_SIZE, "was ended by signal %d", WTERMSIG(status));
+        snprintf(error, EXEC_ERROR_SIZE, "was killed by signal %d", WTERMSIG(status));
     else if (WEXITSTATUS(status) != 0)
-        snprintf(error, EXEC_ERROR_SIZE, "ended with %d", WEXITSTATUS(status));
+        snprintf(error, EXEC_ERROR_SIZE, "exited with status %d", WEXITSTATUS(status));
     else
         return true;
     return false;

@@ -115,8 +115,9 @@ static enum err see_rest(const struct place *p)
 
     if (err != ERR_OK || other[0] == '\0')
         return err;
-    ctl_complain("%s is not empty: it holds %s; name a new folder, or move this one away",
-                 p->path, other);
+    ctl_complain(
+        "%s is not empty: it contains %s; choose a new directory, or move this one aside",
+        p->path, other);
     return ERR_REFUSED;
 }
 
@@ -149,7 +150,7 @@ static enum err open_folder(struct place *p)
         follow_links(p);
     p->made = mkdir(p->path, 0700) == 0;
     if (!p->made && errno != EEXIST)
-        return err_errno("make", p->path);
+        return err_errno("create", p->path);
     p->folder = open(p->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
     if (p->folder < 0)
         return err_errno("open", p->path);
@@ -164,11 +165,11 @@ static enum err open_folder(struct place *p)
 static enum err open_log(struct place *p)
 {
     if (mkdirat(p->folder, "log", 0700) != 0)
-        return err_errno("make", "log");
+        return err_errno("create", "log");
     p->log = openat(p->folder, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (p->log < 0)
         return err_errno("open", "log");
-    return fchown(p->log, p->owner, p->group) == 0 ? ERR_OK : err_errno("own", "log");
+    return fchown(p->log, p->owner, p->group) == 0 ? ERR_OK : err_errno("chown", "log");
 }
 
 static enum err fill(struct place *p)
@@ -181,9 +182,9 @@ static enum err fill(struct place *p)
     if (err != ERR_OK)
         return err;
     if (fchown(p->folder, p->owner, p->group) != 0)
-        err = err_errno("own", p->path);
+        err = err_errno("chown", p->path);
     if (err == ERR_OK && p->aside && fchmod(p->folder, 0700 | S_ISVTX) != 0)
-        err = err_errno("mark", p->path);
+        err = err_errno("set the sticky bit on", p->path);
     if (err == ERR_OK)
         err = place_put(p, "FORMAT", UNFINISHED_FORMAT, sizeof UNFINISHED_FORMAT - 1);
     if (err == ERR_OK)
@@ -247,7 +248,7 @@ static bool own_one(void *arg, const char *name)
     const struct place *p = o->place;
 
     if (fchownat(p->log, name, p->owner, p->group, AT_SYMLINK_NOFOLLOW) != 0)
-        o->err = err_errno("own", name);
+        o->err = err_errno("chown", name);
     return o->err == ERR_OK;
 }
 
@@ -263,14 +264,15 @@ enum err place_settle(const struct place *p)
 
 enum err place_named(const struct place *p)
 {
-    return fchmod(p->folder, 0700) == 0 ? ERR_OK : err_errno("unmark", p->path);
+    return fchmod(p->folder, 0700) == 0 ? ERR_OK
+                                        : err_errno("clear the sticky bit on", p->path);
 }
 
 void place_undo(struct place *p)
 {
     clear(p);
     if (p->made && rmdir(p->path) != 0)
-        log_warn("%s is left over; you can remove it", p->path);
+        log_warn("%s was left behind; you can remove it", p->path);
 }
 
 void place_close(struct place *p)
@@ -284,9 +286,9 @@ void place_close(struct place *p)
 
 enum err place_sync_parent(const char *path)
 {
-    char copy[PATH_MAX], label[PATH_MAX + sizeof "the folder of "];
+    char copy[PATH_MAX], label[PATH_MAX + sizeof "the parent directory of "];
 
     snprintf(copy, sizeof copy, "%s", path);
-    snprintf(label, sizeof label, "the folder of %s", path);
+    snprintf(label, sizeof label, "the parent directory of %s", path);
     return state_dir_sync(dirname(copy), label);
 }

@@ -85,7 +85,7 @@ static enum ctl_exit flush_batch(struct carry *carry)
 
         if (status_has_number(one->response.status))
             continue;
-        ctl_complain("%.*s: %s. Run this command again to go on",
+        ctl_complain("%.*s: %s. Run this command again to resume",
                      (int)one->request.name_len, one->request.name,
                      correction_strerror(one->response.status));
         code = CTL_FAILED;
@@ -140,7 +140,7 @@ static enum ctl_exit add_page(void *arg, const json_t *counters, const char *las
         code = flush_batch(carry);
     if (code == CTL_OK && state_dir_put(carry->marker, last, strlen(last)) != ERR_OK) {
         ctl_complain(
-            "%s cannot be written: is the disk full? Run this command again to go on",
+            "cannot write %s: is the disk full? Run this command again to resume",
             carry->marker);
         code = CTL_FAILED;
     }

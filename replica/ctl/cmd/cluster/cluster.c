@@ -41,9 +41,10 @@ static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
     } else if (nodes == NULL &&
                json_get_number(json_object_get(status, "peers"), "count") > 0) {
         puts(
-            "this node's cluster is set up by hand in tally.conf: tallyctl peers lists it");
+            "this node is in a static cluster, defined in tally.conf: see tallyctl peers");
     } else if (nodes == NULL) {
-        puts("this node is in no cluster. To begin one, run: tallyctl cluster invite");
+        puts(
+            "this node is not in a cluster. To create one, run: tallyctl cluster invite");
     } else {
         printf("%-*s  %-*s  %-9s  %-11s  %-8s  %s\n", name_width, "name", address_width,
                "address", "state", "numbers", "etcd", "invited by");
@@ -51,7 +52,7 @@ static enum ctl_exit list_nodes(struct ctl *ctl, const json_t *status)
     }
     if (!json_get_true(json_object_get(status, "nodes"), "removed"))
         return CTL_OK;
-    ctl_complain("this node was removed from its cluster: that list is out of date");
+    ctl_complain("this node was removed from its cluster: the list above is out of date");
     return CTL_FAILED;
 }
 
@@ -80,11 +81,11 @@ static void print_removed(const struct ctl *ctl, const json_t *before)
                    *inviter = json_get_text(node, "invited_by", "");
 
         if (is_in_args(ctl, name) && !json_get_true(node, "connected"))
-            printf(
-                "%s has not heard of it. Keep it off: until it meets another node, its counts are lost, and it may say numbers that others say, too.\n",
-                name);
+            printf("%s has not been notified. Keep it off: until it reaches another "
+                   "node, its counts are lost and it may issue duplicate numbers.\n",
+                   name);
         if (!is_in_args(ctl, name) && is_in_args(ctl, inviter))
-            printf("%s had invited %s, which stays.\n", inviter, name);
+            printf("%s had invited %s, which remains a member.\n", inviter, name);
     }
 }
 
@@ -95,7 +96,7 @@ static enum ctl_exit remove_nodes(struct ctl *ctl, const json_t *status)
 
     if (ctl->cmdline->arg_count < 2)
         return ctl_usage_error(
-            "remove needs the names of nodes, as tallyctl cluster lists them");
+            "remove needs one or more node names, as listed by tallyctl cluster");
     if (!ctl_check_names(ctl->cmdline->arg + 1, ctl->cmdline->arg_count - 1))
         return CTL_USAGE;
     names = json_array();
@@ -122,7 +123,7 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
     json_t *response;
 
     if (ctl->cmdline->arg_count > 1)
-        return ctl_usage_error("%.64s is one word too many", ctl->cmdline->arg[1]);
+        return ctl_usage_error("unexpected argument: %.64s", ctl->cmdline->arg[1]);
     if (!ctl_cluster_own_address(ctl, status, address))
         return CTL_FAILED;
     code = ctl_request(ctl, json_pack("{s:s, s:s}", "do", "adopt", "address", address),
@@ -134,10 +135,9 @@ static enum ctl_exit adopt(struct ctl *ctl, const json_t *status)
     if (ctl->json)
         ctl_print_json_new(json_pack("{s:O}", "node", json_object_get(status, "node")));
     else
-        printf(
-            "%s keeps the list of nodes from now on, and no longer reads [peer] in tally.conf. "
-            "Run this on each node.\n",
-            json_get_text(status, "node", "?"));
+        printf("%s now manages the member list itself and ignores [peer] in "
+               "tally.conf. Run this on each node.\n",
+               json_get_text(status, "node", "?"));
     return CTL_OK;
 }
 
@@ -167,10 +167,12 @@ static const struct subcommand *find_subcommand(const char *name)
         nearest_try(&near, subcommands[i].name);
     }
     if (near.best != NULL)
-        ctl_complain("cluster has no word %.64s: did you mean %s?", name, near.best);
+        ctl_complain("unknown cluster subcommand %.64s: did you mean %s?", name,
+                     near.best);
     else
-        ctl_usage_error("cluster takes invite, join, remove or adopt, and not %.64s",
-                        name);
+        ctl_usage_error(
+            "unknown cluster subcommand %.64s: expected invite, join, remove or adopt",
+            name);
     return NULL;
 }
 
@@ -189,7 +191,7 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
             return ctl_usage_error("cluster %s does not take --%s", subcommand->name,
                                    ctl_option_rows[o].name);
     if (!ctl->node.running) {
-        ctl_complain("the node does not run. To start it, run: systemctl start tally");
+        ctl_complain("the node is not running. To start it, run: systemctl start tally");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(ctl, ctl_plain_request("status"), &status);
@@ -202,22 +204,21 @@ static enum ctl_exit cluster_run(struct ctl *ctl)
 
 const struct ctl_command ctl_cluster_command = {
     .name = "cluster",
-    .args = "[WORD]...",
+    .args = "[SUBCOMMAND]...",
     .max_args = CTL_MANY_ARGS,
-    .summary = "make a cluster, add and remove nodes, or list them",
+    .summary = "create a cluster; add, remove or list nodes",
     .description =
         "  cluster                 list the nodes\n"
-        "  cluster invite [N]      print a line for each of N new machines\n"
-        "  cluster join [LINE]     on a new machine; without LINE it asks for it\n"
-        "  cluster remove NAME...  take nodes out: those that are lost must stay off\n"
-        "  cluster adopt           on each node: take over the nodes of tally.conf\n"
-        "Tally runs etcd by itself, so numbers are FINAL. No file is edited.\n"
-        "\n"
-        "Example: on the first machine, and then one of its lines on each other\n"
+        "  cluster invite [N]      print a join command for each of N new machines\n"
+        "  cluster join [TOKEN]    on a new machine; prompts for TOKEN if omitted\n"
+        "  cluster remove NAME...  remove nodes; unreachable ones must stay off\n"
+        "  cluster adopt           on each node: import the peers from tally.conf\n"
+        "Tally manages etcd itself, so numbers are FINAL. No files need editing.\n\n"
+        "Example: on the first machine; then run one printed command on each new one\n"
         "  tallyctl cluster invite 2\n",
-    .option = {{CTL_OPT_ADDRESS, "invite, adopt: where others reach this machine"},
+    .option = {{CTL_OPT_ADDRESS, "invite, adopt: the address to advertise to peers"},
                {CTL_OPT_ADD, "join: add this node's totals to the cluster's"},
-               {CTL_OPT_DROP, "join: leave out what this node has counted"},
+               {CTL_OPT_DROP, "join: discard this node's counts"},
                {CTL_OPT_NO_INSTALL, "do not install etcd if it is missing"}},
     .run = cluster_run,
 };

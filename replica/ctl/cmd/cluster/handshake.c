@@ -80,12 +80,11 @@ static void print_connect_error(const char *address, const char *host, int error
 {
     char advice[FIREWALL_HINTS_SIZE];
 
-    ctl_complain(
-        "%s does not answer on port %u (%s): does tallyd run there, and is a firewall "
-        "in between?",
-        host, roster_port(address, PORT_PEERS), strerror(error));
+    ctl_complain("cannot connect to %s port %u (%s): is tallyd running there, or is a "
+                 "firewall blocking it?",
+                 host, roster_port(address, PORT_PEERS), strerror(error));
     firewall_hints_format(host, address, advice);
-    fprintf(stderr, "If a firewall is, then %s\n", advice);
+    fprintf(stderr, "If it is a firewall: %s\n", advice);
 }
 
 int ctl_cluster_connect(const char *address, const char *from,
@@ -115,9 +114,10 @@ int ctl_cluster_connect(const char *address, const char *from,
     socket_host(fd, true, local);
     if (roster_format_address(host, roster_port(address, PORT_PEERS), remote))
         return fd;
-    ctl_complain("%s is no address that all nodes can use: give that node's with "
-                 "tallyctl cluster invite --address",
-                 host);
+    ctl_complain(
+        "%s is not an address that all nodes can use: specify the inviting node's "
+        "address with tallyctl cluster invite --address",
+        host);
     close(fd);
     return -1;
 }
@@ -234,14 +234,15 @@ bool ctl_cluster_request_join(int fd, const struct invitation_token *token,
         link_free(s.link);
     roster_host(token->address, host);
     if (err == ERR_NOT_FOUND)
-        ctl_complain("what answers on port %u of %s is no node of Tally",
+        ctl_complain("the service on port %u of %s is not a Tally node",
                      roster_port(token->address, PORT_PEERS), host);
     else if (err == ERR_IO)
         ctl_complain(
-            "%s does not know this invitation: was it made there, and less than an hour "
-            "ago?",
+            "%s does not recognize this invitation: was it created there, less than "
+            "an hour ago?",
             host);
     else if (err != ERR_OK)
-        ctl_complain("%s runs a newer version of Tally: install that here, too", host);
+        ctl_complain("%s runs a newer version of Tally: upgrade this node to match",
+                     host);
     return err == ERR_OK;
 }

@@ -42,10 +42,10 @@ static void print_tokens(const json_t *tokens, uint64_t expires_ms)
     char expires[CTL_TIME_SIZE];
 
     ctl_format_clock(expires_ms, expires);
-    printf("%s good for one machine, until %.5s:\n",
+    printf("%s valid for one machine, until %.5s:\n",
            json_array_size(tokens) == 1
-               ? "On the new machine, type this line. It is"
-               : "On each new machine, type one of these lines. Each is",
+               ? "Run this command on the new machine. It is"
+               : "Run one of these commands on each new machine. Each is",
            strchr(expires, ' ') + 1);
     for (size_t i = 0; i < json_array_size(tokens); i++) {
         const char *token = json_string_value(json_array_get(tokens, i));
@@ -66,9 +66,9 @@ static enum ctl_exit check_listening(struct ctl *ctl)
         return code;
     if (!json_get_true(json_object_get(status, "peers"), "listening")) {
         ctl_complain(
-            "this node cannot listen on %s: another program may have that port. End it, "
-            "or set another peer-listen in [node] of tally.conf and run: systemctl "
-            "restart tally",
+            "this node cannot listen on %s: another program may be using the port. "
+            "Stop it, or change peer-listen in [node] of tally.conf and run: "
+            "systemctl restart tally",
             json_get_text(status, "peer_listen", "?"));
         code = CTL_FAILED;
     }

@@ -52,7 +52,7 @@ static enum ctl_exit read_token(struct join *j)
     for (int i = 1; i < words->arg_count; i++)
         snprintf(line + strlen(line), sizeof line - strlen(line), " %s", words->arg[i]);
     if (words->arg_count == 1 && isatty(STDIN_FILENO))
-        fputs("The line that tallyctl cluster invite printed: ", stderr);
+        fputs("Token from tallyctl cluster invite: ", stderr);
     /* The whole output of `tallyctl cluster invite` may be piped in: use the first line
      * that contains a token. */
     while (words->arg_count == 1 && strchr(line, '/') == NULL &&
@@ -62,9 +62,9 @@ static enum ctl_exit read_token(struct join *j)
         return CTL_OK;
     ctl_complain(
         line[strspn(line, " \r\n")] == '\0'
-            ? "join needs the line that tallyctl cluster invite prints on a node of the "
-              "cluster"
-            : "the line is not whole: copy all of it, from the address to its end");
+            ? "join needs a token: run tallyctl cluster invite on a node of the cluster"
+            : "the token is incomplete: copy all of it, from the address to the end "
+              "of the line");
     return CTL_USAGE;
 }
 
@@ -104,9 +104,10 @@ static enum ctl_exit require_add_or_drop(struct join *j)
     if (ctl_cluster_sum_totals(j->ctl, &totals) != CTL_OK)
         return CTL_FAILED;
     ctl_complain(
-        "this node has counted %" PRId64 " by itself, in %" PRIu64 " counter%s. With "
-        "--add, that is added to the cluster's totals; with --drop, it is not. Both move "
-        "its log, with its notes and votes, to the folder old in its state directory",
+        "this node has already counted %" PRId64 " on its own, in %" PRIu64
+        " counter%s. Use --add to add that to the cluster's totals, or --drop to "
+        "discard it. Both move its log, including notes and votes, to old/ in its "
+        "state directory",
         totals.sum, totals.counters, totals.counters == 1 ? "" : "s");
     return CTL_FAILED;
 }
@@ -124,8 +125,8 @@ static enum ctl_exit check_local_node(struct join *j)
     if (other == NULL)
         return j->has_blocks ? require_add_or_drop(j) : CTL_OK;
     ctl_complain(
-        "this node is in a cluster with %s: run tallyctl cluster remove %s there first. "
-        "If that cluster is gone, or this machine is a copy, use --drop",
+        "this node is in a cluster with %s: run tallyctl cluster remove %s there "
+        "first. If that cluster is gone, or this machine is a clone, use --drop",
         other, json_get_text(j->status, "node", "NAME"));
     return CTL_FAILED;
 }
@@ -194,34 +195,36 @@ static void print_refusal(const struct join_response *response)
         break;
     case ADMISSION_EXPIRED:
         ctl_complain(
-            "this invitation has ended. Make another one: tallyctl cluster invite");
+            "this invitation has expired. To create another, run: tallyctl cluster invite");
         break;
     case ADMISSION_KEY_IN_USE:
         ctl_complain(
-            "this machine has the key of %s (%s): it is that node, or a copy of it. With "
-            "--drop it joins with a new key, and without its counts",
+            "this machine has the key of %s (%s): it is that node or a clone of it. "
+            "Use --drop to join with a new key and discard its counts",
             response->name, host);
         break;
     case ADMISSION_REMOVED:
         ctl_complain(
-            "this machine has the key of %s, which was removed. With --drop it joins with "
-            "a new key, and gets the counts from the cluster",
+            "this machine has the key of %s, which was removed. Use --drop to join "
+            "with a new key and get the counts from the cluster",
             response->name);
         break;
     case ADMISSION_ADDRESS_IN_USE:
         ctl_complain(
-            "%s has this machine's address, %s. If this machine replaces it, run on "
-            "another node: tallyctl cluster remove %s. Then type this line again",
+            "%s already has this machine's address, %s. If this machine replaces "
+            "it, run on another node: tallyctl cluster remove %s. Then run this "
+            "command again",
             response->name, response->address, response->name);
         break;
     case ADMISSION_FULL:
         ctl_complain(
-            "the cluster has no room: it has at most %d nodes, and %d with the removed ones",
+            "the cluster is full: the limit is %d nodes, or %d including removed ones",
             ROSTER_LIVE_MAX, ROSTER_MAX);
         break;
     default:
         ctl_complain(
-            "the inviting node cannot take this one in: tallyctl status there says why");
+            "the inviting node cannot admit this node: run tallyctl status there "
+            "for the reason");
         break;
     }
 }
@@ -277,9 +280,9 @@ static void warn_about_nat(const struct join *j)
     roster_host(self->address, host);
     if (strcmp(host, j->local_host) != 0)
         ctl_complain(
-            "there is NAT in between: this machine has %s, and the cluster sees it as %s. "
-            "Forward the ports %u, %u and %u from there to here, and write this machine's "
-            "address into peer-listen of its tally.conf",
+            "NAT detected: this machine's address is %s, but the cluster sees %s. "
+            "Forward ports %u, %u and %u to this machine, and set peer-listen in "
+            "its tally.conf to its own address",
             j->local_host, host, roster_port(self->address, PORT_PEERS),
             roster_port(self->address, PORT_ETCD_CLIENTS),
             roster_port(self->address, PORT_ETCD_MEMBERS));
@@ -347,8 +350,8 @@ static enum ctl_exit wait_until_caught_up(struct join *j, json_t **status)
             break;
     } while (clock_mono_ms() < deadline_ms);
     ctl_complain(
-        "this node was admitted, but it has not met the cluster: tallyctl status says "
-        "why. Then type this line again");
+        "this node was admitted but has not synchronized with the cluster: check "
+        "tallyctl status, then run this command again");
     return CTL_FAILED;
 }
 
@@ -446,7 +449,7 @@ static void print_joined(const struct join *j, const json_t *status,
     }
     puts(".");
     if (added->counters > 0)
-        printf("It had counted %" PRId64 " in %" PRIu64 " counter%s: that was added.\n",
+        printf("Its own counts (%" PRId64 " in %" PRIu64 " counter%s) were added.\n",
                added->sum, added->counters, added->counters == 1 ? "" : "s");
     fflush(stdout);
 }
@@ -497,7 +500,7 @@ enum ctl_exit ctl_cluster_join(struct ctl *ctl, const json_t *status)
     j.add = ctl->cmdline->option[CTL_OPT_ADD] != NULL;
     j.drop = ctl->cmdline->option[CTL_OPT_DROP] != NULL;
     if (j.add && j.drop)
-        return ctl_usage_error("--add and --drop contradict each other: give one");
+        return ctl_usage_error("--add and --drop are mutually exclusive");
     code = read_token(&j);
     if (code == CTL_OK)
         code = check_local_node(&j);

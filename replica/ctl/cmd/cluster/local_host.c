@@ -107,8 +107,8 @@ bool ctl_cluster_own_address(const struct ctl *ctl, const json_t *status,
     ctl_cluster_listen_host(status, host);
     if (given == NULL && host[0] == '\0' && !find_best_address(host)) {
         ctl_complain(
-            "this machine has no address but loopback: connect it to a network, or "
-            "name one with --address");
+            "this machine has only a loopback address: connect it to a network, or "
+            "use --address");
         return false;
     }
     if (roster_format_address(given != NULL ? given : host, port, address))

@@ -35,7 +35,7 @@ void doctor_directory(struct doctor *d)
     }
     if ((st.st_mode & 022) != 0)
         doctor_say(d, "directory", "chmod 700 the state directory",
-                   "others may write into it: mode %03o", st.st_mode & 0777);
+                   "writable by other users: mode %03o", st.st_mode & 0777);
     else
         doctor_say(d, "directory", NULL, "mode %03o, user id %u", st.st_mode & 0777,
                    (unsigned)st.st_uid);
@@ -48,19 +48,19 @@ void doctor_key(struct doctor *d)
     if (lstat(KEY_FILE, &key) != 0) {
         if (errno == ENOENT && access("log", F_OK) != 0)
             return; /* not made yet */
-        doctor_say(d, "key", "put node.key back from a backup: tallyctl fsck tells more",
+        doctor_say(d, "key", "restore node.key from a backup; see tallyctl fsck",
                    "cannot be read: %s", strerror(errno));
     } else if ((key.st_mode & 077) != 0 || !S_ISREG(key.st_mode)) {
         doctor_say(d, "key",
-                   "chmod 600 node.key; whoever could read it can sign as this "
-                   "node",
-                   "others may read it: mode %03o", key.st_mode & 0777);
+                   "chmod 600 node.key; anyone who has read it can sign as this node",
+                   "accessible to other users: mode %03o", key.st_mode & 0777);
     } else if (stat(".", &folder) == 0 && folder.st_uid != key.st_uid) {
-        doctor_say(d, "key", "chown it to the state directory's user",
-                   "it belongs to user id %u, the directory to %u", (unsigned)key.st_uid,
+        doctor_say(d, "key", "chown it to the owner of the state directory",
+                   "owned by user id %u, but the directory by %u", (unsigned)key.st_uid,
                    (unsigned)folder.st_uid);
     } else {
-        doctor_say(d, "key", NULL, "mode %03o, its user's own", key.st_mode & 0777);
+        doctor_say(d, "key", NULL, "mode %03o, same owner as the directory",
+                   key.st_mode & 0777);
     }
 }
 
@@ -73,7 +73,9 @@ void doctor_room(struct doctor *d)
         return;
     disk_space_format(&room, text);
     doctor_say(d, "room",
-               room.free < 256 * MIB ? "make room: a full disk refuses new counts" : NULL,
+               room.free < 256 * MIB
+                   ? "free up disk space: new counts are refused when the disk is full"
+                   : NULL,
                "%s", text);
     if (room.inodes > 0 && room.inodes_free < 100)
         doctor_say(d, "room", "remove files on this file system",
@@ -135,13 +137,11 @@ static const char *sync_remedy(uint64_t median_us)
     struct statfs fs;
 
     if (statfs(".", &fs) == 0 && fs.f_type == TMPFS_MAGIC)
-        return "this is memory, and loses all counts when the machine restarts: put "
-               "the state directory on a disk";
+        return "this is a tmpfs, so a reboot loses all counts: put the state directory on a disk";
     if (median_us > SYNC_SLOW_US)
-        return "each count waits for one: use an SSD, or a controller with a protected cache";
+        return "every count waits for a sync: use an SSD, or a controller with a protected cache";
     if (median_us < SYNC_FAST_US)
-        return "no disk is that fast: make sure that it, or the virtual machine's host, does not "
-               "ignore syncs";
+        return "implausibly fast: make sure that the disk or hypervisor does not ignore syncs";
     return NULL;
 }
 
@@ -151,18 +151,18 @@ static const char *write_remedy(int error)
     switch (error) {
     case ENOSPC:
     case EDQUOT:
-        return "make room on the state directory's file system: a full disk refuses new "
-               "counts";
+        return "free up space on the state directory's file system: new counts are refused "
+               "when it is full";
     case EACCES:
     case EPERM:
         return "run this as root or as the node's user";
     case EROFS:
-        return "its file system is mounted read-only: the kernel's log (dmesg) says why, often "
-               "an error of the disk";
+        return "the file system is mounted read-only, often after a disk error: check the "
+               "kernel log (dmesg)";
     case EOPNOTSUPP: /* This file system makes no files without a name. */
         return NULL;
     default:
-        return "check the disk: the kernel's log (dmesg) says more";
+        return "check the disk and the kernel log (dmesg)";
     }
 }
 
@@ -177,8 +177,8 @@ void doctor_sync(struct doctor *d)
         close(fd);
     if (measured)
         doctor_say(d, "disk sync", sync_remedy(us[SYNCS / 2]),
-                   "%.2f ms mostly, %.2f ms at worst, of %d: about %" PRIu64
-                   " commits a second",
+                   "median %.2f ms, max %.2f ms over %d syncs: about %" PRIu64
+                   " commits/s",
                    (double)us[SYNCS / 2] / 1000, (double)us[SYNCS - 1] / 1000, SYNCS,
                    1000000 / (us[SYNCS / 2] + 1));
     else

@@ -70,7 +70,7 @@ static void check_serving(struct doctor *d)
         ctl_node_diagnose(&readiness);
     }
     if (readiness.reason == READINESS_YES)
-        doctor_say(d, "serving", NULL, "callers and programs are served");
+        doctor_say(d, "serving", NULL, "accepting calls and API requests");
     else
         doctor_say(d, "serving", readiness.remedy, "%s", readiness.what);
 }
@@ -131,7 +131,7 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
     }
     if (conf == NULL && !ctl->json)
         puts(
-            "Ports, descriptors and sounds: -c FILE, the node's configuration, says which.");
+            "To check ports, descriptors and sounds, give the configuration with -c FILE.");
     json_decref(d.lines);
     json_decref(d.status);
     conf_free(conf);
@@ -140,13 +140,12 @@ static enum ctl_exit doctor_run(struct ctl *ctl)
 
 const struct ctl_command ctl_doctor_command = {
     .name = "doctor",
-    .summary = "the machine a node stands on, and what to change",
+    .summary = "check the host and suggest fixes",
     .description =
-        "Disk sync speed (in a file of its own that leaves no trace), room, the\n"
-        "directory's and the key's rights, the clock; with the configuration also\n"
-        "descriptors, ports, and sounds where Asterisk is here. Of a node that\n"
-        "runs also its etcd: answers, version and database.\n"
-        "\n"
+        "Checks disk sync speed (with a temporary file), free space, the permissions of\n"
+        "the state directory and key, and the clock. With a configuration, also checks\n"
+        "file descriptors, ports, and sound files if Asterisk is on this host. If the\n"
+        "node is running, also checks etcd: latency, version and database.\n\n"
         "Example: before the first call\n"
         "  tallyctl doctor\n",
     .run = doctor_run,

@@ -28,16 +28,17 @@ static void check_reachable(struct doctor *d, const json_t *etcd)
 
     if (json_get_true(etcd, "reached"))
         doctor_say(d, "etcd", message[0] != '\0' ? message : NULL,
-                   json_get_true(etcd, "troubled") ? "%s refuses what it is asked"
-                                                   : "%s answers",
+                   json_get_true(etcd, "troubled") ? "%s is rejecting requests"
+                                                   : "%s is responding",
                    endpoint);
     else if (message[0] != '\0')
-        doctor_say(d, "etcd", message, "does not answer");
+        doctor_say(d, "etcd", message, "not responding");
     else
         doctor_say(
             d, "etcd",
-            "start all nodes with this version of Tally; tallyctl peers names the missing ones",
-            "%s was not asked yet", endpoint);
+            "start all nodes with this version of Tally; tallyctl peers shows which "
+            "are missing",
+            "%s has not been contacted yet", endpoint);
 }
 
 static void check_version(struct doctor *d, const json_t *etcd)
@@ -63,11 +64,11 @@ static void check_latency(struct doctor *d, const json_t *etcd)
         return;
     doctor_say(d, "etcd",
                median_us > SLOW_US
-                   ? "callers wait for it: give etcd disks that sync fast, and "
-                     "members that are near each other and the nodes"
+                   ? "callers wait for etcd: give it disks that sync quickly, and "
+                     "keep its members close to each other and to the nodes"
                    : NULL,
-               "half of its answers took less than %.1f ms, 99 %% less than %.1f ms",
-               median_us / 1000, p99_us / 1000);
+               "latency: median below %.1f ms, p99 below %.1f ms", median_us / 1000,
+               p99_us / 1000);
 }
 
 void doctor_etcd(struct doctor *d)

@@ -27,11 +27,11 @@ void doctor_clock(struct doctor *d)
     if (state < 0)
         return;
     if (clock_wall_ms() < VERDICT_CLOCK_MIN_MS)
-        doctor_say(d, "clock", "set it: timedatectl tells more", "it is wrong by years");
+        doctor_say(d, "clock", "set the clock; see timedatectl", "off by years");
     else if (state == TIME_ERROR || (now.status & STA_UNSYNC) != 0)
         doctor_say(d, "clock",
-                   "run chrony or systemd-timesyncd: the log's times are this clock's",
-                   "the kernel says that nothing synchronizes it");
+                   "run chrony or systemd-timesyncd: log timestamps come from this clock",
+                   "not synchronized, according to the kernel");
     else
         doctor_say(d, "clock", NULL, "synchronized, to within about %ld ms",
                    now.esterror / 1000 + 1);
@@ -73,8 +73,8 @@ void doctor_descriptors(struct doctor *d)
                limit < wanted ? "raise LimitNOFILE= (systemd) or ulimit -Hn, or lower "
                                 "calls in [fastagi]"
                               : NULL,
-               "%" PRIu64 " a worker, and %" PRIu64 " are needed for calls = %u", limit,
-               wanted, d->conf->calls);
+               "%" PRIu64 " per worker; %" PRIu64 " needed for calls = %u", limit, wanted,
+               d->conf->calls);
 }
 
 /* ---- ports ---- */
@@ -139,19 +139,19 @@ static void see_port(struct doctor *d, const char *what, const char *text, uint1
     see_table(d, "/proc/net/tcp", &l);
     see_table(d, "/proc/net/tcp6", &l);
     if (l.ours)
-        doctor_say(d, "port", NULL, "%s: %s is this node's", what, text);
+        doctor_say(d, "port", NULL, "%s: this node is listening on %s", what, text);
     else if (l.inode == 0)
-        doctor_say(
-            d, "port",
-            "tallyd's log says why. If you have changed tally.conf, run: systemctl reload "
-            "tally (it sends SIGHUP)",
-            "%s: nobody listens on %s", what, text);
+        doctor_say(d, "port",
+                   "check tallyd's log. If you have changed tally.conf, run: systemctl "
+                   "reload tally (it sends SIGHUP)",
+                   "%s: nothing is listening on %s", what, text);
     else if (geteuid() == 0)
-        doctor_say(d, "port", "ss -ltnp names the process: end it, or use another port",
-                   "%s: somebody else listens on %s", what, text);
+        doctor_say(d, "port",
+                   "find the process with ss -ltnp and stop it, or use another port",
+                   "%s: another process is listening on %s", what, text);
     else
         doctor_say(d, "port", NULL,
-                   "%s: somebody listens on %s; as root, this command can tell who", what,
+                   "%s: a process is listening on %s; run as root to identify it", what,
                    text);
 }
 
@@ -168,12 +168,12 @@ static void try_port(struct doctor *d, const struct conf_listen *place)
         listen(fd, 1) == 0)
         doctor_say(d, "port", NULL, "FastAGI: %s is free", place->text);
     else if (errno == EADDRINUSE)
-        doctor_say(d, "port", "ss -ltnp names the process: end it, or use another port",
-                   "FastAGI: somebody listens on %s, and this node does not run",
-                   place->text);
+        doctor_say(d, "port",
+                   "find the process with ss -ltnp and stop it, or use another port",
+                   "FastAGI: %s is in use, but this node is not running", place->text);
     else
         doctor_say(d, "port",
-                   "correct listen in [fastagi], or give the machine the address",
+                   "correct listen in [fastagi], or assign the address to this machine",
                    "FastAGI: cannot listen on %s: %s", place->text, strerror(errno));
     close(fd);
 }
@@ -193,7 +193,7 @@ static void see_socket(struct doctor *d, const struct conf_listen *place)
     int fd = ipc_connect(place->text);
 
     if (fd >= 0)
-        doctor_say(d, "port", NULL, "FastAGI: calls are taken at %s", place->text);
+        doctor_say(d, "port", NULL, "FastAGI: accepting calls on %s", place->text);
     else if (d->ctl->node.running)
         doctor_say(d, "port", "restart the node", "FastAGI: cannot connect to %s: %s",
                    place->text, strerror(errno));

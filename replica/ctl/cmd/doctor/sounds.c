@@ -88,11 +88,11 @@ void doctor_sounds(struct doctor *d)
     see_ready_made(&s);
     see_scripts(&s, d->conf);
     if (s.missing > 0)
-        doctor_say(d, "sounds",
-                   "install them (core and extra sounds of Asterisk), or "
-                   "change the scripts",
-                   "not in %s:%s", s.folder, s.missing_names);
+        doctor_say(
+            d, "sounds",
+            "install them (Asterisk's core and extra sounds), or change the scripts",
+            "not in %s:%s", s.folder, s.missing_names);
     else
-        doctor_say(d, "sounds", NULL, "all %u that scripts play are in %s", s.found,
+        doctor_say(d, "sounds", NULL, "all %u used by scripts are in %s", s.found,
                    s.folder);
 }

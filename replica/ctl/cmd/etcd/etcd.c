@@ -20,7 +20,7 @@ static enum ctl_exit print_settings(const struct ctl *ctl, const struct conf *co
         return CTL_FAILED;
     }
     if (unmatched != NULL)
-        ctl_complain("%s:%u: no node is at %s, so it is no member of this etcd",
+        ctl_complain("%s:%u: no node matches %s, so it is left out of the etcd cluster",
                      conf->path, unmatched->line, unmatched->url);
     if (ctl->json)
         ctl_print_json_new(
@@ -39,7 +39,7 @@ static enum ctl_exit etcd_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (ctl->cmdline->option[CTL_OPT_DIR] != NULL)
-        return ctl_usage_error("etcd reads a tally.conf: give it with -c");
+        return ctl_usage_error("etcd needs a tally.conf: specify it with -c");
     if (conf_read(path != NULL ? path : ctl_default_conf, &conf, &error) != ERR_OK) {
         ctl_complain("%s", error.text);
         return CTL_FAILED;
@@ -53,12 +53,11 @@ const struct ctl_command ctl_etcd_command = {
     .name = "etcd",
     .args = "[NODE]",
     .max_args = 1,
-    .summary = "settings for the etcd on a node's machine",
+    .summary = "print the etcd configuration for a node's machine",
     .description =
-        "The content of /etc/default/etcd for Debian's package etcd-server, made from\n"
-        "tally.conf alone. Its section [etcd] needs an endpoint for each node beside\n"
-        "which etcd is to run. Without NODE it is this node.\n"
-        "\n"
+        "Prints /etc/default/etcd for Debian's etcd-server package, generated from\n"
+        "tally.conf. The [etcd] section needs an endpoint for each node whose machine\n"
+        "will run etcd. NODE defaults to this node.\n\n"
         "Example:\n"
         "  tallyctl etcd >/etc/default/etcd && systemctl restart etcd\n",
     .without_node = true,

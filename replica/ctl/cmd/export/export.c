@@ -122,14 +122,14 @@ static enum ctl_exit export_run(struct ctl *ctl)
     if (!history_filter_parse(ctl, &history.filter))
         return CTL_USAGE;
     if (ctl->json && format != NULL && strcmp(format, "json") != 0)
-        return ctl_usage_error("--json and --format %s contradict each other", format);
+        return ctl_usage_error("--json and --format %s are mutually exclusive", format);
     if (e.excel && e.terminal)
         return ctl_usage_error(
-            "--format excel is for a file: add >votes.csv, for example");
+            "--format excel must be redirected to a file: add >votes.csv, for example");
     if (by != NULL && !sums_parse_by(by, &e.sums))
         return ctl_usage_error(
-            "--by %.64s: expected hour, day, counter or node, or several "
-            "with a comma between, such as hour,counter",
+            "--by %.64s: expected hour, day, counter or node, or a comma-separated "
+            "list such as hour,counter",
             by);
     history.finals = by == NULL; /* Sums do not need the counts' FINAL numbers. */
     code = history_open(&history);
@@ -146,28 +146,27 @@ static enum ctl_exit export_run(struct ctl *ctl)
 
 const struct ctl_command ctl_export_command = {
     .name = "export",
-    .summary = "the audit trail as CSV or JSON lines",
+    .summary = "export the audit trail as CSV or JSON lines",
     .description =
-        "Every count that the log holds, in the order in which it came to be known\n"
-        "here: stream, node, block, time, counter, amount, number, numbers (FINAL or\n"
-        "PROVISIONAL), id, tag. TIME is as for log. A tag that a spreadsheet would run\n"
-        "as a formula has an apostrophe in front: man tallyctl tells how to read it.\n"
-        "Old counts come from the archive of tally.conf. If some that --since asks for\n"
-        "are gone, it says from when on the list is complete, and ends with 4.\n"
-        "--format excel is a CSV file that Excel and LibreOffice open rightly in every\n"
-        "country, with umlauts and columns.\n"
-        "\n"
-        "Example: the votes since a day, for a spreadsheet\n"
+        "Prints every count in the log, in the order this node received them: stream,\n"
+        "node, block, time, counter, amount, number, numbers (FINAL or PROVISIONAL),\n"
+        "id, tag. TIME is as for log. A tag that a spreadsheet would run as a formula\n"
+        "is prefixed with an apostrophe; see man tallyctl. Old counts are read from the\n"
+        "archive set in tally.conf. If some counts after --since are gone, it reports\n"
+        "the time from which the list is complete and exits with status 4.\n"
+        "--format excel writes CSV that Excel and LibreOffice open correctly in any\n"
+        "locale, including non-ASCII characters.\n\n"
+        "Example: the votes since a given date, for a spreadsheet\n"
         "  tallyctl export --format excel --since 2026-11-22 >votes.csv\n"
-        "Example: how many calls each counter had in each hour\n"
+        "Example: calls per counter and hour\n"
         "  tallyctl export --by hour,counter --since 2026-11-22\n",
     .option = {{CTL_OPT_FORMAT, "csv (the default), excel or json"},
-               {CTL_OPT_BY, "sums by hour, day, counter or node, or by several"},
-               {CTL_OPT_COUNTER, "on counters like 'vote-*'"},
-               {CTL_OPT_NODE, "taken by nodes like this"},
-               {CTL_OPT_TAG, "with TEXT in the tag"},
-               {CTL_OPT_SINCE, "from TIME on"},
-               {CTL_OPT_UNTIL, "before TIME"}},
+               {CTL_OPT_BY, "sum by hour, day, counter or node, or by several"},
+               {CTL_OPT_COUNTER, "only matching counters, such as 'vote-*'"},
+               {CTL_OPT_NODE, "only counts taken by matching nodes"},
+               {CTL_OPT_TAG, "only counts with TEXT in the tag"},
+               {CTL_OPT_SINCE, "only counts at or after TIME"},
+               {CTL_OPT_UNTIL, "only counts before TIME"}},
     .value_name = {[CTL_OPT_BY] = "WHAT"},
     .run = export_run,
 };

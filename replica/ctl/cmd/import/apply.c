@@ -68,7 +68,8 @@ static bool reject_too_large(struct import_entry *e)
     char error[128];
 
     snprintf(error, sizeof error,
-             "one import adds at most %" PRId64 " to a counter, which is at %" PRId64,
+             "one import can add at most %" PRId64
+             " to a counter, and this one is at %" PRId64,
              (int64_t)SET_CORRECTIONS_MAX * INT32_MAX, e->old_total);
     return import_reject(e, error);
 }
@@ -132,10 +133,11 @@ static enum ctl_exit handle_already_applied(struct ctl *ctl, struct import_entry
 
     if (code != CTL_OK || e->new_total >= total)
         return code;
-    snprintf(error, sizeof error,
-             "it was imported before, and the counter was lowered since: tallyctl set %s "
-             "%" PRId64,
-             e->name, e->target);
+    snprintf(
+        error, sizeof error,
+        "already imported, but the counter has been lowered since; run: tallyctl set %s "
+        "%" PRId64,
+        e->name, e->target);
     return import_reject(e, error) ? CTL_OK : CTL_FAILED;
 }
 

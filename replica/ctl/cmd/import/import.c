@@ -45,7 +45,7 @@ static bool reject_duplicate(struct import_entry *e, const struct import_entry *
 {
     char error[NAME_MAX_BYTES + 64];
 
-    snprintf(error, sizeof error, "%s is on line %u already", e->name, first->line);
+    snprintf(error, sizeof error, "%s already appears on line %u", e->name, first->line);
     return import_reject(e, error);
 }
 
@@ -86,7 +86,7 @@ static bool read_entries(struct import *import)
         return false;
     }
     if (import->count == 0)
-        ctl_complain("there is no line with a counter and a total in it");
+        ctl_complain("no line contains a counter and a total");
     return import->count > 0;
 }
 
@@ -111,7 +111,7 @@ static void print_sum(const struct ctl *ctl, const struct import_entry *e)
 {
     char text[NAME_MAX_BYTES + 160];
 
-    snprintf(text, sizeof text, "line %u is left out: it is the sum of other lines",
+    snprintf(text, sizeof text, "line %u is skipped: it is the sum of other lines",
              e->line);
     if (e->name[0] != '\0')
         snprintf(text + strlen(text), sizeof text - strlen(text),
@@ -130,9 +130,9 @@ static void print_text(const struct import_entry *e)
     else
         printf("%-40s %18" PRId64 " %18" PRId64 "%s\n", e->name, e->old_total,
                e->new_total,
-               e->old_total > e->target    ? "  is higher already"
-               : e->old_total == e->target ? "  is there already"
-               : e->named_like_sum         ? "  is no sum of the other lines"
+               e->old_total > e->target    ? "  already higher"
+               : e->old_total == e->target ? "  already equal"
+               : e->named_like_sum         ? "  not a sum of other lines"
                                            : "");
 }
 
@@ -140,11 +140,11 @@ static void print_summary(const struct import *import, size_t changed, size_t un
                           size_t rejected)
 {
     if (import->header_line != 0)
-        printf("Line %u is taken for a header.\n", import->header_line);
+        printf("Line %u was treated as a header.\n", import->header_line);
     printf("%zu %s, %zu unchanged, %zu refused.\n", changed,
            import->dry_run ? "to change" : "changed", unchanged, rejected);
     if (import->dry_run && changed > 0)
-        puts("Nothing was changed yet: run the same command with --yes.");
+        puts("Nothing has been changed: to apply, run the same command with --yes.");
 }
 
 /* Prints the result of each finished line. Returns CTL_FAILED if any line was
@@ -193,7 +193,7 @@ static enum ctl_exit import_file(struct ctl *ctl, struct import *import)
         return code;
     printed = print_results(ctl, import);
     if (done < import->count)
-        ctl_complain("stopped before line %u: run the same command again to go on",
+        ctl_complain("stopped before line %u: run the same command again to resume",
                      import->entry[done].line);
     return code != CTL_OK ? code : printed;
 }
@@ -206,7 +206,7 @@ static enum ctl_exit import_run(struct ctl *ctl)
     enum ctl_exit code;
 
     if (!import.dry_run && !ctl->node.running) {
-        ctl_complain("the node does not run: only a running node counts");
+        ctl_complain("cannot import: the node is not running");
         return CTL_UNREACHABLE;
     }
     snprintf(import.reason, sizeof import.reason, "import of %s",
@@ -224,16 +224,16 @@ const struct ctl_command ctl_import_command = {
     .args = "FILE",
     .min_args = 1,
     .max_args = 1,
-    .summary = "bring counters up to the totals in a file",
+    .summary = "raise counters to the totals in a file",
     .description =
-        "FILE has a name and a total on each line, as CSV, or is the output of Asterisk's\n"
-        "\"database show\"; - is standard input. Without --yes it only shows what would\n"
-        "change. A counter that is higher already stays as it is, so the same file can be\n"
-        "imported again at any time. MOVING.md has the commands that write such a file.\n"
-        "\n"
-        "Example: look at it, then do it\n"
+        "FILE is CSV with a name and a total on each line, or the output of Asterisk's\n"
+        "\"database show\"; - is standard input. Without --yes this is a dry run. A "
+        "counter\n"
+        "that is already higher is left unchanged, so it is safe to import a file again.\n"
+        "See migration.md for commands that produce such a file.\n\n"
+        "Example: preview, then apply\n"
         "  tallyctl import counters.csv\n"
         "  tallyctl import counters.csv --yes\n",
-    .option = {{CTL_OPT_YES, "do it, instead of only showing it"}},
+    .option = {{CTL_OPT_YES, "apply the changes instead of previewing them"}},
     .run = import_run,
 };

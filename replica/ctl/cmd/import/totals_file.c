@@ -89,10 +89,11 @@ static void set_row_name(struct slice p, struct totals_file_row *row)
         snprintf(row->error, sizeof row->error, "the name is missing");
     else if (suggestion[0] == '\0')
         snprintf(row->error, sizeof row->error,
-                 "%s is no counter's name: 1 to 64 letters, digits and ._-", excerpt);
+                 "%s is not a valid counter name: use 1 to 64 letters, digits and ._-",
+                 excerpt);
     else
-        snprintf(row->error, sizeof row->error,
-                 "%s is no counter's name: write %s, for example", excerpt, suggestion);
+        snprintf(row->error, sizeof row->error, "%s is not a valid counter name: try %s",
+                 excerpt, suggestion);
 }
 
 /* ---- totals ---- */
@@ -191,7 +192,7 @@ static void reject_missing_total(struct slice name, struct totals_file_row *row)
     make_excerpt(name, excerpt);
     if (may_hold_total(name))
         snprintf(row->error, sizeof row->error,
-                 "%s may be a name without a total: write a comma between name and total",
+                 "%s may be a name without a total: separate name and total with a comma",
                  excerpt);
     else
         snprintf(row->error, sizeof row->error, "the total is missing");
@@ -208,14 +209,15 @@ static void set_row_total(const struct cells *cells, struct totals_file_row *row
     make_excerpt(p, excerpt);
     if (is_grouped(p))
         snprintf(row->error, sizeof row->error,
-                 "%s may be a thousand or a fraction: write the total with digits only",
+                 "%s is ambiguous (thousands or decimals): write the total with "
+                 "digits only",
                  excerpt);
     else if (cells->extra_columns)
         snprintf(row->error, sizeof row->error,
-                 "%s are several columns: write only a name and a total", excerpt);
+                 "%s spans several columns: expected only a name and a total", excerpt);
     else
         snprintf(row->error, sizeof row->error,
-                 "%s is no total: expected a whole number from 0 to 2^62", excerpt);
+                 "%s is not a valid total: expected an integer from 0 to 2^62", excerpt);
 }
 
 /* ---- rows ---- */
@@ -351,7 +353,7 @@ bool totals_file_next(struct totals_file *t, struct totals_file_row *row)
     *row = (struct totals_file_row){.line = t->line};
     if (is_nameless(line))
         snprintf(row->error, sizeof row->error,
-                 "Asterisk does not say here whose value it is: use \"database show\"");
+                 "this Asterisk output does not include the key: use \"database show\"");
     else
         fill_row(&cells, row);
     if (may_be_sum(&cells))

@@ -62,7 +62,7 @@ static enum ctl_exit choose_key(struct restore *r)
     struct stat st;
 
     if (word != NULL && new)
-        return ctl_usage_error("--key and --new-key contradict each other: give one");
+        return ctl_usage_error("--key and --new-key are mutually exclusive");
     if (new)
         return CTL_OK;
     if (word != NULL)
@@ -71,9 +71,9 @@ static enum ctl_exit choose_key(struct restore *r)
     if (lstat(r->key_path, &st) == 0)
         return CTL_OK;
     return ctl_usage_error(
-        "the backup does not hold the node's key: give it with --key FILE. If "
-        "the key is lost, --new-key makes another node of the backup%s",
-        r->voted ? ", which does not know who has voted" : "");
+        "the backup does not include the node's key: specify it with --key FILE. If "
+        "the key is lost, --new-key restores the backup as a new node%s",
+        r->voted ? ", which cannot recognize previous voters" : "");
 }
 
 static enum ctl_exit read_words(struct restore *r)
@@ -94,7 +94,7 @@ static enum ctl_exit read_words(struct restore *r)
                                INT32_MAX);
     if (skip == NULL && words->option[CTL_OPT_COUNTER] != NULL)
         return ctl_usage_error(
-            "--counter only chooses the counters for --skip N: give that, too");
+            "--counter requires --skip N: it selects the counters to advance");
     return CTL_OK;
 }
 
@@ -113,9 +113,10 @@ static enum ctl_exit tell_damage(const struct restore *r, const struct verify_re
 
 static enum ctl_exit tell_end(const struct restore *r, const struct verify_report *v)
 {
-    ctl_complain("the backup is damaged: its log ends at byte %" PRIu64
-                 " (%s/log/%s), and was longer or another: up to byte %" PRIu64,
-                 v->end.mark.lsn, r->backup, v->end.file, r->end.lsn);
+    ctl_complain(
+        "the backup is damaged: its log ends at byte %" PRIu64
+        " (%s/log/%s) and does not match the original, which ended at byte %" PRIu64,
+        v->end.mark.lsn, r->backup, v->end.file, r->end.lsn);
     return CTL_FAILED;
 }
 
@@ -212,17 +213,19 @@ static bool read_former_key(const char *dir, const char *expected_hex,
 static void warn_key_lost(const char *backup, bool in_cluster)
 {
     if (in_cluster)
-        ctl_complain("only the lost key tells who has voted. So this node takes no votes "
-                     "before it has met a node that knows. If no other node has kept its "
-                     "key, everybody can vote again, and counts twice");
+        ctl_complain(
+            "previous voters cannot be recognized without the lost key, so this node "
+            "accepts no votes until it reaches a node that recognizes them. If no other "
+            "node has kept its key, everyone can vote again and be counted twice");
     else
         ctl_complain(
-            "only the lost key tells who has voted. So everybody can vote again, "
-            "and counts twice");
-    ctl_complain("if you find that key, save it as %s/" KEY_FILE
-                 ", and restore again. If not, end the votes that go on as soon as the "
-                 "node runs: tallyctl close VOTE",
-                 backup);
+            "previous voters cannot be recognized without the lost key, so everyone "
+            "can vote again and be counted twice");
+    ctl_complain(
+        "if you find that key, save it as %s/" KEY_FILE
+        " and restore again. Otherwise, close any open votes as soon as the node is "
+        "running: tallyctl close VOTE",
+        backup);
 }
 
 /* Looks for the node's previous key if the restore gives it a new one. Voter identities
@@ -250,8 +253,10 @@ static bool knows_voters(const struct restore *r)
 /* ---- numbers said since ---- */
 
 static const char why_skip[] =
-    "Numbers that callers heard after the backup was made are not in it, and would be said again. How many may\n"
-    "there be, of any one counter? Each counter goes on behind so many, by a correction that the log holds.\n";
+    "Numbers issued after the backup was made would be issued again. At most how "
+    "many were issued on any one\n"
+    "counter? Each counter is advanced by that amount, with a correction "
+    "recorded in the log.\n";
 
 static enum ctl_exit ask_skip(struct restore *r)
 {
@@ -261,8 +266,8 @@ static enum ctl_exit ask_skip(struct restore *r)
         return CTL_OK;
     if (isatty(STDIN_FILENO) != 1 || isatty(STDERR_FILENO) != 1)
         return ctl_usage_error(
-            "numbers that were said after the backup would be said again: --skip N "
-            "says how many there may be of any one counter, or 0");
+            "numbers issued after the backup would be issued again: use --skip N, "
+            "where N is the most that any one counter may have issued, or 0");
     fprintf(stderr, "%sNumbers to skip [0]: ", why_skip);
     if (fgets(line, sizeof line, stdin) == NULL)
         return ctl_usage_error("no answer");
@@ -303,8 +308,7 @@ static enum ctl_exit choose_owner(struct restore *r)
     if (r->where.user[0] != '\0') {
         user = getpwnam(r->where.user);
         if (user == NULL) {
-            ctl_complain("tally.conf names the user %s, who does not exist",
-                         r->where.user);
+            ctl_complain("user %s, named in tally.conf, does not exist", r->where.user);
             return CTL_FAILED;
         }
         r->place.owner = user->pw_uid;
@@ -329,10 +333,10 @@ static enum err see_key(struct restore *r)
     if (r->key_path[0] == '\0' || wanted == NULL || strcmp(hex, wanted) == 0)
         return chown(KEY_FILE, r->place.owner, r->place.group) == 0
                    ? ERR_OK
-                   : err_errno("own", KEY_FILE);
+                   : err_errno("chown", KEY_FILE);
     ctl_complain(
-        "%s is not the key of the node that was backed up: its public half is %s, "
-        "and that node's is %s",
+        "%s is not the key of the node that was backed up: its public key is %s, "
+        "expected %s",
         r->key_path, hex, wanted);
     return ERR_REFUSED;
 }
@@ -363,11 +367,12 @@ static enum err write_restored(struct restore *r)
         return ERR_OK;
     err = restored_write(&restored, &r->skipped);
     if (err == ERR_RANGE)
-        ctl_complain("--skip %" PRId32 ": a counter's total would pass 2^62", r->skip);
+        ctl_complain("--skip %" PRId32 ": a counter's total would exceed 2^62", r->skip);
     if (err == ERR_OK && r->skip > 0 && r->skipped == 0)
         ctl_complain("--skip: there is no counter%s, so none was corrected",
-                     r->ctl->cmdline->option[CTL_OPT_COUNTER] != NULL ? " like that"
-                                                                      : "");
+                     r->ctl->cmdline->option[CTL_OPT_COUNTER] != NULL
+                         ? " matching --counter"
+                         : "");
     return err;
 }
 
@@ -411,7 +416,7 @@ static enum ctl_exit make(struct restore *r)
     if (err == ERR_REFUSED) {
         move_aside_plan(dir, &aside);
         ctl_complain(
-            "to put the backup in its place, stop tallyd, run %s, and restore again. "
+            "to replace it with the backup, stop tallyd, run %s, and restore again. "
             "The key for --key is then %s/" KEY_FILE,
             aside.commands, aside.destination);
         return CTL_FAILED;
@@ -425,9 +430,9 @@ static enum ctl_exit make(struct restore *r)
     if (err == ERR_OK)
         return CTL_OK;
     if (interrupt_seen())
-        ctl_complain("interrupted: what was written to %s is removed", dir);
+        ctl_complain("interrupted: the files written to %s were removed", dir);
     else if (err == ERR_FULL)
-        ctl_complain("no space left for %s; nothing of it was left", dir);
+        ctl_complain("no space left for %s; the partial copy was removed", dir);
     else
         ctl_complain("nothing was restored: %s", err_name(err));
     return CTL_FAILED;
@@ -458,14 +463,14 @@ static void print_key(const struct restore *r)
 {
     if (r->key_path[0] != '\0')
         return;
-    puts("key          new: it is another node than the one that was backed up");
+    puts("key          new: this is a different node from the one that was backed up");
     if (access(CONF_NODES_FILE, F_OK) == 0)
-        puts(
-            "             if other nodes are left: remove the old one there, and let this one join");
+        puts("             if other nodes remain: remove the old node there, then "
+             "join this one");
     else if (r->shared)
-        puts("             the others' tally.conf has to name it: tallyctl key tells");
+        puts("             add it to the peers' tally.conf: tallyctl key prints it");
     if (r->has_former)
-        puts("             who has voted stays known: the key before was found, too");
+        puts("             previous voters are still recognized: the old key was found");
 }
 
 static void print_text(const struct restore *r)
@@ -473,7 +478,7 @@ static void print_text(const struct restore *r)
     char when[CTL_TIME_SIZE];
 
     ctl_format_time(json_get_unsigned(r->manifest, "made_ms"), when);
-    printf("%sgood%s: every checksum, hash and signature of the backup fits\n",
+    printf("%sgood%s: all checksums, hashes and signatures in the backup are valid\n",
            ctl_color(CTL_GOOD), ctl_color(CTL_PLAIN));
     fputs("restored     ", stdout);
     ctl_print_text(r->where.state_dir, strlen(r->where.state_dir));
@@ -484,14 +489,14 @@ static void print_text(const struct restore *r)
            json_get_number(r->manifest, "blocks"));
     print_key(r);
     if (r->skip > 0)
-        printf("skipped      %" PRId32 " numbers of each of %" PRIu64
+        printf("skipped      %" PRId32 " numbers on each of %" PRIu64
                " counters: tallyctl log --tag '" SKIP_REASON "'\n",
                r->skip, r->skipped);
-    puts(
-        r->shared
-            ? "next         start tallyd: it takes from the others what it lacks, and only "
-              "then says numbers"
-            : "next         start tallyd: it goes on where the backup ends, in a new stream");
+    puts(r->shared
+             ? "next         start tallyd: it catches up with its peers before issuing "
+               "numbers"
+             : "next         start tallyd: it continues from the end of the backup, in "
+               "a new stream");
 }
 
 static enum ctl_exit run(struct restore *r)
@@ -535,22 +540,21 @@ const struct ctl_command ctl_restore_command = {
     .args = "BACKUP",
     .min_args = 1,
     .max_args = 1,
-    .summary = "make the state directory from a backup",
+    .summary = "restore the state directory from a backup",
     .description =
-        "The node's state directory, of -d or the configuration, must be empty or\n"
-        "missing. All of the backup is verified first. --key is the node's own; with\n"
-        "--new-key it becomes another node. If that does not know who has voted, restore\n"
-        "says so before it does anything. Numbers that were said after the backup are\n"
-        "said again unless --skip N corrects each counter, or those like --counter,\n"
-        "upwards by N; the log holds that. A backup of a node with peers needs none:\n"
-        "what the others hold comes back.\n"
-        "\n"
-        "Example: a lone node, at most 500 calls after the backup\n"
+        "The state directory (from -d or the configuration) must be empty or missing.\n"
+        "The whole backup is verified first. --key gives the node's original key;\n"
+        "--new-key makes it a new node. If that node could not recognize previous\n"
+        "voters, restore warns before changing anything. Numbers issued after the backup\n"
+        "are issued again unless --skip N advances each counter, or those matching\n"
+        "--counter, by N; the correction is logged. A node with peers needs no --skip:\n"
+        "it recovers the later counts from them.\n\n"
+        "Example: a single node that took at most 500 calls after the backup\n"
         "  tallyctl restore /backup/tally-2026-11-23 --key node.key --skip 500\n",
     .option = {{CTL_OPT_KEY, "the node's private key"},
-               {CTL_OPT_NEW_KEY, "make a key, where the node's is lost"},
-               {CTL_OPT_SKIP, "numbers that may have been said since"},
-               {CTL_OPT_COUNTER, "with --skip: only counters like 'vote-*'"}},
+               {CTL_OPT_NEW_KEY, "generate a new key if the original is lost"},
+               {CTL_OPT_SKIP, "advance counters by N to avoid reissuing numbers"},
+               {CTL_OPT_COUNTER, "with --skip: only counters matching, e.g., 'vote-*'"}},
     .without_node = true,
     .run = restore_run,
 };

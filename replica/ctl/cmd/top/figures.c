@@ -212,7 +212,7 @@ static const char *etcd_state(const json_t *etcd)
         return json_get_text(etcd, "says", "")[0] != '\0' ? "NO ANSWER" : "NOT ASKED YET";
     if (json_get_true(etcd, "troubled"))
         return "REFUSES";
-    return json_get_true(etcd, "numbers") ? "well" : "NOT OPEN YET";
+    return json_get_true(etcd, "numbers") ? "healthy" : "NOT OPEN YET";
 }
 
 /* After take_node(). */
@@ -225,7 +225,7 @@ static void take_etcd(struct top_figures *f, const json_t *etcd, double seconds)
     if (!f->etcd.used)
         return;
     snprintf(f->etcd.state, sizeof f->etcd.state, "%s", etcd_state(etcd));
-    f->etcd.well = strcmp(f->etcd.state, "well") == 0;
+    f->etcd.well = strcmp(f->etcd.state, "healthy") == 0;
     f->etcd.failed = failed;
     f->etcd.failed_rate = isnan(now) ? 0 : now;
     f->etcd.waiting = json_get_unsigned(etcd, "waiting");
@@ -268,7 +268,7 @@ static void peer_state(struct top_peer *peer, const json_t *json)
     snprintf(peer->state, sizeof peer->state, "%s", state);
     if (of > 0)
         snprintf(
-            peer->state, sizeof peer->state, "gives %u %%",
+            peer->state, sizeof peer->state, "sending %u%%",
             (unsigned)((double)json_get_unsigned(json, "fetched") * 100 / (double)of));
 }
 

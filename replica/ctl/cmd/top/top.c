@@ -385,11 +385,10 @@ static enum ctl_exit top_run(struct ctl *ctl)
 
     if (ctl->json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
         return ctl_usage_error(
-            "top needs a terminal. Programs can use tallyctl --json status, tallyctl --json "
-            "watch, or /metrics");
+            "top needs a terminal. In scripts, use tallyctl --json status, tallyctl "
+            "--json watch, or /metrics");
     if (!ctl->node.running) {
-        ctl_complain(
-            "the node is not running: tallyctl status shows what its files hold");
+        ctl_complain("the node is not running: tallyctl status can read its files");
         return CTL_UNREACHABLE;
     }
     t.ctl = ctl;
@@ -410,13 +409,13 @@ static enum ctl_exit top_run(struct ctl *ctl)
 
 const struct ctl_command ctl_top_command = {
     .name = "top",
-    .summary = "calls, counts, peers and counters, on a live screen",
+    .summary = "show a live view of calls, peers and counters",
     .description =
-        "Every second: the verdict of status; calls and counts a second, how long answers\n"
-        "take, how far each peer is behind, and which counters are counted, as graphs.\n"
-        "Keys: q quits, s sorts, / filters, p holds the picture, ? explains all.\n"
-        "\n"
-        "Example: what goes on?\n"
+        "Shows the node's health and graphs of call and count rates, latency, each "
+        "peer's\n"
+        "replication lag and the active counters, updated every second.\n"
+        "Keys: q quits, s sorts, / filters, p pauses, ? shows help.\n\n"
+        "Example: monitor a node\n"
         "  tallyctl top\n",
     .run = top_run,
 };

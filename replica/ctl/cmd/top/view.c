@@ -418,8 +418,8 @@ static int draw_lost(struct top_screen *s, const struct top_view *v,
     ctl_format_span(v->now_ms > f->heard_ms ? v->now_ms - f->heard_ms : 0, span);
     if (f->heard)
         snprintf(text, sizeof text,
-                 "NO ANSWER: the node %s; last heard %s ago, and this is how it was",
-                 f->why, span);
+                 "NO ANSWER: the node %s; showing its last response, from %s ago", f->why,
+                 span);
     else
         snprintf(text, sizeof text, "NO ANSWER: the node %s", f->why);
     return put_wrapped(s, v, 1, 0, 2, TOP_BAD, text);
@@ -452,11 +452,11 @@ static int draw_verdict(struct top_screen *s, const struct top_view *v,
     if (is_lost(v, f))
         return draw_lost(s, v, f);
     if (!f->heard)
-        return put(s, v, 1, 0, s->columns, TOP_PLAIN, "asking the node ...") > 0;
+        return put(s, v, 1, 0, s->columns, TOP_PLAIN, "querying the node ...") > 0;
     if (f->verdict != TOP_OK)
         return draw_problem(s, v, f, s->rows - 8);
     at = put(s, v, 1, 0, s->columns, TOP_GOOD, "OK");
-    at += put(s, v, 1, at, s->columns - at, TOP_PLAIN, ": %s counts", f->node);
+    at += put(s, v, 1, at, s->columns - at, TOP_PLAIN, ": %s is counting", f->node);
     if (f->peers_all > 0)
         put(s, v, 1, at, s->columns - at, TOP_PLAIN, ", %zu of %zu peers are connected",
             f->peers_connected, f->peers_all);
@@ -647,7 +647,7 @@ static void draw_peers(struct top_screen *s, const struct top_view *v,
     if (shown < (int)f->peers)
         put(s, v, row, 5, c.name, TOP_HEAD, "%d of %zu", shown, f->peers);
     put_text(s, v, row, c.state, 12, TOP_HEAD, "state");
-    put_right(s, v, row, c.heard, 9, TOP_HEAD, "heard ago");
+    put_right(s, v, row, c.heard, 9, TOP_HEAD, "last seen");
     put_right(s, v, row, c.behind, 10, TOP_HEAD, "behind");
     put(s, v, row, c.trend, s->columns - c.trend, TOP_HEAD, "behind, last %d s",
         s->columns - c.trend);
@@ -753,8 +753,8 @@ static void draw_counters(struct top_screen *s, struct top_view *v,
     }
     if (count == 0 && rows > 1)
         put(s, v, row + 1, 0, s->columns, TOP_FAINT, "%s",
-            v->filter[0] != '\0' ? "no counter has that in its name"
-                                 : "nothing was counted yet");
+            v->filter[0] != '\0' ? "no counter matches the filter"
+                                 : "nothing counted yet");
 }
 
 /* ---- all of it ---- */
@@ -769,7 +769,7 @@ static void draw_footer(struct top_screen *s, const struct top_view *v,
 
     fill_row(s, row, TOP_HEAD);
     if (v->asking) {
-        put(s, v, row, 1, s->columns - 1, TOP_HEAD, "part of the counters' names: %s_",
+        put(s, v, row, 1, s->columns - 1, TOP_HEAD, "filter by counter name: %s_",
             v->filter);
         return;
     }
@@ -787,24 +787,24 @@ static void draw_help(struct top_screen *s, const struct top_view *v)
     static const char *const lines[] = {
         "q, Ctrl-C      quit",
         "s              sort counters by rate, by total, or by name",
-        "/              show counters with a text in their name; Esc: all",
-        "arrows, Page   further counters",
-        "p, blank       hold the picture; again: go on",
-        "?              this; any key ends it",
+        "/              filter counters by name; Esc clears the filter",
+        "arrows, Page   scroll the counters",
+        "p, Space       pause or resume",
+        "?              show this help; any key closes it",
         "",
-        "A column of a graph is a second, the newest at the right; nothing: not known.",
-        "calls/s        FastAGI connections that this node takes",
-        "counts/s       counts that its calls ask for",
-        "all nodes/s    counts of the whole cluster, as they come to be known here",
-        "answer p50     half of the counts are answered, durably, within this",
-        "answer p99     all but one in a hundred are",
-        "commit p99     the same of writing and syncing the log",
-        "behind         blocks that the peer lacks, as far as it has said",
-        "etcd           its answers, and how many counters wait for FINAL numbers",
-        "limit          places that calls have, at all nodes together",
+        "Each graph column is one second, newest on the right; a gap means no data.",
+        "calls/s        FastAGI connections accepted by this node",
+        "counts/s       counts requested by its calls",
+        "all nodes/s    counts in the whole cluster, as they reach this node",
+        "answer p50     median latency of a count, including the disk sync",
+        "answer p99     99th percentile of that latency",
+        "commit p99     99th percentile of the time to write and sync the log",
+        "behind         blocks that the peer lacks, as of its last report",
+        "etcd           its latency, and how many counters wait for FINAL numbers",
+        "limit          slots in use across all nodes",
     };
 
-    put_text(s, v, 1, 0, s->columns, TOP_STRONG, "Keys and figures");
+    put_text(s, v, 1, 0, s->columns, TOP_STRONG, "Keys and metrics");
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
         put_text(s, v, 3 + (int)i, 2, s->columns - 2, TOP_PLAIN, lines[i]);
 }

@@ -44,8 +44,8 @@ static void format_reason(const struct verify_result *v, char out[REASON_SIZE])
         snprintf(out, REASON_SIZE, "%s", v->log.reason);
     else
         snprintf(out, REASON_SIZE,
-                 "%s gave the FINAL number %" PRId64 " twice: as block %" PRIu64
-                 " of %s and block %" PRIu64 " of %s say",
+                 "%s issued FINAL number %" PRId64 " twice: in block %" PRIu64
+                 " of %s and block %" PRIu64 " of %s",
                  d->counter, d->number, d->blocks[0].number, v->node[0],
                  d->blocks[1].number, v->node[1]);
 }
@@ -100,8 +100,8 @@ static void print_verdict(const struct verify_result *v)
     char reason[VERIFY_REPORT_SIZE];
 
     if (passed(v)) {
-        printf("%sgood%s: every checksum, hash and signature fits\n", ctl_color(CTL_GOOD),
-               plain);
+        printf("%sgood%s: all checksums, hashes and signatures are valid\n",
+               ctl_color(CTL_GOOD), plain);
         return;
     }
     if (v->err != ERR_OK)
@@ -116,13 +116,14 @@ static void print_verdict(const struct verify_result *v)
 static void print_duplicates(const struct duplicates *d)
 {
     if (d->taken_back > 0)
-        printf("corrections took %" PRIu64 " numbers back; these may be given again\n",
+        printf("corrections took back %" PRIu64 " numbers; these may be issued again\n",
                d->taken_back);
     if (d->found)
-        printf("tallyctl log --counter %s shows who heard the number\n", d->counter);
+        printf("tallyctl log --counter %s shows which calls got the number\n",
+               d->counter);
     if (d->checked > 0)
         printf("FINAL numbers from etcd: %" PRIu64 " checked%s\n", d->checked,
-               d->found ? "" : ", none was given twice");
+               d->found ? "" : ", no duplicates");
 }
 
 static void print_report(const struct verify_result *v, double seconds)
@@ -138,15 +139,15 @@ static void print_report(const struct verify_result *v, double seconds)
                "with the same key\n",
                r->forks);
     if (v->err != ERR_OK) {
-        puts(
-            v->dir[0] != '\0'
-                ? "no start needs this file: all totals are right, and only log and export "
-                  "lack the\ncounts in it. If you remove it, they also lack all that is older"
-                : "tallyctl fsck tells what that means, and what to do");
+        puts(v->dir[0] != '\0'
+                 ? "recovery does not need this file: all totals are correct, and only "
+                   "log and export miss\n"
+                   "its counts. If you remove it, they also miss all older counts"
+                 : "run tallyctl fsck for an explanation and advice");
         return;
     }
     if (r->end.torn)
-        puts("the last write was cut off by a crash; the next start clears it away");
+        puts("the last write was torn by a crash; the next start truncates it");
     print_duplicates(&v->duplicates);
 }
 
@@ -178,7 +179,7 @@ static void locate_archive_damage(struct verify_result *v, const struct disk *ar
         snprintf(v->dir, sizeof v->dir, "%.*s", (int)(name - 1 - damaged), damaged);
         snprintf(v->log.file, sizeof v->log.file, "%s", name);
         snprintf(v->log.reason, sizeof v->log.reason,
-                 "this file is damaged, or does not go before the next one");
+                 "this file is damaged, or the next segment does not follow from it");
         v->err = ERR_CORRUPT;
         return;
     }
@@ -271,10 +272,9 @@ const struct ctl_command ctl_verify_command = {
     .name = "verify",
     .summary = "check every checksum, hash and signature of the log",
     .description =
-        "All that the log and its checkpoints hold is looked at, also while the node\n"
-        "runs; the first thing that does not fit is named with file and offset. On a\n"
-        "terminal it says how far it is.\n"
-        "\n"
+        "Checks the whole log and its checkpoints, even while the node is running, and\n"
+        "reports the first error with its file and offset. Shows progress on a "
+        "terminal.\n\n"
         "Example:\n"
         "  tallyctl verify && echo untouched\n",
     .run = verify_run,

@@ -40,16 +40,17 @@ struct flag {
 
 static const struct flag node_flags[] = {
     {NULL, "full", false, EVENT_NOT_OK, "disk-full", "disk-room",
-     "the disk is full: new counts are refused, or soon will be", "the disk has room"},
+     "the disk is full: new counts are refused, or soon will be",
+     "the disk has free space again"},
     {NULL, "joining", false, EVENT_NOT_OK, "joining", "joined",
-     "no number is said yet: this node has to catch up with a peer first",
-     "this node has caught up: numbers are said"},
+     "not issuing numbers yet: this node must catch up with a peer first",
+     "this node has caught up and is issuing numbers"},
     {"peers", "copied", false, EVENT_NOT_OK, "copied", "copy-gone",
-     "peers say that another process with this node's key is alive: it was copied",
-     "peers no longer hear of another process with this node's key"},
+     "peers report another process running with this node's key: it was cloned",
+     "peers no longer report another process with this node's key"},
     {"copies", "to_be_had", true, EVENT_NOT_OK, "copies-missing", "copies-back",
      "new counts are refused: too few nodes are connected to hold copies",
-     "enough nodes are connected to hold copies: new counts are taken"},
+     "enough nodes are connected to hold copies: new counts are accepted"},
 };
 
 static const struct flag peer_flags[] = {
@@ -59,10 +60,10 @@ static const struct flag peer_flags[] = {
      "lacks blocks that this node's log no longer has",
      "has all blocks that this node's log no longer has"},
     {NULL, "differs", false, EVENT_NOT_OK, "peer-differs", "peer-agrees",
-     "has other counters though it holds the same blocks", "has the same counters again"},
+     "has different totals though it holds the same blocks", "has the same totals again"},
     {NULL, "rivals", false, EVENT_NOT_OK, "peer-copied", "peer-alone",
-     "has a double: more than one process is alive with its key",
-     "no longer has a double"},
+     "has a clone: more than one process is running with its key",
+     "no longer has a clone"},
 };
 
 /* -1: it is not told. */
@@ -120,7 +121,7 @@ static void see_served(const struct events *e)
     if (is.reason != READINESS_YES)
         emit(e, "unserved", EVENT_NOT_OK, NULL, "%s", is.what);
     else
-        emit(e, "served", EVENT_GOOD, NULL, "callers and programs are served again");
+        emit(e, "served", EVENT_GOOD, NULL, "accepting calls and API requests again");
 }
 
 /* ---- what grows ---- */
@@ -139,7 +140,7 @@ static void see_forks(const struct events *e)
     if (more > 0)
         emit(e, "fork", EVENT_ATTENTION, NULL,
              "%" JSON_INTEGER_FORMAT
-             " streams more fork: a copied process counted in them, too",
+             " more streams have forked: a clone also wrote to them",
              more);
 }
 
@@ -169,7 +170,7 @@ static void see_processes(const struct events *e)
     if (json_get_number(before, "started_ms") != json_get_number(now, "started_ms")) {
         if (again)
             emit(e, "state-started", EVENT_ATTENTION, NULL,
-                 "the state process was started again; tallyd's log says why it ended");
+                 "the state process was restarted; see tallyd's log for the cause");
         else
             emit(e, "node-started", EVENT_NOTE, NULL, "the node was started");
         if (!again) /* All its figures begin anew. */
@@ -186,7 +187,7 @@ static void see_numbers(const struct events *e)
     const char *is = json_get_text(e->now->status, "numbers", "?");
 
     if (e->before->status != NULL && strcmp(was, is) != 0)
-        emit(e, "numbers", EVENT_NOTE, NULL, "numbers are %s from now on", is);
+        emit(e, "numbers", EVENT_NOTE, NULL, "numbers are now %s", is);
 }
 
 /* ---- peers ---- */
@@ -212,11 +213,12 @@ static void see_peer_grown(const struct events *e, const json_t *was, const json
     if (refused > 0)
         emit(e, "peer-refused", EVENT_ATTENTION, name,
              "%" JSON_INTEGER_FORMAT
-             " blocks of peer %s were refused; tallyd's log says why",
+             " blocks from peer %s were refused; see tallyd's log for the cause",
              refused, name);
     if (newer > 0 && json_get_number(was, "newer") == 0)
         emit(e, "peer-newer", EVENT_ATTENTION, name,
-             "peer %s sends blocks of a newer version, and they wait", name);
+             "peer %s is sending blocks of a newer version, which cannot be applied yet",
+             name);
 }
 
 static void see_peers(const struct events *e)

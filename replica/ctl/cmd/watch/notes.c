@@ -160,7 +160,8 @@ static void print_change(const struct watch *w, const struct watched_note *entry
  * false. */
 static bool run_command(const struct watch *w, struct watched_note *entry)
 {
-    char shell[] = "/bin/sh", option[] = "-c", error[EXEC_ERROR_SIZE] = "has no memory";
+    char shell[] = "/bin/sh", option[] = "-c",
+         error[EXEC_ERROR_SIZE] = "cannot be run: out of memory";
     char *command = strdup(w->command);
     char *const argv[] = {shell, option, command, NULL};
     const unsigned next_backoff_ms =

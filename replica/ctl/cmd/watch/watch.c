@@ -159,11 +159,11 @@ static void tell_gone(struct watch *w, enum history_position place)
 {
     const char *what =
         place == HISTORY_RELEASED
-            ? "the log no longer has the place where watch left off: counts after "
-              "it were released and are not shown"
-            : "this node has another log now: counts in between are not shown";
+            ? "the log no longer has the position where watch left off: later counts "
+              "that were removed are not shown"
+            : "this node's log was replaced: counts in between are not shown";
 
-    ctl_complain("%s; going on with the oldest count in the log", what);
+    ctl_complain("%s; continuing from the oldest count in the log", what);
     w->gone = true;
     if (w->ctl->json)
         ctl_print_json_new(json_pack("{s:I, s:b, s:s}", "time_ms",
@@ -218,7 +218,7 @@ static void tell_lost(struct watch *w)
 static void tell_found(struct watch *w)
 {
     if (w->told_lost)
-        ctl_complain("the node answers again");
+        ctl_complain("the node is responding again");
     w->told_lost = false;
 }
 
@@ -249,7 +249,7 @@ static enum ctl_exit begin(struct watch *w, const char *from)
     enum ctl_exit code;
 
     if (!w->ctl->node.running) {
-        ctl_complain("the node is not running: only its process knows what changes");
+        ctl_complain("cannot watch for changes: the node is not running");
         return CTL_UNREACHABLE;
     }
     code = ctl_request(w->ctl, ctl_plain_request("status"), &status);
@@ -287,16 +287,15 @@ static enum ctl_exit watch_notes_run(struct ctl *ctl)
 
     if (name == NULL)
         return ctl_usage_error(
-            "--run goes with --notes NOTE; for a counter there is tallyctl "
-            "when");
+            "--run requires --notes NOTE; for a counter, use tallyctl when");
     refused = note_check_name(name, strlen(name));
     if (refused != NULL)
         return ctl_usage_error("--notes %.80s: %s", name, refused);
     if (words->arg_count > 0 || words->option[CTL_OPT_EVENTS] != NULL ||
         words->option[CTL_OPT_FROM] != NULL || words->option[CTL_OPT_LIMIT] != NULL)
         return ctl_usage_error(
-            "only --run goes with --notes, and its COMMAND is one word: put "
-            "quotes around it");
+            "--notes can be combined only with --run, whose COMMAND must be one "
+            "argument: quote it");
     return watch_notes(ctl, name, words->option[CTL_OPT_RUN]);
 }
 
@@ -318,11 +317,11 @@ static enum ctl_exit watch_run(struct ctl *ctl)
         return CTL_USAGE;
     if (events && (from != NULL || ctl->cmdline->arg_count > 0))
         return ctl_usage_error(
-            "--events shows what happens to the node. The log does not hold that, so "
-            "neither --from nor a PATTERN goes with it");
+            "--events cannot be combined with --from or a PATTERN: node events are "
+            "not stored in the log");
     if (from != NULL && !history_position_parse(from, &w.changes.history.at))
         return ctl_usage_error(
-            "--from %.64s: expected a place that watch or log has printed", from);
+            "--from %.64s: expected a position printed by watch or log", from);
     w.changes.history.has_position = from != NULL;
     interrupt_catch();
     code = run(&w, events, from);
@@ -336,24 +335,24 @@ const struct ctl_command ctl_watch_command = {
     .name = "watch",
     .args = "[PATTERN]...",
     .max_args = CTL_MANY_ARGS,
-    .summary = "counters, notes or events, as they change",
+    .summary = "follow changes to counters or notes, or node events",
     .description =
-        "A line for each counter that changed, five a second at most: what was added, and\n"
-        "the total. PATTERN is as in a shell; quote it. Restarts of the node are waited\n"
-        "for. Ctrl-C ends it with the POSITION to go on from; with --json each line has\n"
-        "it. --events tells of peers, disk, checkpoints and alarms instead.\n"
-        "\n"
-        "--notes has a line for each note that changed, and at first for those there are.\n"
-        "With --run, the shell runs COMMAND in place of printing, and again until it ends\n"
-        "with 0. The note is in $TALLY_NOTE, $TALLY_OF and $TALLY_VALUE, which is empty\n"
-        "if nothing is stored now.\n"
-        "\n"
-        "Example: what the voters do\n"
+        "Prints the amount added and the total of each counter that changes, at "
+        "most five\n"
+        "times a second. PATTERN is a shell glob; quote it. It keeps running across node\n"
+        "restarts. On Ctrl-C it prints the POSITION to resume from; with --json, each\n"
+        "line has it. --events reports peer, disk, checkpoint and alarm events "
+        "instead.\n\n"
+        "--notes prints the existing notes, then each note that changes. With --run, the\n"
+        "shell runs COMMAND instead, retrying until it exits with status 0. The note is\n"
+        "passed in $TALLY_NOTE, $TALLY_OF and $TALLY_VALUE, which is empty if the note\n"
+        "has no value.\n\n"
+        "Example: follow a vote\n"
         "  tallyctl watch 'vote-*'\n",
-    .option = {{CTL_OPT_FROM, "from where one left off"},
-               {CTL_OPT_LIMIT, "end after N lines"},
-               {CTL_OPT_EVENTS, "what happens at the node, not counters"},
-               {CTL_OPT_NOTES, "the notes of this name, not counters"},
+    .option = {{CTL_OPT_FROM, "resume from POSITION"},
+               {CTL_OPT_LIMIT, "exit after N lines"},
+               {CTL_OPT_EVENTS, "watch node events instead of counters"},
+               {CTL_OPT_NOTES, "watch the notes of this name instead of counters"},
                {CTL_OPT_RUN, "with --notes: run this for each change"}},
     .run = watch_run,
 };

@@ -61,16 +61,16 @@ static enum err parse(const char *path, char *text, json_t **manifest)
                 path);
             return ERR_VERSION;
         }
-        ctl_complain("%s is not a backup: its file FORMAT says something else", path);
+        ctl_complain("%s is not a backup: its FORMAT file is not recognized", path);
         return ERR_NOT_FOUND;
     }
     end = strchr(line, '\n');
     if (end == NULL)
-        return damaged(path, "it is cut off");
+        return damaged(path, "it is truncated");
     *end = '\0';
     hash_hex(line, (size_t)(end - line), hex);
     if (strncmp(end + 1, hex, sizeof hex - 1) != 0 || strcmp(end + sizeof hex, "\n") != 0)
-        return damaged(path, "its hash does not fit");
+        return damaged(path, "its hash does not match");
     *manifest = json_loads(line, JSON_REJECT_DUPLICATES, NULL);
     return json_is_object(*manifest) ? ERR_OK : damaged(path, "it is not JSON");
 }
@@ -86,7 +86,7 @@ enum err manifest_read(const char *path, json_t **manifest)
     snprintf(name, sizeof name, "%s/FORMAT", path);
     fd = open(name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     if (fd < 0) {
-        ctl_complain("%s is not a backup: cannot open its file FORMAT: %s", path,
+        ctl_complain("%s is not a backup: cannot open its FORMAT file: %s", path,
                      strerror(errno));
         return errno == ENOENT ? ERR_NOT_FOUND : ERR_IO;
     }
@@ -106,6 +106,6 @@ enum err manifest_end(const json_t *manifest, struct wal_mark *end)
 
     if (text != NULL && history_position_parse(text, end))
         return ERR_OK;
-    ctl_complain("the backup's file FORMAT does not say where its log ends");
+    ctl_complain("the backup's FORMAT file does not record the end of its log");
     return ERR_CORRUPT;
 }

@@ -198,7 +198,7 @@ static const char *parse_fields(const char *at, struct fields *t)
     /* Reject as ambiguous: in 2026-11-23-09:00 the suffix may be a UTC offset or a time
      * of day. So may that of 2026-11-23+09:00, since URLs encode a space as "+". */
     if (dated && (*at == '-' || *at == '+'))
-        return "put a blank or a T between the date and the time of day; " EXPECTED;
+        return "put a space or a T between the date and the time of day; " EXPECTED;
     if (!(named || dated ? parse_time_after_date(&at, t) : parse_time(&at, t)) ||
         !parse_zone(&at, t) || *at != '\0')
         return syntax_error;

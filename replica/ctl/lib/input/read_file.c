@@ -76,13 +76,13 @@ bool read_file_text(const struct ctl *ctl, const char *arg, char **text, size_t 
     if (!ok)
         ctl_complain("cannot read %s: %s", path, strerror(errno));
     else if (*len > FILE_MAX)
-        ctl_complain("%s has more than 64 MiB: import it in parts", path);
+        ctl_complain("%s is larger than 64 MiB: import it in parts", path);
     if (file != NULL && !is_stdin)
         fclose(file);
     if (!ok || *len > FILE_MAX)
         return false;
     ok = !lenient_is_utf16(*text, *len) || utf16_to_utf8(text, len);
     if (!ok)
-        ctl_complain("%s is damaged, or UTF-16 that is cut off: save it as UTF-8", path);
+        ctl_complain("%s is damaged or truncated UTF-16: save it as UTF-8", path);
     return ok;
 }
