@@ -106,7 +106,7 @@ Test(shmem, a_concurrent_writer_never_tears_a_value)
     publish(0);
     cr_assert_eq(pthread_create(&writer, NULL, publish_until_stopped, NULL), 0);
     /* Count only the reads during which the writer reused the copy being read. */
-    for (int overtaken = 0; overtaken < 100;) {
+    for (int overtaken = 0; overtaken < 2000;) {
         const uint64_t before = atomic_load(&shared->buffer.header.version);
 
         (void)read_intact();
