@@ -2,18 +2,21 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/base/log.h"
 #include "replica/disk/disk.h"
-#include "replica/disk/nocow.h"
 #include "replica/disk/remove.h"
 
 enum { PIECE = 256 * 1024 }; /* bytes written or compared at a time when a file is made */
@@ -334,6 +337,47 @@ static enum err posix_made(struct disk *disk)
 
 /* ---- the folder ---- */
 
+/* File system magic numbers that linux/magic.h lacks, because ZFS and bcachefs are out of
+ * tree. */
+enum { ZFS_MAGIC = 0x2fc12fc1 };
+static const unsigned bcachefs_magic = 0xca451a4e;
+
+/* Sets FS_NOCOW_FL on the directory, and returns false on failure. Only new files inherit
+ * the flag: existing segments stay copy-on-write until the log moves past them. */
+static bool set_nocow(int dir)
+{
+    int flags;
+
+    if (ioctl(dir, FS_IOC_GETFLAGS, &flags) != 0)
+        return false;
+    if ((flags & FS_NOCOW_FL) != 0)
+        return true;
+    flags |= FS_NOCOW_FL;
+    return ioctl(dir, FS_IOC_SETFLAGS, &flags) == 0;
+}
+
+/* Disables copy-on-write for new files on btrfs, like `chattr +C`, and logs a warning if
+ * that fails, and on ZFS and bcachefs. The log overwrites preallocated zeros so that a
+ * full disk cannot fail a write, but copy-on-write needs new space even to overwrite. */
+static void disable_cow(int dir)
+{
+    struct statfs fs;
+    unsigned type;
+
+    if (fstatfs(dir, &fs) != 0)
+        return;
+    type = (unsigned)fs.f_type;
+    if (type == BTRFS_SUPER_MAGIC && !set_nocow(dir))
+        log_warn(
+            "the log is on btrfs, and cannot be written in place (chattr +C): %s. When that file system is full, counting "
+            "stops at once",
+            strerror(errno));
+    if (type == ZFS_MAGIC || type == bcachefs_magic)
+        log_warn(
+            "the log is on a file system that writes nothing in place: when it is full, counting stops at once. Reserve room "
+            "for the state directory, such as with a ZFS reservation");
+}
+
 static void remove_unfinished(void *arg, const char *name)
 {
     const struct posix_disk *d = arg;
@@ -404,7 +448,7 @@ enum err disk_posix_open(const char *path, void (*notify)(void *arg), void *arg,
         return err;
     d->notify = notify;
     d->notify_arg = arg;
-    disk_nocow_prepare(d->folder);
+    disable_cow(d->folder);
     err = posix_list(&d->disk, remove_unfinished, d);
     /* A file that a killed process renamed is seen, but its name may not be durable, and what is going to be
      * written into it is relied on. */
