@@ -1,29 +1,22 @@
 #include "replica/disk/snapshot.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 
-#include "common/base/array.h"
 #include "common/base/log.h"
+#include "replica/disk/listing.h"
 
 /* Attempts to get a consistent listing. A node creates or removes a file at most every
  * few seconds, so a retry almost always succeeds. */
 enum { TRIES = 20 };
 
-struct snapshot_file {
-    char name[DISK_NAME_MAX + 1];
-    /* open file on the inner disk, or NULL to open it on demand */
-    struct disk_file *file;
-};
-
 struct dir_snapshot {
     struct disk disk; /* must be first */
     struct disk *inner;
-    struct snapshot_file *files; /* sorted by name, which puts older files first */
-    size_t count, capacity;
-    bool no_memory;
+    struct disk_listing listing;
+    /* For each listed name, the open file on `inner`, or NULL to open it on demand. */
+    struct disk_file **files;
 };
 
 /* The disk_file that snapshot_open() returns. */
@@ -46,33 +39,23 @@ static struct handle *handle_of(struct disk_file *file)
 
 /* ---- disk operations ---- */
 
-static int compare_names(const void *a, const void *b)
+/* Returns the file that the snapshot holds open under this name, or NULL. */
+static struct disk_file *find(const struct dir_snapshot *s, const char *name)
 {
-    return strcmp(((const struct snapshot_file *)a)->name,
-                  ((const struct snapshot_file *)b)->name);
-}
+    size_t i = disk_listing_find(&s->listing, name);
 
-static struct snapshot_file *find(const struct dir_snapshot *s, const char *name)
-{
-    struct snapshot_file key;
-
-    snprintf(key.name, sizeof key.name, "%s", name);
-    return s->count > 0
-               ? bsearch(&key, s->files, s->count, sizeof *s->files, compare_names)
-               : NULL;
+    return i < s->listing.count ? s->files[i] : NULL;
 }
 
 static enum err snapshot_open(struct disk *disk, const char *name,
                               struct disk_file **file)
 {
     struct dir_snapshot *s = snapshot_of(disk);
-    const struct snapshot_file *known = find(s, name);
     struct handle *h = malloc(sizeof *h);
     enum err err = h == NULL ? ERR_MEMORY : ERR_OK;
 
     if (err == ERR_OK)
-        *h = (struct handle){.inner = s->inner,
-                             .file = known != NULL ? known->file : NULL};
+        *h = (struct handle){.inner = s->inner, .file = find(s, name)};
     if (err == ERR_OK && h->file == NULL) {
         h->owns_file = true;
         err = s->inner->ops->open(s->inner, name, &h->file);
@@ -109,8 +92,8 @@ static enum err snapshot_list(struct disk *disk,
 {
     const struct dir_snapshot *s = snapshot_of(disk);
 
-    for (size_t i = 0; i < s->count; i++)
-        each(arg, s->files[i].name);
+    for (size_t i = 0; i < s->listing.count; i++)
+        each(arg, s->listing.names[i]);
     return ERR_OK;
 }
 
@@ -123,29 +106,6 @@ static const struct disk_ops snapshot_ops = {
 };
 
 /* ---- taking the snapshot ---- */
-
-static void add_file(void *arg, const char *name)
-{
-    struct dir_snapshot *s = arg;
-
-    if (!ARRAY_RESERVE(s->files, s->count, s->capacity)) {
-        s->no_memory = true;
-        return;
-    }
-    s->files[s->count] = (struct snapshot_file){.file = NULL};
-    snprintf(s->files[s->count++].name, sizeof s->files->name, "%s", name);
-}
-
-static enum err list_files(struct dir_snapshot *s)
-{
-    enum err err = s->inner->ops->list(s->inner, add_file, s);
-
-    if (err == ERR_OK && s->no_memory)
-        err = ERR_MEMORY;
-    if (s->count > 0)
-        qsort(s->files, s->count, sizeof *s->files, compare_names);
-    return err;
-}
 
 static bool has_suffix(const char *name, const char *suffix)
 {
@@ -177,9 +137,12 @@ static enum err open_files(struct dir_snapshot *s)
 {
     size_t max = max_open_files();
 
-    for (size_t i = 0; i < s->count && i < max; i++)
-        if (is_log_file(s->files[i].name) &&
-            s->inner->ops->open(s->inner, s->files[i].name, &s->files[i].file) ==
+    s->files = calloc(s->listing.count + 1, sizeof(struct disk_file *));
+    if (s->files == NULL)
+        return ERR_MEMORY;
+    for (size_t i = 0; i < s->listing.count && i < max; i++)
+        if (is_log_file(s->listing.names[i]) &&
+            s->inner->ops->open(s->inner, s->listing.names[i], &s->files[i]) ==
                 ERR_NOT_FOUND)
             return ERR_AGAIN;
     return ERR_OK;
@@ -187,28 +150,28 @@ static enum err open_files(struct dir_snapshot *s)
 
 static void close_files(struct dir_snapshot *s)
 {
-    for (size_t i = 0; i < s->count; i++)
-        if (s->files[i].file != NULL)
-            s->inner->ops->close(s->files[i].file);
+    for (size_t i = 0; s->files != NULL && i < s->listing.count; i++)
+        if (s->files[i] != NULL)
+            s->inner->ops->close(s->files[i]);
     free(s->files);
     s->files = NULL;
-    s->count = s->capacity = 0;
+    disk_listing_free(&s->listing);
 }
 
 /* Returns true if both listings have the same files, ignoring temporary ones. Names are
  * never reused, so all those files existed throughout the time between the listings. */
-static bool same_files(const struct dir_snapshot *a, const struct dir_snapshot *b)
+static bool same_files(const struct disk_listing *a, const struct disk_listing *b)
 {
     size_t i = 0, j = 0;
 
     for (;; i++, j++) {
-        while (i < a->count && !is_log_file(a->files[i].name))
+        while (i < a->count && !is_log_file(a->names[i]))
             i++;
-        while (j < b->count && !is_log_file(b->files[j].name))
+        while (j < b->count && !is_log_file(b->names[j]))
             j++;
         if (i == a->count || j == b->count)
             return i == a->count && j == b->count;
-        if (strcmp(a->files[i].name, b->files[j].name) != 0)
+        if (strcmp(a->names[i], b->names[j]) != 0)
             return false;
     }
 }
@@ -218,16 +181,16 @@ static bool same_files(const struct dir_snapshot *a, const struct dir_snapshot *
  * listing and yet miss an older one. */
 static enum err try_snapshot(struct dir_snapshot *s)
 {
-    struct dir_snapshot later = {.inner = s->inner};
-    enum err err = list_files(s);
+    struct disk_listing later = {0};
+    enum err err = disk_listing_read(s->inner, &s->listing);
 
     if (err == ERR_OK)
         err = open_files(s);
     if (err == ERR_OK)
-        err = list_files(&later);
-    if (err == ERR_OK && !same_files(s, &later))
+        err = disk_listing_read(s->inner, &later);
+    if (err == ERR_OK && !same_files(&s->listing, &later))
         err = ERR_AGAIN;
-    close_files(&later);
+    disk_listing_free(&later);
     if (err != ERR_OK)
         close_files(s);
     return err;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/timed_call.h"
+#include "replica/disk/listing.h"
 
 struct timeout_disk {
     struct disk disk; /* must be first */
@@ -29,7 +30,8 @@ struct job {
     uint64_t offset_or_size; /* input offset of read, or result of size */
     size_t len, got;
     int error;
-    char *bytes; /* a file name, a listing or a read buffer; freed with the job */
+    struct disk_listing listing;
+    char *bytes; /* a file name or a read buffer; freed with the job */
     struct job *next;
 };
 
@@ -205,29 +207,9 @@ static enum err timeout_read(struct disk_file *file, uint64_t offset, void *to,
     return err;
 }
 
-/* Appends a name to job->bytes, a sequence of NUL-terminated names that ends with an
- * empty one. */
-static void add_name(void *arg, const char *name)
-{
-    struct job *job = arg;
-    size_t len = strlen(name) + 1;
-    char *bytes = realloc(job->bytes, job->len + len + 1);
-
-    if (bytes == NULL) {
-        job->error = ENOMEM;
-        return;
-    }
-    job->bytes = bytes;
-    memcpy(bytes + job->len, name, len);
-    job->len += len;
-    bytes[job->len] = '\0';
-}
-
 static void run_list(struct job *job)
 {
-    job->err = job->disk->ops->list(job->disk, add_name, job);
-    if (job->err == ERR_OK && job->error != 0)
-        job->err = ERR_MEMORY;
+    job->err = disk_listing_read(job->disk, &job->listing);
 }
 
 static enum err timeout_list(struct disk *disk, void (*each)(void *arg, const char *name),
@@ -240,9 +222,9 @@ static enum err timeout_list(struct disk *disk, void (*each)(void *arg, const ch
     if (err != ERR_OK)
         return err;
     err = job->err;
-    for (const char *name = job->bytes; err == ERR_OK && *name != '\0';
-         name += strlen(name) + 1)
-        each(arg, name);
+    for (size_t i = 0; i < job->listing.count; i++)
+        each(arg, job->listing.names[i]);
+    disk_listing_free(&job->listing);
     job_free(job);
     return err;
 }

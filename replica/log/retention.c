@@ -8,6 +8,7 @@
 
 #include "common/base/array.h"
 #include "replica/block/mutant.h"
+#include "replica/disk/listing.h"
 #include "replica/log/wal.h"
 
 enum {
@@ -196,46 +197,22 @@ static uint64_t retention_free_space(struct disk *disk)
 
 /* ---- setup and periodic checks ---- */
 
-struct listing {
-    struct retention *retention;
-    bool no_memory;
-};
-
-static void list_one(void *arg, const char *name)
-{
-    struct listing *l = arg;
-    struct retained segment = {.size = 0};
-
-    if (retention_name_parse(name, &segment.number, &segment.seconds) &&
-        !add_segment(l->retention, &segment))
-        l->no_memory = true;
-}
-
-static int compare_numbers(const void *a, const void *b)
-{
-    const struct retained *x = a, *y = b;
-
-    return (x->number > y->number) - (x->number < y->number);
-}
-
 static enum err read_list(struct retention *r)
 {
-    struct listing l = {.retention = r};
-    char name[DISK_NAME_MAX + 1];
-    enum err err = r->inner->ops->list(r->inner, list_one, &l);
+    struct disk_listing listing;
+    enum err err = disk_listing_read(r->inner, &listing);
 
-    if (err == ERR_OK && l.no_memory)
-        err = ERR_MEMORY;
-    if (err != ERR_OK || r->count == 0)
-        return err;
-    assert(r->bytes == 0); /* Sizes are added only below, after listing. */
-    qsort(r->list, r->count, sizeof *r->list, compare_numbers);
-    for (size_t i = 0; i < r->count; i++) {
-        format_name(&r->list[i], name);
-        r->list[i].size = size_of(r->inner, name);
-        r->bytes += r->list[i].size;
+    for (size_t i = 0; i < listing.count && err == ERR_OK; i++) {
+        struct retained segment;
+
+        if (!retention_name_parse(listing.names[i], &segment.number, &segment.seconds))
+            continue;
+        segment.size = size_of(r->inner, listing.names[i]);
+        if (!add_segment(r, &segment))
+            err = ERR_MEMORY;
     }
-    return ERR_OK;
+    disk_listing_free(&listing);
+    return err;
 }
 
 enum err retention_open(struct disk *disk, const struct retention_limits *limits,

@@ -5,13 +5,13 @@
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/array.h"
 #include "common/base/byte.h"
 #include "common/base/log.h"
 #include "replica/block/mutant.h"
+#include "replica/disk/listing.h"
 
 static const uint8_t segment_magic[8] = {'T', 'A', 'L', 'L', 'Y', 'L', 'O', 'G'};
 
@@ -104,28 +104,6 @@ bool wal_segments_add(struct segments *s, const struct wal_segment *segment)
     return true;
 }
 
-struct listing {
-    struct segments *segments;
-    bool no_memory;
-};
-
-static void list_one(void *arg, const char *name)
-{
-    struct listing *listing = arg;
-    struct wal_segment segment = {0};
-
-    if (wal_segment_number(name, &segment.number) &&
-        !wal_segments_add(listing->segments, &segment))
-        listing->no_memory = true;
-}
-
-static int segment_order(const void *a, const void *b)
-{
-    const struct wal_segment *x = a, *y = b;
-
-    return (x->number > y->number) - (x->number < y->number);
-}
-
 static enum err segment_read(struct disk *disk, struct wal_segment *segment,
                              const char *name)
 {
@@ -179,15 +157,19 @@ static enum err segments_check(struct disk *disk, struct segments *s, struct wal
 
 enum err wal_segments_list(struct disk *disk, struct segments *s, struct wal_end *end)
 {
-    struct listing listing = {.segments = s};
-    enum err err = disk->ops->list(disk, list_one, &listing);
+    struct disk_listing listing;
+    enum err err = disk_listing_read(disk, &listing);
 
-    if (err == ERR_OK && listing.no_memory)
-        err = ERR_MEMORY;
+    for (size_t i = 0; i < listing.count && err == ERR_OK; i++) {
+        struct wal_segment segment = {0};
+
+        if (wal_segment_number(listing.names[i], &segment.number) &&
+            !wal_segments_add(s, &segment))
+            err = ERR_MEMORY;
+    }
+    disk_listing_free(&listing);
     if (err != ERR_OK)
         return err;
-    if (s->count > 0)
-        qsort(s->list, s->count, sizeof *s->list, segment_order);
     err = segments_check(disk, s, end);
     end->first = s->count > 0 ? s->list[0].base : 0;
     return err;

@@ -23,6 +23,16 @@ void checkpoint_name(uint64_t number, char name[DISK_NAME_MAX + 1])
     snprintf(name, DISK_NAME_MAX + 1, "%016" PRIu64 ".checkpoint", number);
 }
 
+bool checkpoint_name_parse(const char *name, uint64_t *number)
+{
+    char expected[DISK_NAME_MAX + 1];
+
+    if (sscanf(name, "%16" SCNu64, number) != 1)
+        return false;
+    checkpoint_name(*number, expected);
+    return strcmp(name, expected) == 0;
+}
+
 static void put_header(struct writer *w, const struct wal_mark *mark, uint64_t state,
                        uint64_t own)
 {
@@ -146,14 +156,10 @@ struct listing {
 static void list_one(void *arg, const char *name)
 {
     struct listing *l = arg;
-    char expected[DISK_NAME_MAX + 1];
     uint64_t number;
     size_t at;
 
-    if (sscanf(name, "%16" SCNu64, &number) != 1)
-        return;
-    checkpoint_name(number, expected);
-    if (strcmp(name, expected) != 0)
+    if (!checkpoint_name_parse(name, &number))
         return;
     l->count++;
     for (at = 0; at < l->max && at + 1 < l->count && l->numbers[at] > number; at++)

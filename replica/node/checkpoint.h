@@ -29,6 +29,8 @@ struct checkpoint {
 };
 
 void checkpoint_name(uint64_t number, char name[DISK_NAME_MAX + 1]);
+/* Parses a name from checkpoint_name(). Returns false for any other name. */
+bool checkpoint_name_parse(const char *name, uint64_t *number);
 
 /* A checkpoint that is being encoded, in pieces: counting goes on between them. */
 struct checkpoint_draft;

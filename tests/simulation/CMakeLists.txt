@@ -1,7 +1,7 @@
 # The simulator. Its copy of what it tests is compiled with mutants (replica/block/mutant.h),
 # which are all off unless one is asked for.
-set(tested block/*.c tables/*.c core/*.c log/holes.c log/retention.c log/wal*.c node/*.c link/*.c peers/*.c
-    membership/*.c state/completion.c state/pending.c)
+set(tested block/*.c tables/*.c core/*.c disk/listing.c log/holes.c log/retention.c log/wal*.c node/*.c
+    link/*.c peers/*.c membership/*.c state/completion.c state/pending.c)
 list(TRANSFORM tested PREPEND ${CMAKE_SOURCE_DIR}/replica/)
 file(GLOB_RECURSE tested CONFIGURE_DEPENDS ${tested})
 list(FILTER tested EXCLUDE REGEX "/(node/look|membership/certificate)\\.c$")

@@ -1,9 +1,7 @@
 #include "replica/ctl/lib/backup/copy.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,23 +13,13 @@
 #include "common/base/log.h"
 #include "replica/ctl/lib/history/progress.h"
 #include "replica/ctl/lib/interrupt.h"
+#include "replica/disk/listing.h"
 #include "replica/log/wal.h"
 #include "replica/node/checkpoint.h"
 
 enum { PIECE = 256 * 1024 }; /* bytes copied or compared at a time */
 
 /* ---- what is to be copied ---- */
-
-static bool is_checkpoint(const char *name)
-{
-    char expected[DISK_NAME_MAX + 1];
-    uint64_t number;
-
-    if (sscanf(name, "%16" SCNu64, &number) != 1)
-        return false;
-    checkpoint_name(number, expected);
-    return strcmp(name, expected) == 0;
-}
 
 static enum err add(struct copy *c, const char *name)
 {
@@ -42,33 +30,22 @@ static enum err add(struct copy *c, const char *name)
     return ERR_OK;
 }
 
-static int name_order(const void *a, const void *b)
+static enum err list(struct copy *c, const char *path)
 {
-    return strcmp(((const struct copy_file *)a)->name,
-                  ((const struct copy_file *)b)->name);
-}
-
-static enum err list(struct copy *c, int folder, const char *path)
-{
-    int fd = openat(folder, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    DIR *stream = fd < 0 ? NULL : fdopendir(fd);
-    struct dirent *entry;
-    enum err err = ERR_OK;
+    struct disk_listing listing;
+    struct disk *disk;
     uint64_t number;
+    enum err err = disk_posix_open_read_only(path, &disk);
 
-    if (stream == NULL) {
-        if (fd >= 0)
-            close(fd);
-        return err_errno("list", path);
-    }
-    for (errno = 0; err == ERR_OK && (entry = readdir(stream)) != NULL; errno = 0)
-        if (wal_segment_number(entry->d_name, &number) || is_checkpoint(entry->d_name))
-            err = add(c, entry->d_name);
-    if (err == ERR_OK && errno != 0)
-        err = err_errno("list", path);
-    closedir(stream);
-    if (err == ERR_OK && c->count > 0)
-        qsort(c->list, c->count, sizeof *c->list, name_order);
+    if (err != ERR_OK)
+        return err;
+    err = disk_listing_read(disk, &listing);
+    disk_posix_close(disk);
+    for (size_t i = 0; i < listing.count && err == ERR_OK; i++)
+        if (wal_segment_number(listing.names[i], &number) ||
+            checkpoint_name_parse(listing.names[i], &number))
+            err = add(c, listing.names[i]);
+    disk_listing_free(&listing);
     return err;
 }
 
@@ -144,7 +121,7 @@ enum err copy_open(struct copy *c, const char *folder)
     if (fd < 0)
         return err_errno("open", folder);
     raise_descriptors();
-    err = list(c, fd, folder);
+    err = list(c, folder);
     for (size_t i = 0; i < c->count && err == ERR_OK; i++)
         err = open_one(&c->list[i], fd);
     if (err == ERR_OK)
