@@ -15,6 +15,26 @@
 enum { DISK_NAME_MAX = 63 }; /* bytes of a file's name */
 
 struct disk_file;
+struct disk_file_ops {
+    void (*close)(struct disk_file *file);
+    enum err (*size)(struct disk_file *file, uint64_t *size);
+    /* Up to len bytes from offset; *got is less than len only at the file's end. ERR_IO. */
+    enum err (*read)(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                     size_t *got);
+    /* All of it, and only inside the file's size. ERR_IO; ERR_FULL: this file system needs room for it all the same. */
+    enum err (*write)(struct disk_file *file, uint64_t offset, const void *from,
+                      size_t len);
+    /* Returns when what was written is durable. ERR_IO, ERR_FULL, as above. */
+    enum err (*sync)(struct disk_file *file);
+    /* Drop the file's synced bytes from memory, so that the next reads ask the disk. */
+    void (*forget)(struct disk_file *file);
+};
+
+/* An open file. It carries its own operations, so a disk that wraps another can return the
+ * inner disk's files as they are. */
+struct disk_file {
+    const struct disk_file_ops *ops;
+};
 
 /* A file to be made whole or not at all: first `len` bytes of `bytes`, then zeros up to `size`. It is
  * written under another name, synced, read back and compared, renamed, and the folder synced. */
@@ -34,18 +54,6 @@ struct disk;
 struct disk_ops {
     /* Open an existing file for reading and writing. ERR_NOT_FOUND, ERR_IO. */
     enum err (*open)(struct disk *disk, const char *name, struct disk_file **file);
-    void (*close)(struct disk_file *file);
-    enum err (*size)(struct disk_file *file, uint64_t *size);
-    /* Up to len bytes from offset; *got is less than len only at the file's end. ERR_IO. */
-    enum err (*read)(struct disk_file *file, uint64_t offset, void *to, size_t len,
-                     size_t *got);
-    /* All of it, and only inside the file's size. ERR_IO; ERR_FULL: this file system needs room for it all the same. */
-    enum err (*write)(struct disk_file *file, uint64_t offset, const void *from,
-                      size_t len);
-    /* Returns when what was written is durable. ERR_IO, ERR_FULL, as above. */
-    enum err (*sync)(struct disk_file *file);
-    /* Drop the file's synced bytes from memory, so that the next reads ask the disk. */
-    void (*forget)(struct disk_file *file);
     /* Calls each() once per file, in no order; each() neither makes nor removes. ERR_IO. */
     enum err (*list)(struct disk *disk, void (*each)(void *arg, const char *name),
                      void *arg);

@@ -25,6 +25,7 @@ enum { PIECE = 256 * 1024 }; /* bytes written or compared at a time when a file 
 static const char unfinished[] = ".new";
 
 struct posix_file {
+    struct disk_file file; /* must be first */
     int fd;
     char name[DISK_NAME_MAX + 1];
 };
@@ -53,26 +54,6 @@ static struct posix_disk *posix(struct disk *disk)
 static struct posix_file *posix_file(struct disk_file *file)
 {
     return (struct posix_file *)file;
-}
-
-static enum err posix_open(struct disk *disk, const char *name, struct disk_file **file)
-{
-    struct posix_file *f = calloc(1, sizeof *f);
-
-    if (f == NULL)
-        return ERR_MEMORY;
-    f->fd =
-        openat(posix(disk)->folder, name, posix(disk)->access | O_CLOEXEC | O_NOFOLLOW);
-    if (f->fd < 0) {
-        free(f);
-        /* A running node may have removed what is only looked at. */
-        return errno == ENOENT && posix(disk)->access == O_RDONLY
-                   ? ERR_NOT_FOUND
-                   : err_errno("open", name);
-    }
-    snprintf(f->name, sizeof f->name, "%s", name);
-    *file = (struct disk_file *)f;
-    return ERR_OK;
 }
 
 static void posix_close(struct disk_file *file)
@@ -169,6 +150,42 @@ static void posix_forget(struct disk_file *file)
 {
     /* Only pages that are written: posix_fadvise(2). */
     (void)posix_fadvise(posix_file(file)->fd, 0, 0, POSIX_FADV_DONTNEED);
+}
+
+static const struct disk_file_ops posix_file_ops = {
+    .close = posix_close,
+    .size = posix_size,
+    .read = posix_read,
+    .write = posix_write,
+    .sync = posix_sync,
+    .forget = posix_forget,
+};
+
+static const struct disk_file_ops read_only_file_ops = {
+    .close = posix_close,
+    .size = posix_size,
+    .read = posix_read,
+};
+
+static enum err posix_open(struct disk *disk, const char *name, struct disk_file **file)
+{
+    struct posix_file *f = calloc(1, sizeof *f);
+
+    if (f == NULL)
+        return ERR_MEMORY;
+    f->fd =
+        openat(posix(disk)->folder, name, posix(disk)->access | O_CLOEXEC | O_NOFOLLOW);
+    if (f->fd < 0) {
+        free(f);
+        /* A running node may have removed what is only looked at. */
+        return errno == ENOENT && posix(disk)->access == O_RDONLY
+                   ? ERR_NOT_FOUND
+                   : err_errno("open", name);
+    }
+    snprintf(f->name, sizeof f->name, "%s", name);
+    f->file.ops = posix(disk)->access == O_RDONLY ? &read_only_file_ops : &posix_file_ops;
+    *file = &f->file;
+    return ERR_OK;
 }
 
 /* A stream of the folder's entries of its own, which readdir() may move. */
@@ -390,12 +407,6 @@ static void remove_unfinished(void *arg, const char *name)
 
 static const struct disk_ops posix_ops = {
     .open = posix_open,
-    .close = posix_close,
-    .size = posix_size,
-    .read = posix_read,
-    .write = posix_write,
-    .sync = posix_sync,
-    .forget = posix_forget,
     .list = posix_list,
     .remove = posix_remove,
     .make = posix_make,
@@ -406,9 +417,6 @@ static const struct disk_ops posix_ops = {
 
 static const struct disk_ops read_only_ops = {
     .open = posix_open,
-    .close = posix_close,
-    .size = posix_size,
-    .read = posix_read,
     .list = posix_list,
 };
 

@@ -11,20 +11,17 @@
  * few seconds, so a retry almost always succeeds. */
 enum { TRIES = 20 };
 
+/* A file that the snapshot holds open. All readers share it, and closing it has no effect. */
+struct pinned_file {
+    struct disk_file file;   /* must be first */
+    struct disk_file *inner; /* NULL if the file is opened on demand instead */
+};
+
 struct dir_snapshot {
     struct disk disk; /* must be first */
     struct disk *inner;
     struct disk_listing listing;
-    /* For each listed name, the open file on `inner`, or NULL to open it on demand. */
-    struct disk_file **files;
-};
-
-/* The disk_file that snapshot_open() returns. */
-struct handle {
-    struct disk *inner;
-    struct disk_file *file;
-    /* If true, `file` is closed with the handle, otherwise with the snapshot. */
-    bool owns_file;
+    struct pinned_file *files; /* one per listed name */
 };
 
 static struct dir_snapshot *snapshot_of(struct disk *disk)
@@ -32,59 +29,45 @@ static struct dir_snapshot *snapshot_of(struct disk *disk)
     return (struct dir_snapshot *)disk;
 }
 
-static struct handle *handle_of(struct disk_file *file)
-{
-    return (struct handle *)file;
-}
-
 /* ---- disk operations ---- */
 
-/* Returns the file that the snapshot holds open under this name, or NULL. */
-static struct disk_file *find(const struct dir_snapshot *s, const char *name)
+static void pinned_close(struct disk_file *file)
 {
-    size_t i = disk_listing_find(&s->listing, name);
-
-    return i < s->listing.count ? s->files[i] : NULL;
+    (void)file;
 }
+
+static enum err pinned_size(struct disk_file *file, uint64_t *size)
+{
+    struct disk_file *inner = ((struct pinned_file *)file)->inner;
+
+    return inner->ops->size(inner, size);
+}
+
+static enum err pinned_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                            size_t *got)
+{
+    struct disk_file *inner = ((struct pinned_file *)file)->inner;
+
+    return inner->ops->read(inner, offset, to, len, got);
+}
+
+static const struct disk_file_ops pinned_ops = {
+    .close = pinned_close,
+    .size = pinned_size,
+    .read = pinned_read,
+};
 
 static enum err snapshot_open(struct disk *disk, const char *name,
                               struct disk_file **file)
 {
     struct dir_snapshot *s = snapshot_of(disk);
-    struct handle *h = malloc(sizeof *h);
-    enum err err = h == NULL ? ERR_MEMORY : ERR_OK;
+    size_t i = disk_listing_find(&s->listing, name);
 
-    if (err == ERR_OK)
-        *h = (struct handle){.inner = s->inner, .file = find(s, name)};
-    if (err == ERR_OK && h->file == NULL) {
-        h->owns_file = true;
-        err = s->inner->ops->open(s->inner, name, &h->file);
-    }
-    if (err == ERR_OK)
-        *file = (struct disk_file *)h;
-    else
-        free(h);
-    return err;
-}
-
-static void snapshot_close(struct disk_file *file)
-{
-    struct handle *h = handle_of(file);
-
-    if (h->owns_file)
-        h->inner->ops->close(h->file);
-    free(h);
-}
-
-static enum err snapshot_size(struct disk_file *file, uint64_t *size)
-{
-    return handle_of(file)->inner->ops->size(handle_of(file)->file, size);
-}
-
-static enum err snapshot_read(struct disk_file *file, uint64_t offset, void *to,
-                              size_t len, size_t *got)
-{
-    return handle_of(file)->inner->ops->read(handle_of(file)->file, offset, to, len, got);
+    if (i == s->listing.count || s->files[i].inner == NULL)
+        return s->inner->ops->open(s->inner, name, file);
+    s->files[i].file.ops = &pinned_ops;
+    *file = &s->files[i].file;
+    return ERR_OK;
 }
 
 static enum err snapshot_list(struct disk *disk,
@@ -99,9 +82,6 @@ static enum err snapshot_list(struct disk *disk,
 
 static const struct disk_ops snapshot_ops = {
     .open = snapshot_open,
-    .close = snapshot_close,
-    .size = snapshot_size,
-    .read = snapshot_read,
     .list = snapshot_list,
 };
 
@@ -137,12 +117,12 @@ static enum err open_files(struct dir_snapshot *s)
 {
     size_t max = max_open_files();
 
-    s->files = calloc(s->listing.count + 1, sizeof(struct disk_file *));
+    s->files = calloc(s->listing.count + 1, sizeof *s->files);
     if (s->files == NULL)
         return ERR_MEMORY;
     for (size_t i = 0; i < s->listing.count && i < max; i++)
         if (is_log_file(s->listing.names[i]) &&
-            s->inner->ops->open(s->inner, s->listing.names[i], &s->files[i]) ==
+            s->inner->ops->open(s->inner, s->listing.names[i], &s->files[i].inner) ==
                 ERR_NOT_FOUND)
             return ERR_AGAIN;
     return ERR_OK;
@@ -151,8 +131,8 @@ static enum err open_files(struct dir_snapshot *s)
 static void close_files(struct dir_snapshot *s)
 {
     for (size_t i = 0; s->files != NULL && i < s->listing.count; i++)
-        if (s->files[i] != NULL)
-            s->inner->ops->close(s->files[i]);
+        if (s->files[i].inner != NULL)
+            s->files[i].inner->ops->close(s->files[i].inner);
     free(s->files);
     s->files = NULL;
     disk_listing_free(&s->listing);

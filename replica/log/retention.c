@@ -134,9 +134,9 @@ static uint64_t size_of(struct disk *disk, const char *name)
 
     if (disk->ops->open(disk, name, &file) != ERR_OK)
         return 0;
-    if (disk->ops->size(file, &size) != ERR_OK)
+    if (file->ops->size(file, &size) != ERR_OK)
         size = 0;
-    disk->ops->close(file);
+    file->ops->close(file);
     return size;
 }
 

@@ -68,12 +68,12 @@ bool wal_nears_end(const struct wal *w)
 static enum err wal_write(struct wal *w)
 {
     uint64_t offset = w->durable.lsn - w->segments.list[w->current].base;
-    enum err err = w->disk->ops->write(w->file, offset, w->batch, w->batch_bytes);
+    enum err err = w->file->ops->write(w->file, offset, w->batch, w->batch_bytes);
 
     if (err == ERR_OK && !MUTANT(send_unsynced))
-        err = w->disk->ops->sync(w->file);
+        err = w->file->ops->sync(w->file);
     if (err != ERR_OK && MUTANT(retry_sync))
-        err = w->disk->ops->sync(w->file);
+        err = w->file->ops->sync(w->file);
     return err;
 }
 
@@ -107,7 +107,7 @@ static enum err wal_switch(struct wal *w)
         return err;
     assert(wal_is_synced(w) && next < w->segments.count);
     if (w->file != NULL)
-        w->disk->ops->close(w->file);
+        w->file->ops->close(w->file);
     w->file = NULL;
     w->current = next;
     err = wal_open_segment(w, next, &w->file);

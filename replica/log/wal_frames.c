@@ -13,7 +13,7 @@ enum err wal_window_open(struct window *w, const struct wal_segment *segment)
     char name[DISK_NAME_MAX + 1];
 
     if (w->file != NULL)
-        w->disk->ops->close(w->file);
+        w->file->ops->close(w->file);
     w->file = NULL;
     w->segment = segment;
     w->end = segment->size;
@@ -47,16 +47,15 @@ static enum err window_fill(struct window *w, uint64_t offset, size_t want, size
     w->offset = offset;
     w->len = 0; /* Where the read fails, nothing is here. */
     while (len > want) {
-        err = w->disk->ops->read(w->file, offset, w->bytes, len, &w->len);
+        err = w->file->ops->read(w->file, offset, w->bytes, len, &w->len);
         if (err == ERR_OK)
             return ERR_OK;
         w->spoilt = offset + len;
         next = window_len(w, offset, want, most);
         len = next < len ? next : want;
     }
-    return w->patient
-               ? wal_read_patiently(w->disk, w->file, offset, w->bytes, want, &w->len)
-               : w->disk->ops->read(w->file, offset, w->bytes, want, &w->len);
+    return w->patient ? wal_read_patiently(w->file, offset, w->bytes, want, &w->len)
+                      : w->file->ops->read(w->file, offset, w->bytes, want, &w->len);
 }
 
 enum err wal_window_at(struct window *w, uint64_t offset, size_t want, const uint8_t **at,
@@ -163,14 +162,13 @@ bool wal_segment_follows(const uint8_t bytes[WAL_SEGMENT_BEGIN], uint64_t *check
 }
 
 /* fn gets the frames at the segment's beginning. */
-static enum err look_at(struct disk_file *file, struct disk *disk,
-                        const struct wal_segment *segment, uint8_t *bytes,
-                        wal_look_fn *fn, void *arg)
+static enum err look_at(struct disk_file *file, const struct wal_segment *segment,
+                        uint8_t *bytes, wal_look_fn *fn, void *arg)
 {
     size_t got, at = WAL_SEGMENT_HEADER;
     struct wal_mark begin = {.lsn = segment->base + at};
     struct header h;
-    enum err err = wal_read_patiently(disk, file, 0, bytes, WAL_LOOK, &got);
+    enum err err = wal_read_patiently(file, 0, bytes, WAL_LOOK, &got);
 
     while (err == ERR_OK && at < got &&
            wal_frame_good(bytes + at, got - at, segment->base + at, &h)) {
@@ -199,8 +197,8 @@ static enum err look_at_all(struct disk *disk, const struct segments *all, uint8
         err = disk->ops->open(disk, name, &file);
         if (err != ERR_OK)
             return err;
-        err = look_at(file, disk, &all->list[i], bytes, fn, arg);
-        disk->ops->close(file);
+        err = look_at(file, &all->list[i], bytes, fn, arg);
+        file->ops->close(file);
     }
     return err;
 }

@@ -73,8 +73,8 @@ void wal_segment_name(uint64_t number, char name[DISK_NAME_MAX + 1]);
 void wal_segment_header(const struct wal_segment *segment,
                         uint8_t bytes[WAL_SEGMENT_HEADER]);
 /* Read in a recovery: up to READ_TRIES times. */
-enum err wal_read_patiently(struct disk *disk, struct disk_file *file, uint64_t offset,
-                            void *to, size_t len, size_t *got);
+enum err wal_read_patiently(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                            size_t *got);
 /* Appends a segment to the list. Returns false if out of memory. */
 bool wal_segments_add(struct segments *s, const struct wal_segment *segment);
 /* Lists the segments on the disk, and checks that their headers are valid and that none

@@ -32,7 +32,7 @@ void wal_reader_free(struct wal_reader *r)
     if (r == NULL)
         return;
     if (r->window.file != NULL)
-        r->window.disk->ops->close(r->window.file);
+        r->window.file->ops->close(r->window.file);
     free(r);
 }
 
@@ -227,7 +227,7 @@ enum err wal_find(const struct wal *w, uint64_t *lsn, uint64_t step)
     if (err == ERR_IO)
         *lsn = step < end - *lsn ? *lsn + step : behind(w, end);
     if (window.file != NULL)
-        w->disk->ops->close(window.file);
+        window.file->ops->close(window.file);
     free(window.bytes);
     return err;
 }

@@ -36,7 +36,7 @@ static enum err rewrite(struct wal *w, struct disk_file *file, uint64_t from, ui
     if (len == 0 || MUTANT(trust_tail))
         return ERR_OK;
     assert(len <= sizeof w->batch);
-    err = wal_read_patiently(w->disk, file, from, w->batch, len, &got);
+    err = wal_read_patiently(file, from, w->batch, len, &got);
     if (err != ERR_OK)
         return err;
     if (got < len ||
@@ -46,7 +46,7 @@ static enum err rewrite(struct wal *w, struct disk_file *file, uint64_t from, ui
                   segment->number, from);
         return ERR_IO;
     }
-    return w->disk->ops->write(file, from, w->batch, len);
+    return file->ops->write(file, from, w->batch, len);
 }
 
 /* Zeros over what a torn batch may have left in this segment from offset on. */
@@ -61,7 +61,7 @@ static enum err clear(struct wal *w, struct disk_file *file, size_t index,
     if (MUTANT(leave_tail))
         return ERR_OK;
     memset(w->batch, 0, len);
-    return w->disk->ops->write(file, offset, w->batch, len);
+    return file->ops->write(file, offset, w->batch, len);
 }
 
 static enum err clear_next(struct wal *w)
@@ -76,8 +76,8 @@ static enum err clear_next(struct wal *w)
         return err;
     err = clear(w, file, w->current + 1, WAL_SEGMENT_HEADER);
     if (err == ERR_OK)
-        err = w->disk->ops->sync(file);
-    w->disk->ops->close(file);
+        err = file->ops->sync(file);
+    file->ops->close(file);
     return err;
 }
 
@@ -103,11 +103,11 @@ static enum err clear_rest(struct wal *w, struct disk_file *file, size_t index,
     memset(w->batch, 0, sizeof w->batch);
     for (; offset < w->segments.list[index].size; offset += len) {
         len = piece_at(w, index, offset);
-        err = w->disk->ops->write(file, offset, w->batch, len);
+        err = file->ops->write(file, offset, w->batch, len);
         if (err != ERR_OK)
             return err;
     }
-    return w->disk->ops->sync(file);
+    return file->ops->sync(file);
 }
 
 /* ERR_IO if the disk itself does not give zeros there. */
@@ -117,10 +117,10 @@ static enum err read_rest(struct wal *w, struct disk_file *file, size_t index,
     size_t len, got;
     enum err err;
 
-    w->disk->ops->forget(file);
+    file->ops->forget(file);
     for (; offset < w->segments.list[index].size; offset += len) {
         len = piece_at(w, index, offset);
-        err = wal_read_patiently(w->disk, file, offset, w->batch, len, &got);
+        err = wal_read_patiently(file, offset, w->batch, len, &got);
         if (err == ERR_OK && (got < len || wal_zeros_at(w->batch, len) < len))
             err = ERR_IO;
         if (err != ERR_OK)
@@ -139,7 +139,7 @@ static enum err renew_rest(struct wal *w, size_t index, uint64_t offset)
     err = clear_rest(w, file, index, offset);
     if (err == ERR_OK && !MUTANT(trust_written))
         err = read_rest(w, file, index, offset);
-    w->disk->ops->close(file);
+    file->ops->close(file);
     return err;
 }
 
@@ -186,7 +186,7 @@ static enum err mend_tail(struct wal *w, const struct wal_end *found, uint64_t d
     if (err == ERR_OK)
         err = clear(w, w->file, w->current, end);
     if (err == ERR_OK)
-        err = w->disk->ops->sync(w->file);
+        err = w->file->ops->sync(w->file);
     return err == ERR_OK ? clear_next(w) : err;
 }
 
@@ -225,7 +225,7 @@ enum err wal_open(struct disk *disk, uint64_t segment_bytes, const struct wal_ma
 void wal_close(struct wal *w)
 {
     if (w->file != NULL)
-        w->disk->ops->close(w->file);
+        w->file->ops->close(w->file);
     free(w->segments.list);
     free(w);
 }

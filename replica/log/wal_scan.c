@@ -300,7 +300,7 @@ static enum err scan_run(struct scan *s, struct disk *disk, const struct wal_mar
     if (err == ERR_OK)
         err = scan_frames(s, fn, arg);
     if (s->window.file != NULL)
-        disk->ops->close(s->window.file);
+        s->window.file->ops->close(s->window.file);
     free(s->window.bytes);
     return err;
 }

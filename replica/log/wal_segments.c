@@ -84,13 +84,13 @@ enum err wal_segment_parse(const uint8_t bytes[WAL_SEGMENT_HEADER], uint64_t num
     return ERR_OK;
 }
 
-enum err wal_read_patiently(struct disk *disk, struct disk_file *file, uint64_t offset,
-                            void *to, size_t len, size_t *got)
+enum err wal_read_patiently(struct disk_file *file, uint64_t offset, void *to, size_t len,
+                            size_t *got)
 {
     enum err err = ERR_IO;
 
     for (int i = 0; i < READ_TRIES && err == ERR_IO; i++)
-        err = disk->ops->read(file, offset, to, len, got);
+        err = file->ops->read(file, offset, to, len, got);
     return err;
 }
 
@@ -115,10 +115,10 @@ static enum err segment_read(struct disk *disk, struct wal_segment *segment,
 
     if (err != ERR_OK)
         return err;
-    err = disk->ops->size(file, &size);
+    err = file->ops->size(file, &size);
     if (err == ERR_OK)
-        err = wal_read_patiently(disk, file, 0, bytes, sizeof bytes, &got);
-    disk->ops->close(file);
+        err = wal_read_patiently(file, 0, bytes, sizeof bytes, &got);
+    file->ops->close(file);
     if (err != ERR_OK)
         return err;
     if (got < sizeof bytes)

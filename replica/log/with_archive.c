@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,7 +14,7 @@
 #include "replica/disk/snapshot.h"
 #include "replica/disk/timeout.h"
 #include "replica/log/retention.h"
-#include "replica/log/wal.h"
+#include "replica/log/wal_internal.h"
 
 /* A directory that may hold old segments: one in the archive, or the log directory with
  * its retained segments. */
@@ -53,17 +52,12 @@ static struct merged_disk *merged_of(const struct disk *disk)
     return (struct merged_disk *)disk;
 }
 
-static void segment_name(uint64_t number, char name[DISK_NAME_MAX + 1])
-{
-    snprintf(name, DISK_NAME_MAX + 1, "%016" PRIu64 ".log", number);
-}
-
 /* Stores the file name that the segment would have in `dir`. Returns false if `dir` is
  * the log directory and the segment is not retained there. */
 static bool file_name_in(const struct merged_disk *m, const struct segment_dir *dir,
                          uint64_t number, char name[DISK_NAME_MAX + 1])
 {
-    segment_name(number, name);
+    wal_segment_name(number, name);
     if (!dir->is_log_dir)
         return true;
     for (size_t i = 0; i < m->retained_count; i++)
@@ -93,53 +87,14 @@ static const struct segment_dir *locate_segment(const struct merged_disk *m,
     return dir;
 }
 
-/* An open file, with the underlying disk (log or archive) that it belongs to. */
-struct merged_file {
-    struct disk *disk;
-    struct disk_file *file;
-};
-
-static struct merged_file *file_of(struct disk_file *file)
-{
-    return (struct merged_file *)file;
-}
-
 static enum err merged_open(struct disk *disk, const char *name, struct disk_file **file)
 {
     const struct merged_disk *m = merged_of(disk);
     char stored_name[DISK_NAME_MAX + 1];
     const struct segment_dir *dir = locate_segment(m, name, stored_name);
-    struct merged_file *f = malloc(sizeof *f);
-    enum err err;
+    struct disk *inner = dir != NULL ? dir->disk : m->log;
 
-    if (f == NULL)
-        return ERR_MEMORY;
-    f->disk = dir != NULL ? dir->disk : m->log;
-    err = f->disk->ops->open(f->disk, stored_name, &f->file);
-    if (err == ERR_OK)
-        *file = (struct disk_file *)f;
-    else
-        free(f);
-    return err;
-}
-
-static void merged_close(struct disk_file *file)
-{
-    struct merged_file *f = file_of(file);
-
-    f->disk->ops->close(f->file);
-    free(f);
-}
-
-static enum err merged_size(struct disk_file *file, uint64_t *size)
-{
-    return file_of(file)->disk->ops->size(file_of(file)->file, size);
-}
-
-static enum err merged_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
-                            size_t *got)
-{
-    return file_of(file)->disk->ops->read(file_of(file)->file, offset, to, len, got);
+    return inner->ops->open(inner, stored_name, file);
 }
 
 static enum err merged_list(struct disk *disk, void (*each)(void *arg, const char *name),
@@ -149,7 +104,7 @@ static enum err merged_list(struct disk *disk, void (*each)(void *arg, const cha
     char name[DISK_NAME_MAX + 1];
 
     for (uint64_t number = m->first; number < m->log_first; number++) {
-        segment_name(number, name);
+        wal_segment_name(number, name);
         each(arg, name);
     }
     return m->log->ops->list(m->log, each, arg);
@@ -157,9 +112,6 @@ static enum err merged_list(struct disk *disk, void (*each)(void *arg, const cha
 
 static const struct disk_ops merged_ops = {
     .open = merged_open,
-    .close = merged_close,
-    .size = merged_size,
-    .read = merged_read,
     .list = merged_list,
 };
 
@@ -241,26 +193,25 @@ struct segment_start {
     uint64_t previous_check; /* checksum of the last frame of the preceding segment */
 };
 
-static enum err read_at(struct disk *disk, struct disk_file *file, uint64_t offset,
-                        uint8_t *to, size_t len)
+static enum err read_at(struct disk_file *file, uint64_t offset, uint8_t *to, size_t len)
 {
     size_t got;
-    enum err err = disk->ops->read(file, offset, to, len, &got);
+    enum err err = file->ops->read(file, offset, to, len, &got);
 
     return err == ERR_OK && got < len ? ERR_CORRUPT : err;
 }
 
 /* Reads a segment's header and the checksum that links it to its predecessor. Returns
  * ERR_AGAIN if the segment has no first frame. */
-static enum err read_start(struct disk *disk, struct disk_file *file, uint64_t number,
+static enum err read_start(struct disk_file *file, uint64_t number,
                            struct segment_start *segment)
 {
     uint8_t bytes[WAL_SEGMENT_BEGIN];
     uint64_t size;
-    enum err err = disk->ops->size(file, &size);
+    enum err err = file->ops->size(file, &size);
 
     if (err == ERR_OK)
-        err = read_at(disk, file, 0, bytes, sizeof bytes);
+        err = read_at(file, 0, bytes, sizeof bytes);
     if (err == ERR_OK)
         err = wal_segment_parse(bytes, number, &segment->segment);
     if (err == ERR_OK && segment->segment.size != size)
@@ -272,8 +223,7 @@ static enum err read_start(struct disk *disk, struct disk_file *file, uint64_t n
 
 /* Checks that the segment's last frame is the one that `next` links to, and returns
  * ERR_NOT_FOUND if not. Reads the last 4 KiB first, which usually contain that frame. */
-static enum err check_end(struct disk *disk, struct disk_file *file,
-                          const struct wal_segment *segment,
+static enum err check_end(struct disk_file *file, const struct wal_segment *segment,
                           const struct segment_start *next)
 {
     static const size_t sizes[] = {4096, WAL_SEGMENT_END};
@@ -284,7 +234,7 @@ static enum err check_end(struct disk *disk, struct disk_file *file,
     for (size_t i = 0; i < sizeof sizes / sizeof sizes[0] && err == ERR_NOT_FOUND; i++) {
         uint64_t offset = segment->size - sizes[i];
 
-        err = read_at(disk, file, offset, bytes, sizes[i]);
+        err = read_at(file, offset, bytes, sizes[i]);
         if (err == ERR_OK)
             err = wal_segment_end(bytes, sizes[i], segment->base + offset, &check);
     }
@@ -295,14 +245,14 @@ static enum err check_end(struct disk *disk, struct disk_file *file,
     return err == ERR_OK && check != next->previous_check ? ERR_NOT_FOUND : err;
 }
 
-static enum err check_file(struct disk *disk, struct disk_file *file,
-                           const struct segment_start *next, struct segment_start *found)
+static enum err check_file(struct disk_file *file, const struct segment_start *next,
+                           struct segment_start *found)
 {
-    enum err err = read_start(disk, file, next->segment.number - 1, found);
+    enum err err = read_start(file, next->segment.number - 1, found);
 
     if (err == ERR_OK && found->segment.base + found->segment.size != next->segment.base)
         err = ERR_NOT_FOUND;
-    return err == ERR_OK ? check_end(disk, file, &found->segment, next) : err;
+    return err == ERR_OK ? check_end(file, &found->segment, next) : err;
 }
 
 /* Searches one directory for the predecessor of `next`. Returns ERR_NOT_FOUND if it is
@@ -323,8 +273,8 @@ static enum err find_predecessor(struct merged_disk *m, struct segment_dir *dir,
     err = disk->ops->open(disk, name, &file);
     if (err != ERR_OK)
         return err;
-    err = check_file(disk, file, next, found);
-    disk->ops->close(file);
+    err = check_file(file, next, found);
+    file->ops->close(file);
     /* A segment that does not link up counts as damaged only in this log's private
      * directories. Elsewhere it may belong to another log. */
     if (err == ERR_CORRUPT || (err == ERR_NOT_FOUND && dir->exclusive))
@@ -417,11 +367,11 @@ static bool read_log_start(struct merged_disk *m, struct segment_start *oldest)
 
     if (err != ERR_OK || first == UINT64_MAX)
         return false;
-    segment_name(first, name);
+    wal_segment_name(first, name);
     if (m->log->ops->open(m->log, name, &file) != ERR_OK)
         return false;
-    err = read_start(m->log, file, first, oldest);
-    m->log->ops->close(file);
+    err = read_start(file, first, oldest);
+    file->ops->close(file);
     m->first = m->log_first = first;
     return err == ERR_OK;
 }

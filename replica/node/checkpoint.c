@@ -192,14 +192,14 @@ static enum err read_file(struct disk *disk, const char *name, uint8_t **bytes,
     *bytes = NULL;
     if (err != ERR_OK)
         return err;
-    err = disk->ops->size(file, &size);
+    err = file->ops->size(file, &size);
     if (err == ERR_OK && (size < HEADER + TRAILER || size > CHECKPOINT_MAX))
         err = ERR_CORRUPT;
     if (err == ERR_OK && (*bytes = malloc((size_t)size)) == NULL)
         err = ERR_MEMORY;
     if (err == ERR_OK)
-        err = disk->ops->read(file, 0, *bytes, (size_t)size, len);
-    disk->ops->close(file);
+        err = file->ops->read(file, 0, *bytes, (size_t)size, len);
+    file->ops->close(file);
     return err == ERR_OK && *len < size ? ERR_CORRUPT : err;
 }
 
@@ -305,7 +305,7 @@ static enum err read_exactly(const struct checkpoint_source *s, uint64_t offset,
                              size_t len)
 {
     size_t got;
-    enum err err = s->disk->ops->read(s->file, offset, to, len, &got);
+    enum err err = s->file->ops->read(s->file, offset, to, len, &got);
 
     return err == ERR_OK && got < len ? ERR_CORRUPT : err;
 }
@@ -315,7 +315,7 @@ static enum err source_read_head(struct checkpoint_source *s)
     uint8_t header[HEADER], seal[PUBLIC_KEY_BYTES + SIGNATURE_BYTES];
     struct reader r = reader_of(header, sizeof header);
     uint64_t own, size;
-    enum err err = s->disk->ops->size(s->file, &size);
+    enum err err = s->file->ops->size(s->file, &size);
 
     if (err == ERR_OK)
         err = read_exactly(s, 0, header, sizeof header);
@@ -347,7 +347,7 @@ enum err checkpoint_source_open(struct disk *disk, uint64_t number,
     char name[DISK_NAME_MAX + 1];
     enum err err;
 
-    *source = (struct checkpoint_source){.disk = disk, .number = number};
+    *source = (struct checkpoint_source){.number = number};
     checkpoint_name(number, name);
     err = disk->ops->open(disk, name, &source->file);
     if (err != ERR_OK)
@@ -368,6 +368,6 @@ enum err checkpoint_source_read(const struct checkpoint_source *source, uint64_t
 void checkpoint_source_close(struct checkpoint_source *source)
 {
     if (source->file != NULL)
-        source->disk->ops->close(source->file);
+        source->file->ops->close(source->file);
     *source = (struct checkpoint_source){0};
 }

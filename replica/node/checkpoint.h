@@ -78,7 +78,6 @@ bool checkpoint_sealed(const struct crypto *crypto, const struct hash *state,
 /* A file that is open for reading its state in pieces; it can be read to the end even where it is removed
  * meanwhile. Nothing of it was checked but its lengths: whoever gets it looks at the seal. */
 struct checkpoint_source {
-    struct disk *disk;
     struct disk_file *file;
     uint64_t number;
     uint64_t lsn;   /* everything before it in the log is in the state */

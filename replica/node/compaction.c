@@ -75,17 +75,17 @@ void compaction_drop_last(struct compaction *compaction)
 /* Returns the size of a checkpoint file in bytes, or 0 if it cannot be opened. */
 static uint64_t checkpoint_size(const struct compaction *compaction, uint64_t number)
 {
-    const struct disk_ops *ops = compaction->disk->ops;
+    struct disk *disk = compaction->disk;
     char name[DISK_NAME_MAX + 1];
     struct disk_file *file;
     uint64_t size;
 
     checkpoint_name(number, name);
-    if (number == 0 || ops->open(compaction->disk, name, &file) != ERR_OK)
+    if (number == 0 || disk->ops->open(disk, name, &file) != ERR_OK)
         return 0;
-    if (ops->size(file, &size) != ERR_OK)
+    if (file->ops->size(file, &size) != ERR_OK)
         size = 0;
-    ops->close(file);
+    file->ops->close(file);
     return size;
 }
 

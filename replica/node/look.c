@@ -3,20 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/log.h"
-#include "replica/disk/snapshot.h"
 #include "replica/node/checkpoint.h"
-
-enum err look_disk_open(const char *path, struct disk **disk)
-{
-    return disk_snapshot_open(path, disk);
-}
-
-void look_disk_close(struct disk *disk)
-{
-    disk_snapshot_close(disk);
-}
-
-/* ---- what a recovery would find ---- */
 
 static struct core *look_core(const struct public_key *own)
 {

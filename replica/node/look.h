@@ -8,10 +8,6 @@
 #include "replica/log/wal.h"
 #include "replica/node/node.h"
 
-/* As disk_snapshot_open(). */
-enum err look_disk_open(const char *path, struct disk **disk);
-void look_disk_close(struct disk *disk);
-
 /* What a recovery would find. */
 struct look {
     struct core *core;

@@ -462,15 +462,15 @@ static enum err take_other(struct verify *v, const struct wal_frame *frame)
 }
 
 /* Look at bytes [from, to) of a file. ERR_CORRUPT: *offset is the first one that is not zero. */
-static enum err find_nonzero(const struct verify *v, struct disk_file *file,
-                             uint64_t from, uint64_t to, uint64_t *offset)
+static enum err find_nonzero(struct disk_file *file, uint64_t from, uint64_t to,
+                             uint64_t *offset)
 {
     uint8_t bytes[4096];
     size_t got = 1;
 
     while (from < to && got > 0) {
         size_t len = to - from < sizeof bytes ? (size_t)(to - from) : sizeof bytes;
-        enum err err = v->disk->ops->read(file, from, bytes, len, &got);
+        enum err err = file->ops->read(file, from, bytes, len, &got);
 
         if (err != ERR_OK)
             return err;
@@ -493,8 +493,8 @@ static enum err check_zeros(struct verify *v, const char *name, uint64_t from,
 
     if (err != ERR_OK)
         return err;
-    err = find_nonzero(v, file, from, to, &v->report->offset);
-    v->disk->ops->close(file);
+    err = find_nonzero(file, from, to, &v->report->offset);
+    file->ops->close(file);
     if (err != ERR_CORRUPT)
         return err;
     memcpy(v->report->file, name, strlen(name) + 1);

@@ -18,7 +18,7 @@
 #include "replica/dir/dir.h"
 #include "replica/dir/disk_full.h"
 #include "replica/dir/key.h"
-#include "replica/node/look.h"
+#include "replica/disk/snapshot.h"
 #include "replica/node/node_time.h"
 #include "replica/state/completion.h"
 #include "replica/state/tz_name.h"
@@ -99,12 +99,12 @@ enum err state_key(struct public_key *key)
 {
     struct key_pair pair = {.public = {{0}}};
     struct disk *disk;
-    enum err err = sodium_init() < 0 ? ERR_IO : look_disk_open("log", &disk);
+    enum err err = sodium_init() < 0 ? ERR_IO : disk_snapshot_open("log", &disk);
 
     if (err != ERR_OK)
         return err;
     err = open_key(disk, &pair);
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     *key = pair.public;
     sodium_memzero(&pair, sizeof pair);
     return err;

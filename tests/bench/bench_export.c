@@ -59,6 +59,22 @@ static enum err skip_sync(struct disk_file *file)
     return ERR_OK;
 }
 
+static const struct disk_ops *posix_ops;
+
+static enum err open_without_sync(struct disk *disk, const char *name,
+                                  struct disk_file **file)
+{
+    static struct disk_file_ops ops;
+    enum err err = posix_ops->open(disk, name, file);
+
+    if (err != ERR_OK)
+        return err;
+    ops = *(*file)->ops;
+    ops.sync = skip_sync;
+    (*file)->ops = &ops;
+    return ERR_OK;
+}
+
 static void notify(void *arg)
 {
     (void)arg;
@@ -157,8 +173,9 @@ static void make_state_dir(uint64_t start_ms, uint64_t interval_s)
     if (mkdir("log", 0700) != 0)
         check(err_errno("make", "log"), "make the folder");
     check(disk_posix_open("log", notify, NULL, &disk), "open the folder");
-    ops = *disk->ops;
-    ops.sync = skip_sync;
+    posix_ops = disk->ops;
+    ops = *posix_ops;
+    ops.open = open_without_sync;
     disk->ops = &ops;
     fill_log(disk, &key, start_ms, interval_s);
     disk_posix_close(disk);

@@ -7,7 +7,8 @@
 
 enum { PAGE = 4096 };
 
-struct disk_file {
+struct memory_file {
+    struct disk_file base;    /* must be first */
     struct memory_disk *disk; /* NULL: it was removed, and lives until it is closed */
     unsigned opened;
     char name[DISK_NAME_MAX + 1];
@@ -23,7 +24,7 @@ struct disk_file {
 
 struct memory_disk {
     struct disk disk; /* first */
-    struct disk_file **files;
+    struct memory_file **files;
     size_t count;
     uint64_t room;
     unsigned fail_read, fail_sync, fail_write, fail_make; /* still to come; 1: the next */
@@ -63,7 +64,7 @@ static bool fails(unsigned *countdown)
 
 /* ---- files ---- */
 
-static struct disk_file *find(const struct memory_disk *d, const char *name)
+static struct memory_file *find(const struct memory_disk *d, const char *name)
 {
     for (size_t i = 0; i < d->count; i++)
         if (strcmp(d->files[i]->name, name) == 0)
@@ -71,7 +72,7 @@ static struct disk_file *find(const struct memory_disk *d, const char *name)
     return NULL;
 }
 
-static void file_free(struct disk_file *file)
+static void file_free(struct memory_file *file)
 {
     free(file->now);
     free(file->durable);
@@ -92,9 +93,9 @@ static void drop(struct memory_disk *d, const char *name)
     }
 }
 
-static struct disk_file *make_file(const char *name, size_t size)
+static struct memory_file *make_file(const char *name, size_t size)
 {
-    struct disk_file *file = allocate(1, sizeof *file);
+    struct memory_file *file = allocate(1, sizeof *file);
 
     assert(strlen(name) <= DISK_NAME_MAX);
     strcpy(file->name, name);
@@ -110,14 +111,14 @@ static struct disk_file *make_file(const char *name, size_t size)
 static void add(struct memory_disk *d, const char *name, const void *bytes, size_t len,
                 size_t size)
 {
-    struct disk_file *file = find(d, name);
+    struct memory_file *file = find(d, name);
 
     assert(len <= size);
     if (file == NULL || file->size != size) {
         drop(d, name);
         file = make_file(name, size);
         file->disk = d;
-        d->files = realloc(d->files, (d->count + 1) * sizeof(struct disk_file *));
+        d->files = realloc(d->files, (d->count + 1) * sizeof(struct memory_file *));
         assert(d->files != NULL);
         d->files[d->count++] = file;
     }
@@ -139,35 +140,30 @@ static uint64_t used(const struct memory_disk *d)
 
 /* ---- what replica/disk/disk.h asks for ---- */
 
-static enum err memory_open(struct disk *disk, const char *name, struct disk_file **file)
+static void memory_close(struct disk_file *base)
 {
-    *file = find(memory(disk), name);
-    if (*file == NULL)
-        return ERR_NOT_FOUND;
-    (*file)->opened++;
-    return ERR_OK;
-}
+    struct memory_file *file = (struct memory_file *)base;
 
-static void memory_close(struct disk_file *file)
-{
     if (--file->opened == 0 && file->disk == NULL)
         file_free(file);
 }
 
-static enum err memory_size(struct disk_file *file, uint64_t *size)
+static enum err memory_size(struct disk_file *base, uint64_t *size)
 {
+    struct memory_file *file = (struct memory_file *)base;
+
     *size = file->size;
     return ERR_OK;
 }
 
-static bool is_spoilt(const struct disk_file *file, uint64_t offset, size_t len)
+static bool is_spoilt(const struct memory_file *file, uint64_t offset, size_t len)
 {
     return file->spoilt > 0 && file->spoilt_at < offset + len &&
            file->spoilt_at + file->spoilt > offset;
 }
 
 /* To write a part of a page, Linux reads the page first. */
-static bool writes_spoilt(const struct disk_file *file, uint64_t offset, size_t len)
+static bool writes_spoilt(const struct memory_file *file, uint64_t offset, size_t len)
 {
     uint64_t end = offset + len;
 
@@ -176,9 +172,10 @@ static bool writes_spoilt(const struct disk_file *file, uint64_t offset, size_t 
             is_spoilt(file, end / PAGE * PAGE, PAGE));
 }
 
-static enum err memory_read(struct disk_file *file, uint64_t offset, void *to, size_t len,
+static enum err memory_read(struct disk_file *base, uint64_t offset, void *to, size_t len,
                             size_t *got)
 {
+    struct memory_file *file = (struct memory_file *)base;
     size_t left = offset < file->size ? file->size - (size_t)offset : 0;
 
     if (file->disk != NULL && fails(&file->disk->fail_read))
@@ -196,9 +193,11 @@ static enum err memory_read(struct disk_file *file, uint64_t offset, void *to, s
     return ERR_OK;
 }
 
-static enum err memory_write(struct disk_file *file, uint64_t offset, const void *from,
+static enum err memory_write(struct disk_file *base, uint64_t offset, const void *from,
                              size_t len)
 {
+    struct memory_file *file = (struct memory_file *)base;
+
     assert(offset <= file->size && len <= file->size - offset);
     if (fails(&file->disk->fail_write) || writes_spoilt(file, offset, len))
         return ERR_IO;
@@ -214,8 +213,9 @@ static enum err memory_write(struct disk_file *file, uint64_t offset, const void
     return ERR_OK;
 }
 
-static enum err memory_sync(struct disk_file *file)
+static enum err memory_sync(struct disk_file *base)
 {
+    struct memory_file *file = (struct memory_file *)base;
     bool failed = fails(&file->disk->fail_sync), any = false;
 
     for (size_t page = 0; page < pages(file->size); page++) {
@@ -233,14 +233,37 @@ static enum err memory_sync(struct disk_file *file)
 }
 
 /* What a sync that failed has not written is gone. */
-static void memory_forget(struct disk_file *file)
+static void memory_forget(struct disk_file *base)
 {
+    struct memory_file *file = (struct memory_file *)base;
+
     for (size_t page = 0; page < pages(file->size); page++) {
         size_t at = page * PAGE, len = file->size - at < PAGE ? file->size - at : PAGE;
 
         if (!file->dirty[page])
             memcpy(file->now + at, file->durable + at, len);
     }
+}
+
+static const struct disk_file_ops memory_file_ops = {
+    .close = memory_close,
+    .size = memory_size,
+    .read = memory_read,
+    .write = memory_write,
+    .sync = memory_sync,
+    .forget = memory_forget,
+};
+
+static enum err memory_open(struct disk *disk, const char *name, struct disk_file **file)
+{
+    struct memory_file *found = find(memory(disk), name);
+
+    if (found == NULL)
+        return ERR_NOT_FOUND;
+    found->base.ops = &memory_file_ops;
+    found->opened++;
+    *file = &found->base;
+    return ERR_OK;
 }
 
 static enum err memory_list(struct disk *disk, void (*each)(void *arg, const char *name),
@@ -271,7 +294,7 @@ static enum err memory_remove(struct disk *disk, const char *name, bool archive)
 
 static enum err memory_rename(struct disk *disk, const char *name, const char *to)
 {
-    struct disk_file *file = find(memory(disk), name);
+    struct memory_file *file = find(memory(disk), name);
 
     if (file == NULL)
         return ERR_NOT_FOUND;
@@ -322,12 +345,6 @@ static enum err memory_made(struct disk *disk)
 
 static const struct disk_ops memory_ops = {
     .open = memory_open,
-    .close = memory_close,
-    .size = memory_size,
-    .read = memory_read,
-    .write = memory_write,
-    .sync = memory_sync,
-    .forget = memory_forget,
     .list = memory_list,
     .remove = memory_remove,
     .rename = memory_rename,
@@ -373,7 +390,7 @@ void memory_disk_crash(struct disk *disk)
 
     d->making = false;
     for (size_t i = 0; i < d->count; i++) {
-        struct disk_file *file = d->files[i];
+        struct memory_file *file = d->files[i];
 
         memcpy(file->now, file->durable, file->size);
         memset(file->dirty, 0, pages(file->size) * sizeof *file->dirty);
@@ -408,7 +425,7 @@ void memory_disk_fail_make(struct disk *disk, unsigned nth)
 void memory_disk_misread(struct disk *disk, const char *name, uint64_t offset,
                          unsigned nth)
 {
-    struct disk_file *file = find(memory(disk), name);
+    struct memory_file *file = find(memory(disk), name);
 
     assert(file != NULL);
     file->misread_at = offset;
@@ -417,7 +434,7 @@ void memory_disk_misread(struct disk *disk, const char *name, uint64_t offset,
 
 void memory_disk_spoil(struct disk *disk, const char *name, uint64_t offset, size_t len)
 {
-    struct disk_file *file = find(memory(disk), name);
+    struct memory_file *file = find(memory(disk), name);
 
     assert(file != NULL);
     file->spoilt_at = offset;
@@ -458,7 +475,7 @@ bool memory_disk_has(const struct disk *disk, const char *name)
 
 const uint8_t *memory_disk_bytes(const struct disk *disk, const char *name, size_t *size)
 {
-    const struct disk_file *file = find(memory(disk), name);
+    const struct memory_file *file = find(memory(disk), name);
 
     if (file == NULL)
         return NULL;
@@ -469,7 +486,7 @@ const uint8_t *memory_disk_bytes(const struct disk *disk, const char *name, size
 void memory_disk_poke(struct disk *disk, const char *name, uint64_t offset,
                       const void *bytes, size_t len)
 {
-    struct disk_file *file = find(memory(disk), name);
+    struct memory_file *file = find(memory(disk), name);
 
     assert(file != NULL && offset <= file->size && len <= file->size - offset);
     memcpy(file->now + offset, bytes, len);
@@ -478,7 +495,7 @@ void memory_disk_poke(struct disk *disk, const char *name, uint64_t offset,
 
 void memory_disk_flip(struct disk *disk, const char *name, uint64_t offset)
 {
-    struct disk_file *file = find(memory(disk), name);
+    struct memory_file *file = find(memory(disk), name);
     uint8_t byte;
 
     assert(file != NULL && offset < file->size);

@@ -38,6 +38,7 @@ struct simfile {
 };
 
 struct simhandle {
+    struct disk_file base; /* must be first */
     struct simfile *file;
 };
 
@@ -499,25 +500,6 @@ static bool fails(struct simdisk *d, uint32_t rate, uint64_t *count, enum trace_
     return true;
 }
 
-static enum err sim_open(struct disk *disk, const char *name, struct disk_file **file)
-{
-    struct simdisk *d = sim(disk);
-    const struct aside *aside = *find_aside(d, name);
-    struct simhandle *h;
-
-    if (aside == NULL)
-        check_name(name);
-    if (step(d) != GOES_ON)
-        return ERR_IO;
-    if (aside == NULL && simdisk_find(d, name) == NULL)
-        return ERR_NOT_FOUND;
-    h = must(malloc(sizeof *h));
-    h->file = aside != NULL ? aside->file : simdisk_find(d, name);
-    h->file->opened++;
-    *file = (struct disk_file *)h;
-    return ERR_OK;
-}
-
 static void sim_close(struct disk_file *file)
 {
     handle(file)->file->opened--;
@@ -666,6 +648,35 @@ static void sim_forget(struct disk_file *file)
 
     if (!f->disk->dead)
         each_sector(f, sector_evict, &gone);
+}
+
+static const struct disk_file_ops file_operations = {
+    .close = sim_close,
+    .size = sim_size,
+    .read = sim_read,
+    .write = sim_write,
+    .sync = sim_sync,
+    .forget = sim_forget,
+};
+
+static enum err sim_open(struct disk *disk, const char *name, struct disk_file **file)
+{
+    struct simdisk *d = sim(disk);
+    const struct aside *aside = *find_aside(d, name);
+    struct simhandle *h;
+
+    if (aside == NULL)
+        check_name(name);
+    if (step(d) != GOES_ON)
+        return ERR_IO;
+    if (aside == NULL && simdisk_find(d, name) == NULL)
+        return ERR_NOT_FOUND;
+    h = must(malloc(sizeof *h));
+    h->file = aside != NULL ? aside->file : simdisk_find(d, name);
+    h->file->opened++;
+    h->base.ops = &file_operations;
+    *file = &h->base;
+    return ERR_OK;
 }
 
 static enum err sim_list(struct disk *disk, void (*each)(void *arg, const char *name),
@@ -898,12 +909,6 @@ static enum err sim_made(struct disk *disk)
 
 static const struct disk_ops operations = {
     .open = sim_open,
-    .close = sim_close,
-    .size = sim_size,
-    .read = sim_read,
-    .write = sim_write,
-    .sync = sim_sync,
-    .forget = sim_forget,
     .list = sim_list,
     .remove = sim_remove,
     .rename = sim_rename,

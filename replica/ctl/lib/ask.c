@@ -20,6 +20,7 @@
 #include "replica/ctl/lib/place.h"
 #include "replica/dir/dir.h"
 #include "replica/dir/key.h"
+#include "replica/disk/snapshot.h"
 #include "replica/output/json_get.h"
 #include "replica/output/out.h"
 
@@ -342,11 +343,11 @@ static enum err read_files(struct ctl_node *node)
     if (err != ERR_OK && err != ERR_NOT_FOUND)
         return err;
     node->view.about.key_known = err == ERR_OK;
-    err = look_disk_open("log", &disk);
+    err = disk_snapshot_open("log", &disk);
     if (err != ERR_OK)
         return err;
     err = look_open(disk, &node->view.about.key, &node->look);
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     if (err != ERR_OK)
         return err;
     node->files_loaded = true;

@@ -23,6 +23,7 @@
 #include "replica/ctl/lib/move_aside.h"
 #include "replica/dir/dir.h"
 #include "replica/dir/key.h"
+#include "replica/disk/snapshot.h"
 
 struct restore {
     struct ctl *ctl;
@@ -149,11 +150,11 @@ static enum err see_shared(struct restore *r)
     enum err err;
 
     snprintf(path, sizeof path, "%s/log", r->backup);
-    err = look_disk_open(path, &disk);
+    err = disk_snapshot_open(path, &disk);
     if (err != ERR_OK)
         return err;
     err = look_open(disk, &nobody, &look);
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     if (err != ERR_OK)
         return err;
     r->shared = core_streams(look.core)->provisional;

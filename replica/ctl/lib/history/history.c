@@ -14,9 +14,9 @@
 #include "replica/ctl/lib/history/seek.h"
 #include "replica/ctl/lib/interrupt.h"
 #include "replica/dir/key.h"
+#include "replica/disk/snapshot.h"
 #include "replica/log/with_archive.h"
 #include "replica/node/checkpoint.h"
-#include "replica/node/look.h"
 
 /* ---- stream metadata ---- */
 
@@ -86,12 +86,12 @@ static bool register_stream(struct history *h, const struct block *block)
 enum ctl_exit history_open(struct history *h)
 {
     struct disk *disk;
-    enum err err = look_disk_open("log", &disk);
+    enum err err = disk_snapshot_open("log", &disk);
 
     if (err != ERR_OK)
         return CTL_FAILED;
     err = load_streams(disk, &h->streams, &h->streams_lsn);
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     if (err == ERR_OK)
         return CTL_OK;
     if (err == ERR_MEMORY || err == ERR_IO) {

@@ -24,8 +24,8 @@ struct progress_disk {
 };
 
 struct progress_file {
+    struct disk_file file; /* must be first */
     struct progress *progress;
-    struct disk *disk; /* of inner */
     struct disk_file *inner;
 };
 
@@ -78,30 +78,11 @@ void progress_advance(struct progress *p, size_t bytes)
 
 /* ---- the folder ---- */
 
-static enum err progress_file_open(struct disk *disk, const char *name,
-                                   struct disk_file **file)
-{
-    struct progress_disk *p = (struct progress_disk *)disk;
-    struct progress_file *f = malloc(sizeof *f);
-    enum err err;
-
-    if (f == NULL)
-        return ERR_MEMORY;
-    f->progress = &p->progress;
-    f->disk = p->inner;
-    err = p->inner->ops->open(p->inner, name, &f->inner);
-    if (err != ERR_OK)
-        free(f);
-    else
-        *file = (struct disk_file *)f;
-    return err;
-}
-
 static void progress_file_close(struct disk_file *file)
 {
     struct progress_file *f = (struct progress_file *)file;
 
-    f->disk->ops->close(f->inner);
+    f->inner->ops->close(f->inner);
     free(f);
 }
 
@@ -109,7 +90,7 @@ static enum err progress_file_size(struct disk_file *file, uint64_t *size)
 {
     struct progress_file *f = (struct progress_file *)file;
 
-    return f->disk->ops->size(f->inner, size);
+    return f->inner->ops->size(f->inner, size);
 }
 
 static enum err progress_file_read(struct disk_file *file, uint64_t offset, void *to,
@@ -121,8 +102,33 @@ static enum err progress_file_read(struct disk_file *file, uint64_t offset, void
     *got = 0;
     if (interrupt_seen())
         return ERR_REFUSED; /* ERR_IO would be taken for the disk's. */
-    err = f->disk->ops->read(f->inner, offset, to, len, got);
+    err = f->inner->ops->read(f->inner, offset, to, len, got);
     progress_advance(f->progress, *got);
+    return err;
+}
+
+static const struct disk_file_ops progress_file_ops = {
+    .close = progress_file_close,
+    .size = progress_file_size,
+    .read = progress_file_read,
+};
+
+static enum err progress_file_open(struct disk *disk, const char *name,
+                                   struct disk_file **file)
+{
+    struct progress_disk *p = (struct progress_disk *)disk;
+    struct progress_file *f = malloc(sizeof *f);
+    enum err err;
+
+    if (f == NULL)
+        return ERR_MEMORY;
+    f->progress = &p->progress;
+    f->file.ops = &progress_file_ops;
+    err = p->inner->ops->open(p->inner, name, &f->inner);
+    if (err != ERR_OK)
+        free(f);
+    else
+        *file = &f->file;
     return err;
 }
 
@@ -136,9 +142,6 @@ static enum err progress_list(struct disk *disk,
 
 static const struct disk_ops progress_ops = {
     .open = progress_file_open,
-    .close = progress_file_close,
-    .size = progress_file_size,
-    .read = progress_file_read,
     .list = progress_list,
 };
 
@@ -151,9 +154,9 @@ static void add_size(void *arg, const char *name)
 
     if (p->inner->ops->open(p->inner, name, &file) != ERR_OK)
         return;
-    if (p->inner->ops->size(file, &size) == ERR_OK)
+    if (file->ops->size(file, &size) == ERR_OK)
         p->progress.total += size;
-    p->inner->ops->close(file);
+    file->ops->close(file);
 }
 
 /* ctl: NULL, or whose archive is added. */

@@ -20,7 +20,7 @@ void progress_advance(struct progress *p, size_t bytes);
 /* Takes the line away again. */
 void progress_end(struct progress *p);
 
-/* Open a folder that is to be read whole, as look_disk_open() does, and tell how far that
+/* Open a folder that is to be read whole, as disk_snapshot_open() does, and tell how far that
  * is. Reading from it is ERR_REFUSED after interrupt_seen().
  * Errors: ERR_MEMORY, ERR_IO, ERR_NOT_FOUND: logged but for ERR_MEMORY. */
 enum err progress_open(const char *path, const char *what, struct disk **disk);

@@ -98,14 +98,14 @@ static void expect_bytes(const char *name, const void *bytes, size_t len, uint64
     size_t got;
 
     cr_assert_eq(disk->ops->open(disk, name, &file), ERR_OK);
-    cr_assert_eq(disk->ops->size(file, &is), ERR_OK);
+    cr_assert_eq(file->ops->size(file, &is), ERR_OK);
     cr_assert_eq(is, size);
-    cr_assert_eq(disk->ops->read(file, 0, now, sizeof now, &got), ERR_OK);
+    cr_assert_eq(file->ops->read(file, 0, now, sizeof now, &got), ERR_OK);
     cr_assert_eq(got, size);
     cr_expect_arr_eq(now, bytes, len);
     for (size_t i = len; i < size; i++)
         cr_assert_eq(now[i], 0);
-    disk->ops->close(file);
+    file->ops->close(file);
 }
 
 static size_t listed;
@@ -206,7 +206,6 @@ Test(disk, a_folder_that_is_opened_read_only_is_read_and_stays_as_it_is)
     expect_bytes("a", "bytes", 5, 8);
     expect_untouched(before);
     cr_expect(temp_file_exists("log/b.new"), "only a start removes it");
-    cr_expect_null(disk->ops->write);
     cr_expect_null(disk->ops->make);
     cr_expect_null(disk->ops->remove);
     cr_assert_eq(chmod("log", 0700), 0);
@@ -214,15 +213,19 @@ Test(disk, a_folder_that_is_opened_read_only_is_read_and_stays_as_it_is)
 
 Test(disk, a_file_of_a_folder_that_is_opened_read_only_cannot_be_written)
 {
-    const struct disk_ops *writable = disk->ops;
+    const struct disk_file_ops *writable;
     struct disk_file *file;
 
     cr_assert_eq(make("a", "bytes", 5, 8), ERR_OK);
+    cr_assert_eq(disk->ops->open(disk, "a", &file), ERR_OK);
+    writable = file->ops;
+    file->ops->close(file);
     close_disk();
     cr_assert_eq(disk_posix_open_read_only("log", &disk), ERR_OK);
     cr_assert_eq(disk->ops->open(disk, "a", &file), ERR_OK);
+    cr_expect_null(file->ops->write);
     cr_expect_eq(writable->write(file, 0, "x", 1), ERR_IO);
-    disk->ops->close(file);
+    file->ops->close(file);
     expect_bytes("a", "bytes", 5, 8);
 }
 
@@ -234,16 +237,16 @@ Test(disk, what_was_written_and_synced_is_read)
 
     cr_assert_eq(make("a", "", 0, 10), ERR_OK);
     cr_assert_eq(disk->ops->open(disk, "a", &file), ERR_OK);
-    cr_assert_eq(disk->ops->write(file, 3, "abc", 3), ERR_OK);
-    cr_assert_eq(disk->ops->sync(file), ERR_OK);
-    cr_assert_eq(disk->ops->read(file, 2, bytes, 5, &got), ERR_OK);
+    cr_assert_eq(file->ops->write(file, 3, "abc", 3), ERR_OK);
+    cr_assert_eq(file->ops->sync(file), ERR_OK);
+    cr_assert_eq(file->ops->read(file, 2, bytes, 5, &got), ERR_OK);
     cr_expect_eq(got, 5);
     cr_expect_arr_eq(bytes, "\0abc", 5);
-    cr_assert_eq(disk->ops->read(file, 8, bytes, 5, &got), ERR_OK);
+    cr_assert_eq(file->ops->read(file, 8, bytes, 5, &got), ERR_OK);
     cr_expect_eq(got, 2, "up to the file's end");
-    cr_assert_eq(disk->ops->read(file, 100, bytes, 5, &got), ERR_OK);
+    cr_assert_eq(file->ops->read(file, 100, bytes, 5, &got), ERR_OK);
     cr_expect_eq(got, 0);
-    disk->ops->close(file);
+    file->ops->close(file);
 }
 
 Test(disk, a_file_that_is_missing_or_is_a_link_is_not_opened)

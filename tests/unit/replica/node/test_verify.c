@@ -6,6 +6,7 @@
 
 #include "replica/block/forks.h"
 #include "replica/block/streams.h"
+#include "replica/disk/snapshot.h"
 #include "replica/node/checkpoint.h"
 #include "replica/node/look.h"
 #include "replica/node/verify.h"
@@ -20,12 +21,12 @@ static void begin(void)
     /* Alarms are what these tests are about; the report is what they look at. */
     cr_assert_eq(dup2(open("/dev/null", O_WRONLY), STDERR_FILENO), STDERR_FILENO);
     node_folder_open(&folder);
-    cr_assert_eq(look_disk_open(folder.path, &disk), ERR_OK);
+    cr_assert_eq(disk_snapshot_open(folder.path, &disk), ERR_OK);
 }
 
 static void end(void)
 {
-    look_disk_close(disk);
+    disk_snapshot_close(disk);
     node_folder_remove(&folder);
 }
 
@@ -34,8 +35,8 @@ TestSuite(verify, .init = begin, .fini = end);
 /* The disk has the files of the moment in which it was opened. */
 static void look_again(void)
 {
-    look_disk_close(disk);
-    cr_assert_eq(look_disk_open(folder.path, &disk), ERR_OK);
+    disk_snapshot_close(disk);
+    cr_assert_eq(disk_snapshot_open(folder.path, &disk), ERR_OK);
 }
 
 static enum err verify(void)
@@ -805,5 +806,5 @@ Test(verify, a_folder_that_is_not_there_is_an_error)
     struct disk *none;
 
     node_folder_stop(&folder);
-    cr_expect_eq(look_disk_open("/nonexistent/log", &none), ERR_NOT_FOUND);
+    cr_expect_eq(disk_snapshot_open("/nonexistent/log", &none), ERR_NOT_FOUND);
 }
